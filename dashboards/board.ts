@@ -31,7 +31,13 @@ interface Contents {
 }
 
 /** Creates a Grafana dashboard with what all of ours share: time range, Temporal variables, and links to the other dashboards. */
-export function createDashboard(uid: string, title: string, description: string, settings: DashboardSettings, contents: Contents): Dashboard {
+export function createDashboard(
+  uid: string,
+  title: string,
+  description: string,
+  settings: DashboardSettings,
+  contents: Contents,
+): Dashboard {
   const { choices = [], links = [], panels } = contents;
   const dashboard = new DashboardBuilder(`Feitian / ${title}`)
     .uid(`feitian-${uid}`)

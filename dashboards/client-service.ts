@@ -1,7 +1,7 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import type { ClientService, ClientServiceMetrics, QuotaShareMetric, ServiceWithQuotas } from '../services/base/client-service.ts';
 import type { Alert, AlertGroup } from './alerts/alert.ts';
-import { createDashboard, labelVariable, type DashboardSettings } from './board.ts';
+import { createDashboard, type DashboardSettings, labelVariable } from './board.ts';
 import { graph, stat } from './panels.ts';
 import { like, max, orZero, quantile, rate, series, sum, top } from './promql.ts';
 

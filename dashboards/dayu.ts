@@ -1,6 +1,6 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { DAYU_AGENT_METRICS, DAYU_MASTER_METRICS, ROLLOUT_METRICS } from '../services/dayu/metrics.ts';
-import { createDashboard, labelVariable, type DashboardSettings, WORKFLOW_OF_SERIES, workflowList, workflowOfRow } from './board.ts';
+import { createDashboard, type DashboardSettings, labelVariable, WORKFLOW_OF_SERIES, workflowList, workflowOfRow } from './board.ts';
 import { graph, stat, table } from './panels.ts';
 import { count, like, type Matchers, max, orZero, quantile, rate, series, sum, top } from './promql.ts';
 import { requestPanels } from './router.ts';

@@ -1,10 +1,10 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { FUXI_MASTER_METRICS, JOB_METRICS, TUBO_METRICS } from '../services/fuxi/metrics.ts';
 import { SHENNONG_METRICS } from '../services/shennong/metrics.ts';
-import { createDashboard, labelVariable, type DashboardSettings, workflowList } from './board.ts';
+import { createDashboard, type DashboardSettings, labelVariable, workflowList } from './board.ts';
 import { graph, stat } from './panels.ts';
 import { like, max, orZero, quantile, rate, series, sum } from './promql.ts';
-import { workflowCount, jobsRunning } from './running.ts';
+import { jobsRunning, workflowCount } from './running.ts';
 
 const SELECTED = { node: like('$node') };
 const MASTER = FUXI_MASTER_METRICS;

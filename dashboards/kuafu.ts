@@ -1,6 +1,6 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { KUAFU_METRICS } from '../services/kuafu/metrics.ts';
-import { createDashboard, labelVariable, type DashboardSettings } from './board.ts';
+import { createDashboard, type DashboardSettings, labelVariable } from './board.ts';
 import { graph, stat } from './panels.ts';
 import { like, not, quantile, rate, series, sum, top } from './promql.ts';
 

@@ -1,7 +1,7 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { TUBO_METRICS } from '../services/fuxi/metrics.ts';
 import { NODE_METRICS, SHENNONG_METRICS } from '../services/shennong/metrics.ts';
-import { createDashboard, labelVariable, type DashboardSettings } from './board.ts';
+import { createDashboard, type DashboardSettings, labelVariable } from './board.ts';
 import { PROCESS_METRICS } from './external-metrics.ts';
 import { graph, stat } from './panels.ts';
 import { like, max, not, rate, series, shareOf, sum } from './promql.ts';

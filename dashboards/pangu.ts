@@ -1,7 +1,7 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { PANGU_CHUNK_METRICS, PANGU_HEALING_METRICS, PANGU_MASTER_METRICS, PANGU_SCRUB_METRICS } from '../services/pangu/metrics.ts';
 import { SHENNONG_METRICS } from '../services/shennong/metrics.ts';
-import { createDashboard, labelVariable, type DashboardSettings } from './board.ts';
+import { createDashboard, type DashboardSettings, labelVariable } from './board.ts';
 import { graph, stat } from './panels.ts';
 import { like, max, not, rate, series, shareOf, sum } from './promql.ts';
 

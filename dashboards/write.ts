@@ -1,6 +1,6 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { DEFAULT_DASHBOARD_SETTINGS, type DashboardSettings } from './board.ts';
+import { type DashboardSettings, DEFAULT_DASHBOARD_SETTINGS } from './board.ts';
 import { DASHBOARDS } from './index.ts';
 import { DATASOURCE } from './panels.ts';
 import { writeRules } from './rules.ts';

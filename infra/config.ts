@@ -88,7 +88,9 @@ export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, 
     ...(httpToken ? { httpTokenFile: resolve(httpToken) } : {}),
     ...(proxy ? { proxy } : {}),
     ...(role === 'worker' && common.requireSubmitter ? { requireSubmitter: true } : {}),
-    ...(ROLES_WITH_SHARED_DIRECTORIES.includes(role) && common.sharedDirectories.length > 0 ? { sharedDirectories: paths(common.sharedDirectories) } : {}),
+    ...(ROLES_WITH_SHARED_DIRECTORIES.includes(role) && common.sharedDirectories.length > 0
+      ? { sharedDirectories: paths(common.sharedDirectories) }
+      : {}),
     ...(database ? { databaseUrl: database } : {}),
     ...(temporal ? { temporal } : {}),
   }));

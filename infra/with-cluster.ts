@@ -1,5 +1,5 @@
 import type * as client from './client.d.ts';
-import { withClusterConnection, usePangu } from './connect/cluster.ts';
+import { usePangu, withClusterConnection } from './connect/cluster.ts';
 import { findCluster } from './connect/find-cluster.ts';
 
 /** Implementation of `feitian/client`. The type annotation makes the compiler check it against client.d.ts. */

@@ -63,7 +63,12 @@ const UNPACK_AND_RUN = `cd "$(mktemp -d)" && trap 'rm -rf "$PWD"' EXIT && tar -x
 
 /** Runs the release command beside an instance. Its output may contain secrets, so it goes to Pangu, not Temporal. Failure: ReleaseFailed. */
 export function createReleaseBeside(services: AceServices) {
-  return async function releaseBeside({ push, digest, node, instance }: ReleaseRequest & { instance: string; node: string }): Promise<void> {
+  return async function releaseBeside({
+    push,
+    digest,
+    node,
+    instance,
+  }: ReleaseRequest & { instance: string; node: string }): Promise<void> {
     const { app: application, cluster, version } = push;
     await checkPusher(services, push, { operation: 'run', resource: resourceOf('dayu', cluster, application) });
     const command = push.release!;

@@ -2,7 +2,7 @@ import { Context } from '@temporalio/activity';
 import { readJson, readLines, storeLines, writeJson } from '../../services/backup/client.ts';
 import type { ChunksStep } from '../../services/backup/contract.ts';
 import { type ChunkStepRecord, partSchemas } from '../../services/backup/core/manifest.ts';
-import { partFile, chunkStepPart, setPrefix } from '../../services/backup/core/sets.ts';
+import { chunkStepPart, partFile, setPrefix } from '../../services/backup/core/sets.ts';
 import { type ChunkToSave, type StoredChunk, saveChunks as save } from '../../services/pangu/client.ts';
 import { runStep } from '../pangu/run-step.ts';
 import { explainBackup } from './failures.ts';
@@ -68,7 +68,12 @@ export function createSaveChunks(services: BackupServices) {
         const recordName = chunkStepPart(position);
         const index = await storeLines(store, `${setPrefix(set)}files/${recordName}.jsonl.gz`, stored);
         const bytes = stored.reduce((sum, { length }) => sum + length, 0);
-        await writeJson(store, partFile(set, recordName), { index, chunks: stored.length, bytes, missing: lost.length } satisfies ChunkStepRecord);
+        await writeJson(store, partFile(set, recordName), {
+          index,
+          chunks: stored.length,
+          bytes,
+          missing: lost.length,
+        } satisfies ChunkStepRecord);
         return {
           position: end,
           chunks: stored.length,

@@ -1,5 +1,5 @@
 import type { Placement, PlanFacts, Rollout } from '../../services/dayu/contract.ts';
-import { runningShareOf, presentInstances } from '../../services/dayu/core/instances.ts';
+import { presentInstances, runningShareOf } from '../../services/dayu/core/instances.ts';
 import type { FuxiServices } from '../fuxi/services.ts';
 import { explainDayu } from './failures.ts';
 import type { DayuServices } from './services.ts';

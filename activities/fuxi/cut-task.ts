@@ -5,7 +5,7 @@ import { taskDirectory } from '../../services/fuxi/contract.ts';
 import { TASKS_MAX } from '../../services/fuxi/core/build-job.ts';
 import type { Task } from '../../services/fuxi/core/job.ts';
 import type { PlannedTask } from '../../services/fuxi/core/planned-job.ts';
-import { withTaskNames, tasksOfStages } from '../../services/fuxi/core/task-stages.ts';
+import { tasksOfStages, withTaskNames } from '../../services/fuxi/core/task-stages.ts';
 import type { TaskQuery } from '../../services/fuxi/sql-contract.ts';
 import { PART_BYTES } from '../../services/odps/core/query-size.ts';
 import { withHeartbeats } from '../heartbeats.ts';

@@ -14,7 +14,7 @@ import { holdsInput } from '../../services/fuxi/core/holds-input.ts';
 import { type Job, type OneDestination, publishedOutput, shuffleBetween, type Task } from '../../services/fuxi/core/job.ts';
 import type { FinishedTasks, InstanceInputs, PlannedJob, PlannedTask } from '../../services/fuxi/core/planned-job.ts';
 import { INSTANCES_IN_JOB_MAX } from '../../services/fuxi/core/shards.ts';
-import { planSplits, RANGES_MAX, estimateSplitCounts } from '../../services/fuxi/core/splits.ts';
+import { estimateSplitCounts, planSplits, RANGES_MAX } from '../../services/fuxi/core/splits.ts';
 import { type PanguClient, PanguError } from '../../services/pangu/contract.ts';
 import { checkSubmitter } from './check-submitter.ts';
 import { cutTask } from './cut-task.ts';
@@ -148,7 +148,8 @@ async function planTask(
   );
   if (format.kind === 'fixed') {
     const misaligned = files.find((file) => file.size % format.bytes !== 0);
-    if (misaligned) throw refuse('InputCorrupt', `${misaligned.path} has ${misaligned.size} bytes, not a multiple of the record length ${format.bytes}`);
+    if (misaligned)
+      throw refuse('InputCorrupt', `${misaligned.path} has ${misaligned.size} bytes, not a multiple of the record length ${format.bytes}`);
   }
   const { instancesMin, rangesMax } = estimateSplitCounts(files, instances);
   if (instancesMin > INSTANCES_MAX) throw limitExceeded(task, `${instancesMin} instances`, INSTANCES_MAX);
@@ -209,7 +210,11 @@ async function storeSplitsIfLarge(pangu: PanguClient, directory: string, splits:
 }
 
 /** Moves a large task's input sizes and preferred nodes into a file, so that the plan of 100 tasks stays below Temporal's payload limit. */
-async function storeFactsIfLarge(pangu: PanguClient, directory: string, facts: InstanceInputs): Promise<InstanceInputs & { facts?: string }> {
+async function storeFactsIfLarge(
+  pangu: PanguClient,
+  directory: string,
+  facts: InstanceInputs,
+): Promise<InstanceInputs & { facts?: string }> {
   if (facts.bytes.length <= INSTANCES_IN_JOB_MAX) return facts;
   return { bytes: [], preferred: [], nodes: [], facts: await writeUniqueFile(pangu, `${directory}/facts`, JSON.stringify(facts)) };
 }

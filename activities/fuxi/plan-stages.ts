@@ -4,7 +4,7 @@ import { isObject } from '../../services/datasets/core/object-path.ts';
 import { isShared } from '../../services/datasets/core/shared-path.ts';
 import type { Task } from '../../services/fuxi/core/job.ts';
 import type { PlannedTask } from '../../services/fuxi/core/planned-job.ts';
-import { instanceInputsOf, type InputFile, type Range } from '../../services/fuxi/core/splits.ts';
+import { type InputFile, instanceInputsOf, type Range } from '../../services/fuxi/core/splits.ts';
 import { rangesOfPart, stageProblem, tablesOfStage } from '../../services/fuxi/core/stage-part.ts';
 import type { QueryPlan, QueryTablePlan } from '../../services/fuxi/query-contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';

@@ -7,7 +7,11 @@ export const findApplication = ({ dayuMaster }: KeeperServices, application: str
   dayuMaster.application({ application }).catch(ignoreCodes('UnknownApplication'));
 
 /** Throws if a user's own service is named `application`. `makeError` gets a message without a subject, and prepends "the guest" or such. */
-export async function assertNoOtherService(services: KeeperServices, application: string, makeError: (why: string) => Error): Promise<void> {
+export async function assertNoOtherService(
+  services: KeeperServices,
+  application: string,
+  makeError: (why: string) => Error,
+): Promise<void> {
   const found = await findApplication(services, application);
   if (found?.releases.some(({ descriptor }) => Object.values(descriptor.roles).some(({ builtIn }) => !builtIn)))
     throw makeError(`would be the service ${application}, which is another one; choose another name`);

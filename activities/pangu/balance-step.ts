@@ -1,8 +1,8 @@
 import { inParallel } from '../../services/base/in-parallel.ts';
 import { excessBytes, type HeldChunk, type Move, planBalanceMoves, targetBytesByNode } from '../../services/pangu/core/spread.ts';
 import type { WorkStep } from '../../services/pangu/work-contract.ts';
+import { MOVE_TIMEOUT_MS, runStep, type StepRequest } from './run-step.ts';
 import type { PanguServices } from './services.ts';
-import { MOVE_TIMEOUT_MS, type StepRequest, runStep } from './run-step.ts';
 
 /** Few parallel moves, because the cluster's normal work has priority. */
 const MOVES_AT_ONCE = 4;

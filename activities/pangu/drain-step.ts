@@ -1,8 +1,8 @@
 import { inParallel } from '../../services/base/in-parallel.ts';
 import type { HeldReplica } from '../../services/pangu/master-contract.ts';
 import type { WorkStep } from '../../services/pangu/work-contract.ts';
+import { describeWaiting, MOVE_TIMEOUT_MS, runStep, type StepControl, type StepRequest } from './run-step.ts';
 import type { PanguServices } from './services.ts';
-import { describeWaiting, MOVE_TIMEOUT_MS, type StepControl, type StepRequest, runStep } from './run-step.ts';
 
 /** More parallel moves would not help, because they all read from the disk and network of one node. */
 const MOVES_AT_ONCE = 4;

@@ -1,8 +1,8 @@
 import { systemRandom } from '../../services/base/random.ts';
 import { type PickedCopy, pickCopy, splitByFreeSpace } from '../../services/pangu/core/pick-copy.ts';
 import type { WorkStep } from '../../services/pangu/work-contract.ts';
+import { describeWaiting, MOVE_TIMEOUT_MS, runStep, type StepRequest } from './run-step.ts';
 import type { PanguServices } from './services.ts';
-import { describeWaiting, MOVE_TIMEOUT_MS, type StepRequest, runStep } from './run-step.ts';
 
 /** Number of under-replicated ("lacking") chunks listed at a time. */
 const LIST_LIMIT = 1_000;

@@ -1,4 +1,4 @@
-import { Keepers, DatabaseRecords } from '../../services/rds/client.ts';
+import { DatabaseRecords, Keepers } from '../../services/rds/client.ts';
 import { RdsError } from '../../services/rds/contract.ts';
 import { type Goal, waitReasonFor } from '../../services/rds/core/goals.ts';
 import { withHeartbeats } from '../heartbeats.ts';

@@ -1,7 +1,7 @@
 import { readManifest } from '../../services/archive/client.ts';
 import { BackupError } from '../../services/backup/client.ts';
 import { messageOf } from '../../services/base/errors.ts';
-import { findSpan, Keepers, DatabaseRecords, backupStoreOf } from '../../services/rds/client.ts';
+import { backupStoreOf, DatabaseRecords, findSpan, Keepers } from '../../services/rds/client.ts';
 import { type Database, RdsError } from '../../services/rds/contract.ts';
 import { type Draft, pointInTimeOf, restoredDraft, sourceOf } from '../../services/rds/core/new-database.ts';
 import type { Restore } from '../../services/rds/work-contract.ts';

@@ -5,7 +5,7 @@ import { Routes } from '../../services/dayu/client.ts';
 import type { RecordChange } from '../../services/keepers/contract.ts';
 import { ensureSharedKey } from '../../services/nuwa/client.ts';
 import { GUESTS_PATH } from '../../services/nuwa/contract.ts';
-import { deleteTree, purgeDatabase, DatabaseRecords, readKey } from '../../services/rds/client.ts';
+import { DatabaseRecords, deleteTree, purgeDatabase, readKey } from '../../services/rds/client.ts';
 import { applicationOf, type Database, keyPath, lockPath, RdsError } from '../../services/rds/contract.ts';
 import { type Draft, replacesSource } from '../../services/rds/core/new-database.ts';
 import { patroniScopeOf } from '../../services/rds/core/patroni-settings.ts';

@@ -2,7 +2,7 @@ import { messageOf } from '../../services/base/errors.ts';
 import type { Logger } from '../../services/base/log.ts';
 import type { KuafuClient } from '../../services/kuafu/contract.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
-import { Keepers, DatabaseRecords } from '../../services/rds/client.ts';
+import { DatabaseRecords, Keepers } from '../../services/rds/client.ts';
 
 /** How long one database may delay the rest of the backup. */
 const FLUSH_MS_MAX = 60_000;

@@ -4,7 +4,7 @@
  */
 import { sql } from 'drizzle-orm';
 import { type Database, inTransaction, rows } from '../../services/base/database.ts';
-import { messageOf, ignoreCodes } from '../../services/base/errors.ts';
+import { ignoreCodes, messageOf } from '../../services/base/errors.ts';
 import { inParallel } from '../../services/base/in-parallel.ts';
 import type { Logger } from '../../services/base/log.ts';
 import { cloneDisk, type DiskServices, Guests } from '../../services/ecs/client.ts';
@@ -16,7 +16,11 @@ const cloneName = (backupId: string): string => `backup-${backupId}`;
 const PARALLEL_MAX = 8;
 
 /** Call this while Pangu's chunk deletion is suspended, so that the clones survive. A failed clone is logged, and the restore reports it. */
-export async function withClonedDisks<T>(services: DiskServices & { log: Logger }, backupId: string, readTables: () => Promise<T>): Promise<T> {
+export async function withClonedDisks<T>(
+  services: DiskServices & { log: Logger },
+  backupId: string,
+  readTables: () => Promise<T>,
+): Promise<T> {
   const { nuwa, pangu, log } = services;
   const guests = await new Guests(nuwa).list();
   if (guests.length === 0) return await readTables();

@@ -65,7 +65,10 @@ export async function loadDatabase(
 async function checkTable(sql: Sql, table: TableDump): Promise<void> {
   const { rows, fingerprint } = await countTable(sql, table);
   if (rows === table.rows && fingerprint === table.fingerprint) return;
-  throw new BackupError('Damaged', `${qualifiedName(table)} has ${quantity(rows, 'row')} after loading, but the manifest says ${table.rows}`);
+  throw new BackupError(
+    'Damaged',
+    `${qualifiedName(table)} has ${quantity(rows, 'row')} after loading, but the manifest says ${table.rows}`,
+  );
 }
 
 /** Loads the rows of a dump into a table with the same columns. Errors: Damaged, after which the transaction must be rolled back. */

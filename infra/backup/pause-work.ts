@@ -100,7 +100,8 @@ async function triageWorkflow(
   // The backup workflow that saved this state keeps running: it finds that its backup is complete, and releases what it holds.
   if (type === BACKUP_WORKFLOW && description.raw.pendingActivities?.some(({ activityType }) => activityType?.name === 'saveParts'))
     return undefined;
-  if (description.startTime.getTime() >= startedAtMs && description.searchAttributes.TemporalScheduledById) await remove(client, description);
+  if (description.startTime.getTime() >= startedAtMs && description.searchAttributes.TemporalScheduledById)
+    await remove(client, description);
   else if (TERMINATED.includes(type)) await handle.terminate(TERMINATION_REASON).catch(ignoreNotFound);
   else return description;
   return undefined;

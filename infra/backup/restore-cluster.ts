@@ -21,7 +21,7 @@ import { quantity } from '../../services/base/units.ts';
 import { acceptPartsAtNextStart } from '../cluster/check-parts.ts';
 import { keepOutOfGit } from '../cluster/ignore-file.ts';
 import { classifyEntries, clusterLayoutOf } from '../cluster/layout.ts';
-import { listDirectory, isMountPoint } from '../cluster/mount-point.ts';
+import { isMountPoint, listDirectory } from '../cluster/mount-point.ts';
 import { removeLinkedPostgresData } from '../cluster/postgres-data-directory.ts';
 import { writePrivateFile } from '../cluster/private-file.ts';
 import { removeTree } from '../cluster/remove-tree.ts';

@@ -10,8 +10,8 @@ import { openDatabase, type Queryable, rows } from '../../services/base/database
 import { quantity } from '../../services/base/units.ts';
 import { restoreChunks } from '../../services/pangu/chunk/restore/restore-chunks.ts';
 import type { StoredChunk } from '../../services/pangu/client.ts';
-import { locateChunksToRestore } from '../../services/pangu/master/restore/chunks-to-restore.ts';
 import { adaptRestoredPanguTables } from '../../services/pangu/master/restore/adapt-restored-tables.ts';
+import { locateChunksToRestore } from '../../services/pangu/master/restore/chunks-to-restore.ts';
 import { type ClusterLayout, clusterLayoutOf } from '../cluster/layout.ts';
 import { type ClusterNodes, readNodes, writeNodes } from '../cluster/nodes-file.ts';
 import { formatBytes } from '../terminal/units.ts';
@@ -36,12 +36,19 @@ export async function restoreFiles({ store, manifest, dir, databaseUrl, skipDama
       if (isLeftOut(files)) return `not in the backup: ${files.leftOut}`;
       const guestsWithoutClone = await replaceDisksWithClones(db, manifest.set);
       const tornWarning =
-        guestsWithoutClone.length > 0 ? `; the disks of these guests may be damaged if they ran during the backup: ${guestsWithoutClone.join(', ')}` : '';
+        guestsWithoutClone.length > 0
+          ? `; the disks of these guests may be damaged if they ran during the backup: ${guestsWithoutClone.join(', ')}`
+          : '';
       const nodes = (await nodesOf(layout, db)).map(({ id }) => ({ node: id, dataDir: layout.dataOf('pangu-chunk', id) }));
       let chunks = 0;
       const damaged: string[] = [];
       let nextProgressMs = performance.now() + PROGRESS_INTERVAL_MS;
-      for await (const put of restoreChunks({ cluster: manifest.cluster, nodes, store, chunks: locateChunksToRestore(db, storedChunks()) })) {
+      for await (const put of restoreChunks({
+        cluster: manifest.cluster,
+        nodes,
+        store,
+        chunks: locateChunksToRestore(db, storedChunks()),
+      })) {
         if (put.outcome === 'failed') damaged.push(`${put.chunk} (${put.reason})`);
         else chunks++;
         if (performance.now() < nextProgressMs) continue;
@@ -50,7 +57,10 @@ export async function restoreFiles({ store, manifest, dir, databaseUrl, skipDama
       }
       const damageNote = `${quantity(damaged.length, 'chunk of the backup is', 'chunks of the backup are')} damaged, such as ${damaged[0]}`;
       if (damaged.length > 0 && !skipDamaged)
-        throw new BackupError('Damaged', `${damageNote}. An older backup may have them; feitian restore --skip-damaged continues without them`);
+        throw new BackupError(
+          'Damaged',
+          `${damageNote}. An older backup may have them; feitian restore --skip-damaged continues without them`,
+        );
       return `${damaged.length > 0 ? `${damageNote}; ` : ''}${quantity(chunks, 'chunk')}, ${formatBytes(files.bytes)}, to ${quantity(nodes.length, 'node')}${tornWarning}`;
     } finally {
       await close();

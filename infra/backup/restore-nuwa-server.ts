@@ -32,7 +32,11 @@ export interface RestoredNuwaServer {
 }
 
 /** Errors: the directory is not empty, and is left unchanged; the snapshot is damaged, and the directory is emptied again. */
-export async function restoreNuwaServer(files: NuwaFiles, request: NuwaRestoreRequest, createProgressBar: (bytes: number) => BytesBar): Promise<RestoredNuwaServer> {
+export async function restoreNuwaServer(
+  files: NuwaFiles,
+  request: NuwaRestoreRequest,
+  createProgressBar: (bytes: number) => BytesBar,
+): Promise<RestoredNuwaServer> {
   const { file, dir } = request;
   const existing = await readdir(dir).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined;
@@ -51,7 +55,11 @@ export async function restoreNuwaServer(files: NuwaFiles, request: NuwaRestoreRe
   }
 }
 
-async function restoreFrom(files: NuwaFiles, { file, dir, members }: NuwaRestoreRequest, createProgressBar: (bytes: number) => BytesBar): Promise<RestoredNuwaServer> {
+async function restoreFrom(
+  files: NuwaFiles,
+  { file, dir, members }: NuwaRestoreRequest,
+  createProgressBar: (bytes: number) => BytesBar,
+): Promise<RestoredNuwaServer> {
   const { index } = await files.snapshotMark(file);
   const source = await open(file, 'r');
   const { size } = await source.stat();

@@ -27,7 +27,11 @@ export async function restoreNuwa({ store, manifest, dir, scratch }: RestoreCont
   let revision = 0;
   for (const { id } of servers) {
     await removeTree(layout.dataOfNuwa(id));
-    ({ revision } = await restoreNuwaServer({ restoreFiles: restoreServerFiles, snapshotMark: readSnapshotMetadata }, { file, dir: layout.dataOfNuwa(id), members }, () => noBar));
+    ({ revision } = await restoreNuwaServer(
+      { restoreFiles: restoreServerFiles, snapshotMark: readSnapshotMetadata },
+      { file, dir: layout.dataOfNuwa(id), members },
+      () => noBar,
+    ));
   }
   writeNuwaServers(layout.nuwaFile, servers);
   return `a new group of ${servers.length}, up to revision ${revision}`;

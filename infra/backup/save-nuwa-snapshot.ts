@@ -4,7 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { hasCode } from '../../services/base/errors.ts';
 import type { KuafuClient } from '../../services/kuafu/contract.ts';
 import { nuwaService } from '../../services/nuwa/contract.ts';
-import { syncDir, downloadToFile } from '../../services/nuwa/log/files.ts';
+import { downloadToFile, syncDir } from '../../services/nuwa/log/files.ts';
 import { checkSnapshot } from '../../services/nuwa/log/snapshot-file.ts';
 import type { BytesBar } from '../terminal/bars.ts';
 
@@ -24,7 +24,12 @@ export interface SavedSnapshot {
 }
 
 /** Saves the current state of the server at `address` into `file`. The file appears only when it is complete and checked. */
-export async function saveSnapshot(kuafu: KuafuClient, address: string, file: string, createProgressBar: (bytes: number) => BytesBar): Promise<SavedSnapshot> {
+export async function saveSnapshot(
+  kuafu: KuafuClient,
+  address: string,
+  file: string,
+  createProgressBar: (bytes: number) => BytesBar,
+): Promise<SavedSnapshot> {
   const server = kuafu.service(nuwaService, address);
   const unfinished = `${file}.part`;
   for (let tries = 1; ; tries++) {

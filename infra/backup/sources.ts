@@ -16,7 +16,7 @@ import type { KuafuClient } from '../../services/kuafu/contract.ts';
 import { databaseMark } from '../../services/pangu/master/chunks/storage-parts.ts';
 import { callLauncher } from '../cluster/control.ts';
 import { type ClusterLayout, clusterLayoutOf } from '../cluster/layout.ts';
-import { askNuwaServers, snapshotSource, groupViewOf } from '../connect/nuwa-group.ts';
+import { askNuwaServers, groupViewOf, snapshotSource } from '../connect/nuwa-group.ts';
 import type { TemporalCopy } from './copy-temporal.ts';
 import { dumpDatabase } from './dump-database.ts';
 import { readRestoreRecord } from './restored-file.ts';
@@ -60,7 +60,11 @@ async function storageId(url: string): Promise<string> {
 }
 
 /** Saves Postgres first, because the snapshot that was taken while Temporal was suspended is only kept for a short time. */
-async function saveDatabases(layout: ClusterLayout | undefined, url: string, target: PartTarget): Promise<Pick<Parts, 'temporal' | 'postgres'>> {
+async function saveDatabases(
+  layout: ClusterLayout | undefined,
+  url: string,
+  target: PartTarget,
+): Promise<Pick<Parts, 'temporal' | 'postgres'>> {
   const copy = await requestTemporalCopy(layout);
   const saved = 'leftOut' in copy ? undefined : copy;
   try {

@@ -5,9 +5,9 @@
  * the others.
  */
 import { isSameProcess, killProcessGroup } from '../../services/base/process.ts';
+import type { LauncherRecord } from './launcher-record.ts';
 import { endProcesses } from './leftovers.ts';
 import { adoptProcessRun, type ProcessSpec, processName } from './process-run.ts';
-import type { LauncherRecord } from './launcher-record.ts';
 import type { Supervisor } from './supervisor.ts';
 
 type Recorded = LauncherRecord['processes'][number];

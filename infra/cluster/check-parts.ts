@@ -46,7 +46,10 @@ export function acceptPartsAtNextStart({ acceptFile }: Pick<ClusterLayout, 'acce
   writePrivateFile(acceptFile, `${JSON.stringify(accepted)}\n`);
 }
 
-export async function readAcceptedParts({ acceptFile }: ClusterLayout, { accept: recordAcceptedParts = [] }: ClusterShape): Promise<AcceptedParts> {
+export async function readAcceptedParts(
+  { acceptFile }: ClusterLayout,
+  { accept: recordAcceptedParts = [] }: ClusterShape,
+): Promise<AcceptedParts> {
   const text = await readFile(acceptFile, 'utf8').catch(() => undefined);
   const written = text === undefined ? { parts: [], newStorage: false } : acceptedSchema.parse(JSON.parse(text));
   return { ...written, parts: [...written.parts, ...recordAcceptedParts] };
@@ -160,7 +163,11 @@ async function readNuwaMark(nuwa: NuwaClient): Promise<StorageMark | undefined> 
 }
 
 /** Records in the database which parts must get a new storage mark, whatever their current one. The leading Pangu master then writes it. */
-async function recordAcceptedParts(db: Database, { database, nuwa, temporal, disks }: FoundParts, { parts, newStorage }: AcceptedParts): Promise<void> {
+async function recordAcceptedParts(
+  db: Database,
+  { database, nuwa, temporal, disks }: FoundParts,
+  { parts, newStorage }: AcceptedParts,
+): Promise<void> {
   const marks = [database.mark, nuwa, temporal?.mark, ...disks.map(({ mark }) => mark)].filter((mark) => mark !== undefined);
   const generation = Math.max(0, ...marks.map((mark) => mark.generation)) + 1;
   await inTransaction(db, async (tx) => {

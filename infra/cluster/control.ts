@@ -7,7 +7,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { dirname } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
-import { FeitianError, messageOf, ignoreCodes } from '../../services/base/errors.ts';
+import { FeitianError, ignoreCodes, messageOf } from '../../services/base/errors.ts';
 import { lockHolder } from '../../services/base/file-lock.ts';
 import { type ClusterCode, ClusterError } from '../errors.ts';
 import { clusterLayoutOf } from './layout.ts';

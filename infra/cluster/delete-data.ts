@@ -7,7 +7,7 @@ import { ClusterError } from '../errors.ts';
 import { classifyDirectory } from './directory-contents.ts';
 import { copiedFrom } from './home-file.ts';
 import { IGNORE_FILE, isOurIgnoreFile } from './ignore-file.ts';
-import { classifyEntries, clusterDirectory, type ClusterLayout, clusterLayoutOf } from './layout.ts';
+import { type ClusterLayout, classifyEntries, clusterDirectory, clusterLayoutOf } from './layout.ts';
 import { removeLinkedPostgresData } from './postgres-data-directory.ts';
 import { removeEmpty, removeTree } from './remove-tree.ts';
 

@@ -4,7 +4,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ClusterError } from '../errors.ts';
 import { IGNORE_FILE, isOurIgnoreFile } from './ignore-file.ts';
-import { classifyEntries, LOST_AND_FOUND, clusterLayoutOf } from './layout.ts';
+import { classifyEntries, clusterLayoutOf, LOST_AND_FOUND } from './layout.ts';
 import { hasHandWrittenClusterFile } from './written-by-hand.ts';
 
 export interface DirectoryContents {

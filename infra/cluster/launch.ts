@@ -19,11 +19,11 @@ import { checkUsableForCluster } from './directory-contents.ts';
 import type { ClusterStatus, LauncherEvent, ProcessStatus, Step } from './events.ts';
 import { keepOutOfGit } from './ignore-file.ts';
 import type { LaunchRequest } from './launcher.ts';
+import { readLauncherRecord } from './launcher-record.ts';
 import { clusterDirectory, clusterLayoutOf } from './layout.ts';
 import { clearLeftovers } from './leftovers.ts';
 import { type ClusterOptions, resolveClusterOptions } from './options.ts';
 import { movePostgresDataBack } from './postgres-data-directory.ts';
-import { readLauncherRecord } from './launcher-record.ts';
 import { hasHandWrittenClusterFile } from './written-by-hand.ts';
 
 export type { ClusterInfo } from './cluster-file.ts';

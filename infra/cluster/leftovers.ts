@@ -19,9 +19,9 @@ import {
 import { findInstanceProcesses } from '../../services/dayu/agent/leftovers.ts';
 import { containerEnvEntry } from '../../services/fuxi/attempt-contract.ts';
 import { ClusterError } from '../errors.ts';
+import type { LauncherRecord } from './launcher-record.ts';
 import type { ClusterLayout } from './layout.ts';
 import { awaitPortsFree } from './ports.ts';
-import type { LauncherRecord } from './launcher-record.ts';
 
 /** Grace period for a process to exit before it is killed. */
 export const GRACE_MS = 10_000;

@@ -216,11 +216,9 @@ export async function restoreWorkDirectory(directory: string): Promise<string> {
  * Resumes if it is called again after an interruption. @returns the directory with the old data, if there was any
  */
 export async function replaceMountContents(mount: string, before: string): Promise<string | undefined> {
-  const [restored, leaving, entering] = [RESTORED_DATABASE_DIR, 'postgres.leaving', 'postgres.entering'].map((name) => join(mount, name)) as [
-    string,
-    string,
-    string,
-  ];
+  const [restored, leaving, entering] = [RESTORED_DATABASE_DIR, 'postgres.leaving', 'postgres.entering'].map((name) =>
+    join(mount, name),
+  ) as [string, string, string];
   if (await exists(restored)) {
     await mkdir(leaving, { recursive: true });
     await copyOwnerAndMode(restored, leaving);

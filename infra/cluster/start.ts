@@ -67,9 +67,9 @@ import { stablePort } from './stable-port.ts';
 import type { StartContext } from './start-context.ts';
 import {
   awaitTemporal,
+  pinNamespace,
   readTemporalMark,
   registerSearchAttributes,
-  pinNamespace,
   type TemporalPorts,
   temporalCommand,
   WITH_WORKFLOW_PAUSE,
@@ -322,7 +322,8 @@ async function startTemporal(context: StartContext, env: Environment): Promise<S
   const [isNew, hasOwnDatabase] = [!existsSync(layout.homeFile), existsSync(database)];
   const existing = await temporalFromEnvironment(process.env, layout.keys);
   if (existing) {
-    if (hasOwnDatabase) note('temporal', `jobs from before TEMPORAL_ADDRESS was set are in ${database}; to see them, unset it and start again`);
+    if (hasOwnDatabase)
+      note('temporal', `jobs from before TEMPORAL_ADDRESS was set are in ${database}; to see them, unset it and start again`);
     await step(
       'temporal',
       async () => {

@@ -5,10 +5,10 @@ import { type Loop, startLoop } from '../../services/base/loop.ts';
 import { ClusterError } from '../errors.ts';
 import type { ClusterInfo } from './cluster-file.ts';
 import type { ProcessStatus } from './events.ts';
-import { type HandOver, describeForHandOver } from './hand-over.ts';
+import { describeForHandOver, type HandOver } from './hand-over.ts';
+import type { LauncherRecord } from './launcher-record.ts';
 import { limitLogs } from './limit-logs.ts';
 import { type ProcessRun, type ProcessSpec, processName } from './process-run.ts';
-import type { LauncherRecord } from './launcher-record.ts';
 import { SupervisedProcess } from './supervised-process.ts';
 
 /** How often to check the log sizes. A process that writes 10 MB a second exceeds the limit by 300 MB. */

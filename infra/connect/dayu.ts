@@ -1,5 +1,5 @@
 /** Gives `feitian` commands clients of Dayu's master and of its agents, one on each node. */
-import { messageOf, ignoreCodes } from '../../services/base/errors.ts';
+import { ignoreCodes, messageOf } from '../../services/base/errors.ts';
 import { childrenOf } from '../../services/dayu/client.ts';
 import {
   DAYU_AGENT_SERVICE,
@@ -13,7 +13,7 @@ import { NODES_PATH } from '../../services/fuxi/contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import { SERVICES_PATH } from '../../services/nuwa/contract.ts';
 import { answerOn } from '../terminal/answer.ts';
-import { withClusterConnection, type ClusterConnection } from './cluster.ts';
+import { type ClusterConnection, withClusterConnection } from './cluster.ts';
 
 export function dayuMasterOf({ cluster, kuafu }: ClusterConnection): ServiceClient<typeof dayuMasterService> {
   return kuafu.service(dayuMasterService, `nuwa://${cluster.name}/${DAYU_MASTER_SERVICE}/`);
@@ -32,7 +32,10 @@ export function dayuAgentOf({ cluster, kuafu }: ClusterConnection, node: string)
 export const AGENT_TIMEOUT_MS = 3_000;
 
 /** Instances of an application (or of all), as reported by the registered agents. `silent` lists the nodes that did not answer. */
-export async function instancesOf(connection: ClusterConnection, application?: string): Promise<{ instances: Instance[]; silent: string[] }> {
+export async function instancesOf(
+  connection: ClusterConnection,
+  application?: string,
+): Promise<{ instances: Instance[]; silent: string[] }> {
   const { found, silent } = await askAgents(
     connection,
     async (agent) => (await agent.instances({}, { timeoutMs: AGENT_TIMEOUT_MS })).instances,
@@ -44,7 +47,9 @@ export async function instancesOf(connection: ClusterConnection, application?: s
 export async function downNodes({ nuwa }: ClusterConnection): Promise<string[]> {
   const namesIn = async (path: string): Promise<string[]> =>
     (await childrenOf(nuwa, path)).map((child) => child.path.slice(path.length + 1));
-  const lists = await Promise.all([NODES_PATH, `${SERVICES_PATH}/${DAYU_AGENT_SERVICE}`].map(namesIn)).catch(ignoreCodes('PermissionDenied'));
+  const lists = await Promise.all([NODES_PATH, `${SERVICES_PATH}/${DAYU_AGENT_SERVICE}`].map(namesIn)).catch(
+    ignoreCodes('PermissionDenied'),
+  );
   const [nodes = [], up = []] = lists ?? [];
   return nodes.filter((node) => !up.includes(node)).sort(compareNames);
 }

@@ -1,7 +1,7 @@
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import { OSS_SERVICE, ossService } from '../../services/oss/contract.ts';
 import { answerOn } from '../terminal/answer.ts';
-import { withClusterConnection, type ClusterConnection } from './cluster.ts';
+import { type ClusterConnection, withClusterConnection } from './cluster.ts';
 
 export type Oss = ServiceClient<typeof ossService>;
 

@@ -1,7 +1,7 @@
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import { SHENNONG_SERVICE, shennongService } from '../../services/shennong/contract.ts';
 import { answerOn } from '../terminal/answer.ts';
-import { withClusterConnection, type ClusterConnection } from './cluster.ts';
+import { type ClusterConnection, withClusterConnection } from './cluster.ts';
 
 export type Shennong = ServiceClient<typeof shennongService>;
 

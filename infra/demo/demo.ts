@@ -14,7 +14,7 @@ import { formatBytes, formatCount, formatMs } from '../terminal/units.ts';
 import { type CountedWords, countWords } from './count-words.ts';
 import { loseNodeInMidJob } from './lose-node.ts';
 import type { DemoOptions } from './options.ts';
-import { type StoredTexts, putTexts } from './put-texts.ts';
+import { putTexts, type StoredTexts } from './put-texts.ts';
 import type { Screen } from './screen.ts';
 import type { Texts } from './texts.ts';
 import { readCounts } from './top-words.ts';
@@ -117,7 +117,9 @@ async function showAnswer(
       .join(' · '),
   );
   if (counts.words !== stored.words)
-    throw new Error(`the answer is wrong: the text has ${formatCount(stored.words)} words, but the job counted ${formatCount(counts.words)}`);
+    throw new Error(
+      `the answer is wrong: the text has ${formatCount(stored.words)} words, but the job counted ${formatCount(counts.words)}`,
+    );
   screen.fact('checked', `${formatCount(stored.words)} words, equal`);
 }
 

@@ -32,7 +32,12 @@ function chapter(command: Command, shared: SharedOptions): string[] {
   if (below.length === 0) return [title, `\`${usage(command)}\`: ${about}`, ...details(command, shared)];
   const sections = below.filter((each) => hasDetails(each, shared));
   const rows = below.map((each) => [sections.includes(each) ? linkTo(each, usage(each)) : `\`${usage(each)}\``, each.description()]);
-  return [title, about, markdownTable(['command', ''], rows), ...sections.flatMap((each) => [`### ${pathOf(each)}`, ...details(each, shared)])];
+  return [
+    title,
+    about,
+    markdownTable(['command', ''], rows),
+    ...sections.flatMap((each) => [`### ${pathOf(each)}`, ...details(each, shared)]),
+  ];
 }
 
 /** The options, examples and notes of a command, which do not fit into its table row. */

@@ -33,7 +33,10 @@ export async function readAlertRecipients(file: string): Promise<AlertRecipients
 }
 
 /** @returns the configuration with its recipients replaced by these */
-export function withRecipients({ route, receivers, ...others }: AlertmanagerConfig, notify: AlertRecipients | undefined): AlertmanagerConfig {
+export function withRecipients(
+  { route, receivers, ...others }: AlertmanagerConfig,
+  notify: AlertRecipients | undefined,
+): AlertmanagerConfig {
   const { routes: _, ...top } = route;
   const own = receivers.filter(({ name }) => name !== RECEIVER_NAME);
   if (!notify || notify.to.length === 0) return { ...others, route: top, receivers: own };

@@ -5,7 +5,7 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writePrivateFile } from '../cluster/private-file.ts';
-import { NOTIFY_FILE, type AlertRecipients, readAlertRecipients } from './notify.ts';
+import { type AlertRecipients, NOTIFY_FILE, readAlertRecipients } from './notify.ts';
 
 /** How often the password file is checked for changes. */
 const POLL_MS = 10_000;

@@ -14,7 +14,7 @@ import { stringify } from 'yaml';
 import { tryOr } from '../../services/base/errors.ts';
 import { freePort } from '../cluster/ports.ts';
 import type { Environment } from '../temporal-config.ts';
-import { receiverConfigsOf, type AlertRecipients } from './notify.ts';
+import { type AlertRecipients, receiverConfigsOf } from './notify.ts';
 
 /** Mail servers may delay their response to an unknown client by some seconds. */
 const TIMEOUT_MS = 30_000;
@@ -26,7 +26,12 @@ export interface TestMessage {
 }
 
 /** `program` is the path of Alertmanager, and `cluster` the name shown in the message. */
-export async function sendTestMessages(program: string, notify: AlertRecipients, cluster: string, env: Environment): Promise<TestMessage[]> {
+export async function sendTestMessages(
+  program: string,
+  notify: AlertRecipients,
+  cluster: string,
+  env: Environment,
+): Promise<TestMessage[]> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-notify-'));
   const config = join(directory, 'alertmanager.yml');
   await writeFile(config, stringify(configFor(notify)), { mode: 0o600 });
@@ -85,7 +90,8 @@ async function readOutcomes(
   for await (const line of createInterface({ input: alertmanager.stderr })) {
     last = line;
     const outcome = parseOutcome(line);
-    if (outcome && !outcomes.has(outcome.receiver)) outcomes.set(outcome.receiver, outcome.error === undefined ? {} : { error: outcome.error });
+    if (outcome && !outcomes.has(outcome.receiver))
+      outcomes.set(outcome.receiver, outcome.error === undefined ? {} : { error: outcome.error });
     if (outcomes.size === count) return outcomes;
   }
   if (!alertmanager.killed) throw new Error(`Alertmanager ended: ${last}`);

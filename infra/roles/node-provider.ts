@@ -1,6 +1,6 @@
 import { ApplicationFailure } from '@temporalio/activity';
 import type { NodeProvider } from '../../activities/dayu/node-services.ts';
-import { callLauncher, type ControlRequestInput } from '../cluster/control.ts';
+import { type ControlRequestInput, callLauncher } from '../cluster/control.ts';
 import { clusterLayoutOf } from '../cluster/layout.ts';
 import { type ClusterCode, ClusterError } from '../errors.ts';
 import { exists } from '../exists.ts';

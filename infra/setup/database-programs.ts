@@ -5,7 +5,7 @@ import { RdsError } from '../../services/rds/contract.ts';
 import type { DatabasePrograms } from '../../services/rds/programs-contract.ts';
 import { installOnce } from './install-once.ts';
 import { onPath } from './on-path.ts';
-import { BUILDS_VARIABLE, suitableBuildIn, extensionsMissingIn, findBuild, installBuild } from './postgres-builds.ts';
+import { BUILDS_VARIABLE, extensionsMissingIn, findBuild, installBuild, suitableBuildIn } from './postgres-builds.ts';
 import { postgresUser } from './postgres-user.ts';
 import { findPython, pipInstall } from './python.ts';
 

@@ -89,7 +89,11 @@ export async function installBuild({ version, runAs }: BuildRequirements, presen
       'conda-forge',
       `postgresql=${spec}`,
     ];
-    const plan = await runInstaller([...create(join(await installationsDirectory(), 'trial'), String(version)), '--dry-run', '--json']).catch(() => {
+    const plan = await runInstaller([
+      ...create(join(await installationsDirectory(), 'trial'), String(version)),
+      '--dry-run',
+      '--json',
+    ]).catch(() => {
       throw new Error(`conda-forge has no such version, or can't be reached`);
     });
     const { LINK } = (JSON.parse(plan) as { actions: { LINK: { name: string; version: string }[] } }).actions;

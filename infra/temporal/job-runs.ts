@@ -11,7 +11,7 @@ import { dateAndPeriodOf, identityOf, type RunIdentity } from '../../services/fu
 import { type JobRecord, type JobRunsPort, jobRecordSchema, type LedgerRun } from '../../services/shennong/jobs-contract.ts';
 import { findSchedule, JOB_WORKFLOW_TYPE, type JobSchedule } from './job-schedules.ts';
 import { TERMINATION_REASON } from './paused-work.ts';
-import { workflowInputOf, OPEN_WORKFLOWS_QUERY, quotedForQuery } from './running-workflows.ts';
+import { OPEN_WORKFLOWS_QUERY, quotedForQuery, workflowInputOf } from './running-workflows.ts';
 
 const REPORT_WORKFLOW_TYPE = 'fuxiReport';
 /** Size of the input cache. A waiting job polls every few seconds, and the input of a run never changes. */

@@ -3,7 +3,7 @@ import { type Loop, startLoop } from '../../services/base/loop.ts';
 import { createMetrics } from '../../services/base/metrics.ts';
 import { listLiveNodes } from '../../services/keepers/client.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
-import { Keepers, purgeDatabase, DatabaseRecords } from '../../services/rds/client.ts';
+import { DatabaseRecords, Keepers, purgeDatabase } from '../../services/rds/client.ts';
 import { type Database, REMOVED_KEEP_MS } from '../../services/rds/contract.ts';
 import { primaryOf } from '../../services/rds/core/goals.ts';
 import { DATABASE_METRICS } from '../../services/rds/metrics.ts';

@@ -54,7 +54,11 @@ export const BUFFER_MAX = 1_000;
 export const isBufferFull = ({ described }: JobSchedule): boolean => Number(described.raw.info?.bufferSize ?? 0) >= BUFFER_MAX;
 
 /** Computes the effects of updating a schedule to this document. `kept` lists the skipped runs to store in its memo. */
-export async function planScheduleChange(client: Client, before: JobSchedule, document: Fields): Promise<ScheduleChange & { kept: SkippedRun[] }> {
+export async function planScheduleChange(
+  client: Client,
+  before: JobSchedule,
+  document: Fields,
+): Promise<ScheduleChange & { kept: SkippedRun[] }> {
   const nowMs = Date.now();
   const [old, timetable] = [timetableOf(before.document), timetableOf(document)];
   const lastMs = lastRunMs(before);

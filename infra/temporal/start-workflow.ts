@@ -7,7 +7,7 @@ import type { Client, WorkflowHandle, WorkflowHandleWithFirstExecutionRunId, Wor
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import type { Verb, VerbOptions } from '../cli/shared/verb.ts';
 import type { ClusterInfo } from '../cluster/cluster-file.ts';
-import { type Temporal, workflowRunUrl, withTemporal } from '../connect/temporal.ts';
+import { type Temporal, withTemporal, workflowRunUrl } from '../connect/temporal.ts';
 import { print, printJson, SilentFailure } from '../terminal/action.ts';
 import { describeFailure, explainFailure } from './failure.ts';
 import { lastProgress } from './follow-workflow.ts';

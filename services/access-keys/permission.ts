@@ -9,7 +9,8 @@ function refusalOf(caller: Caller, operation: string, resource: string): string 
   return caller === NOBODY ? undefined : caller.refusal(operation, resource);
 }
 
-export const isAllowed = (caller: Caller, operation: string, resource: string): boolean => refusalOf(caller, operation, resource) === undefined;
+export const isAllowed = (caller: Caller, operation: string, resource: string): boolean =>
+  refusalOf(caller, operation, resource) === undefined;
 
 /** Whether the caller has `admin` on every resource that the key can reach. */
 export const mayManageKey = (caller: Caller, { capabilities }: Pick<AccessKey, 'capabilities'>): boolean =>

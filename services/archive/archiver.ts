@@ -24,6 +24,7 @@ import { type QuietSince, quietSince } from './quiet.ts';
 import { answerRequests } from './requests.ts';
 import { expiredFiles, mergeSpans, spansOf } from './spans.ts';
 import {
+  formatTimestamp,
   isSameLogFile,
   MARKER,
   markerSchema,
@@ -35,7 +36,6 @@ import {
   removeSeries,
   type StoredSeries as Series,
   type SeriesIdentity,
-  formatTimestamp,
   storeLogFile,
   writeSeries,
 } from './stored-series.ts';

@@ -132,7 +132,9 @@ async function rebuild(sql: Sql, affected: postgres.Fragment, messagePrefix: str
   for (const { name } of found)
     await sql.unsafe(`set search_path = "$user", public; reindex index ${name}; reset search_path`).catch((cause) => {
       const advice = cause.code === '23505' ? '. Delete or change the rows that are equal' : '';
-      throw new ArchiveError('NotPossible', `${messagePrefix} the index ${name} cannot be rebuilt: ${messageOf(cause)}${advice}`, { cause });
+      throw new ArchiveError('NotPossible', `${messagePrefix} the index ${name} cannot be rebuilt: ${messageOf(cause)}${advice}`, {
+        cause,
+      });
     });
   return found.length;
 }

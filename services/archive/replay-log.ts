@@ -9,7 +9,7 @@ import { pipeline } from 'node:stream/promises';
 import type { BackupStore } from '../backup/contract.ts';
 import type { UserIds } from '../base/run-program.ts';
 import { isSegment, timelineOf } from './log-names.ts';
-import { type RecoveryTarget, findRecoveryTarget } from './recovery-target.ts';
+import { findRecoveryTarget, type RecoveryTarget } from './recovery-target.ts';
 import { ABSENT, answerRequests, REQUESTS_DIRECTORY, RESTORE_COMMAND } from './requests.ts';
 import type { Span } from './spans.ts';
 import { openLogFile } from './stored-series.ts';

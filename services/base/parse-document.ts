@@ -81,4 +81,5 @@ function refuseUnknownAlias(alias: Alias, document: Document, lines: LineCounter
   throw new Error(`*${alias.source} must be in quotes, as it begins with *, at line ${lines.linePos(alias.range![0]).line}`);
 }
 
-const lookalikeError = (lookalike: string, line: number): Error => new Error(`${lookalike} must be written ${ASCII[lookalike] ?? '"'} at line ${line}`);
+const lookalikeError = (lookalike: string, line: number): Error =>
+  new Error(`${lookalike} must be written ${ASCII[lookalike] ?? '"'} at line ${line}`);

@@ -21,7 +21,12 @@ export async function openTunnel<Reply>(socket: Duplex, call: StreamCall<TunnelM
   }
 }
 
-async function pipeBothWays(socket: Duplex, incoming: AsyncIterable<StreamMessage<TunnelMessage>>, send: Send, onSent: () => void): Promise<void> {
+async function pipeBothWays(
+  socket: Duplex,
+  incoming: AsyncIterable<StreamMessage<TunnelMessage>>,
+  send: Send,
+  onSent: () => void,
+): Promise<void> {
   socket.on('error', () => {}); // reads and writes report the error
   const sendAll = async (): Promise<void> => {
     for await (const chunk of socket.iterator({ destroyOnReturn: false })) await send({}, chunk as Buffer);

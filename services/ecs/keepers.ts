@@ -30,7 +30,8 @@ export class Keepers {
 
   /** A client for the guest's keeper on `node`; undefined if none is registered. */
   async of({ id, node }: OnNode): Promise<KeeperClient | undefined> {
-    const entry = node === undefined ? undefined : await this.#nuwa.get(`${DIRECTORY}/${keeperName(id, node)}`).catch(ignoreCodes('NoNode'));
+    const entry =
+      node === undefined ? undefined : await this.#nuwa.get(`${DIRECTORY}/${keeperName(id, node)}`).catch(ignoreCodes('NoNode'));
     return entry && this.#kuafu.service(keeperService, parseServiceInfo(entry.value).address);
   }
 

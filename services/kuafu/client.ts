@@ -347,7 +347,13 @@ class Client implements KuafuClient {
   }
 
   /** Waits for `work`, which other calls share, until this call's deadline at most. The work continues for the other calls. */
-  #awaitUntil<T>(work: Promise<T>, what: string, deadlineMs: number, signal: AbortSignal | undefined, timeoutMessage = 'no connection'): Promise<T> {
+  #awaitUntil<T>(
+    work: Promise<T>,
+    what: string,
+    deadlineMs: number,
+    signal: AbortSignal | undefined,
+    timeoutMessage = 'no connection',
+  ): Promise<T> {
     return new Promise((resolve, reject) => {
       const cleanUp = (): void => {
         this.#alarm.remove(deadline);

@@ -36,7 +36,10 @@ export function unavailableWhile(isOutage: (error: unknown) => boolean, dependen
         return await handle(request);
       } catch (error) {
         if (!isOutage(error)) throw error;
-        throw new KuafuError('Unavailable', `${dependency} is not available: ${messageOf(error)}`, { cause: error, details: { notRun: true } });
+        throw new KuafuError('Unavailable', `${dependency} is not available: ${messageOf(error)}`, {
+          cause: error,
+          details: { notRun: true },
+        });
       }
     };
 }

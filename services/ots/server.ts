@@ -44,7 +44,10 @@ export function startOts(
       for (const loop of loops) loop.wake();
     };
     const locationServices: LocationServices = { cluster, nuwa, host, own: { db: database.db, url: config.databaseUrl! }, log, pangu };
-    const location = await followLocation(locationServices, { countRefusal: (limit) => metrics.countRefusal(limit), onConnected: wakeWork });
+    const location = await followLocation(locationServices, {
+      countRefusal: (limit) => metrics.countRefusal(limit),
+      onConnected: wakeWork,
+    });
     closing(location.stop);
     const metrics = reportMetrics(
       {

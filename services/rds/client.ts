@@ -1,8 +1,8 @@
 /** Public interface of RDS for activities and the command line: records, keepers, passwords and backups of databases. */
-export { findSpan, backupStoreOf } from './backup-store.ts';
+export { backupStoreOf, findSpan } from './backup-store.ts';
 export { type KeeperClient, Keepers } from './keepers.ts';
 export { passwordOf, readKey } from './passwords.ts';
 export { purgeDatabase } from './purge.ts';
-export { deleteTree, DatabaseRecords } from './records.ts';
+export { DatabaseRecords, deleteTree } from './records.ts';
 export { rejectedParameters } from './rejected-parameters.ts';
 export { zookeeperAddresses } from './zookeeper.ts';

@@ -3,7 +3,7 @@ import { GUESTS_PATH, type NuwaClient } from '../nuwa/contract.ts';
 import type { PanguClient } from '../pangu/contract.ts';
 import { backupStoreOf } from './backup-store.ts';
 import { type Database, keyPath } from './contract.ts';
-import { deleteTree, DatabaseRecords } from './records.ts';
+import { DatabaseRecords, deleteTree } from './records.ts';
 
 /** Deletes a removed database's backups, Patroni's state (below GUESTS_PATH) and its key. The record goes last, so this can be retried. */
 export async function purgeDatabase({ nuwa, pangu }: { nuwa: NuwaClient; pangu: PanguClient }, database: Database): Promise<void> {

@@ -35,7 +35,10 @@ export interface AttemptOptions {
 }
 
 /** Proxies a request to one instance. Resolves when the response is complete or cut off, or with the failure if there was no response. */
-export function proxyRequest(pool: Pool, { method, path, headers, body, response, waiting }: AttemptOptions): Promise<AttemptFailure | undefined> {
+export function proxyRequest(
+  pool: Pool,
+  { method, path, headers, body, response, waiting }: AttemptOptions,
+): Promise<AttemptFailure | undefined> {
   return new Promise((resolve) => {
     // undici's types omit that a body can be an iterable.
     const options = { method, path, headers, body: (body ?? null) as Dispatcher.DispatchOptions['body'] };
@@ -56,7 +59,10 @@ class ResponseRelay implements Dispatcher.DispatchHandler, WaitingRequest {
   #isFrozen = false;
   #badAnswer: Error | undefined;
 
-  constructor({ response, body, waiting }: Pick<AttemptOptions, 'response' | 'body' | 'waiting'>, settle: (failure?: AttemptFailure) => void) {
+  constructor(
+    { response, body, waiting }: Pick<AttemptOptions, 'response' | 'body' | 'waiting'>,
+    settle: (failure?: AttemptFailure) => void,
+  ) {
     this.#response = response;
     this.#body = body;
     this.#waiting = waiting;

@@ -17,7 +17,11 @@ export const resetConnection = (socket: Socket): unknown => socket.resetAndDestr
  *
  * @returns when both connections have ended, or with the failure if the instance could not be reached
  */
-export async function forward(client: Socket, { host, port }: Instance, others: () => Iterable<Instance>): Promise<AttemptFailure | undefined> {
+export async function forward(
+  client: Socket,
+  { host, port }: Instance,
+  others: () => Iterable<Instance>,
+): Promise<AttemptFailure | undefined> {
   const upstream = connect({ host, port, ...TCP_OPTIONS });
   const leave = (): unknown => upstream.destroy(new Error('the client has left'));
   client.once('close', leave);

@@ -9,19 +9,19 @@ import type { Duplex } from 'node:stream';
 import type { Logger } from '../base/log.ts';
 import { statusClass } from '../base/measure-requests.ts';
 import { collectOnScrape, createMetrics } from '../base/metrics.ts';
-import { proxyRequest, type AttemptFailure, mayRepeat } from './attempt.ts';
+import { type AttemptFailure, mayRepeat, proxyRequest } from './attempt.ts';
 import { chooseInstance } from './core/choose.ts';
 import { requestHeaders } from './core/headers.ts';
 import { targetOf } from './core/host.ts';
-import { tcpTargetsOf, isNoLongerPrimary } from './core/primary.ts';
+import { isNoLongerPrimary, tcpTargetsOf } from './core/primary.ts';
 import { RecentResponses } from './core/recent-answers.ts';
 import type { Instance, Service, Services } from './core/services.ts';
 import { isForTables, TABLE_FRONTENDS } from './core/table-frontends.ts';
-import { resetConnection, forward } from './forward.ts';
+import { forward, resetConnection } from './forward.ts';
 import { FrozenDetector, type WaitingRequest } from './frozen.ts';
 import { ROUTER_METRICS } from './metrics.ts';
 import { Pools } from './pools.ts';
-import { answerProblem, BAD_REQUEST, invalidResponse, NO_SERVICE, noInstance, type Problem, connectionLost } from './problem.ts';
+import { answerProblem, BAD_REQUEST, connectionLost, invalidResponse, NO_SERVICE, noInstance, type Problem } from './problem.ts';
 import { ReplayableBody } from './replayable-body.ts';
 import { clientOf, hasBody, hasSeveralHosts, hostOf } from './request.ts';
 import { closingResponse, tunnel, type Upgrade } from './tunnel.ts';
@@ -120,7 +120,8 @@ export class Router {
     const delivery: Delivery = {
       isOver: () => response.destroyed,
       mayRepeat: (failure) => mayRepeat(request, failure, body),
-      send: (instance, waiting) => proxyRequest(this.#pools.to(instance), { method: request.method!, path, headers, body, response, waiting }),
+      send: (instance, waiting) =>
+        proxyRequest(this.#pools.to(instance), { method: request.method!, path, headers, body, response, waiting }),
     };
     const open = { delivery, startedMs };
     this.answers.open.add(open);

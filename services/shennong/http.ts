@@ -81,7 +81,13 @@ function createAuthorizer({ token, open = [] }: HttpOptions): Authorizer {
     open.includes((url ?? '/').split('?', 1)[0]!) || timingSafeEqual(digest(headers.authorization ?? ''), wanted);
 }
 
-async function handle(routes: Routes, isAuthorized: Authorizer, request: IncomingMessage, response: ServerResponse, log: Logger): Promise<void> {
+async function handle(
+  routes: Routes,
+  isAuthorized: Authorizer,
+  request: IncomingMessage,
+  response: ServerResponse,
+  log: Logger,
+): Promise<void> {
   const {
     status = 200,
     type,

@@ -6,7 +6,7 @@ import { collectOnScrape, type Metrics } from '../base/metrics.ts';
 import type { ServiceHandlers } from '../kuafu/contract.ts';
 import { sendMessages } from './background/send-messages.ts';
 import type { shennongService } from './contract.ts';
-import { forgetJobs, failedOrLateJobs, recordJob, usage } from './job-records.ts';
+import { failedOrLateJobs, forgetJobs, recordJob, usage } from './job-records.ts';
 import type { JOB_METHODS, JobRecord, JobRunsPort, UsageRow } from './jobs-contract.ts';
 import type { SHENNONG_METRICS } from './metrics.ts';
 import { createEndRecorder } from './record-ends.ts';

@@ -12,7 +12,7 @@ import { countingAudit, reportRevocations } from './report-metrics.ts';
 import { followRevocations } from './revocations/follower.ts';
 import { revoke as revokeAt } from './revocations/revoke.ts';
 import { NO_REVOCATIONS, type RevocationView } from './revocations/view.ts';
-import { type DelegateOptions, delegate as delegateAt, type KeyWithToken, type IssuedToken } from './tokens/delegate.ts';
+import { type DelegateOptions, delegate as delegateAt, type IssuedToken, type KeyWithToken } from './tokens/delegate.ts';
 
 export { authorityFiles } from './certificates/authority-files.ts';
 export type { HostFiles } from './certificates/host-files.ts';
@@ -58,7 +58,11 @@ export type { IssuedRecord } from './store.ts';
 export { decodeToken } from './tokens/decode-token.ts';
 
 /** Creates a token for another key with some of an identity's capabilities. Works offline. Errors: TokenWidened, InvalidCapability. */
-export function delegate(identity: KeyWithToken, options: DelegateOptions, clock: Pick<Clock, 'nowMs'> = systemClock): Promise<IssuedToken> {
+export function delegate(
+  identity: KeyWithToken,
+  options: DelegateOptions,
+  clock: Pick<Clock, 'nowMs'> = systemClock,
+): Promise<IssuedToken> {
   return delegateAt(identity, options, clock.nowMs());
 }
 

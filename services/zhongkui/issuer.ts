@@ -42,7 +42,9 @@ export async function issue({ cluster, keyPair, store }: Issuer, options: IssueO
     );
   const { notBeforeSeconds, expiresAtSeconds } = validityPeriod(nowMs, ttlMs);
   const id = newId();
-  const token = checkTokenLength(await signLink({ id, cluster, name, key: holder.x, capabilities, notBeforeSeconds, expiresAtSeconds }, keyPair));
+  const token = checkTokenLength(
+    await signLink({ id, cluster, name, key: holder.x, capabilities, notBeforeSeconds, expiresAtSeconds }, keyPair),
+  );
   const expiresAtMs = expiresAtSeconds * 1000;
   await store?.put({
     id,

@@ -110,7 +110,12 @@ export interface EnsuredIdentity {
  * one has another issuer, another name or other permissions, was revoked, is not valid yet, or has less than half of its lifetime left. A revoked key gets no new
  * token, so it is replaced by a new key. Call it before each start of a process.
  */
-export async function ensureIdentity(issuer: Issuer, file: string, wanted: Omit<IssueOptions, 'holder'>, nowMs: number): Promise<EnsuredIdentity> {
+export async function ensureIdentity(
+  issuer: Issuer,
+  file: string,
+  wanted: Omit<IssueOptions, 'holder'>,
+  nowMs: number,
+): Promise<EnsuredIdentity> {
   const found = await ensureKeyFile(file);
   const { fingerprint } = found.keyPair;
   const replaced = await isRevoked(issuer, fingerprint);

@@ -131,13 +131,17 @@ describe('dashboards', () => {
 
   it('ask only for metrics that a module declares', () => {
     const declared = declaredNames();
-    const asked = DASHBOARDS.flatMap((build) => queriesOf(build(DEFAULT_DASHBOARD_SETTINGS)).flatMap(({ expression }) => feitianNames(expression)));
+    const asked = DASHBOARDS.flatMap((build) =>
+      queriesOf(build(DEFAULT_DASHBOARD_SETTINGS)).flatMap(({ expression }) => feitianNames(expression)),
+    );
     expect(asked.length).toBeGreaterThan(80);
     expect(asked.filter((name) => !declared.has(name))).toEqual([]);
   });
 
   it('show every metric that a module declares', () => {
-    const texts = DASHBOARDS.flatMap((build) => queriesOf(build(DEFAULT_DASHBOARD_SETTINGS)).map(({ expression }) => expression)).join('\n');
+    const texts = DASHBOARDS.flatMap((build) => queriesOf(build(DEFAULT_DASHBOARD_SETTINGS)).map(({ expression }) => expression)).join(
+      '\n',
+    );
     const asked = new Set(feitianNames(texts));
     expect([...declaredNames()].filter((name) => !asked.has(name))).toEqual([]);
   });

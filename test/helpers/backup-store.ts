@@ -5,7 +5,7 @@ import { vi } from 'vitest';
 import { storeFile, storeLines, writeJson } from '../../services/backup/client.ts';
 import type { BackupStore } from '../../services/backup/contract.ts';
 import type { ChunkStepRecord, Parts, StoredFile } from '../../services/backup/core/manifest.ts';
-import { partFile, chunkStepPart } from '../../services/backup/core/sets.ts';
+import { chunkStepPart, partFile } from '../../services/backup/core/sets.ts';
 import { S3Server } from './s3-server.ts';
 
 export const STORE_KINDS = ['a directory', 'object storage'] as const;

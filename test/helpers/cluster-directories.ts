@@ -2,9 +2,9 @@ import { mkdtemp, readdir, readFile, readlink, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { deleteClusterData, stopCluster } from '../../infra/cluster/launch.ts';
+import { type LauncherRecord, readLauncherRecord } from '../../infra/cluster/launcher-record.ts';
 import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { isPortFree, isReservedElsewhere } from '../../infra/cluster/ports.ts';
-import { type LauncherRecord, readLauncherRecord } from '../../infra/cluster/launcher-record.ts';
 import { isSameProcess } from '../../services/base/process.ts';
 
 const made: string[] = [];

@@ -1,4 +1,4 @@
-import { type DiskCalls, toDiskError, nodeDisk } from '../../services/pangu/chunk/disk.ts';
+import { type DiskCalls, nodeDisk, toDiskError } from '../../services/pangu/chunk/disk.ts';
 
 type Call = 'openFile' | 'createFile' | 'pread' | 'pwrite' | 'fdatasync' | 'fsync' | 'ftruncate';
 

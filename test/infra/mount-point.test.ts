@@ -2,8 +2,13 @@ import { mkdir, mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { listDirectory, isMountPoint } from '../../infra/cluster/mount-point.ts';
-import { finishInterruptedMove, installData, RESTORED_DATABASE_DIR, replaceMountContents } from '../../infra/cluster/postgres-data-directory.ts';
+import { isMountPoint, listDirectory } from '../../infra/cluster/mount-point.ts';
+import {
+  finishInterruptedMove,
+  installData,
+  RESTORED_DATABASE_DIR,
+  replaceMountContents,
+} from '../../infra/cluster/postgres-data-directory.ts';
 import { removeTree } from '../../infra/cluster/remove-tree.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { lacksMounts } from '../helpers/requirements.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { groupTable, type ServerAnswer, unavailableReason, viewAsJson, groupViewOf } from '../../infra/connect/nuwa-group.ts';
+import { groupTable, groupViewOf, type ServerAnswer, unavailableReason, viewAsJson } from '../../infra/connect/nuwa-group.ts';
 import type { ServerStatus } from '../../services/nuwa/contract.ts';
 
 const MEMBERS = ['nuwa-1', 'nuwa-2', 'nuwa-3'].map((id) => ({ id, address: `tcp://${id}:7`, role: 'voter' as const }));

@@ -214,7 +214,13 @@ describe('the shape of a cluster', () => {
   });
 
   test('spreads nodes over racks as evenly as may be', () => {
-    expect(resolveClusterOptions({ nodes: 5, racks: 3 }).nodes.map(({ rack }) => rack)).toEqual(['rack-a', 'rack-a', 'rack-b', 'rack-b', 'rack-c']);
+    expect(resolveClusterOptions({ nodes: 5, racks: 3 }).nodes.map(({ rack }) => rack)).toEqual([
+      'rack-a',
+      'rack-a',
+      'rack-b',
+      'rack-b',
+      'rack-c',
+    ]);
     expect(resolveClusterOptions({ nodes: 1 }).nodes).toEqual([{ id: 'node-1', rack: 'rack-a' }]);
   });
 

@@ -33,7 +33,7 @@ import { describeChange, oneLine, rolloutDetails } from '../../services/dayu/cor
 import { withoutInstances } from '../../services/dayu/core/instances.ts';
 import { plan } from '../../services/dayu/core/planner.ts';
 import { gateChecksResponses, parseRollout } from '../../services/dayu/core/rollout.ts';
-import { RolloutState, type Interruption } from '../../services/dayu/core/rollout-state.ts';
+import { type Interruption, RolloutState } from '../../services/dayu/core/rollout-state.ts';
 import { ROLLOUT_METRICS } from '../../services/dayu/metrics.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { rootCauseOf } from '../root-cause.ts';
@@ -276,12 +276,16 @@ class RolloutRun {
   async #watch(wave: number): Promise<void> {
     const { bakeMs } = this.#rollout.gate;
     const { application } = this.#rollout;
-    const responseCheck = gateChecksResponses(this.#rollout, this.#facts!) ? { rolloutMs: Date.now() - this.state.progress().startedAtMs } : {};
+    const responseCheck = gateChecksResponses(this.#rollout, this.#facts!)
+      ? { rolloutMs: Date.now() - this.state.progress().startedAtMs }
+      : {};
     const scope = new CancellationScope({ cancellable: true, parent: this.#interruptible });
     const watch = async (node: string): Promise<void> => {
       const summary = `${this.state.waveName(wave)}, ${node}: healthy for ${bakeMs / 1000} s`;
       try {
-        const instances = await activitiesOnNode(node).observe.executeWithOptions({ summary }, [{ application, ms: bakeMs, ...responseCheck }]);
+        const instances = await activitiesOnNode(node).observe.executeWithOptions({ summary }, [
+          { application, ms: bakeMs, ...responseCheck },
+        ]);
         this.state.noteAnswers(node, instances);
       } catch (error) {
         if (!isCancellation(error)) this.state.becomeFailed(node, describeAgentFailure(node, error));

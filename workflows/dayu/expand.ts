@@ -77,7 +77,7 @@ class ExpandRun {
     this.#run.show(id, { state: 'joined' });
   }
 
-  /** Only for runs that began before the workflow patch PANGU_MOVES, since which a child workflow moves the replicas. */
+  /** Only for runs that began before the workflow patch PANGU_MOVES_PATCH, since which a child workflow moves the replicas. */
   async #balance({ id }: Node): Promise<void> {
     this.#run.show(id, { state: 'balancing' });
     for (let step = 0, done = false; !done; step++) {

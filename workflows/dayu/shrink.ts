@@ -33,7 +33,7 @@ class ShrinkRun {
   readonly #state: NodesState;
   readonly #holder = { workflowId: workflowInfo().workflowId, runId: workflowInfo().runId };
   #facts: ShrinkFacts | undefined;
-  /** Whether a Pangu child workflow moves the replicas; see PANGU_MOVES. */
+  /** Whether a Pangu child workflow moves the replicas; see PANGU_MOVES_PATCH. */
   #byPangu = false;
 
   constructor(shrink: Shrink) {
@@ -61,7 +61,8 @@ class ShrinkRun {
       return await work.main(main, { undo, cancelled: 'cancelled; the nodes stay' });
     } finally {
       await CancellationScope.nonCancellable(async () => {
-        if (this.#facts) await shortActivities.endShrink.executeWithOptions({ summary: 'release the shrink lock' }, [{ holder: this.#holder }]);
+        if (this.#facts)
+          await shortActivities.endShrink.executeWithOptions({ summary: 'release the shrink lock' }, [{ holder: this.#holder }]);
       });
     }
   }

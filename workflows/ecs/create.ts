@@ -48,7 +48,9 @@ async function plan({ step, user }: KeeperRun, create: Create, origin: Origin) {
 
   const names = namesOf(create);
   const wanted = { count: names.length, cpu, memoryMiB };
-  const probed = await probeNodes((await quickActivity.findMachineRoom.executeWithOptions({ summary: 'find free capacity' }, [wanted])).nodes);
+  const probed = await probeNodes(
+    (await quickActivity.findMachineRoom.executeWithOptions({ summary: 'find free capacity' }, [wanted])).nodes,
+  );
   const { engine, nodes } = placeGuests(probed, { ...wanted, engines, siblings: [] });
   if (engine === 'emulation')
     step(`the processor is emulated, so the VM is slow and boots in minutes. ${whatIsMissing(probed, engines.slice(0, -1))}`);

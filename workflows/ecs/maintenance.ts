@@ -5,7 +5,7 @@ import { FAILOVER_FAILED, maintenanceFor } from '../../services/ecs/core/mainten
 import { type GuestResult, guestOnlySchema } from '../../services/ecs/work-contract.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import { type GuestSteps, withGuest } from './guest-steps.ts';
-import { migrateLive, finishMigration } from './migrate.ts';
+import { finishMigration, migrateLive } from './migrate.ts';
 
 /** Temporal patch id. Before this patch, a failover whose keeper did not start was not repeated. */
 const RETRIES_BOOT = 'care-retries-boot';

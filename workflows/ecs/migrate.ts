@@ -2,7 +2,7 @@
 import { CancellationScope } from '@temporalio/workflow';
 import { EcsError } from '../../services/ecs/contract.ts';
 import { type GuestResult, migrateSchema } from '../../services/ecs/work-contract.ts';
-import { type ObservedGuest, type GuestSteps, withGuest } from './guest-steps.ts';
+import { type GuestSteps, type ObservedGuest, withGuest } from './guest-steps.ts';
 import { longActivity } from './run.ts';
 
 export function ecsMigrate(document: unknown): Promise<GuestResult> {

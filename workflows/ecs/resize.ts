@@ -26,7 +26,9 @@ export function ecsResize(document: unknown): Promise<GuestResult> {
 
     await steps.enlarge(size);
     if (!isRunning || resize.diskBytes === undefined) return summary;
-    const problem = await longActivity.growMachineDisk.executeWithOptions(steps.step('grow the disk and the root file system'), [steps.guest]);
+    const problem = await longActivity.growMachineDisk.executeWithOptions(steps.step('grow the disk and the root file system'), [
+      steps.guest,
+    ]);
     if (problem)
       throw new EcsError('GuestFailed', `${summary}, but its root file system has not grown (${problem}). It grows at the next boot`);
     return summary;

@@ -17,7 +17,8 @@ export function ecsRule(document: unknown): Promise<GuestResult> {
       beside: overlapping,
       silent: unconfirmed,
     } = await longActivity.changeMachineRule.executeWithOptions(steps.step('record the rule'), [rule]);
-    const unconfirmedNote = unconfirmed.length > 0 ? `. This is not in force yet for ${unconfirmed.join(', ')}, whose keeper does not answer` : '';
+    const unconfirmedNote =
+      unconfirmed.length > 0 ? `. This is not in force yet for ${unconfirmed.join(', ')}, whose keeper does not answer` : '';
     if (!allow) {
       const ended = hadRule ? `the rule for ${source} to ${target} has ended` : `there is no rule for ${source} to ${target}`;
       if (overlapping.length > 0)

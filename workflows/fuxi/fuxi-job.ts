@@ -16,7 +16,7 @@ import { withStages } from '../../services/fuxi/core/task-stages.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { cleanUp, correctedDocument, jobFailureOf } from './job-end.ts';
 import { setJobHandlers } from './job-handlers.ts';
-import { JobRun, JOB_ACTIVITY_OPTIONS } from './job-run.ts';
+import { JOB_ACTIVITY_OPTIONS, JobRun } from './job-run.ts';
 import { resolveJobStart } from './job-start.ts';
 import { waitForPrerequisites, watchDeadline } from './job-times.ts';
 import { beginCountingJob, countMetric } from './metrics.ts';

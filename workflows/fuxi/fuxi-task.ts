@@ -29,7 +29,10 @@ import {
   type TaskRunResult,
 } from './task-master-runner.ts';
 
-const READ_OPTIONS = { startToCloseTimeout: '1 minute', retry: { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' } } as const;
+const READ_OPTIONS = {
+  startToCloseTimeout: '1 minute',
+  retry: { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' },
+} as const;
 
 export async function fuxiTask(given: TaskMasterRunnerInput): Promise<TaskRunResult> {
   beginCountingTask();

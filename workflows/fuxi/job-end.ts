@@ -5,7 +5,7 @@ import { sharedCopyDestinations } from '../../services/fuxi/core/copy-task.ts';
 import type { FinishedTasks } from '../../services/fuxi/core/planned-job.ts';
 import { usageOf } from '../../services/fuxi/core/usage.ts';
 import { rootCauseOf, rootFailureOf } from '../root-cause.ts';
-import { type JobRun, JOB_ACTIVITY_OPTIONS } from './job-run.ts';
+import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
 import { jobRecordOf, startReport } from './job-times.ts';
 import { countMetric } from './metrics.ts';
 import { runStep } from './short-steps.ts';
@@ -45,9 +45,14 @@ export async function cleanUp(run: JobRun, masters: TaskMasters, failure: unknow
   const record = jobRecordOf(run.document, { outcome, atMs: Date.now(), reason: progress.failure ?? '', usage });
   const input = { runId, ...(copies.length > 0 ? { copies } : {}), ...keptForRetry, ...(willRestart ? {} : { record }) };
   const summary = `remove the job's private files${failed ? ', except for those of finished tasks' : ''}`;
-  const cleaned = await runStep(run.shortSteps, JOB_ACTIVITY_OPTIONS, (steps) => steps.cleanupJob.executeWithOptions({ summary }, [input]), {
-    turns: run.turns,
-  });
+  const cleaned = await runStep(
+    run.shortSteps,
+    JOB_ACTIVITY_OPTIONS,
+    (steps) => steps.cleanupJob.executeWithOptions({ summary }, [input]),
+    {
+      turns: run.turns,
+    },
+  );
   await Promise.all(masters.givingBack);
   if (cleaned?.isUnrecorded) await startReport(record, ParentClosePolicy.ABANDON);
 }

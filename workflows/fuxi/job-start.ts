@@ -79,5 +79,7 @@ async function findEarlierDuplicate(document: Fields): Promise<string | undefine
   if (firstMs === undefined || !workflowId.endsWith(suffix) || !runsOncePerDate(fields)) return undefined;
   const earlierId = workflowId.slice(0, -suffix.length) + suffixOf(firstMs);
   const summary = 'look for a run for the same local time';
-  return (await runStep(true, READ_OPTIONS, (steps) => steps.hasStarted.executeWithOptions({ summary }, [earlierId]))) ? earlierId : undefined;
+  return (await runStep(true, READ_OPTIONS, (steps) => steps.hasStarted.executeWithOptions({ summary }, [earlierId])))
+    ? earlierId
+    : undefined;
 }

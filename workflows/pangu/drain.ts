@@ -42,7 +42,9 @@ export async function panguDrain(document: unknown): Promise<WorkResult> {
     if (!run.state.plan) return;
     // A node that has failed meanwhile must not block this. It keeps its draining state until an administrator changes it.
     const options = (node: string) => ({ summary: `${node} accepts new data again`, retry: { maximumAttempts: UNDO_TRIES } });
-    await Promise.allSettled(liveNodes().map((node) => shortActivities.setDraining.executeWithOptions(options(node), [{ node, draining: false }])));
+    await Promise.allSettled(
+      liveNodes().map((node) => shortActivities.setDraining.executeWithOptions(options(node), [{ node, draining: false }])),
+    );
   };
   return run.main(body, { undo });
 }

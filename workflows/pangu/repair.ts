@@ -15,7 +15,8 @@ const IDLE_MS = 5_000;
 export async function panguRepair(document: unknown): Promise<WorkResult> {
   const run = new WorkRun('repair', document);
   const { workflowId: holder } = workflowInfo();
-  const claim = (forMs: number, summary: string): Promise<void> => shortActivities.claimRepair.executeWithOptions({ summary }, [{ holder, forMs }]);
+  const claim = (forMs: number, summary: string): Promise<void> =>
+    shortActivities.claimRepair.executeWithOptions({ summary }, [{ holder, forMs }]);
 
   const body = async (): Promise<'done' | 'incomplete'> => {
     for (let idle = 0, count = 1; ; count++) {

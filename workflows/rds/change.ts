@@ -1,18 +1,18 @@
 /** Workflows that change a database's size, settings, users or nodes (checking all they can first), or switch its primary. */
 import { patched } from '@temporalio/workflow';
 import {
+  type ChangeableSettings,
+  changeableSettingsOf,
   changedParameterNames,
   needsNewKeepers,
   programsNeededBy,
-  type ChangeableSettings,
-  changeableSettingsOf,
   startsPoolingReplication,
   stayingNodes,
 } from '../../services/rds/core/change.ts';
 import { changeSchema, type DatabaseResult, switchoverSchema } from '../../services/rds/work-contract.ts';
 import { orUndo } from '../keepers/steps.ts';
-import { noteRebuild, prepareMove, requirePrimary, recoverInterrupted, restartAll, switchTo } from './switchover-steps.ts';
-import { type DatabaseRun, type ObservedDatabase, failure, checksBeforeMoves, longActivity, quickActivity, withDatabase } from './run.ts';
+import { checksBeforeMoves, type DatabaseRun, failure, longActivity, type ObservedDatabase, quickActivity, withDatabase } from './run.ts';
+import { noteRebuild, prepareMove, recoverInterrupted, requirePrimary, restartAll, switchTo } from './switchover-steps.ts';
 
 export function rdsChange(document: unknown): Promise<DatabaseResult> {
   return withDatabase(changeSchema, document, async (run, change) => {
@@ -34,7 +34,9 @@ export function rdsChange(document: unknown): Promise<DatabaseResult> {
     };
     const newKeepers = needsNewKeepers(before, after);
     const added =
-      movesNodes || newKeepers ? await quickActivity.chooseDatabaseNodes.executeWithOptions({ summary: 'find free capacity' }, [wanted]) : [];
+      movesNodes || newKeepers
+        ? await quickActivity.chooseDatabaseNodes.executeWithOptions({ summary: 'find free capacity' }, [wanted])
+        : [];
     const isReplicated = database.isReplicated || added.length > 0;
     let extensions: string[] = [];
     if (added.length > 0 && checksBeforeMoves()) {

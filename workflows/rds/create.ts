@@ -5,7 +5,7 @@ import { type Draft, emptyDraft } from '../../services/rds/core/new-database.ts'
 import { createSchema, type DatabaseResult, restoreSchema } from '../../services/rds/work-contract.ts';
 import { activitiesOnNode } from '../dayu/agent-requests.ts';
 import { orUndo } from '../keepers/steps.ts';
-import { type DatabaseRun, failure, checksBeforeMoves, longActivity, quickActivity, withDatabase } from './run.ts';
+import { checksBeforeMoves, type DatabaseRun, failure, longActivity, quickActivity, withDatabase } from './run.ts';
 
 export function rdsCreate(document: unknown): Promise<DatabaseResult> {
   return withDatabase(createSchema, document, async (run, create) => {
@@ -61,6 +61,8 @@ async function provision(run: DatabaseRun, planned: Draft): Promise<string> {
   };
   return await orUndo(start, async () => {
     await run.release(nodes, await run.readFacts());
-    await longActivity.endDatabase.executeWithOptions({ summary: 'remove what was made' }, [{ database: run.database, keepsBackups: false }]);
+    await longActivity.endDatabase.executeWithOptions({ summary: 'remove what was made' }, [
+      { database: run.database, keepsBackups: false },
+    ]);
   });
 }

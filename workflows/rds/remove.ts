@@ -3,7 +3,7 @@ import { CancellationScope, isCancellation } from '@temporalio/workflow';
 import { REMOVED_KEEP_MS } from '../../services/rds/contract.ts';
 import { type DatabaseResult, removeSchema } from '../../services/rds/work-contract.ts';
 import { rootCauseOf } from '../root-cause.ts';
-import { type DatabaseRun, type ObservedDatabase, failure, longActivity, withDatabase } from './run.ts';
+import { type DatabaseRun, failure, longActivity, type ObservedDatabase, withDatabase } from './run.ts';
 
 export function rdsRemove(document: unknown): Promise<DatabaseResult> {
   return withDatabase(removeSchema, document, async (run, { force }) => {

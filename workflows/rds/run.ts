@@ -64,7 +64,9 @@ export class DatabaseRun extends KeeperRun {
   }
 
   async inspect(): Promise<Inspections> {
-    return checksBeforeMoves() ? await longActivity.inspectDatabase.executeWithOptions({ summary: 'ask what the database uses' }, [this.database]) : {};
+    return checksBeforeMoves()
+      ? await longActivity.inspectDatabase.executeWithOptions({ summary: 'ask what the database uses' }, [this.database])
+      : {};
   }
 
   /** Adds the keepers' notes on a restore or an upgrade to the result. */

@@ -1,7 +1,7 @@
 /** RDS workflow steps for switchovers and rolling restarts. An inspection lists what an instance's data uses, such as extensions and slots. */
 import { changedCollations, notesOnRebuild } from '../../services/rds/core/build-mismatch.ts';
 import { orUndo } from '../keepers/steps.ts';
-import { type DatabaseRun, type ObservedDatabase, failure, checksBeforeMoves, type Inspections, longActivity } from './run.ts';
+import { checksBeforeMoves, type DatabaseRun, failure, type Inspections, longActivity, type ObservedDatabase } from './run.ts';
 
 /** Run before other changes: reverts what an interrupted workflow has left in the database's record, and starts missing keepers. */
 export async function recoverInterrupted(run: DatabaseRun): Promise<ObservedDatabase> {
@@ -139,7 +139,9 @@ export async function restartAll(run: DatabaseRun): Promise<void> {
 async function restartWhereNeeded(run: DatabaseRun, nodes: readonly string[]): Promise<void> {
   const { primary, needRestart } = await run.readFacts();
   for (const node of [...needRestart.filter((each) => each === primary), ...needRestart.filter((each) => each !== primary)]) {
-    await longActivity.restartDatabaseIfNeeded.executeWithOptions(run.step(`restart Postgres on ${node}`), [{ database: run.database, node }]);
+    await longActivity.restartDatabaseIfNeeded.executeWithOptions(run.step(`restart Postgres on ${node}`), [
+      { database: run.database, node },
+    ]);
     await run.untilReady(nodes);
   }
 }

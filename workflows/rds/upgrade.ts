@@ -14,8 +14,17 @@ import { programsNeededBy } from '../../services/rds/core/change.ts';
 import { type DatabaseResult, upgradeSchema } from '../../services/rds/work-contract.ts';
 import { orUndo } from '../keepers/steps.ts';
 import { rootCauseOf } from '../root-cause.ts';
-import { noteRebuild, prepareMove, requirePrimary, recoverInterrupted, restartAll } from './switchover-steps.ts';
-import { type DatabaseRun, type ObservedDatabase, failure, checksBeforeMoves, type Inspections, longActivity, quickActivity, withDatabase } from './run.ts';
+import {
+  checksBeforeMoves,
+  type DatabaseRun,
+  failure,
+  type Inspections,
+  longActivity,
+  type ObservedDatabase,
+  quickActivity,
+  withDatabase,
+} from './run.ts';
+import { noteRebuild, prepareMove, recoverInterrupted, requirePrimary, restartAll } from './switchover-steps.ts';
 
 export function rdsUpgrade(document: unknown): Promise<DatabaseResult> {
   return withDatabase(upgradeSchema, document, async (run, { version }) => {

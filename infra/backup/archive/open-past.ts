@@ -28,7 +28,10 @@ export async function removeAbandonedCopies(directory: string): Promise<void> {
 }
 
 /** The copy is stored in `directory` if the Postgres user can enter it, and otherwise next to its socket, in a directory open to other users. */
-export async function openDatabaseAtTime(directory: string, { span, moment, user, database, ...request }: OpenReplayRequest): Promise<OpenDatabase> {
+export async function openDatabaseAtTime(
+  directory: string,
+  { span, moment, user, database, ...request }: OpenReplayRequest,
+): Promise<OpenDatabase> {
   const closers = new Closers();
   const isFull = new AbortController();
   const signal = AbortSignal.any([request.signal, isFull.signal]);

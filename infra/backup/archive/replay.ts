@@ -44,7 +44,11 @@ export async function replayClusterWal(options: ReplayOptions): Promise<number |
   }
 }
 
-async function runRecovery({ home, log }: ReplayOptions, socketDir: string, recovery: Readonly<Record<string, string>>): Promise<number | undefined> {
+async function runRecovery(
+  { home, log }: ReplayOptions,
+  socketDir: string,
+  recovery: Readonly<Record<string, string>>,
+): Promise<number | undefined> {
   const { size } = await stat(log).catch(() => ({ size: 0 }));
   const socketOnly = { listen_addresses: '', unix_socket_directories: socketDir, hba_file: join(socketDir, 'hba.conf') };
   const settings = { ...socketOnly, max_logical_replication_workers: '0', ...recovery };

@@ -18,11 +18,13 @@ import type { BackupStore } from '../../../services/backup/contract.ts';
 import { lockHolder } from '../../../services/base/file-lock.ts';
 import { quantity } from '../../../services/base/units.ts';
 import { acceptPartsAtNextStart } from '../../cluster/check-parts.ts';
+import { readLauncherRecord } from '../../cluster/launcher-record.ts';
 import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { ensurePasswordFile } from '../../cluster/password-file.ts';
 import type { PostgresHome } from '../../cluster/postgres.ts';
 import {
   finishInterruptedMove,
+  moveBackTempPath,
   movePostgresData,
   movePostgresDataBack,
   oldDatabaseName,
@@ -31,9 +33,7 @@ import {
   replaceMountContents,
   resolveDataDirectory,
   restoreWorkDirectory,
-  moveBackTempPath,
 } from '../../cluster/postgres-data-directory.ts';
-import { readLauncherRecord } from '../../cluster/launcher-record.ts';
 import { postgresPrograms } from '../../setup/postgres.ts';
 import { formatTime } from '../../terminal/units.ts';
 import { replayClusterWal } from './replay.ts';
@@ -103,7 +103,8 @@ export async function restoreToPointInTime(options: PointInTimeOptions): Promise
     acceptPartsAtNextStart(clusterLayoutOf(clusterDir), ['postgres']);
     await movePostgresDataBack(restoring);
     await movePostgresData(restoring, restored);
-    const before = workDir === path ? await replaceMountContents(path, oldDatabaseName(Date.now())) : await replaceDirectory(restored, path);
+    const before =
+      workDir === path ? await replaceMountContents(path, oldDatabaseName(Date.now())) : await replaceDirectory(restored, path);
     return { ...(lastTransactionMs === undefined ? {} : { lastTransactionMs }), ...(before ? { before } : {}) };
   } finally {
     await discard(restoring);

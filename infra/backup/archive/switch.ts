@@ -9,7 +9,7 @@ import type { StartedCluster } from '../../cluster/start.ts';
 import type { Supervisor } from '../../cluster/supervisor.ts';
 import { ClusterError } from '../../errors.ts';
 import { ARCHIVER } from './archiver-process.ts';
-import { readArchiveSettings, archiveSettingsFile, writeArchiveSettings } from './settings.ts';
+import { archiveSettingsFile, readArchiveSettings, writeArchiveSettings } from './settings.ts';
 import { archiveStatusFile } from './status.ts';
 
 export interface ArchivedCluster {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { Application } from '../../../services/dayu/contract.ts';
-import { withClusterConnection, type ClusterConnection, onCluster } from '../../connect/cluster.ts';
+import { type ClusterConnection, onCluster, withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf, instancesOf } from '../../connect/dayu.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { action, print, printJson, say } from '../../terminal/action.ts';

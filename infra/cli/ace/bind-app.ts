@@ -1,10 +1,10 @@
 /** `feitian app bind`: puts the address of a database or service into a variable of an app. It is the router's, so it survives instance moves. */
-import { hasCode, messageOf, ignoreCodes } from '../../../services/base/errors.ts';
+import { hasCode, ignoreCodes, messageOf } from '../../../services/base/errors.ts';
 import { DatabaseRecords } from '../../../services/rds/client.ts';
-import { withClusterConnection, type ClusterConnection } from '../../connect/cluster.ts';
+import { type ClusterConnection, withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
 import { print, printJson } from '../../terminal/action.ts';
-import { databaseLogin, connectionUrl } from '../rds/address.ts';
+import { connectionUrl, databaseLogin } from '../rds/address.ts';
 import type { VerbOptions } from '../shared/verb.ts';
 import { changeVariables, restartWithVariables } from './change-variables.ts';
 import { appUrl, requireApp } from './existing-app.ts';

@@ -11,7 +11,7 @@ import { type Application, applicationName, type Descriptor, healthPath } from '
 import { DESCRIPTOR_NAME } from '../../../services/dayu/package/read-descriptor.ts';
 import { FEITIAN_QUEUE, SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
-import { withClusterConnection, usePangu } from '../../connect/cluster.ts';
+import { usePangu, withClusterConnection } from '../../connect/cluster.ts';
 import { instancesOf } from '../../connect/dayu.ts';
 import { commandIdentity } from '../../connect/identity.ts';
 import { withTemporal } from '../../connect/temporal.ts';

@@ -24,7 +24,8 @@ export function pausedProblems({ schedules, workflows }: PausedWork, dir: string
   const ofSchedules = schedules.map((schedule) => {
     const job = jobNameOfSchedule(schedule);
     const resume = job === undefined ? ['restored', 'resume', schedule.scheduleId] : ['job', 'schedules', 'resume', job];
-    const precondition = schedule.workflowType === BACKUP_WORKFLOW ? 'take over the backup store (feitian backup STORE --take-over), then ' : '';
+    const precondition =
+      schedule.workflowType === BACKUP_WORKFLOW ? 'take over the backup store (feitian backup STORE --take-over), then ' : '';
     return {
       problem: `the schedule ${job === undefined ? schedule.scheduleId : `of ${job}`} is paused since the restore`,
       advice: `if the original is gone, ${precondition}resume it: ${command(dir, ...resume)}`,

@@ -73,6 +73,7 @@ async function runningJobs(dir: string): Promise<string[]> {
 }
 
 function describeDeleted(directory: string, otherFiles: readonly string[]): string {
-  if (otherFiles.length > 0) return `removed the cluster from ${directory}, which also has other files: ${otherFiles.slice(0, 5).join(', ')}`;
+  if (otherFiles.length > 0)
+    return `removed the cluster from ${directory}, which also has other files: ${otherFiles.slice(0, 5).join(', ')}`;
   return existsSync(directory) ? `${directory} has no data of a cluster any more` : `removed ${directory}`;
 }

@@ -16,7 +16,10 @@ const EFFECT_IF_MISSING: Partial<Record<RoleName, string>> = {
 };
 
 /** Checks a multi-host cluster, which has no launcher (the supervisor of a local one) to ask. @returns one line per missing process, with advice */
-export async function describeMissingProcesses({ cluster, nuwa }: ClusterConnection, processes: readonly RegisteredProcess[]): Promise<string[]> {
+export async function describeMissingProcesses(
+  { cluster, nuwa }: ClusterConnection,
+  processes: readonly RegisteredProcess[],
+): Promise<string[]> {
   const runs = (role: string, node?: string): boolean =>
     processes.some((each) => each.roles.includes(role) && (node === undefined || each.node === node));
   const needed = {

@@ -8,7 +8,7 @@ import { ALIASES, ALL_SETTINGS, spellingsOf } from '../../settings.ts';
 import { roleUnit, type Unit } from '../../systemd/units.ts';
 import { action, UsageError } from '../../terminal/action.ts';
 import { runRoles } from './run-roles.ts';
-import { printOrInstall, type SystemdFlags, collectUnitInputs, checkUserAndPaths, withSystemdOptions } from './systemd.ts';
+import { checkUserAndPaths, collectUnitInputs, printOrInstall, type SystemdFlags, withSystemdOptions } from './systemd.ts';
 
 /** After this time a role is considered stuck. Exit before a supervisor would kill the process. */
 const STOP_MS_MAX = 10_000;

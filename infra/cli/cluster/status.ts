@@ -2,14 +2,14 @@ import type { Command } from 'commander';
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { isSameProcess } from '../../../services/base/process.ts';
 import { attachCluster, type ClusterHandle, type ClusterInfo, type ClusterStatus, type ProcessStatus } from '../../cluster/launch.ts';
+import { readLauncherRecord } from '../../cluster/launcher-record.ts';
 import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { processName } from '../../cluster/process-run.ts';
-import { readLauncherRecord } from '../../cluster/launcher-record.ts';
 import { type RegisteredProcess, registeredProcesses } from '../../cluster/registered-processes.ts';
 import { hasHandWrittenClusterFile } from '../../cluster/written-by-hand.ts';
-import { withClusterConnection, type ClusterConnection } from '../../connect/cluster.ts';
+import { type ClusterConnection, withClusterConnection } from '../../connect/cluster.ts';
 import { commandIdentity } from '../../connect/identity.ts';
-import { askNuwaServers, type GroupView, viewAsJson, groupViewOf } from '../../connect/nuwa-group.ts';
+import { askNuwaServers, type GroupView, groupViewOf, viewAsJson } from '../../connect/nuwa-group.ts';
 import { asAddress, withDirectRpc } from '../../connect/nuwa-servers.ts';
 import { withNpxPrefix } from '../../terminal/action.ts';
 import { colors as pc } from '../../terminal/colors.ts';
@@ -37,7 +37,8 @@ async function status({ dir }: VerbOptions) {
   const cluster = await attachCluster(dir);
   const { info } = cluster;
   const launcherStatus = hasHandWrittenClusterFile(cluster.dir) ? EXTERNAL_STATUS : await askLauncher(cluster);
-  const renewAdvice = launcherStatus === EXTERNAL_STATUS ? 'feitian key roles, then copy the files to their hosts' : 'feitian down, feitian up';
+  const renewAdvice =
+    launcherStatus === EXTERNAL_STATUS ? 'feitian key roles, then copy the files to their hosts' : 'feitian down, feitian up';
   const { invalidatedIdentities, revokedIssuer } = await import('../zhongkui/issuer-guard.ts');
   const { ADMIN } = await import('../../../services/zhongkui/client.ts');
   const revoked = await revokedIssuer(clusterLayoutOf(dir).keys, Date.now());
@@ -74,7 +75,10 @@ async function status({ dir }: VerbOptions) {
 }
 
 /** Finds the processes and services that should run but do not. `registered` is set only for a cluster without a launcher. */
-async function findMissing(dir: string, launcherStatus: typeof EXTERNAL_STATUS): Promise<{ registered?: RegisteredProcess[]; missing: string[] }> {
+async function findMissing(
+  dir: string,
+  launcherStatus: typeof EXTERNAL_STATUS,
+): Promise<{ registered?: RegisteredProcess[]; missing: string[] }> {
   const unknown = (what: string) => (error: unknown) =>
     hasCode(error, 'PermissionDenied') ? [] : [`the state of ${what} is unknown: ${messageOf(error)}`];
   const ask = async (member: ClusterConnection) => {

@@ -18,7 +18,7 @@ import { parseCores, positiveNumber } from '../shared/arguments.ts';
 import { stepLine } from '../shared/step-line.ts';
 import { clusterCreatingVerb, DIRECTORY_DEFAULT, type Verb, type VerbOptions } from '../shared/verb.ts';
 import { shownAddresses } from './shown-addresses.ts';
-import { printOrInstall, type SystemdFlags, collectUnitInputs, checkUserAndPaths, withSystemdOptions } from './systemd.ts';
+import { checkUserAndPaths, collectUnitInputs, printOrInstall, type SystemdFlags, withSystemdOptions } from './systemd.ts';
 
 /** Flags of `feitian up`, plus a `<role>Port` for each user-facing role. `accept`: stores (such as Postgres) to use although lost or outdated. */
 interface Flags extends VerbOptions, SystemdFlags, Record<`${string}Port`, number | undefined> {

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { withPackages } from '../../../services/ace/core/app-descriptor.ts';
 import { DAYU_AGENT_SERVICE, dayuAgentService, type Instance } from '../../../services/dayu/contract.ts';
-import { withClusterConnection, type ClusterConnection, onCluster } from '../../connect/cluster.ts';
+import { type ClusterConnection, onCluster, withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf, downNodes, instancesOf, warnUnreachable } from '../../connect/dayu.ts';
 import { print, UsageError } from '../../terminal/action.ts';
 import { colors as pc } from '../../terminal/colors.ts';
@@ -11,7 +11,7 @@ import { formatMs } from '../../terminal/units.ts';
 import { runtimeOf } from '../ace/existing-app.ts';
 import { wholeNumber } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
-import { matchingInstances, type InstanceFilter, instanceName, printLogs } from './instance-logs.ts';
+import { type InstanceFilter, instanceName, matchingInstances, printLogs } from './instance-logs.ts';
 
 const LOG_LINES_DEFAULT = 50;
 
@@ -68,7 +68,9 @@ async function exec(application: string, command: string[], options: VerbOptions
   const { role, node } = options;
   if (options.json) throw new UsageError('the output is that of the command, so --json has no meaning here');
   await untilInterrupted(async (signal) => {
-    process.exitCode = await withClusterConnection(options.dir, (member) => execInInstance(member, { application, role, node }, command, signal));
+    process.exitCode = await withClusterConnection(options.dir, (member) =>
+      execInInstance(member, { application, role, node }, command, signal),
+    );
   });
 }
 

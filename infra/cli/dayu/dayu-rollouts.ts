@@ -20,10 +20,10 @@ import { isRunning, runStatus } from '../../temporal/running-workflows.ts';
 import { startRollout } from '../../temporal/start-rollout.ts';
 import {
   createEndReporter,
-  type WaitStrategy,
   type StartOptions,
   startAndFollow,
   startWorkflow,
+  type WaitStrategy,
   withWaitOptions,
 } from '../../temporal/start-workflow.ts';
 import { print, printJson, SilentFailure, say, UsageError } from '../../terminal/action.ts';
@@ -71,7 +71,9 @@ export function registerRolloutVerbs(dayu: Command): void {
       const { set } = options;
       if (set) {
         const user = options.user ?? document.user ?? 'default';
-        await withClusterConnection(options.dir, (member) => dayuMasterOf(member).configure({ application: document.application, values: set, user }));
+        await withClusterConnection(options.dir, (member) =>
+          dayuMasterOf(member).configure({ application: document.application, values: set, user }),
+        );
       }
       await startAndReport(document, options);
     });
@@ -170,7 +172,9 @@ export function registerRolloutVerbs(dayu: Command): void {
       // No health check: a rollback must work even while every version answers with errors.
       const document = rolloutDocument(application, version, { user: options.user, health: 'none' });
       const request = { application, version, user: document.user ?? 'default' };
-      const { configuration, changes } = await withClusterConnection(options.dir, (member) => dayuMasterOf(member).prepareRollback(request));
+      const { configuration, changes } = await withClusterConnection(options.dir, (member) =>
+        dayuMasterOf(member).prepareRollback(request),
+      );
       if (changes.length > 0) say([`${application} returns to ${version}:`, ...changes].join('\n  '));
       await startAndReport({ ...document, configuration }, options);
     });
@@ -240,7 +244,11 @@ const ROLLOUT_REPORTER: WaitStrategy = {
 };
 
 const startAndReport = (document: RolloutDocument, options: StartOptions): Promise<void> =>
-  startAndFollow(options, (client) => startUnlessRunning(client, options.id ?? newRolloutId(document.application), document), ROLLOUT_REPORTER);
+  startAndFollow(
+    options,
+    (client) => startUnlessRunning(client, options.id ?? newRolloutId(document.application), document),
+    ROLLOUT_REPORTER,
+  );
 
 async function startUnlessRunning(client: Client, workflowId: string, document: RolloutDocument) {
   try {

@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { Duplex } from 'node:stream';
 import { reasonOf } from '../../../services/base/errors.ts';
 import { listenAt } from '../../../services/base/listen-at.ts';
-import { openTunnel, Guests, type KeeperClient, Keepers } from '../../../services/ecs/client.ts';
+import { Guests, type KeeperClient, Keepers, openTunnel } from '../../../services/ecs/client.ts';
 import type { ClusterConnection } from '../../connect/cluster.ts';
 import { say } from '../../terminal/action.ts';
 

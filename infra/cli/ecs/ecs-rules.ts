@@ -38,9 +38,15 @@ function change(allow: boolean, from: string, target: string, { dir, routerPort 
   if (ruleOwner === OUTSIDE || ruleOwner === NODES)
     throw new UsageError(`"${ruleOwner}" can only reach guests. Guests reach public addresses without a rule`);
   const choose = (members: Guest[]): Guest[] => {
-    if (routerPort !== undefined && members.length > 1) throw new UsageError(`--router-port leads to one guest, and ${ruleOwner} is a group`);
+    if (routerPort !== undefined && members.length > 1)
+      throw new UsageError(`--router-port leads to one guest, and ${ruleOwner} is a group`);
     const affected = members.filter((each) => allow || hasRule(each, { ...rule, ...peer }));
     return affected.length > 0 ? affected : members;
   };
-  return forEachGuest(dir, ruleOwner, (guest) => runGuestWorkflow(dir, 'ecsRule', ruleSchema, { machine: guest, ...rule, ...peer }), choose);
+  return forEachGuest(
+    dir,
+    ruleOwner,
+    (guest) => runGuestWorkflow(dir, 'ecsRule', ruleSchema, { machine: guest, ...rule, ...peer }),
+    choose,
+  );
 }

@@ -4,14 +4,14 @@ import { MIB } from '../../../services/ecs/contract.ts';
 import {
   type Create,
   createSchema,
+  guestOnlySchema,
   migrateSchema,
   namesOf,
-  guestOnlySchema,
   resizeSchema,
   snapshotSchema,
   stopSchema,
 } from '../../../services/ecs/work-contract.ts';
-import { withClusterConnection, type ClusterConnection, onCluster } from '../../connect/cluster.ts';
+import { type ClusterConnection, onCluster, withClusterConnection } from '../../connect/cluster.ts';
 import { say, UsageError } from '../../terminal/action.ts';
 import { formatBytes } from '../../terminal/units.ts';
 import { collect, parseCores, positiveSize, wholeNumber } from '../shared/arguments.ts';
@@ -65,7 +65,9 @@ async function create(
   const result = await runGuestWorkflow(dir, 'ecsCreate', createSchema, document);
   if (!result) return undefined;
   say(result.summary);
-  const created = (await withClusterConnection(dir, (member) => allStatuses(member, dir))).filter(({ name }) => namesOf(document).includes(name));
+  const created = (await withClusterConnection(dir, (member) => allStatuses(member, dir))).filter(({ name }) =>
+    namesOf(document).includes(name),
+  );
   return count === undefined ? created[0] : created;
 }
 
@@ -99,7 +101,8 @@ export function registerChanges(ecs: Command): void {
       forEachGuest(dir, name, (guest) => runGuestWorkflow(dir, type, stopSchema, { machine: guest, force }));
 
   verb(ecs, 'start <name>', 'boot a stopped guest, or all of a group', 'feitian ecs start dev').answer(
-    (name: string, { dir }: VerbOptions) => forEachGuest(dir, name, (guest) => runGuestWorkflow(dir, 'ecsStart', guestOnlySchema, { machine: guest })),
+    (name: string, { dir }: VerbOptions) =>
+      forEachGuest(dir, name, (guest) => runGuestWorkflow(dir, 'ecsStart', guestOnlySchema, { machine: guest })),
     summariesOf,
   );
   verb(ecs, 'stop <name>', 'shut down a guest, or all of a group; its disk stays', 'feitian ecs stop dev')

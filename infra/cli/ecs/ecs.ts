@@ -3,7 +3,7 @@ import { Guests } from '../../../services/ecs/client.ts';
 import { applicationOf, lockPath } from '../../../services/ecs/contract.ts';
 import { SHUTDOWN_MS_MAX } from '../../../services/ecs/core/service.ts';
 import { KEEPER_SERVICE } from '../../../services/ecs/keeper-contract.ts';
-import { withClusterConnection, type ClusterConnection, onCluster } from '../../connect/cluster.ts';
+import { type ClusterConnection, onCluster, withClusterConnection } from '../../connect/cluster.ts';
 import { print, say, UsageError } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { activeWorkflow } from '../shared/active-workflow.ts';
@@ -17,8 +17,8 @@ import { registerImages } from './ecs-image.ts';
 import { registerQuota } from './ecs-quota.ts';
 import { registerRules } from './ecs-rules.ts';
 import { registerChanges, registerCreate } from './ecs-work.ts';
-import { sshLoginOf, runSsh } from './ssh.ts';
-import { allStatuses, guestTable, guestStatus, statusText } from './status.ts';
+import { runSsh, sshLoginOf } from './ssh.ts';
+import { allStatuses, guestStatus, guestTable, statusText } from './status.ts';
 
 /** `feitian ecs …`: manages guests, that is VMs and system containers. */
 export function register(program: Command): void {

@@ -41,7 +41,11 @@ export async function attemptLogs(member: ClusterConnection, filter: LogFilter):
   return { logs, silent };
 }
 
-async function logsOfNode({ cluster, kuafu }: ClusterConnection, node: string, { runId, task, instance }: LogFilter): Promise<AttemptLog[]> {
+async function logsOfNode(
+  { cluster, kuafu }: ClusterConnection,
+  node: string,
+  { runId, task, instance }: LogFilter,
+): Promise<AttemptLog[]> {
   const tubo = kuafu.service(tuboService, `nuwa://${cluster.name}/${TUBO_SERVICE}/${node}`);
   const { attempts } = await tubo.attempts({ runId });
   const wanted = attempts.filter(

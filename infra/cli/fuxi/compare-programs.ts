@@ -21,7 +21,9 @@ const hasUploadPath = (path: unknown): boolean => typeof path === 'string' && pa
 export async function comparePrograms({ document, source }: PreparedJob, cluster: string): Promise<ProgramComparison> {
   const currentDocument = source?.file === undefined ? undefined : await readCurrentDocument(source.file, cluster);
   const tasks = withLocalNames(document.tasks as Tasks, currentDocument?.tasks as Tasks | undefined);
-  const isEdited = currentDocument !== undefined && !isDeepStrictEqual(asJson([currentDocument.tasks, currentDocument.pipes]), asJson([tasks, document.pipes]));
+  const isEdited =
+    currentDocument !== undefined &&
+    !isDeepStrictEqual(asJson([currentDocument.tasks, currentDocument.pipes]), asJson([tasks, document.pipes]));
   const unknown = (why: string): ProgramComparison => ({ isEdited, state: 'unknown', why });
   if (!hasUploadPath(JSON.stringify(document))) return { isEdited, state: 'same' };
   if (!source) return unknown('the job does not say where its document is');
@@ -50,7 +52,10 @@ const readCurrentDocument = (file: string, cluster: string): Promise<Fields | un
 /** Replaces the uploaded paths of packages and images by the local names in the document's file. */
 function withLocalNames(tasks: Tasks, currentDocument: Tasks | undefined): Tasks {
   const named = Object.entries(tasks).map(([name, task]) => {
-    const local = ARCHIVE_FIELDS.filter((field) => hasUploadPath(task[field])).map((field) => [field, currentDocument?.[name]?.[field] ?? task[field]]);
+    const local = ARCHIVE_FIELDS.filter((field) => hasUploadPath(task[field])).map((field) => [
+      field,
+      currentDocument?.[name]?.[field] ?? task[field],
+    ]);
     return [name, { ...task, ...Object.fromEntries(local) }];
   });
   return Object.fromEntries(named);

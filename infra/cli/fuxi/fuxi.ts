@@ -9,7 +9,7 @@ import {
   groupNameSchema,
   groupsDocumentSchema,
 } from '../../../services/fuxi/groups-contract.ts';
-import { readClusterFile, withClusterConnection, type ClusterConnection, onCluster } from '../../connect/cluster.ts';
+import { type ClusterConnection, onCluster, readClusterFile, withClusterConnection } from '../../connect/cluster.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { drainedGuestsText, guestsOn } from '../ecs/drain.ts';
@@ -166,7 +166,9 @@ async function applyQueues({ dir, file }: VerbOptions & { file: string }) {
   const parsed = groupsDocumentSchema.safeParse(document);
   if (!parsed.success) assertNoProblems({ problems: parsed.error.issues.flatMap(issueProblems) }, name);
   const { groups } = parsed.data!;
-  await withClusterConnection(dir, async (member) => assertNoProblems(await fuxiMasterOf(member).setGroups({ groups, replace: true }), name));
+  await withClusterConnection(dir, async (member) =>
+    assertNoProblems(await fuxiMasterOf(member).setGroups({ groups, replace: true }), name),
+  );
   return groups;
 }
 
@@ -197,7 +199,9 @@ async function whatIf(file: string, { dir }: VerbOptions) {
     const { name, resources, labels = {}, gang = false } = task;
     return { name, want: containersOf(task), resources, labels, gang };
   });
-  const forecast = await withClusterConnection(dir, (member) => fuxiMasterOf(member).forecast({ user, quotaGroup, priority, tasks: requests }));
+  const forecast = await withClusterConnection(dir, (member) =>
+    fuxiMasterOf(member).forecast({ user, quotaGroup, priority, tasks: requests }),
+  );
   return forecast.tasks.map((task, i) => ({ task: requests[i]!.name, want: requests[i]!.want, ...task }));
 }
 

@@ -2,7 +2,12 @@
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { type Command, InvalidArgumentError } from 'commander';
 import { timetableOf } from '../../../services/base/timetable.ts';
-import { BACKFILL_CONCURRENCY_MAX, BACKFILL_DATES_MAX, type BackfillProgress, FUXI_BACKFILL } from '../../../services/fuxi/backfill-contract.ts';
+import {
+  BACKFILL_CONCURRENCY_MAX,
+  BACKFILL_DATES_MAX,
+  type BackfillProgress,
+  FUXI_BACKFILL,
+} from '../../../services/fuxi/backfill-contract.ts';
 import { localTime } from '../../../services/fuxi/core/job-dates.ts';
 import { showProgress } from '../../temporal/follow-workflow.ts';
 import type { JobSchedule } from '../../temporal/job-schedules.ts';

@@ -26,7 +26,8 @@ export interface JobFilter {
 export async function listJobs(client: Client, { limit, user, group, running }: JobFilter): Promise<ListedJob[]> {
   const conditions = [`WorkflowType='${JOB_WORKFLOW_TYPE}'`];
   if (user !== undefined) conditions.push(`FeitianUser=${quotedForQuery(user)}`);
-  if (group !== undefined) conditions.push(`(FeitianQuotaGroup=${quotedForQuery(group)} OR FeitianQuotaGroup STARTS_WITH ${quotedForQuery(`${group}/`)})`);
+  if (group !== undefined)
+    conditions.push(`(FeitianQuotaGroup=${quotedForQuery(group)} OR FeitianQuotaGroup STARTS_WITH ${quotedForQuery(`${group}/`)})`);
   if (running) conditions.push(OPEN_WORKFLOWS_QUERY);
   const jobs: ListedJob[] = [];
   for await (const { workflowId: id, runId, status, searchAttributes, ...run } of client.workflow.list({

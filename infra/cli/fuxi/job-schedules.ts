@@ -168,7 +168,9 @@ async function offerBackfill(client: Client, schedule: JobSchedule, dates: strin
 }
 
 async function warnIfNoRecipients(dir: string, { name, quotaGroup = 'default' }: Fields): Promise<void> {
-  const answer = await withClusterConnection(dir, (member) => shennongOf(member).teams({}, { timeoutMs: WAIT_MS_MAX })).catch(() => undefined);
+  const answer = await withClusterConnection(dir, (member) => shennongOf(member).teams({}, { timeoutMs: WAIT_MS_MAX })).catch(
+    () => undefined,
+  );
   if (!answer || answer.teams.some(({ group }) => groupsAbove(quotaGroup as string).includes(group))) return;
   process.stderr.write(withNpxPrefix(`feitian: nobody is told if ${name} fails; see: feitian job notify --help\n`));
 }

@@ -11,7 +11,7 @@ import { type Verb, verb } from '../shared/verb.ts';
 import { followJob } from './follow-job.ts';
 import { newJobId, signJob } from './job-document.ts';
 import { type Fields, type ValueOptions, withSetOption, withUser, withValues } from './job-values.ts';
-import { type RerunOptions, prepareRunAgain, prepareRetry } from './retry-job.ts';
+import { prepareRetry, prepareRunAgain, type RerunOptions } from './retry-job.ts';
 import { type PreparedJob, prepareJob } from './send-job.ts';
 import { printPlanNotes } from './watch-job.ts';
 
@@ -25,7 +25,9 @@ const withWaitOptions = (command: Verb): Verb =>
 /** Adds the options shared by `retry` and `run-again`. @param defaultText help text for the default of `--program` */
 function withRerunOptions(command: Verb, defaultText: string): Verb {
   const about = `the programs that are beside the document now, or those that were sent (default: ${defaultText})`;
-  return withWaitOptions(command.addOption(new Option('--program <which>', about).choices(['new', 'old'])).option('--sign', 'as with submit'));
+  return withWaitOptions(
+    command.addOption(new Option('--program <which>', about).choices(['new', 'old'])).option('--sign', 'as with submit'),
+  );
 }
 
 /** `feitian job submit`, `retry` and `run-again`: the commands that start a job. */

@@ -7,7 +7,7 @@ import { readFile } from 'node:fs/promises';
 import { delimiter, dirname, extname, join } from 'node:path';
 import { insidePath } from '../../../services/base/inside-path.ts';
 import type { FoundEntry } from '../../../services/dayu/package/walk.ts';
-import { statFile, matchingFiles } from './matching-files.ts';
+import { matchingFiles, statFile } from './matching-files.ts';
 import { computedNames, listsOwnDirectory, mentionedPatterns } from './mentioned-patterns.ts';
 
 /** A larger file counts as data or generated code, and is not scanned. */

@@ -3,7 +3,7 @@ import { FUXI_MASTER_SERVICE } from '../../../services/fuxi/contract.ts';
 import type { Amounts, Explanation, Forecast, GroupState } from '../../../services/fuxi/groups-contract.ts';
 import { fuxiMasterService } from '../../../services/fuxi/master-contract.ts';
 import type { ServiceClient } from '../../../services/kuafu/contract.ts';
-import { withClusterConnection, type ClusterConnection } from '../../connect/cluster.ts';
+import { type ClusterConnection, withClusterConnection } from '../../connect/cluster.ts';
 import { answerOn } from '../../terminal/answer.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatMs } from '../../terminal/units.ts';

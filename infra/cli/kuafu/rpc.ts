@@ -6,7 +6,7 @@ import { readInput, readTextInput } from '../../terminal/read-input.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { durationOption } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
-import { withRpcClient, callByName, describeServices, formatReply, parseMethod, parseRequest } from './rpc-calls.ts';
+import { callByName, describeServices, formatReply, parseMethod, parseRequest, withRpcClient } from './rpc-calls.ts';
 
 const ADDRESSES = `
 <address> is host:port, tcp://host:port, tls://host:port, nuwa://<cluster>/<service>/ (any instance) or
@@ -52,7 +52,9 @@ export function register(program: Command): void {
       const names = parseMethod(method);
       const request = parseRequest(json === '-' ? await readTextInput('-') : (json ?? '{}'));
       const attachment = options.attachment === undefined ? undefined : await readInput(options.attachment);
-      const reply = await withRpcClient(options.dir, address, (kuafu, at) => callByName(kuafu, at, names, request, { timeoutMs, attachment }));
+      const reply = await withRpcClient(options.dir, address, (kuafu, at) =>
+        callByName(kuafu, at, names, request, { timeoutMs, attachment }),
+      );
       if (options.out !== undefined && reply.attachment.length === 0)
         process.stderr.write(`feitian: the reply has no attachment, ${options.out} was not written\n`);
       else if (options.out !== undefined) await writeFile(options.out, reply.attachment);

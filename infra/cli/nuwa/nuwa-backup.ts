@@ -11,7 +11,7 @@ import { restoreNuwaServer } from '../../backup/restore-nuwa-server.ts';
 import { saveSnapshot } from '../../backup/save-nuwa-snapshot.ts';
 import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { roleConfigs } from '../../config.ts';
-import { askNuwaServers, assertAnswered, type ServerView, snapshotSource, groupViewOf } from '../../connect/nuwa-group.ts';
+import { askNuwaServers, assertAnswered, groupViewOf, type ServerView, snapshotSource } from '../../connect/nuwa-group.ts';
 import { print, printJson, SilentFailure } from '../../terminal/action.ts';
 import { createBytesBar } from '../../terminal/bars.ts';
 import { colors as pc } from '../../terminal/colors.ts';
@@ -20,7 +20,7 @@ import { formatBytes, formatCount, quantity } from '../../terminal/units.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { type CheckedFiles, checkFiles } from './nuwa-check.ts';
 import { type Comparison, compareServers, type NodeState } from './nuwa-compare.ts';
-import { waitForCatchUp, groupProblems } from './nuwa-health.ts';
+import { groupProblems, waitForCatchUp } from './nuwa-health.ts';
 import { type NuwaOptions, nuwaVerb, withServers } from './nuwa-verb.ts';
 
 /** `feitian nuwa snapshot`, `restore` and `check`: backups and consistency checks of a Raft group. A "node" here is an entry of Nuwa's tree. */

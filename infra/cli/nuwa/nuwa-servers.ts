@@ -7,9 +7,9 @@ import {
   callNuwaLeader,
   type GroupView,
   groupTable,
+  groupViewOf,
   unavailableReason,
   viewAsJson,
-  groupViewOf,
 } from '../../connect/nuwa-group.ts';
 import { asAddress } from '../../connect/nuwa-servers.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';

@@ -22,7 +22,11 @@ export function localFileTokens(sql: string): Token[] {
     if (isReaderArgument && kind === 'string' && !value.includes('://')) found.push(token);
     if (kind === 'symbol' && value === '(') {
       const first = tokens[i + 1];
-      levels.push({ isFunction: !(first && first.kind !== 'string' && SUBQUERY_STARTS.includes(first.value)), isNext: false, isList: false });
+      levels.push({
+        isFunction: !(first && first.kind !== 'string' && SUBQUERY_STARTS.includes(first.value)),
+        isNext: false,
+        isList: false,
+      });
       level.isNext = false;
     } else if (kind === 'symbol' && value === ')') {
       if (levels.length > 1) levels.pop();

@@ -58,7 +58,9 @@ async function list(ots: Ots): Promise<TableDescription[]> {
   do {
     const page = await ots.call<{ TableNames: string[]; LastEvaluatedTableName?: string }>('ListTables', { ExclusiveStartTableName });
     // A table may be removed meanwhile.
-    tables.push(...(await Promise.all(page.TableNames.map((name) => describeTable(ots, name).catch(ignoreCodes('ResourceNotFoundException'))))));
+    tables.push(
+      ...(await Promise.all(page.TableNames.map((name) => describeTable(ots, name).catch(ignoreCodes('ResourceNotFoundException'))))),
+    );
     ExclusiveStartTableName = page.LastEvaluatedTableName;
   } while (ExclusiveStartTableName);
   return tables.filter((table) => table !== undefined);

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type WorkflowHandle, WorkflowNotFoundError } from '@temporalio/client';
 import { type OtsWorkKind, type OtsWorkProgress, otsWorkflowId } from '../../../services/ots/work-contract.ts';
-import { workflowRunUrl, withTemporal } from '../../connect/temporal.ts';
+import { withTemporal, workflowRunUrl } from '../../connect/temporal.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { showProgress } from '../../temporal/follow-workflow.ts';
 import type { StartedWorkflow } from '../../temporal/start-workflow.ts';

@@ -3,7 +3,7 @@ import { messageOf } from '../../../services/base/errors.ts';
 import type { LostFilesOptions } from '../../../services/pangu/client/adopt.ts';
 import type { Skipped } from '../../../services/pangu/client.ts';
 import type { StrayFile } from '../../../services/pangu/core/adoption.ts';
-import { withClusterConnection, type ClusterConnection } from '../../connect/cluster.ts';
+import { type ClusterConnection, withClusterConnection } from '../../connect/cluster.ts';
 import { describeError, SilentFailure, UsageError } from '../../terminal/action.ts';
 import { GrowingTable } from '../../terminal/growing-table.ts';
 import { JsonList } from '../../terminal/list-output.ts';
@@ -102,7 +102,12 @@ function entryOf({ chunks, file: id, ...file }: StrayFile) {
 }
 
 /** @returns true when at least one file could not be brought back. */
-async function adopt({ kuafu, cluster }: ClusterConnection, scan: ScanOptions, into: string, { json, partial }: AdoptOptions): Promise<boolean> {
+async function adopt(
+  { kuafu, cluster }: ClusterConnection,
+  scan: ScanOptions,
+  into: string,
+  { json, partial }: AdoptOptions,
+): Promise<boolean> {
   const { adoptLostFiles } = await import('../../../services/pangu/client.ts');
   const entries = new JsonList();
   let failed = false;

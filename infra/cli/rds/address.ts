@@ -1,7 +1,7 @@
 /** Builds the connection URLs and password files of an RDS database. Clients connect through the router. */
 import { existsSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { passwordOf, DatabaseRecords, readKey } from '../../../services/rds/client.ts';
+import { DatabaseRecords, passwordOf, readKey } from '../../../services/rds/client.ts';
 import { ADMIN, type Database } from '../../../services/rds/contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { writePrivateFile } from '../../cluster/private-file.ts';

@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander';
 import { DatabaseRecords } from '../../../services/rds/client.ts';
 import { ACCESSES } from '../../../services/rds/contract.ts';
 import { type Change, changeSchema } from '../../../services/rds/work-contract.ts';
-import { withClusterConnection, type ClusterConnection, onCluster } from '../../connect/cluster.ts';
+import { type ClusterConnection, onCluster, withClusterConnection } from '../../connect/cluster.ts';
 import { say } from '../../terminal/action.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';

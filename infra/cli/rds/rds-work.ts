@@ -118,7 +118,8 @@ export function registerChanges(rds: Command): void {
   verb(rds, 'switchover <name>', 'make a standby the primary, without a loss', 'feitian rds switchover shop --to node-2')
     .option('--to <node>', 'node of the standby (default: the synchronous one)')
     .answer(
-      (database: string, { dir, to }: VerbOptions & { to?: string }) => runRdsWorkflow(dir, 'rdsSwitchover', switchoverSchema, { database, to }),
+      (database: string, { dir, to }: VerbOptions & { to?: string }) =>
+        runRdsWorkflow(dir, 'rdsSwitchover', switchoverSchema, { database, to }),
       summaryOf,
     );
 
@@ -127,7 +128,10 @@ export function registerChanges(rds: Command): void {
     'restart <name>',
     'start the instances anew: the standbys first, and the primary after a switchover',
     'feitian rds restart shop',
-  ).answer((database: string, { dir }: VerbOptions) => runRdsWorkflow(dir, 'rdsChange', changeSchema, { database, restart: true }), summaryOf);
+  ).answer(
+    (database: string, { dir }: VerbOptions) => runRdsWorkflow(dir, 'rdsChange', changeSchema, { database, restart: true }),
+    summaryOf,
+  );
 
   verb(rds, 'backup <name>', 'make a base backup now, and restore it as a trial', 'feitian rds backup shop').answer(
     (database: string, { dir }: VerbOptions) => runRdsWorkflow(dir, 'rdsChange', changeSchema, { database, backUp: true }),

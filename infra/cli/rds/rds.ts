@@ -3,7 +3,7 @@ import { DatabaseRecords } from '../../../services/rds/client.ts';
 import { applicationOf } from '../../../services/rds/contract.ts';
 import { STOP_MS_MAX } from '../../../services/rds/core/service.ts';
 import { KEEPER_SERVICE } from '../../../services/rds/keeper-contract.ts';
-import { withClusterConnection, type ClusterConnection, onCluster } from '../../connect/cluster.ts';
+import { type ClusterConnection, onCluster, withClusterConnection } from '../../connect/cluster.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
 import { wholeNumber } from '../shared/arguments.ts';
 import { type LogOptions, printKeeperLogs } from '../shared/keeper-logs.ts';
@@ -13,7 +13,7 @@ import { databaseAddress, databaseLogin } from './address.ts';
 import { runPsql } from './psql.ts';
 import { registerUsers } from './rds-users.ts';
 import { registerChanges, registerCreate } from './rds-work.ts';
-import { allStatuses, databaseTable, removedText, databaseStatus, statusText } from './status.ts';
+import { allStatuses, databaseStatus, databaseTable, removedText, statusText } from './status.ts';
 
 type LoginOptions = VerbOptions & { user?: string; read?: boolean };
 
@@ -39,7 +39,8 @@ export function register(program: Command): void {
     'feitian rds status shop',
   ).run(
     onCluster,
-    async (member: ClusterConnection, name: string, { dir }: VerbOptions) => databaseStatus(member, await new DatabaseRecords(member.nuwa).get(name), dir),
+    async (member: ClusterConnection, name: string, { dir }: VerbOptions) =>
+      databaseStatus(member, await new DatabaseRecords(member.nuwa).get(name), dir),
     statusText,
     ({ problems }) => problems.length === 0,
   );
@@ -55,7 +56,8 @@ export function register(program: Command): void {
     .option('--read', 'the address for reads from standbys')
     .run(
       onCluster,
-      async (member: ClusterConnection, name: string, options: LoginOptions) => databaseAddress(await databaseLogin(member, name, options.user), options),
+      async (member: ClusterConnection, name: string, options: LoginOptions) =>
+        databaseAddress(await databaseLogin(member, name, options.user), options),
       ({ url, readUrl }, _name, { read }) => (read ? readUrl : url),
     );
 

@@ -1,6 +1,6 @@
 /** Status of a database, as `feitian rds ls`, `rds status` and `health` show it. */
 import { Routes } from '../../../services/dayu/client.ts';
-import { Keepers, DatabaseRecords } from '../../../services/rds/client.ts';
+import { DatabaseRecords, Keepers } from '../../../services/rds/client.ts';
 import { applicationOf, type Database, lockPath, REMOVED_KEEP_MS } from '../../../services/rds/contract.ts';
 import { buildMismatchFindings } from '../../../services/rds/core/build-mismatch.ts';
 import { type Finding, findingsOf } from '../../../services/rds/core/findings.ts';

@@ -9,7 +9,12 @@ import type { VerbOptions } from './verb.ts';
 export type LogOptions = VerbOptions & { follow?: boolean; lines: number; node?: string };
 
 /** For `rds logs` and `ecs logs`: prints the logs of keepers, which run as the Dayu service `application`. `getRecord` throws for an unknown name. */
-export async function printKeeperLogs(member: ClusterConnection, application: string, options: LogOptions, getRecord: () => Promise<unknown>) {
+export async function printKeeperLogs(
+  member: ClusterConnection,
+  application: string,
+  options: LogOptions,
+  getRecord: () => Promise<unknown>,
+) {
   const { follow = false, lines, node, json } = options;
   // A failed creation leaves logs but no record. Only fail for an unknown name if there are no logs.
   if ((await listInstanceLogs(member, application).catch(() => [])).length === 0) await getRecord();

@@ -2,7 +2,7 @@
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import type { z } from 'zod';
 import { schemaProblems } from '../../../services/base/problems.ts';
-import { workflowRunUrl, withTemporal } from '../../connect/temporal.ts';
+import { withTemporal, workflowRunUrl } from '../../connect/temporal.ts';
 import { explainFailure } from '../../temporal/failure.ts';
 import { followProgress } from '../../temporal/follow-workflow.ts';
 import { startWorkflow } from '../../temporal/start-workflow.ts';

@@ -11,7 +11,7 @@ import { readRestoreRecord } from '../../backup/restored-file.ts';
 import { attachCluster } from '../../cluster/launch.ts';
 import { processName } from '../../cluster/process-run.ts';
 import { hasHandWrittenClusterFile } from '../../cluster/written-by-hand.ts';
-import { withClusterConnection, type ClusterConnection } from '../../connect/cluster.ts';
+import { type ClusterConnection, withClusterConnection } from '../../connect/cluster.ts';
 import { panguMasterOf } from '../../connect/pangu-master.ts';
 import { shennongOf } from '../../connect/shennong.ts';
 import { withTemporal } from '../../connect/temporal.ts';

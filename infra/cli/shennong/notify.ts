@@ -7,7 +7,14 @@ import { type Delivery, SMTPS_PORT } from '../../../services/shennong/jobs-contr
 import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { writePrivateFile } from '../../cluster/private-file.ts';
 import { readClusterFile } from '../../connect/cluster.ts';
-import { type AlertmanagerConfig, NOTIFY_FILE, type AlertRecipients, recipientProblem, withoutLogin, withRecipients } from '../../prometheus/notify.ts';
+import {
+  type AlertmanagerConfig,
+  type AlertRecipients,
+  NOTIFY_FILE,
+  recipientProblem,
+  withoutLogin,
+  withRecipients,
+} from '../../prometheus/notify.ts';
 import { copySmtpPassword, withPasswordCopy } from '../../prometheus/smtp-password.ts';
 import { sendTestMessages, type TestMessage } from '../../prometheus/test-message.ts';
 import { findMonitoring, MONITORING_PROGRAMS } from '../../setup/monitoring.ts';

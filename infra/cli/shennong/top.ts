@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { pause } from '../../../services/base/pause.ts';
 import type { Instance } from '../../../services/dayu/contract.ts';
-import { withClusterConnection, type ClusterConnection } from '../../connect/cluster.ts';
+import { type ClusterConnection, withClusterConnection } from '../../connect/cluster.ts';
 import { downNodes, instancesOf } from '../../connect/dayu.ts';
 import { print, printJson } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';

@@ -39,7 +39,7 @@ import { registerRoles } from './key-roles.ts';
 import { registerS3 } from './key-s3.ts';
 import { registerSql } from './key-sql.ts';
 import { describeKey, describeToken, keyTable, keyViewOf, keyViews, publicViewOf, recordTable, tokenViewOf } from './key-view.ts';
-import { resolveHolder, isPath, keyFileOf, qualifiedName, putNewKey, revocationTarget, resolveKeyOrToken } from './keys.ts';
+import { isPath, keyFileOf, putNewKey, qualifiedName, resolveHolder, resolveKeyOrToken, revocationTarget } from './keys.ts';
 import { lockoutWarning } from './own-key-guard.ts';
 
 const DAY_MS = 86_400_000;

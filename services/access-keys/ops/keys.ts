@@ -5,7 +5,7 @@ import { hasCode } from '../../base/errors.ts';
 import { formatCapability, isNarrower } from '../../zhongkui/client.ts';
 import { checkRights } from '../check-rights.ts';
 import { type AccessKey, AccessKeyError, type KeyPair } from '../contract.ts';
-import { assertMayManageKey, assertMayGive, mayManageKey } from '../permission.ts';
+import { assertMayGive, assertMayManageKey, mayManageKey } from '../permission.ts';
 import { lockKey, toAccessKey } from '../read-key.ts';
 import { newAccessKeyId, secretOf } from '../secret.ts';
 import { accessKeys } from '../tables.ts';

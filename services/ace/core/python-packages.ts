@@ -58,7 +58,11 @@ function requirementsOf({ paths, texts }: AppSource): Requirements | undefined {
     ]);
   if (has('poetry.lock') || /^\[tool\.poetry\.dependencies\]/m.test(texts['pyproject.toml'] ?? '')) {
     const lock = has('poetry.lock') ? [] : [`${RUN_TOOL} poetry lock`];
-    return exported('poetry.lock', [addTool('poetry poetry-plugin-export'), ...lock, `${RUN_TOOL} poetry export -o ${EXPORTED_REQUIREMENTS}`]);
+    return exported('poetry.lock', [
+      addTool('poetry poetry-plugin-export'),
+      ...lock,
+      `${RUN_TOOL} poetry export -o ${EXPORTED_REQUIREMENTS}`,
+    ]);
   }
   if (has('Pipfile')) {
     const lock = has('Pipfile.lock') ? [] : [`${RUN_TOOL} pipenv lock`];

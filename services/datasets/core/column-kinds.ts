@@ -82,7 +82,11 @@ export class ColumnKinds {
     else if ((kinds & AS_INTEGER) !== 0) this.#hasPlain = true;
     if ((kinds & (AS_INTEGER | DOUBLE)) === AS_INTEGER) this.#isLong = true;
     if ((this.#kinds & DECIMAL) !== 0)
-      this.#number((kinds & ZERO_FRACTION) === 0 ? decimalsOf(kinds) : 0, (kinds & ZERO_FRACTION) === 0 ? 0 : decimalsOf(kinds), digitsOf(kinds));
+      this.#number(
+        (kinds & ZERO_FRACTION) === 0 ? decimalsOf(kinds) : 0,
+        (kinds & ZERO_FRACTION) === 0 ? 0 : decimalsOf(kinds),
+        digitsOf(kinds),
+      );
   }
 
   /** Merges the observations of the same column in another file. */

@@ -4,8 +4,8 @@
  */
 import type { TableColumn, TableOptions } from '../contract.ts';
 import type { ColumnKinds } from './column-kinds.ts';
+import { AMBIGUOUS_DOTS, conversionNote, exampleIn } from './conversion-hints.ts';
 import { withGivenFormat } from './given-spelling.ts';
-import { AMBIGUOUS_DOTS, exampleIn, conversionNote } from './conversion-hints.ts';
 import { sqlName } from './sql-name.ts';
 
 export interface FoundColumn {
@@ -68,7 +68,11 @@ function sharedDecimalSeparator(found: readonly FoundColumn[]): string | undefin
 }
 
 /** A column of locale-formatted numbers stays text, so that its values are returned as written. @returns undefined for other columns */
-function localeNumberColumn(name: string, { isText, example, spellings }: ColumnKinds, decimal: string | undefined): TableColumn | undefined {
+function localeNumberColumn(
+  name: string,
+  { isText, example, spellings }: ColumnKinds,
+  decimal: string | undefined,
+): TableColumn | undefined {
   // SQL would read 1.000 as 1, which is unlikely in a table with decimal commas.
   if (!isText && !(spellings.isAmbiguous && decimal === ',')) return undefined;
   const numbers = spellings.numbers(decimal);

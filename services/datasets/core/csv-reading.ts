@@ -51,7 +51,12 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
         };
       headerless.push(inspection.path);
     }
-    if (!hasOwnHeader && !header && options.header === undefined && inspection.firstKinds.every(({ isText, values }) => isText || values === 0))
+    if (
+      !hasOwnHeader &&
+      !header &&
+      options.header === undefined &&
+      inspection.firstKinds.every(({ isText, values }) => isText || values === 0)
+    )
       maybeHeaded.push(inspection.path);
     const namesInFile = namesIn(hasOwnHeader ? rows[0]! : (header?.start.rows[0] ?? []), width);
     const names = uniqueNames(namesInFile);
@@ -87,7 +92,9 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
       : []),
     ...(headerless.length > 0 ? [`${filesHave(headerless)} no header, and ${isOrAre(headerless)} read with that of ${header!.path}`] : []),
     ...(maybeHeaded.length > 0
-      ? [`nothing shows that the first row of ${listOf(maybeHeaded)} is a header, so it is data; if it is one, set "header": true in "table"`]
+      ? [
+          `nothing shows that the first row of ${listOf(maybeHeaded)} is a header, so it is data; if it is one, set "header": true in "table"`,
+        ]
       : []),
     ...(withEmptyRows.length > 0 ? [`rows of only separators in ${listOf(withEmptyRows)} are left out, like blank lines`] : []),
     ...renamed,

@@ -1,7 +1,7 @@
 /** Finds the CSV columns whose dates or numbers are in the format (*spelling*) that the user specified, such as `31.12.2024` and `1.234,50`. */
 import type { TableColumn, TableOptions } from '../contract.ts';
-import { numberPattern } from './number-spellings.ts';
 import { exampleIn, looksLikeDate } from './conversion-hints.ts';
+import { numberPattern } from './number-spellings.ts';
 
 const DATES = /^(date|timestamp)/i;
 const FRACTIONS = /^(decimal|numeric|double|float|real)/i;

@@ -1,6 +1,7 @@
 /** Detects whether a table's first row is a header. It needs positive evidence, or the first row of a headerless file would be lost. */
-import { isLocaleNumber } from './number-spellings.ts';
+
 import { looksLikeDate } from './conversion-hints.ts';
+import { isLocaleNumber } from './number-spellings.ts';
 import { BOOLEAN, kindsOf } from './value-kinds.ts';
 
 /** Common column names in several languages, which rarely occur as values. */

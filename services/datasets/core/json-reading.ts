@@ -9,6 +9,12 @@ export function jsonColumns(shape: JsonShape): TableColumn[] {
     const name = names[i]!;
     const [type, alternativeType] = [field.type(), field.type(true)];
     const isMixed = type === 'VARCHAR' && field.hasNumbers;
-    return { name, type, ...(isMixed ? { isMixed } : {}), ...(alternativeType === type ? {} : { also: alternativeType }), ...(name === key ? {} : { key }) };
+    return {
+      name,
+      type,
+      ...(isMixed ? { isMixed } : {}),
+      ...(alternativeType === type ? {} : { also: alternativeType }),
+      ...(name === key ? {} : { key }),
+    };
   });
 }

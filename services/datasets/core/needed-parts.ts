@@ -17,7 +17,10 @@ export interface TableReads {
 type Columns = ParquetFooter['columns'];
 
 /** Translates the table's column names in `TableReads` to the names that the files use (`key`). */
-export function withFileColumnNames({ columns, filters, ...others }: TableReads, all: readonly { name: string; key?: string }[]): TableReads {
+export function withFileColumnNames(
+  { columns, filters, ...others }: TableReads,
+  all: readonly { name: string; key?: string }[],
+): TableReads {
   const keys = new Map(all.map(({ name, key = name }) => [name, key]));
   const keyOf = (name: string): string => keys.get(name) ?? name;
   return {

@@ -70,7 +70,10 @@ export function parquetFooter(columns: readonly string[], groups: readonly RowGr
   ];
   const chunk = (name: string, rows: number, { offset, length }: RowGroup['columns'][number]): Encoded => {
     const metadata = { 1: int(BYTE_ARRAY), 2: list([int(PLAIN)]), 3: list([text(name)]), 4: int(UNCOMPRESSED) };
-    return struct({ 2: thriftLong(offset), 3: struct({ ...metadata, 5: thriftLong(rows), 6: thriftLong(length), 7: thriftLong(length), 9: thriftLong(offset) }) });
+    return struct({
+      2: thriftLong(offset),
+      3: struct({ ...metadata, 5: thriftLong(rows), 6: thriftLong(length), 7: thriftLong(length), 9: thriftLong(offset) }),
+    });
   };
   const rowGroups = groups.map(({ rows, columns: pages }) =>
     struct({

@@ -2,7 +2,7 @@
  * Detects a preamble above a table, such as a title or a bank's account details. Preambles are skipped, so anything beyond a plain title needs strong
  * evidence. Without it, the file is read from its first line, and refused if its rows don't fit.
  */
-import { isColumnName, isHeader, isTypedValue, isTextAboveValues } from './header.ts';
+import { isColumnName, isHeader, isTextAboveValues, isTypedValue } from './header.ts';
 import { isLocaleNumber } from './number-spellings.ts';
 
 export const PREAMBLE_ROWS_MAX = 20;
@@ -35,7 +35,8 @@ export function preambleRows(rows: readonly FirstRow[], width: number, named: Re
 function arePlainLines(above: readonly FirstRow[], header: FirstRow, below: readonly string[][], named: ReadonlySet<string>): boolean {
   const names = filledCells(header);
   const lines = above.filter((row) => filledCells(row).length > 1);
-  if (lines.some((row) => filledCells(row).length >= names.length || row.cells[0]!.trim() === '' || isTypedValue(row.cells[0]!))) return false;
+  if (lines.some((row) => filledCells(row).length >= names.length || row.cells[0]!.trim() === '' || isTypedValue(row.cells[0]!)))
+    return false;
   // Lines as wide as the table could be its real header, and rows with empty cells.
   const widest = Math.max(...lines.map((row) => filledCells(row).length));
   const isApart = header.isBelowBlank || lines.every((row) => row.cells[0]!.trim().endsWith(':'));

@@ -10,7 +10,8 @@ import { kindsOf } from './value-kinds.ts';
  */
 export function isSecondHeader(cells: CsvCells, bytes: Uint8Array, { header, rows }: CsvStart, kinds: readonly ColumnKinds[]): boolean {
   const headerNames = header ? rows[0]! : [];
-  if (!cells.isBelowBlank && (headerNames.length < 2 || cells.ends[0]! - cells.starts[0]! !== Buffer.byteLength(headerNames[0]!))) return false;
+  if (!cells.isBelowBlank && (headerNames.length < 2 || cells.ends[0]! - cells.starts[0]! !== Buffer.byteLength(headerNames[0]!)))
+    return false;
   const texts = cells.texts(bytes);
   if (headerNames.length > 1 && headerNames.every((name, i) => name === texts[i])) return true;
   if (!cells.isBelowBlank) return false;

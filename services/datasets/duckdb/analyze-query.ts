@@ -89,7 +89,10 @@ function dependenceOfTable(table: Node, ctes: CteDependences, aggregates: Readon
   }
   if (table.type === 'SUBQUERY' && !table.sample) return dependenceOfQuery((table.subquery as { node: Node }).node, ctes, aggregates);
   if (table.type === 'JOIN' && ['REGULAR', 'CROSS', 'NATURAL', 'IMPLICIT_CROSS'].includes(String(table.ref_type))) {
-    const sides = { left: dependenceOfTable(table.left as Node, ctes, aggregates), right: dependenceOfTable(table.right as Node, ctes, aggregates) };
+    const sides = {
+      left: dependenceOfTable(table.left as Node, ctes, aggregates),
+      right: dependenceOfTable(table.right as Node, ctes, aggregates),
+    };
     const withInput = (['left', 'right'] as const).filter((side) => sides[side] !== 'none');
     if (withInput.length === 0) return 'none';
     const [side] = withInput;

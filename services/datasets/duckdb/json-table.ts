@@ -3,7 +3,7 @@ import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { DatasetError, type TableColumn, type TableReading } from '../contract.ts';
 import { typeMismatchMessage } from '../core/type-mismatch.ts';
 import type { StoredFiles } from './store-input.ts';
-import { nullColumnSql, pathListSql, normalizeMixedNumber, pathColumnValue, rethrowWithSource } from './stored-files.ts';
+import { normalizeMixedNumber, nullColumnSql, pathColumnValue, pathListSql, rethrowWithSource } from './stored-files.ts';
 
 const CHECKED_TYPES = /^(BIGINT|DOUBLE|BOOLEAN|DATE|TIME|TIMESTAMP)$/;
 

@@ -46,7 +46,8 @@ export async function chooseColumnTypes(
     }
     return queryProblem(connection, sql, feedsTask);
   };
-  const fits = async (): Promise<boolean> => (await bind()) === undefined && (switchable.length === 0 || (await runsWithoutCastError(connection, sql)));
+  const fits = async (): Promise<boolean> =>
+    (await bind()) === undefined && (switchable.length === 0 || (await runsWithoutCastError(connection, sql)));
 
   const ambiguous = await switchLocaleColumns(connection, texts, columns);
   if (ambiguous) {

@@ -12,7 +12,10 @@ export interface NamedTable {
 export const hasNumbersInText = ({ also, alsoWritten, isNeeded }: TableColumn): boolean => also !== undefined && !alsoWritten && !isNeeded;
 
 /** @returns a function that resolves a reference such as `['a', 'price']` to its column, if that column certainly holds numbers as text */
-export function numericTextResolver(tree: unknown, tables: readonly NamedTable[]): (reference: readonly string[]) => TableColumn | undefined {
+export function numericTextResolver(
+  tree: unknown,
+  tables: readonly NamedTable[],
+): (reference: readonly string[]) => TableColumn | undefined {
   const nodes = [...nodesOf(tree)];
   /** Columns that each name may refer to. Undefined stands for an ordinary text column. */
   const meanings = new Map<string, (TableColumn | undefined)[]>();

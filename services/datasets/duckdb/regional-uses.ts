@@ -83,12 +83,14 @@ const hasTextLiteral = (node: Node): boolean => operandsOf(node).some((operand) 
 function keepsText(node: Node): boolean {
   if (node.class === 'CAST') return (node.cast_type as Node).id === 'VARCHAR';
   return (
-    KEEPS_TEXT.test(String(node.function_name)) || ((node.function_name === 'nullif' || node.type === 'OPERATOR_COALESCE') && hasTextLiteral(node))
+    KEEPS_TEXT.test(String(node.function_name)) ||
+    ((node.function_name === 'nullif' || node.type === 'OPERATOR_COALESCE') && hasTextLiteral(node))
   );
 }
 
 const takesText = (node: Node): boolean =>
-  TEXT_FUNCTION.test(String(node.function_name)) || (/^COMPARE_(EQUAL|NOTEQUAL|IN|NOT_IN)$/.test(String(node.type)) && hasTextLiteral(node));
+  TEXT_FUNCTION.test(String(node.function_name)) ||
+  (/^COMPARE_(EQUAL|NOTEQUAL|IN|NOT_IN)$/.test(String(node.type)) && hasTextLiteral(node));
 
 const takesEither = (node: Node): boolean => node.function_name === 'count' || /^OPERATOR_IS_(NOT_)?NULL$/.test(String(node.type));
 

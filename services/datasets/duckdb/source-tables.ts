@@ -9,10 +9,10 @@ import { type CsvForm, DatasetError, type SplitsFile, type TableColumn } from '.
 import type { InputSlice } from '../files/input-files.ts';
 import type { InputCounts, OpenInput } from '../files/open-input.ts';
 import { openParquet } from '../parquet/parquet-table.ts';
+import type { QueryAnalysis } from './analyze-query.ts';
 import { fillFromJson } from './json-table.ts';
 import { inferFromOwnFiles } from './own-files.ts';
 import { parseFormatted, refuseRounding } from './parse-values.ts';
-import type { QueryAnalysis } from './analyze-query.ts';
 import { storeCsv, storedName } from './store-csv.ts';
 import { storeFiles, storeLines, storePairs } from './store-input.ts';
 import { normalizeMixedNumber } from './stored-files.ts';
@@ -85,7 +85,9 @@ export async function openTable(
 /** SQL that parses a stored CSV column into its type, using its locale format (`written`) if it has one. An empty cell is null. */
 function storedColumn(column: TableColumn, index: number): string {
   const textColumn = `nullif(${storedName(index)}, '')`;
-  const value = column.written ? parseFormatted(textColumn, column, column.written) : normalizeMixedNumber(refuseRounding(textColumn, column), column);
+  const value = column.written
+    ? parseFormatted(textColumn, column, column.written)
+    : normalizeMixedNumber(refuseRounding(textColumn, column), column);
   return `cast(${value} as ${column.type}) as ${quotedName(column.name)}`;
 }
 

@@ -65,7 +65,9 @@ async function linkPartitions(directory: string, partitions: Partitions['values'
     for (const value of new Set(partitions.map((values) => values[i]!)))
       await symlink(join('..', i + 1 < width ? `${i + 1}` : 'files'), join(level, `p${i}=${encodeDirectoryValue(value)}`));
   }
-  return partitions.map((values) => join(directory, '0', ...values.map((value, i) => `p${i}=${encodeDirectoryValue(value)}`), 'empty.parquet'));
+  return partitions.map((values) =>
+    join(directory, '0', ...values.map((value, i) => `p${i}=${encodeDirectoryValue(value)}`), 'empty.parquet'),
+  );
 }
 
 const NULL = '__HIVE_DEFAULT_PARTITION__';

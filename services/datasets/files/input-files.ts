@@ -21,7 +21,7 @@ import type { ObjectFile, ObjectFiles } from './object-files.ts';
 import { type PlannedFiles, readSplits } from './read-splits.ts';
 import type { SharedFile } from './shared-file.ts';
 import { SharedFiles } from './shared-files.ts';
-import { refuseCompressed, checkedText } from './text-pieces.ts';
+import { checkedText, refuseCompressed } from './text-pieces.ts';
 
 /** Large enough that the cost per request does not matter, small enough for a container's memory. */
 const BLOCK_BYTES = 2 << 20;

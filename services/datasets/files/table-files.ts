@@ -15,7 +15,8 @@ export function asTableFiles(
       onFile();
       const oneFile = { files: [path], ...(versions ? { versions: [versions[i]!] } : {}), decompress: start === 0 };
       const range: [number, number, number] = [0, start, Math.min(length, size - start)];
-      for await (const { block, start: from, end } of input.pieces({ ...oneFile, instances: [[range]] }, 0)) yield block.subarray(from, end);
+      for await (const { block, start: from, end } of input.pieces({ ...oneFile, instances: [[range]] }, 0))
+        yield block.subarray(from, end);
     }
     return { path, size, isCompressed: compressionOf(path) !== undefined, read };
   });

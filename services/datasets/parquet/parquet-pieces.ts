@@ -12,8 +12,8 @@ import type { ParquetFooter, RowGroup } from '../core/parquet-footer.ts';
 import type { Span } from '../core/thrift-reader.ts';
 import type { LocalFile, UsedFiles } from '../duckdb/local-files.ts';
 import type { TableFile } from '../schema/samples.ts';
-import { type ParsedFooter, parsedFooter } from './parsed-footers.ts';
 import { readFooterBytes } from './infer-parquet-schema.ts';
+import { type ParsedFooter, parsedFooter } from './parsed-footers.ts';
 
 export interface ParquetFile extends TableFile {
   /** Path and version together identify immutable content. Without a version, nothing is cached for other queries. */

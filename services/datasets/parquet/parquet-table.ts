@@ -3,7 +3,7 @@ import { quoted, quotedName } from '../../base/sql-quote.ts';
 import type { TableColumn } from '../contract.ts';
 import type { SourceTable } from '../duckdb/source-tables.ts';
 import { type StoredFile, storeFiles } from '../duckdb/store-input.ts';
-import { nullColumnSql, groupFiles, pathListSql, normalizeMixedNumber, rethrowWithSource } from '../duckdb/stored-files.ts';
+import { groupFiles, normalizeMixedNumber, nullColumnSql, pathListSql, rethrowWithSource } from '../duckdb/stored-files.ts';
 import type { InputSlice } from '../files/input-files.ts';
 
 /** Stores an instance's Parquet input in `directory`, as a table for its query. `planned` has the columns of all input files, which these may lack. */

@@ -2,7 +2,7 @@ import { quoted, quotedName } from '../../base/sql-quote.ts';
 import type { TableColumn } from '../contract.ts';
 import { hasCaseCollision, type TableReads } from '../core/needed-parts.ts';
 import type { StoredFile } from '../duckdb/store-input.ts';
-import { perFileSql, nullColumnSql, groupFiles, pathListSql, normalizeMixedNumber, pathColumnValue } from '../duckdb/stored-files.ts';
+import { groupFiles, normalizeMixedNumber, nullColumnSql, pathColumnValue, pathListSql, perFileSql } from '../duckdb/stored-files.ts';
 import type { ParquetPiece } from './parquet-pieces.ts';
 
 export interface StoredPiece extends StoredFile, Pick<ParquetPiece, 'footer' | 'firstRow'> {

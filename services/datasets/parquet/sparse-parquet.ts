@@ -8,7 +8,7 @@ import { quotedName } from '../../base/sql-quote.ts';
 import { DatasetError, type SplitsFile, type TableColumn } from '../contract.ts';
 import type { GroupRange } from '../core/chosen-row-groups.ts';
 import { canHaveRows } from '../core/known-ranges.ts';
-import { hasNeededRows, withFileColumnNames, inPartition, neededColumnIndexes, type TableReads } from '../core/needed-parts.ts';
+import { hasNeededRows, inPartition, neededColumnIndexes, type TableReads, withFileColumnNames } from '../core/needed-parts.ts';
 import type { UsedFiles } from '../duckdb/local-files.ts';
 import { rethrowWithSource } from '../duckdb/stored-files.ts';
 import { fetchPiece, footerOf, type ParquetFile, type ParquetPiece, splitIntoPieces } from './parquet-pieces.ts';
@@ -93,7 +93,9 @@ export function sparseTable(
           },
         );
         const query = queryOfPieces(stored, columns, reads.columns);
-        await connection.run(`create or replace temp view ${quotedName(name)} as ${query}`).catch((error) => rethrowWithSource(error, stored));
+        await connection
+          .run(`create or replace temp view ${quotedName(name)} as ${query}`)
+          .catch((error) => rethrowWithSource(error, stored));
       };
       return {
         rowGroups: groups,

@@ -6,7 +6,7 @@ import { jsonColumns } from '../core/json-reading.ts';
 import { JsonShape, parseKeepingDigits } from '../core/json-shape.ts';
 import { JsonValues } from '../core/json-values.ts';
 import { renamedNotes } from '../core/unique-names.ts';
-import { toUtf8, isUtf8Fragment, notUtf8 } from './encodings.ts';
+import { isUtf8Fragment, notUtf8, toUtf8 } from './encodings.ts';
 import { type Sample, samplesOf, type TableFile } from './samples.ts';
 
 const FILES_AT_ONCE = 8;

@@ -6,8 +6,8 @@ import { rowProblem } from '../core/csv-row-problem.ts';
 import { CsvRows } from '../core/csv-rows.ts';
 import { CSV_START_BYTES, type CsvStart, sniffCsv } from '../core/csv-start.ts';
 import { isSecondHeader } from '../core/second-header.ts';
-import { kindsOf, integerKinds } from '../core/value-kinds.ts';
-import { toUtf8, isUtf8Fragment, looksWestern, notUtf8, WESTERN } from './encodings.ts';
+import { integerKinds, kindsOf } from '../core/value-kinds.ts';
+import { isUtf8Fragment, looksWestern, notUtf8, toUtf8, WESTERN } from './encodings.ts';
 import type { Sample, TableFile } from './samples.ts';
 
 const EXAMPLE_LENGTH_MAX = 40;

@@ -25,7 +25,8 @@ const PARTS = 8;
 const COMPRESSION_RATIO = 5;
 
 export function samplesOf(files: readonly Pick<TableFile, 'size' | 'isCompressed'>[], budgetBytes = SAMPLED_BYTES): Sample[] {
-  const textBytes = ({ size, isCompressed }: Pick<TableFile, 'size' | 'isCompressed'>): number => (isCompressed ? COMPRESSION_RATIO * size : size);
+  const textBytes = ({ size, isCompressed }: Pick<TableFile, 'size' | 'isCompressed'>): number =>
+    isCompressed ? COMPRESSION_RATIO * size : size;
   const total = files.reduce((sum, file) => sum + textBytes(file), 0);
   return files.map((file) => {
     if (total <= budgetBytes) return { bytes: Number.POSITIVE_INFINITY, parts: [], partBytes: 0, isWhole: true };

@@ -167,7 +167,9 @@ export class Application {
     const over = new AbortController();
     const watching = AbortSignal.any([signal, over.signal]);
     const comparingResponses = watchResponses(this.#options.nuwa, all(), { rolloutMs, baked: watching, signal });
-    const responsesWorse = comparingResponses.then((verdicts) => (verdicts.some(({ failure }) => failure) ? undefined : new Promise<never>(() => {})));
+    const responsesWorse = comparingResponses.then((verdicts) =>
+      verdicts.some(({ failure }) => failure) ? undefined : new Promise<never>(() => {}),
+    );
     const checking = changes.until(() => all().find(({ state }) => state !== 'healthy'), { signal: watching, withinMs: ms });
     const unhealthy = await Promise.race([checking, responsesWorse]).finally(() => over.abort());
     if (unhealthy) throw await unhealthy.failure('Unhealthy');

@@ -13,6 +13,8 @@ export function builtInLaunchOf(config: RoleConfig, agentEnv: NodeJS.ProcessEnv)
   const { cluster, node, dataDir, listen, nuwa, security, httpTokenFile } = config;
   const metrics = (config.metrics ?? '127.0.0.1:0').replace(/:\d+$/, ':0');
   const given = JSON.stringify({ cluster, node, dataDir, listen, nuwa, security, httpTokenFile, metrics });
-  const passed = Object.entries(agentEnv).flatMap(([name, value]) => (value === undefined || OWN_SETTING.test(name) ? [] : [[name, value]]));
+  const passed = Object.entries(agentEnv).flatMap(([name, value]) =>
+    value === undefined || OWN_SETTING.test(name) ? [] : [[name, value]],
+  );
   return { command: [process.execPath, PROGRAM], environment: { ...Object.fromEntries(passed), [BUILT_IN_CONFIG]: given } };
 }

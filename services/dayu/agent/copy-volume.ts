@@ -18,7 +18,7 @@ import {
   type ReusableBlocks,
   reusableBlocks,
 } from '../core/volume-copy.ts';
-import { scanVolume, ignoreIfMissing } from './scan-volume.ts';
+import { ignoreIfMissing, scanVolume } from './scan-volume.ts';
 
 /** Writes are batched up to this size, so that small files are sent together. */
 const SEND_BYTES = 4 * 1024 * 1024;

@@ -281,7 +281,9 @@ export class RoleInstance {
     const ms = Math.max(this.descriptor.stopGraceMs, REQUESTS_MS_MIN);
     const over = new AbortController();
     const address = { host: facts.host, port: Object.values(this.#record.ports)[0]! };
-    const answered = untilRequestsDrained(nuwa, address, over.signal).catch((error) => log.warn({ error, pid }, 'instance.requests_unknown'));
+    const answered = untilRequestsDrained(nuwa, address, over.signal).catch((error) =>
+      log.warn({ error, pid }, 'instance.requests_unknown'),
+    );
     if (!(await waitFor(Promise.race([answered, run.ended]), { ms, hurry, hurriedMs: 0 }))) log.warn({ pid, ms }, 'instance.requests_cut');
     over.abort();
   }

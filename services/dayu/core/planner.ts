@@ -117,7 +117,8 @@ function assignedNodes({ application, targets, partly }: Rollout, { nodes, place
   return sorted(nodes.filter(({ id }) => assignment[id]));
 }
 
-const hasMoreOfAnyRole = (a: Instances = {}, b: Instances = {}): boolean => Object.entries(a).some(([role, count]) => count > (b[role] ?? 0));
+const hasMoreOfAnyRole = (a: Instances = {}, b: Instances = {}): boolean =>
+  Object.entries(a).some(([role, count]) => count > (b[role] ?? 0));
 
 function isDeepEqual(a: Instances | undefined, b: Instances | undefined): boolean {
   const text = (counts: Instances = {}): string => JSON.stringify(Object.entries(counts).sort());

@@ -36,7 +36,11 @@ export async function desiredReleaseOf(db: Queryable, application: Application):
 }
 
 /** Whether the cluster was restored from a backup and the application has not been started since. */
-export async function isHeldSinceRestore(db: Queryable, { application, releases }: Application, restoredAtMs: number | undefined): Promise<boolean> {
+export async function isHeldSinceRestore(
+  db: Queryable,
+  { application, releases }: Application,
+  restoredAtMs: number | undefined,
+): Promise<boolean> {
   if (restoredAtMs === undefined || releases.every(({ createdAtMs }) => createdAtMs >= restoredAtMs)) return false;
   const started = await db
     .select({ runId: rollouts.runId })

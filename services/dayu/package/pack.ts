@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { DESCRIPTOR_FILE, type Descriptor, type Problem } from '../contract.ts';
 import { ArchiveCheck, PACKAGE_BYTES_MAX } from '../core/archive.ts';
 import { makeArchive } from './make-archive.ts';
-import { readDescriptor } from './read-descriptor.ts';
 import { packingError } from './packing-error.ts';
+import { readDescriptor } from './read-descriptor.ts';
 import { type FoundEntry, walk } from './walk.ts';
 
 export interface Packed {

@@ -1,7 +1,7 @@
 /** The role `ecs-bridge`: runs this host's bridge to the guest network, and keeps it connected to the other bridges. */
 import { lookup } from 'node:dns/promises';
 import { systemClock } from '../../base/clock.ts';
-import { messageOf, ignoreCodes } from '../../base/errors.ts';
+import { ignoreCodes, messageOf } from '../../base/errors.ts';
 import { createLogger } from '../../base/log.ts';
 import { startLoop } from '../../base/loop.ts';
 import { childrenOf } from '../../dayu/client.ts';

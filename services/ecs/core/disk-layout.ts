@@ -7,7 +7,7 @@
  * Core code does no I/O, so the generators yield the ranges that they need, and `findLayout` (../images.ts) reads them.
  */
 import { EcsError } from '../contract.ts';
-import { ext4Bytes, type Range, SUPERBLOCK, textOf, rootDirectoryNames, viewOf } from './ext4.ts';
+import { ext4Bytes, type Range, rootDirectoryNames, SUPERBLOCK, textOf, viewOf } from './ext4.ts';
 
 export interface DiskLayout {
   isBootable: boolean;

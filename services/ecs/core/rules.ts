@@ -33,7 +33,11 @@ export function hasRule({ ports, reaches }: Rules, { port, from, to }: Pick<Rule
 }
 
 /** The other rules that allow some or all of the same traffic, each as `<from> <to:port>`. `all`: the cluster's guests. */
-export function overlappingRules(guest: Guest, { port, from, to }: Pick<Rule, 'port' | 'from' | 'to'>, all: readonly GuestNames[]): string[] {
+export function overlappingRules(
+  guest: Guest,
+  { port, from, to }: Pick<Rule, 'port' | 'from' | 'to'>,
+  all: readonly GuestNames[],
+): string[] {
   if (from === undefined)
     return guest.reaches
       .filter((each) => each.port === port && each.network !== to && (contains(each.network, to!) || contains(to!, each.network)))

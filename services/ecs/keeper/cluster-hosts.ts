@@ -10,6 +10,8 @@ export async function clusterHosts(nuwa: NuwaClient, nuwaServers: readonly strin
   const texts = [...nuwaServers, ...entries.map(({ value }) => Buffer.from(value).toString())];
   const names = new Set(texts.flatMap((text) => /\b(?:tcp|tls):\/\/([\w.-]+):/.exec(text)?.[1] ?? []));
   const found = await Promise.all([...names].map((name) => lookup(name, { family: 4, all: true }).catch(() => [])));
-  const localAddresses = Object.values(networkInterfaces()).flatMap((addresses) => addresses?.filter(({ family }) => family === 'IPv4') ?? []);
+  const localAddresses = Object.values(networkInterfaces()).flatMap(
+    (addresses) => addresses?.filter(({ family }) => family === 'IPv4') ?? [],
+  );
   return [...new Set([...localAddresses, ...found.flat()].map(({ address }) => address))].sort();
 }

@@ -11,7 +11,7 @@
  */
 
 import { backoffMs } from '../../base/backoff.ts';
-import { hasCode, messageOf, ignoreCodes } from '../../base/errors.ts';
+import { hasCode, ignoreCodes, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import { systemRandom } from '../../base/random.ts';

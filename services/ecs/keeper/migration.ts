@@ -11,7 +11,7 @@ import { reasonOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import type { StreamContext } from '../../kuafu/contract.ts';
 import { EcsError, GIB, MIB } from '../contract.ts';
-import { serveTunnel, openTunnel } from '../join-stream.ts';
+import { openTunnel, serveTunnel } from '../join-stream.ts';
 import type { TunnelMessage } from '../keeper-contract.ts';
 import type { KeeperClient } from '../keepers.ts';
 import type { Qmp } from './qmp.ts';

@@ -22,7 +22,12 @@ export const BATCH_INSTANCES_MAX = 500;
  * The number of instances in a TaskMaster's next batch. `waiting`: the input bytes of each waiting instance, in running order. `usesNewRules` is
  * false when replaying an older version's task, whose batches are larger at first and smaller at the end. It is called only if it matters.
  */
-export function batchSize(waiting: readonly number[], containers: number, timings: Timings, usesNewRules: () => boolean = () => true): number {
+export function batchSize(
+  waiting: readonly number[],
+  containers: number,
+  timings: Timings,
+  usesNewRules: () => boolean = () => true,
+): number {
   const share = Math.min(SHARE_MAX, Math.max(1, Math.ceil(waiting.length / (2 * Math.max(1, containers)))));
   const sizeMax = Math.min(BATCH_INSTANCES_MAX, waiting.length);
   const isFirst = timings.finished.length === 0;

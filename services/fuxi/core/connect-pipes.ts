@@ -102,7 +102,14 @@ function addSideInput(task: Task, accessPoint: string, source: PipeSource, at: s
   task.sideInputs = { ...task.sideInputs, [name]: withFiles(task, name, task.sideInputs?.[name], source, at, refuse) };
 }
 
-function withFiles(task: Task, name: string, input: FilesInput | undefined, source: PipeSource, at: string, refuse: ReportProblem): FilesInput {
+function withFiles(
+  task: Task,
+  name: string,
+  input: FilesInput | undefined,
+  source: PipeSource,
+  at: string,
+  refuse: ReportProblem,
+): FilesInput {
   const format: InputFormat =
     typeof source.format === 'string' ? { kind: source.format } : { kind: 'fixed', bytes: source.format.fixedBytes };
   if (isObject(source.filePattern) && isCopy(task.program))

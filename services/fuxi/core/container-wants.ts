@@ -59,10 +59,12 @@ export class ContainerWants {
       return this.#send({ want, avoid: avoidKey, atMs: nowMs, repeated: 0 }, release, needsMore);
 
     const releaseAtMs = sent.atMs + RELEASE_INTERVAL_MS;
-    if (release.length > 0 && nowMs >= releaseAtMs) return this.#send({ want, avoid: avoidKey, atMs: nowMs, repeated: 0 }, release, needsMore);
+    if (release.length > 0 && nowMs >= releaseAtMs)
+      return this.#send({ want, avoid: avoidKey, atMs: nowMs, repeated: 0 }, release, needsMore);
     const againAtMs = sent.atMs + Math.min(RESEND_MS_MAX, RESEND_MS * 2 ** sent.repeated);
     const awaitsAnswer = needsMore && !sent.acknowledge;
-    if (awaitsAnswer && nowMs >= againAtMs) return this.#send({ want, avoid: avoidKey, atMs: nowMs, repeated: sent.repeated + 1 }, release, needsMore);
+    if (awaitsAnswer && nowMs >= againAtMs)
+      return this.#send({ want, avoid: avoidKey, atMs: nowMs, repeated: sent.repeated + 1 }, release, needsMore);
     if (release.length > 0) return { wakeAtMs: releaseAtMs };
     return awaitsAnswer ? { wakeAtMs: againAtMs } : {};
   }

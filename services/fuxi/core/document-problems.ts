@@ -1,7 +1,15 @@
 /** Helps to report all problems of an invalid job document at once, each with its path in the document. */
 import type { z } from 'zod';
 import { issueProblems, type Problem } from '../../base/problems.ts';
-import { FILES_PATH, INPUT_ACCESS_POINT, type Pipe, pipeSchema, type TaskSpec, taskSchema, type UsableDocument } from './document-schema.ts';
+import {
+  FILES_PATH,
+  INPUT_ACCESS_POINT,
+  type Pipe,
+  pipeSchema,
+  type TaskSpec,
+  taskSchema,
+  type UsableDocument,
+} from './document-schema.ts';
 
 /** Limits on the problems reported for an invalid job document: users read only the first ones, and a Temporal failure has a maximum size. */
 const REPORTED_PROBLEMS_MAX = 50;

@@ -9,7 +9,7 @@ import type { Problem } from '../../base/problems.ts';
 import { timetableOf } from '../../base/timetable.ts';
 import { parseMs } from '../../base/units.ts';
 import { buildJob } from './build-job.ts';
-import { limitProblems, protoKeyProblems, problemsOf, usableParts } from './document-problems.ts';
+import { limitProblems, problemsOf, protoKeyProblems, usableParts } from './document-problems.ts';
 import { jobSchema } from './document-schema.ts';
 import type { Job, ParsedJob } from './job.ts';
 import { dateOf, isDated, localMsOf } from './job-dates.ts';

@@ -51,7 +51,8 @@ export function fillDocument(document: object, values: PlaceholderValues): { fil
   return { filled: fill(document, '') as object, problems };
 }
 
-const FIELDS_WITH_PLACEHOLDERS = /^(tasks\.[^.]+\.run\.(command\[\d+\]|sql|options\.to)|pipes\[\d+\]\.\w+\.filePattern|after\.(jobs|files)\[\d+\])$/;
+const FIELDS_WITH_PLACEHOLDERS =
+  /^(tasks\.[^.]+\.run\.(command\[\d+\]|sql|options\.to)|pipes\[\d+\]\.\w+\.filePattern|after\.(jobs|files)\[\d+\])$/;
 
 /** Rejects an unquoted date placeholder, because SQL evaluates 2026-03-01 to the number 2022. */
 function assertQuoted(sql: string): void {

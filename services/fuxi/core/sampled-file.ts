@@ -7,8 +7,8 @@
  *     footer  = see shuffle-footer.ts; the entries are the samples
  */
 import { compareBytes, viewOf } from '../../datasets/core/bytes.ts';
-import { RunCursor } from './sorted-run.ts';
 import { corruptShuffleFile, FOOTER_BYTES, readFooter, readU64, writeFooter, writeU64 } from './shuffle-footer.ts';
+import { RunCursor } from './sorted-run.ts';
 
 const VERSION = 2;
 /** Sampled keys are truncated to this length, so keys that share a prefix this long always fall in the same range. */

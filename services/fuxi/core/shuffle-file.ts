@@ -12,9 +12,9 @@
 import { viewOf } from '../../datasets/core/bytes.ts';
 import type { Cursor } from '../../datasets/core/cursor.ts';
 import { allocate, borrow, giveBack } from '../../datasets/core/memory.ts';
-import { RECORD_HEADER_BYTES_MAX, writeRecord } from './sorted-run.ts';
 import type { Sampler } from './sampled-file.ts';
 import { corruptShuffleFile, FOOTER_BYTES, readFooter, readU64, writeFooter, writeU64 } from './shuffle-footer.ts';
+import { RECORD_HEADER_BYTES_MAX, writeRecord } from './sorted-run.ts';
 
 const VERSION = 1;
 const ENTRY_BYTES = 24;
@@ -97,7 +97,11 @@ export function entryPosition(fileBytes: number, partitions: number, partition: 
  * Reads a partition's index entry from `tail`, the last bytes of a file (any number of them).
  * @returns `'short'` if the entry lies before the tail; `partitions` then gives its position.
  */
-export function decodeTail(tail: Uint8Array, fileBytes: number, partition: number): { run: RunExtent } | { run: 'short'; partitions: number } {
+export function decodeTail(
+  tail: Uint8Array,
+  fileBytes: number,
+  partition: number,
+): { run: RunExtent } | { run: 'short'; partitions: number } {
   const { entries: partitions } = readFooter(tail, VERSION);
   if (partition >= partitions) throw corruptShuffleFile(`it has ${partitions} partitions, but partition ${partition} was requested`);
   const at = tail.length - FOOTER_BYTES - (partitions - partition) * ENTRY_BYTES;

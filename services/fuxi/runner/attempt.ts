@@ -14,12 +14,12 @@ import { NoOutput } from './output-none.ts';
 import { OrderedOutput } from './output-ordered.ts';
 import { combineOutputs } from './output-several.ts';
 import { ShuffleOutput } from './output-shuffle.ts';
-import type { PreparedProgram, RunnerServices } from './runner-services.ts';
 import { prepareCommand } from './prepare-command.ts';
 import { prepareModule } from './prepare-module.ts';
 import { prepareCopy } from './run-copy.ts';
 import { preparePartition } from './run-partition.ts';
 import { prepareSort } from './run-sort.ts';
+import type { PreparedProgram, RunnerServices } from './runner-services.ts';
 import { storeSideInputs } from './side-inputs.ts';
 
 /**
@@ -55,7 +55,12 @@ export async function runAttempt(
 
 type OtherProgram = Exclude<Program, QueryProgram>;
 
-async function prepare(program: OtherProgram, assignment: AttemptAssignment, services: RunnerServices, log: AttemptLog): Promise<PreparedProgram> {
+async function prepare(
+  program: OtherProgram,
+  assignment: AttemptAssignment,
+  services: RunnerServices,
+  log: AttemptLog,
+): Promise<PreparedProgram> {
   if ('sql' in program) return (await import('../sql/prepare-sql.ts')).prepareSql(program.sql, assignment, services);
   // Side inputs (extra files that each instance reads in full) come first, because a module may read them while it is being imported.
   if (assignment.sideInputs) await storeSideInputs(assignment.sideInputs, services);
@@ -80,7 +85,11 @@ async function withInput<T>(assignment: AttemptAssignment, services: RunnerServi
     const files = await services.fileInput(input.format);
     return use({ kind: 'files', format: input.format, pieces: files.pieces(input.splits, instance) });
   }
-  const options = { memoryBytes: sortBytes(assignment), scratch: services.scratchDirectory, reuseMemory: !('module' in assignment.program) };
+  const options = {
+    memoryBytes: sortBytes(assignment),
+    scratch: services.scratchDirectory,
+    reuseMemory: !('module' in assignment.program),
+  };
   const part = await fetchShuffleInput(await services.pangu(), input, instance, options);
   try {
     return await use({ kind: 'shuffle', cursor: part.cursor });
@@ -89,13 +98,18 @@ async function withInput<T>(assignment: AttemptAssignment, services: RunnerServi
   }
 }
 
-async function openOutput(assignment: AttemptAssignment, services: RunnerServices, combine: PreparedProgram['combine']): Promise<AttemptOutput> {
+async function openOutput(
+  assignment: AttemptAssignment,
+  services: RunnerServices,
+  combine: PreparedProgram['combine'],
+): Promise<AttemptOutput> {
   const outputs = outputsOf<OneOutput>(assignment.output);
   if (outputs.length === 0) return new NoOutput();
   const sortedOutputs = outputs.filter((output) => output.kind === 'shuffle' && output.by !== 'one-to-one').length;
   const opened: AttemptOutput[] = [];
   try {
-    for (const output of outputs) opened.push(await openOne(output, assignment, services, combine, sortBytes(assignment) / Math.max(1, sortedOutputs)));
+    for (const output of outputs)
+      opened.push(await openOne(output, assignment, services, combine, sortBytes(assignment) / Math.max(1, sortedOutputs)));
   } catch (error) {
     for (const output of opened) await output.abort().catch(() => {}); // report the first error
     throw error;

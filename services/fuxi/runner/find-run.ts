@@ -2,7 +2,7 @@
 import type { FileStat, PanguClient, PanguFile } from '../../pangu/contract.ts';
 import { FuxiError } from '../contract.ts';
 import type { KeyRange } from '../core/key-ranges.ts';
-import { decodeSamples, byteRangeAround, positionOf, type SampledRun } from '../core/sampled-file.ts';
+import { byteRangeAround, decodeSamples, positionOf, type SampledRun } from '../core/sampled-file.ts';
 import { decodeTail, entryPosition, type RunExtent } from '../core/shuffle-file.ts';
 
 /** Size of the first read from the end of a file. Covers the footer, and an index of 2,700 partitions or most lists of key samples. */

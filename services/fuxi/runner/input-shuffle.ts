@@ -10,11 +10,11 @@ import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
 import { attemptPath, type ShuffleSource, type TaskInput } from '../contract.ts';
 import { chooseBounds, type KeyRange, rangeOf } from '../core/key-ranges.ts';
 import { mergeCursors } from '../core/merge.ts';
-import { RunCursor } from '../core/sorted-run.ts';
 import { downsample } from '../core/sampled-file.ts';
+import { RunCursor } from '../core/sorted-run.ts';
 import { winningAttempt } from '../core/winners.ts';
 import { agreeOnRanges } from './agree-on-ranges.ts';
-import { type ByteRange, findPartition, findRange, readSamples, readExactly } from './find-run.ts';
+import { type ByteRange, findPartition, findRange, readExactly, readSamples } from './find-run.ts';
 import { readSizePerRun, ScratchFile } from './local-runs.ts';
 import { readSources, type Source } from './read-sources.ts';
 
@@ -63,7 +63,9 @@ export async function fetchShuffleInput(
     );
     const readBytes = readSizePerRun(runs.length, options.memoryBytes);
     const cursors = runs.map(({ in: where, offset, length }) =>
-      where === 'memory' ? new RunCursor(storage.memory, undefined, offset, offset + length) : storage.file.cursor(offset, length, readBytes),
+      where === 'memory'
+        ? new RunCursor(storage.memory, undefined, offset, offset + length)
+        : storage.file.cursor(offset, length, readBytes),
     );
     return { cursor: mergeCursors(cursors), close: () => storage.close() };
   } catch (error) {

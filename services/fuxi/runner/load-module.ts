@@ -5,9 +5,9 @@ import { FuxiError, type TaskInput } from '../contract.ts';
 import type { MapProgram, ModuleProgram, ReduceProgram, SourceProgram } from '../sdk.d.ts';
 import { importModule } from './import-module.cjs';
 import { callModule } from './module-work.ts';
-import type { RunnerServices } from './runner-services.ts';
 import { compilePlain } from './plain-module.ts';
 import { findModule } from './program-files.ts';
+import type { RunnerServices } from './runner-services.ts';
 import { withoutTypes } from './without-types.ts';
 
 /** The function that a program must have for each kind of input. */

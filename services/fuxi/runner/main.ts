@@ -22,15 +22,15 @@ import { NeedsNewRunner, RunnerHistory } from './history.ts';
 import type { RunnerIdentity } from './identity.ts';
 import { InitialFiles } from './initial-files.ts';
 import {
-  type AttemptIdentity,
   type AttemptAssignment,
+  type AttemptIdentity,
   fromEnvironment,
   type IdentityRenewal,
   type RunnerEnvironment,
   type RunnerMessage,
 } from './messages.ts';
-import type { RunnerServices } from './runner-services.ts';
 import { readPrintedOutput } from './printed.ts';
+import type { RunnerServices } from './runner-services.ts';
 import { Starter } from './starter.ts';
 
 const PROGRESS_MS = 500;

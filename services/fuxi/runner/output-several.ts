@@ -38,4 +38,5 @@ class SeveralOutputs implements AttemptOutput {
 
 export const combineOutputs = (outputs: readonly AttemptOutput[]): AttemptOutput =>
   outputs.length === 1 ? outputs[0]! : new SeveralOutputs(outputs);
-export const outputPartsOf = (output: AttemptOutput): readonly AttemptOutput[] => (output instanceof SeveralOutputs ? output.parts : [output]);
+export const outputPartsOf = (output: AttemptOutput): readonly AttemptOutput[] =>
+  output instanceof SeveralOutputs ? output.parts : [output];

@@ -3,18 +3,23 @@ import { basename } from 'node:path';
 import type { RecordFormat } from '../../datasets/contract.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import type { AttemptLog } from './attempt-log.ts';
-import { bytesOf, StdoutRecordParser, stdinFromShuffle, stdinFromFiles } from './command-streams.ts';
+import { bytesOf, StdoutRecordParser, stdinFromFiles, stdinFromShuffle } from './command-streams.ts';
 import { programEnvironment } from './environment.ts';
 import type { AttemptAssignment } from './messages.ts';
 import { FilesOutput } from './output-files.ts';
 import { OrderedOutput } from './output-ordered.ts';
-import { outputPartsOf, combineOutputs } from './output-several.ts';
-import type { PreparedProgram, RunnerServices } from './runner-services.ts';
+import { combineOutputs, outputPartsOf } from './output-several.ts';
 import { findCommand } from './program-files.ts';
 import { type CommandOptions, runCommand } from './run-command.ts';
+import type { PreparedProgram, RunnerServices } from './runner-services.ts';
 import { wholeFiles } from './whole-files.ts';
 
-export function prepareCommand(command: string[], assignment: AttemptAssignment, services: RunnerServices, log: AttemptLog): PreparedProgram {
+export function prepareCommand(
+  command: string[],
+  assignment: AttemptAssignment,
+  services: RunnerServices,
+  log: AttemptLog,
+): PreparedProgram {
   // An image has no program directories, but their files were copied into the working directory.
   const directories = assignment.image ? { ...services.directories, package: services.workDirectory } : services.directories;
   const found = findCommand(command, directories);

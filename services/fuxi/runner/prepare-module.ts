@@ -7,12 +7,12 @@ import type { MapProgram, ProgramContext, ReduceProgram, SourceProgram } from '.
 import { awaitLateEmits } from './await-late-emits.ts';
 import { textOfValue } from './emit.ts';
 import { jobVariables } from './environment.ts';
-import { GroupValues, bufferView } from './group-values.ts';
+import { bufferView, GroupValues } from './group-values.ts';
 import { loadModule } from './load-module.ts';
 import type { AttemptAssignment } from './messages.ts';
 import { callRunner } from './module-work.ts';
-import type { PreparedProgram, RunnerServices } from './runner-services.ts';
 import { runMap, runMapOfFiles, runReduce, runSource } from './run-module.ts';
+import type { PreparedProgram, RunnerServices } from './runner-services.ts';
 import { becomeUser } from './sandbox.ts';
 
 /** The largest file that a module gets, as a share of the container's memory. Concatenating its blocks takes twice its size. */

@@ -11,7 +11,7 @@ import { KeyGroups } from '../core/key-groups.ts';
 import { createCutter } from '../core/record-cutter.ts';
 import type { InputRecord, MapProgram, ProgramContext, ReduceProgram, SourceProgram } from '../sdk.d.ts';
 import { emitTo } from './emit.ts';
-import { GroupValues, bufferView } from './group-values.ts';
+import { bufferView, GroupValues } from './group-values.ts';
 import type { AttemptOutput } from './output.ts';
 import { type WholeFile, wholeFiles } from './whole-files.ts';
 

@@ -9,7 +9,9 @@ import type { Job, OneDestination, Task } from '../core/job.ts';
 export async function sqlProblems(job: Job): Promise<Problem[]> {
   const tasks = Object.values(job.tasks).filter(({ program }) => 'sql' in program);
   if (tasks.length === 0) return [];
-  const database = await openDatabase({ threads: 1, memoryMiB: 256, directories: [], spillDirectory: '' }).catch(ignoreCodes('ProgramNotFound'));
+  const database = await openDatabase({ threads: 1, memoryMiB: 256, directories: [], spillDirectory: '' }).catch(
+    ignoreCodes('ProgramNotFound'),
+  );
   if (!database) return [];
   const problems: Problem[] = [];
   for (const task of tasks) {

@@ -5,10 +5,10 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { SplitsFile } from '../../datasets/contract.ts';
+import { analyzeQuery } from '../../datasets/duckdb/analyze-query.ts';
 import { syntaxProblem } from '../../datasets/duckdb/check-query.ts';
 import { MEMORY_SHARE, openDatabase } from '../../datasets/duckdb/database.ts';
 import { chooseColumnTypes, type QueryMismatch } from '../../datasets/duckdb/needed-types.ts';
-import { analyzeQuery } from '../../datasets/duckdb/analyze-query.ts';
 import { rewriteNumericSorts } from '../../datasets/duckdb/sort-as-numbers.ts';
 import { openTable, type SourceTable } from '../../datasets/duckdb/source-tables.ts';
 import type { OpenInput } from '../../datasets/files/open-input.ts';

@@ -17,7 +17,7 @@ import { createKeyPair, formatPrivateKey, type KeyPair, revoke, tokenIdOf } from
 import type { Capability, ProcessIdentity } from '../../zhongkui/contract.ts';
 import { type AttemptId, attemptTokenParts } from '../attempt-contract.ts';
 import { attemptPath, type BatchRequest, type OneOutput, outputsOf, type Program, type TaskInput, taskDirectory } from '../contract.ts';
-import { inputFilesOf, coveringPaths } from '../core/attempt-inputs.ts';
+import { coveringPaths, inputFilesOf } from '../core/attempt-inputs.ts';
 import { filesOfStage } from '../core/stage-part.ts';
 import type { QueryPlan } from '../query-contract.ts';
 import type { AttemptIdentity } from '../runner/messages.ts';

@@ -7,7 +7,11 @@ export const KEEP_MS = 7 * 24 * 3_600_000;
 const SWEEP_MS = 3_600_000;
 
 /** Removes everything that has not changed for `KEEP_MS` and is not `inUse`: now, and then every hour. @returns a function that stops it. */
-export function startRetentionSweeps(directories: string[], inUse: () => ReadonlySet<string>, onError: (error: unknown) => void): () => void {
+export function startRetentionSweeps(
+  directories: string[],
+  inUse: () => ReadonlySet<string>,
+  onError: (error: unknown) => void,
+): () => void {
   const sweep = (): void => {
     for (const directory of directories) removeOld(directory, Date.now() - KEEP_MS, inUse()).catch(onError);
   };

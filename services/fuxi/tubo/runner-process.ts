@@ -7,7 +7,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { processStartTime, sendSignal } from '../../base/process.ts';
 import { type AttemptResult, FuxiError } from '../contract.ts';
 import { STDERR_TAIL_BYTES, withStandardError } from '../runner/failures.ts';
-import type { AttemptIdentity, AttemptAssignment, IdentityRenewal, RunnerMessage } from '../runner/messages.ts';
+import type { AttemptAssignment, AttemptIdentity, IdentityRenewal, RunnerMessage } from '../runner/messages.ts';
 import { addToLog, PrintedPipe } from './printed-pipe.ts';
 
 /** A runner normally starts in well under a second. On a host without free memory it may never start. */

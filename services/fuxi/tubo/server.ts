@@ -32,7 +32,7 @@ import { Containers } from './containers.ts';
 import { openControlGroups } from './control-groups.ts';
 import { LeavingMarker } from './leaving.ts';
 import { removeLeftovers } from './leftovers.ts';
-import { recordMembership, recordLeaving } from './membership.ts';
+import { recordLeaving, recordMembership } from './membership.ts';
 import { createAttempts } from './ops/attempts.ts';
 import { createLog } from './ops/log.ts';
 import { Packages } from './packages.ts';
@@ -125,8 +125,11 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
           const env = { ...passedEnvironment(process.env), ...toEnvironment({ ...shared, directory, ...(own ? { fence: own } : {}) }) };
           return new Container({ directory, env, packages, programs, ...(own ? { fence: own } : {}), ...(groups ? { groups } : {}) });
         }, services);
-        const inUse = (): Set<string> => new Set([...table.list(undefined).map(({ runId }) => escapeFileName(runId)), ...containers.images()]);
-        const stopTidying = startRetentionSweeps([directories.logs, directories.packages], inUse, (error) => log.warn({ error }, 'retention.failed'));
+        const inUse = (): Set<string> =>
+          new Set([...table.list(undefined).map(({ runId }) => escapeFileName(runId)), ...containers.images()]);
+        const stopTidying = startRetentionSweeps([directories.logs, directories.packages], inUse, (error) =>
+          log.warn({ error }, 'retention.failed'),
+        );
         const watches = [watchDisk(directories.containers, () => containers.limited(), log)];
         if (sandbox) watches.push(enforceLimits(() => containers.limited(), log));
 

@@ -41,7 +41,10 @@ export function enforceLimits(containers: () => Iterable<MonitoredContainer>, lo
     const ended: Promise<void>[] = [];
     for (const { pid, uid, memoryMiB, stopFor } of running) {
       const containerProcesses = processes.filter((process) => process.group === pid || process.uid === uid);
-      const reason = containerProcesses.length > processesMax ? `it started more than ${processesMax} processes` : await memoryProblem(containerProcesses, memoryMiB);
+      const reason =
+        containerProcesses.length > processesMax
+          ? `it started more than ${processesMax} processes`
+          : await memoryProblem(containerProcesses, memoryMiB);
       if (reason !== undefined) ended.push(stopFor(reason));
     }
     await Promise.all(ended);

@@ -1,4 +1,12 @@
-import { allowsCall, type Breaker, breakerAfterStart, CLOSED, breakerAfterEnd, hasNoRecentFailures, type Outcome } from '../core/breaker.ts';
+import {
+  allowsCall,
+  type Breaker,
+  breakerAfterEnd,
+  breakerAfterStart,
+  CLOSED,
+  hasNoRecentFailures,
+  type Outcome,
+} from '../core/breaker.ts';
 import { totals } from '../meter.ts';
 
 /**

@@ -5,7 +5,7 @@ import type { UnreadBudget } from '../core/credit.ts';
 import { FRAME_KINDS, type Frame } from '../core/frame.ts';
 import type { CallMeter } from '../meter.ts';
 import { creditFrame } from '../streams/credit-frame.ts';
-import { type StreamFault, IncomingMessages } from '../streams/incoming.ts';
+import { IncomingMessages, type StreamFault } from '../streams/incoming.ts';
 import { OutgoingMessages } from '../streams/outgoing.ts';
 import { CallAttempt } from './call.ts';
 import type { ClientConnection } from './connection.ts';

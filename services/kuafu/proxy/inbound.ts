@@ -16,7 +16,11 @@ export interface InboundOptions {
 }
 
 /** The incoming half of a host's RPC proxy: for another host's proxy, connects to a local process and relays bytes both ways (a channel). */
-export async function openInboundChannel({ address }: { address: string }, context: StreamContext<void, void>, options: InboundOptions): Promise<void> {
+export async function openInboundChannel(
+  { address }: { address: string },
+  context: StreamContext<void, void>,
+  options: InboundOptions,
+): Promise<void> {
   const { own, ports, channels, log } = options;
   const endpoint = parseEndpoint(address);
   const problem = typeof endpoint === 'string' ? endpoint : targetProblem(endpoint, own, ports);

@@ -22,7 +22,7 @@ import { ReplyLimiter } from './reply-limiter.ts';
 import type { ServerShared } from './shared.ts';
 import { StalledFrameDetector } from './stalled-frame.ts';
 import { ServerStream } from './stream.ts';
-import { isCompressed, decompressFrame } from './unpack.ts';
+import { decompressFrame, isCompressed } from './unpack.ts';
 
 /** A peer must send its hello within this time. */
 const HELLO_TIMEOUT_MS = 5_000;

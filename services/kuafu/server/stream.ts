@@ -5,8 +5,8 @@ import type { UnreadBudget } from '../core/credit.ts';
 import { FRAME_KINDS, type Frame } from '../core/frame.ts';
 import { replyFlagsOf } from '../core/priority.ts';
 import { creditFrame } from '../streams/credit-frame.ts';
-import { type StreamFault, IncomingMessages } from '../streams/incoming.ts';
-import { OutgoingMessages, type FrameSink } from '../streams/outgoing.ts';
+import { IncomingMessages, type StreamFault } from '../streams/incoming.ts';
+import { type FrameSink, OutgoingMessages } from '../streams/outgoing.ts';
 import { ServerCall, type ServerCallInit } from './call.ts';
 
 /** A running streaming RPC on the server. The handler gets it as its context: it reads `incoming` and calls `send`, under flow control (credit). */

@@ -96,7 +96,10 @@ export class FrameReader {
  * connections, so the handle is moved to a new Socket. If a version of Node lacks the required internals, the accepted socket is used unchanged,
  * which is slower.
  */
-export function adoptAcceptedSocket(accepted: Socket, reader: { readonly onread: FrameReader['onread']; read(chunk: Buffer): void }): Socket {
+export function adoptAcceptedSocket(
+  accepted: Socket,
+  reader: { readonly onread: FrameReader['onread']; read(chunk: Buffer): void },
+): Socket {
   const handle = (accepted as { _handle?: { useUserBuffer?: unknown } })._handle;
   if (typeof handle?.useUserBuffer !== 'function') {
     accepted.on('data', (chunk: Buffer) => reader.read(chunk));

@@ -1,10 +1,10 @@
 import { connect as connectSocket, createServer } from 'node:net';
 import { reachableHost } from '../../base/reachable-host.ts';
-import { parseAddressAs, formatAddress } from '../core/address.ts';
+import { formatAddress, parseAddressAs } from '../core/address.ts';
 import type { Transport } from '../transport.ts';
-import { FrameReader, adoptAcceptedSocket } from './frame-reader.ts';
+import { adoptAcceptedSocket, FrameReader } from './frame-reader.ts';
 import { SocketChannel } from './socket-channel.ts';
-import { connectChannel, KEEP_ALIVE, startListening, portOf } from './sockets.ts';
+import { connectChannel, KEEP_ALIVE, portOf, startListening } from './sockets.ts';
 
 /** Kuafu's transport for `tcp://` addresses. `pauses`: a server stops reading from a peer that does not read its replies; a client never does. */
 export const tcpTransport: Transport = {

@@ -1,13 +1,13 @@
 import type { Socket } from 'node:net';
 import { connect as connectSocket, createServer, type TLSSocket } from 'node:tls';
 import { reachableHost } from '../../base/reachable-host.ts';
-import { parseAddressAs, formatAddress } from '../core/address.ts';
+import { formatAddress, parseAddressAs } from '../core/address.ts';
 import type { TlsMaterial } from '../tls-contract.ts';
 import type { Channel, Transport } from '../transport.ts';
 import { FrameReader, redirectReads } from './frame-reader.ts';
 import { refusePeer } from './refuse.ts';
 import { SocketChannel } from './socket-channel.ts';
-import { connectChannel, KEEP_ALIVE, startListening, portOf } from './sockets.ts';
+import { connectChannel, KEEP_ALIVE, portOf, startListening } from './sockets.ts';
 
 /**
  * TLS 1.3 only, with certificates of the cluster's authority on both sides.

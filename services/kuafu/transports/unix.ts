@@ -4,7 +4,7 @@ import { messageOf } from '../../base/errors.ts';
 import { KuafuError } from '../contract.ts';
 import { parseAddressAs } from '../core/address.ts';
 import type { Listener, Transport } from '../transport.ts';
-import { FrameReader, adoptAcceptedSocket } from './frame-reader.ts';
+import { adoptAcceptedSocket, FrameReader } from './frame-reader.ts';
 import { SocketChannel } from './socket-channel.ts';
 import { connectChannel, startListening } from './sockets.ts';
 

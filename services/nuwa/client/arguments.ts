@@ -59,9 +59,11 @@ export function assertOperations(operations: readonly unknown[]): void {
   if (length < 1 || length > TRANSACTION_OPERATIONS_MAX)
     throw badArguments(`a transaction must have 1 to ${TRANSACTION_OPERATIONS_MAX} operations, not ${length}`);
   for (const operation of operations) {
-    if (typeof operation !== 'object' || operation === null) throw badArguments(`an operation must be an object, not ${describe(operation)}`);
+    if (typeof operation !== 'object' || operation === null)
+      throw badArguments(`an operation must be an object, not ${describe(operation)}`);
     const shape = Object.hasOwn(OPERATIONS, operation.kind) ? OPERATIONS[operation.kind] : undefined;
-    if (!shape) throw badArguments(`the kind of an operation must be one of ${Object.keys(OPERATIONS).join(', ')}, not ${describe(operation.kind)}`);
+    if (!shape)
+      throw badArguments(`the kind of an operation must be one of ${Object.keys(OPERATIONS).join(', ')}, not ${describe(operation.kind)}`);
     assertPath(operation.path);
     if (operation.kind === 'create' || operation.kind === 'set') assertValue(operation.value);
     assertOptions(operation, shape);

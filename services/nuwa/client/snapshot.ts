@@ -19,7 +19,9 @@ export async function takeSnapshot(rpc: NuwaRpc, path: string, depth: Depth, sig
   while (level.length > 0) {
     const next: string[] = [];
     for (let i = 0; i < level.length; i += READS_MAX) {
-      const listings = await Promise.all(level.slice(i, i + READS_MAX).map((directory) => listAllChildren(rpc, directory, signal).catch(emptyIfMissing)));
+      const listings = await Promise.all(
+        level.slice(i, i + READS_MAX).map((directory) => listAllChildren(rpc, directory, signal).catch(emptyIfMissing)),
+      );
       for (const directory of listings) {
         readTo = Math.max(readTo, directory.readTo ?? directory.revision);
         for (const child of directory.children ?? []) {

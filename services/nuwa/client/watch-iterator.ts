@@ -1,7 +1,7 @@
 import { hasCode } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import type { CompactedError, NuwaEvent } from '../contract.ts';
-import { type ChangeBatch, bytesOf, Follower } from '../core/client/feed.ts';
+import { bytesOf, type ChangeBatch, Follower } from '../core/client/feed.ts';
 
 /** Delay before asking again a server that lags behind the feed. */
 const BEHIND_MS = 20;

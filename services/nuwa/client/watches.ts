@@ -66,7 +66,9 @@ export class Watches {
     const begin =
       afterRevision !== undefined
         ? Promise.resolve(afterRevision)
-        : this.#begin(path, recursive, signal).then((revision) => (revision === undefined ? undefined : Math.max(revisionAtCall, revision)));
+        : this.#begin(path, recursive, signal).then((revision) =>
+            revision === undefined ? undefined : Math.max(revisionAtCall, revision),
+          );
     begin.catch(() => {}); // whoever iterates gets the error
     return {
       [Symbol.asyncIterator]: () =>

@@ -3,8 +3,8 @@ import { type Clock, systemClock } from '../../base/clock.ts';
 import type { Logger } from '../../base/log.ts';
 import { RESTORE_ENTRY_TIME_MS } from '../core/member/tree.ts';
 import type { GroupConfig } from '../core/raft/types.ts';
+import { type StorageEnvironment, systemEnvironment } from './environment.ts';
 import { makeDir, RESTORE_MARKER_FILE, syncDir } from './files.ts';
-import { systemEnvironment, type StorageEnvironment } from './environment.ts';
 import type { LoadedSnapshot } from './port.ts';
 import { openStorage } from './storage.ts';
 

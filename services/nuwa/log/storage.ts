@@ -7,9 +7,11 @@ import type { DiskWrite, HardState, RaftStored, SnapshotMetadata } from '../core
 import { newState } from '../core/tree/state.ts';
 import { Birth, type BirthRecord, openBirth, saveBirth } from './birth.ts';
 import { LogDamage } from './damage.ts';
+import { type StorageEnvironment, systemEnvironment } from './environment.ts';
 import type { FileSystem, OpenFile } from './file-system.ts';
 import {
   assertFreeSpace,
+  downloadToFile,
   listFiles,
   makeDir,
   missingSegment,
@@ -18,11 +20,8 @@ import {
   snapshotFile,
   syncDir,
   writeAll,
-  downloadToFile,
 } from './files.ts';
-import { reportingSyncFailures } from './sync-failures.ts';
 import { frameOf } from './frame.ts';
-import { systemEnvironment, type StorageEnvironment } from './environment.ts';
 import { KeptSnapshots } from './kept-snapshots.ts';
 import { writeNewSegment } from './new-segment.ts';
 import type { LoadedSnapshot, Storage, StorageOptions } from './port.ts';
@@ -30,6 +29,7 @@ import { LastSegmentMarker } from './reached.ts';
 import { LogReader } from './read-log.ts';
 import { encodeWrites, splitIntoFrames } from './record.ts';
 import { loadSnapshot, readSnapshotMetadata, writeSnapshot } from './snapshot-file.ts';
+import { reportingSyncFailures } from './sync-failures.ts';
 
 /** Log size that triggers a snapshot. Replaying 32 MiB takes well under a second, and snapshotting a small tree costs little next to writing it. */
 const LOG_BYTES_MAX = 32 * 1024 * 1024;
@@ -80,7 +80,19 @@ export async function openStorage(
     const newest = snapshots.at(-1)!;
     const loaded = await loadSnapshot(join(dir, snapshotFile(newest)), files);
     if (loaded.mark.index !== newest.index) throw new LogDamage(join(dir, snapshotFile(newest)), 'its contents do not match its name');
-    const storage = new StorageFiles({ dir, log, clock, host: environment, logBytesMax, segmentBytesMax, aheadBytes, unlock, birth, loaded, newest });
+    const storage = new StorageFiles({
+      dir,
+      log,
+      clock,
+      host: environment,
+      logBytesMax,
+      segmentBytesMax,
+      aheadBytes,
+      unlock,
+      birth,
+      loaded,
+      newest,
+    });
     const inUse = segments.filter((each) => each >= newest.segment);
     await storage.openLog(inUse, reached);
     // Remove files that are left after a crash between two snapshots.
@@ -140,7 +152,19 @@ class StorageFiles implements Storage {
   readonly #closing = new AbortController();
   #making: Promise<unknown> = Promise.resolve();
 
-  constructor({ dir, log, clock, host: environment, logBytesMax, segmentBytesMax, aheadBytes, unlock, birth, loaded, newest }: StorageInit) {
+  constructor({
+    dir,
+    log,
+    clock,
+    host: environment,
+    logBytesMax,
+    segmentBytesMax,
+    aheadBytes,
+    unlock,
+    birth,
+    loaded,
+    newest,
+  }: StorageInit) {
     this.#dir = dir;
     this.#log = log;
     this.#makeFile = environment.makeSnapshot;

@@ -3,7 +3,16 @@ import type { ServiceHandlers } from '../../kuafu/contract.ts';
 import { NuwaError, type nuwaService } from '../contract.ts';
 import { viewChildren, viewNode } from '../core/tree/read.ts';
 import { changeMembers } from './change-members.ts';
-import { assertOwnSession, findNode, holderOf, type NuwaContext, readTree, submitCommand, submitWrite, groupUnreachableError } from './context.ts';
+import {
+  assertOwnSession,
+  findNode,
+  groupUnreachableError,
+  holderOf,
+  type NuwaContext,
+  readTree,
+  submitCommand,
+  submitWrite,
+} from './context.ts';
 import { pollHandler } from './poll.ts';
 import { statusHandler } from './status.ts';
 
@@ -24,7 +33,10 @@ export function createNuwaHandlers(nuwa: NuwaContext): ServiceHandlers<typeof nu
       return await new Promise((resolve, reject) => {
         group.keepAlive(session, (lives) => {
           if (lives) resolve({ revision: group.state.revision });
-          else reject(lives === undefined ? groupUnreachableError(group) : new NuwaError('NoSession', `session ${session} is unknown or expired`));
+          else
+            reject(
+              lives === undefined ? groupUnreachableError(group) : new NuwaError('NoSession', `session ${session} is unknown or expired`),
+            );
         });
       });
     },

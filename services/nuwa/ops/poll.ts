@@ -1,7 +1,7 @@
 import type { ServiceHandlers } from '../../kuafu/contract.ts';
 import { NuwaError, type nuwaService } from '../contract.ts';
 import { parsePath } from '../core/tree/path.ts';
-import { type NuwaContext, readTree, groupUnreachableError } from './context.ts';
+import { groupUnreachableError, type NuwaContext, readTree } from './context.ts';
 
 const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 /** The reply must be sent before the caller's deadline. */

@@ -1,6 +1,6 @@
 /** Raft messages as a stream. A call costs about twice as much, because of its reply, its deadline and the check of its caller. */
 import { KuafuError, type ServiceClient, type StreamCall, type StreamContext } from '../../kuafu/contract.ts';
-import { type nuwaPeerService, PIECE_BYTES_MAX, type DeliveryPiece } from '../peer-contract.ts';
+import { type DeliveryPiece, type nuwaPeerService, PIECE_BYTES_MAX } from '../peer-contract.ts';
 
 type Peer = ServiceClient<typeof nuwaPeerService>;
 type Opening = Parameters<Peer['pipe']>[0];
@@ -41,7 +41,10 @@ export class Pipe {
 }
 
 /** The receiving side. Calls `take` for each delivery, until the sender ends the pipe. */
-export async function readPipe(context: StreamContext<DeliveryPiece, object>, take: (messages: Uint8Array, voter: boolean) => void): Promise<void> {
+export async function readPipe(
+  context: StreamContext<DeliveryPiece, object>,
+  take: (messages: Uint8Array, voter: boolean) => void,
+): Promise<void> {
   await context.send({});
   const pieces: Uint8Array[] = [];
   for await (const { body } of context.incoming) {

@@ -130,7 +130,9 @@ export class DoubleBarrier implements Barrier {
 
   async #makeReady(): Promise<void> {
     const { rpc } = this.#context;
-    const make = writeInSession(this.#context, (id) => rpc.create({ ...id, path: this.#ready, value: new Uint8Array(), ttlMs: ROUND_MS_MAX }));
+    const make = writeInSession(this.#context, (id) =>
+      rpc.create({ ...id, path: this.#ready, value: new Uint8Array(), ttlMs: ROUND_MS_MAX }),
+    );
     await make.catch(ignoreCodes('NodeExists'));
   }
 

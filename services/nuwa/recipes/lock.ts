@@ -2,7 +2,16 @@ import { ignoreCodes } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import { type HeldLock, type LockOptions, NuwaError, type NuwaNode, type NuwaSession } from '../contract.ts';
 import { childPath } from '../core/tree/path.ts';
-import { childrenOf, ensureContainerNode, orAbort, type RecipeContext, removeInSession, untilDeleted, withinSession, writeInSession } from './context.ts';
+import {
+  childrenOf,
+  ensureContainerNode,
+  orAbort,
+  type RecipeContext,
+  removeInSession,
+  untilDeleted,
+  withinSession,
+  writeInSession,
+} from './context.ts';
 
 /**
  * A lock is a queue of nodes below its path, as in ZooKeeper's recipes (Hunt et al., "ZooKeeper: wait-free coordination for internet-scale
@@ -68,9 +77,9 @@ export function acquireLockNode(
 async function enterQueue(context: RecipeContext, path: string, mode: LockMode, value: Uint8Array): Promise<QueueNode> {
   const name = childPath(path, `${mode}-${newId()}-`);
   for (;;) {
-    const made = await writeInSession(context, (id) => context.rpc.create({ ...id, path: name, value, ephemeral: true, sequential: true })).catch(
-      ignoreCodes('NoNode'),
-    );
+    const made = await writeInSession(context, (id) =>
+      context.rpc.create({ ...id, path: name, value, ephemeral: true, sequential: true }),
+    ).catch(ignoreCodes('NoNode'));
     if (made) return { path: made.path, token: made.revision };
     await ensureContainerNode(context, path);
   }

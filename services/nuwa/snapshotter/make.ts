@@ -18,7 +18,10 @@ const NO_COMMANDS: readonly Command[] = [];
  * Writes a new snapshot of Nuwa's tree from the newest one and the log entries after it, up to `index`, and returns its `mark` (last entry). Does not
  * modify existing files. The new file is read again and checked, because the log that it replaces will be deleted.
  */
-export async function makeSnapshotFile({ dir, index, from, to }: SnapshotRequest, files: FileSystem = nodeFiles): Promise<SnapshotMetadata> {
+export async function makeSnapshotFile(
+  { dir, index, from, to }: SnapshotRequest,
+  files: FileSystem = nodeFiles,
+): Promise<SnapshotMetadata> {
   const { mark: previousMark, state, events } = await loadSnapshot(join(dir, snapshotFile(from.snapshot)), files);
   const tree = new MemberTree({ ...MEMBER_RING, bytesMax: EVENTS_BYTES_MAX }, state, events);
   let mark = previousMark;

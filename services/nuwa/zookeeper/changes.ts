@@ -2,7 +2,7 @@ import type { Acl } from '../contract.ts';
 import { NO_BYTES } from '../core/tree/bytes.ts';
 import type { Change, Check, Done, Refused } from '../core/tree/command.ts';
 import { isInternalPath } from './feitian-nodes.ts';
-import { ERRORS, zookeeperErrorOf, CREATE_MODES, OPS, readAcl, writeStat } from './protocol.ts';
+import { CREATE_MODES, ERRORS, OPS, readAcl, writeStat, zookeeperErrorOf } from './protocol.ts';
 import { systemNodeChangeError } from './system-nodes.ts';
 import { MalformedPacket, type Reader, type Writer } from './wire.ts';
 
@@ -59,7 +59,10 @@ function readAnyChange(op: number, reader: Reader, identities: readonly string[]
     case OPS.delete:
       return { operation: { kind: 'delete', path: reader.string(), ...versionCondition(reader.int()) }, write: NO_BODY };
     case OPS.setData:
-      return { operation: { kind: 'set', path: reader.string(), ...readValue(reader), ...versionCondition(reader.int()) }, write: STAT_BODY };
+      return {
+        operation: { kind: 'set', path: reader.string(), ...readValue(reader), ...versionCondition(reader.int()) },
+        write: STAT_BODY,
+      };
     case OPS.setAcl: {
       const path = reader.string();
       const acl = expandAuth(readAcl(reader), identities);
@@ -121,7 +124,11 @@ function withZookeeperResultType(op: number, request: ChangeRequest): { op: numb
   return { op: op === OPS.createContainer || op === OPS.createTtl ? OPS.create2 : op, request };
 }
 
-export function writeMultiDone(writer: Writer, operations: readonly { op: number; request: ChangeRequest }[], { results = [] }: Done): void {
+export function writeMultiDone(
+  writer: Writer,
+  operations: readonly { op: number; request: ChangeRequest }[],
+  { results = [] }: Done,
+): void {
   operations.forEach(({ op, request }, i) => {
     multiHeader(writer, op, false, 0);
     request.write(writer, results[i]!);

@@ -10,11 +10,11 @@ import { answerFourLetterWord } from './four-letters.ts';
 import { Intake } from './intake.ts';
 import type { ListenerShared } from './listener.ts';
 import { Outbox } from './outbox.ts';
-import { ERRORS, zookeeperErrorOf, OPS, sessionNameOf, XIDS } from './protocol.ts';
+import { ERRORS, OPS, sessionNameOf, XIDS, zookeeperErrorOf } from './protocol.ts';
 import { decodeRead, type ReadOperation } from './reads.ts';
-import { RequestQueue, type QueuedRequest } from './request-queue.ts';
+import { type QueuedRequest, RequestQueue } from './request-queue.ts';
 import { readWatchRequest } from './watch-requests.ts';
-import { ConnectionWatches, type WatchingConnection, WatchesFull } from './watches.ts';
+import { ConnectionWatches, WatchesFull, type WatchingConnection } from './watches.ts';
 import { MalformedPacket, type Reader, type Writer } from './wire.ts';
 
 /** Maximum packet size: a value of 1 MiB, or a transaction of 2 MiB, with the fields around them. */

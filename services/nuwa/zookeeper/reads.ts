@@ -72,7 +72,9 @@ export function decodeRead(op: number, reader: Reader): ReadOperation | undefine
     case OPS.getEphemerals: {
       const prefix = reader.string();
       return ({ state, sessionHex }) => {
-        const paths = [...(state.sessions.get(sessionNameOf(sessionHex))?.ephemerals ?? [])].filter((path) => path.startsWith(prefix)).sort();
+        const paths = [...(state.sessions.get(sessionNameOf(sessionHex))?.ephemerals ?? [])]
+          .filter((path) => path.startsWith(prefix))
+          .sort();
         return (writer) => writer.vector(paths, (path) => writer.string(path));
       };
     }

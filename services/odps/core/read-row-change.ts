@@ -1,4 +1,4 @@
-import type { Change, SqlSpan, PartitionChoice } from './change.ts';
+import type { Change, PartitionChoice, SqlSpan } from './change.ts';
 import { closingParenthesis } from './rename-tables.ts';
 import type { Token } from './sql-tokens.ts';
 import { tableName } from './table-name.ts';

@@ -22,7 +22,11 @@ export interface TableReference {
 /** After these keywords, a table can't take an alias. */
 const WITHOUT_ALIAS = ['table', 'describe', 'desc', 'show', 'summarize'];
 
-export const replaceWithName = (first: Token, last: Token, name: string): Edit => ({ start: first.start, end: last.end, text: quotedName(name) });
+export const replaceWithName = (first: Token, last: Token, name: string): Edit => ({
+  start: first.start,
+  end: last.end,
+  text: quotedName(name),
+});
 
 /** Index of the parenthesis that closes the one at `open`, or -1. */
 export function closingParenthesis(tokens: readonly Token[], open: number): number {
@@ -62,7 +66,9 @@ export function renameTables(
     return [alias === view ? edit : { ...edit, text: `${edit.text} ${quotedName(alias)}` }];
   });
   const columnEdits = columns.flatMap(({ first, last, table }) =>
-    table !== undefined && unaliased.some((each) => each.table === table) ? [replaceWithName(tokens[first]!, tokens[last]!, aliasOf(table))] : [],
+    table !== undefined && unaliased.some((each) => each.table === table)
+      ? [replaceWithName(tokens[first]!, tokens[last]!, aliasOf(table))]
+      : [],
   );
   return [...tableEdits, ...columnEdits];
 }

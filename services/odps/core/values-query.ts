@@ -30,7 +30,9 @@ export function valuesQuery(sql: string, rows: readonly (readonly SqlSpan[])[], 
       if (column && isReadFromText(column.type)) query.add(...asText(value, written, column));
       else
         query.add(
-          ...(column && isTyped[position] && (rows.length > 1 || isScalarList(column.type)) ? castToColumn(value, written, column) : [value]),
+          ...(column && isTyped[position] && (rows.length > 1 || isScalarList(column.type))
+            ? castToColumn(value, written, column)
+            : [value]),
         );
     }
     query.add(')');

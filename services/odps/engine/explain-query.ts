@@ -51,7 +51,8 @@ export async function explainQuery(
     const options = isAnalyzed ? 'analyze, format json' : 'format json';
     const answer = await takeTurn(signal, () => connection.runAndReadAll(`explain (${options}) ${sql}`, [...values], types));
     const seconds = (ms: number): string => `${(ms / 1000).toFixed(3)} s`;
-    if (isAnalyzed) summary.push(`took ${seconds(filledMs - startedMs)} to get the rows, and then ${seconds(performance.now() - filledMs)}`);
+    if (isAnalyzed)
+      summary.push(`took ${seconds(filledMs - startedMs)} to get the rows, and then ${seconds(performance.now() - filledMs)}`);
     const plan = JSON.parse(String(answer.getRows()[0]![1])) as PlanStep | PlanStep[];
     return [...summary, '', ...planLines(Array.isArray(plan) ? plan : plan.children)];
   });

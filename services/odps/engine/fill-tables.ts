@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { formatBytes } from '../../base/units.ts';
-import { createStub, inPartition, type NeededParts, quotedName, derivePushdown } from '../../datasets/client.ts';
+import { createStub, derivePushdown, inPartition, type NeededParts, quotedName } from '../../datasets/client.ts';
 import type { QueryLimit } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
 import type { OpenQuery } from './open-query.ts';

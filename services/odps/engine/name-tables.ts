@@ -11,7 +11,7 @@ import { catalogueName, isSystemSchema, splitTableName } from '../core/table-nam
 import { refuseIn, TokenReader } from '../core/token-reader.ts';
 import { cteReferences } from './cte-references.ts';
 import { characterPosition } from './errors.ts';
-import { removeAtClause, type NamedState } from './named-states.ts';
+import { type NamedState, removeAtClause } from './named-states.ts';
 import { TARGET_TABLE } from './target.ts';
 
 export interface NamedFiles extends FileReading {

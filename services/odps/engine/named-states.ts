@@ -17,7 +17,12 @@ export interface NamedState {
 }
 
 /** Builds the edit that removes `at (version => 3)` from a query. @param table index of the table's first token */
-export function removeAtClause(sql: string, tokens: readonly Token[], table: number, unit: NamedState['unit']): { wanted: string; edit: Edit } {
+export function removeAtClause(
+  sql: string,
+  tokens: readonly Token[],
+  table: number,
+  unit: NamedState['unit'],
+): { wanted: string; edit: Edit } {
   const at = tokens.findIndex(
     (token, i) => i > table && is(token, 'at') && is(tokens[i + 1], '(') && is(tokens[i + 2], unit.toLowerCase()),
   );

@@ -6,15 +6,15 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import {
+  analyzeQuery,
   chooseColumnTypes,
   type Database,
   type LocalFiles,
   type Planner,
   type QueryAnalysis,
-  analyzeQuery,
+  rewriteNumericSorts,
   type Storage,
   type SuggestedTypes,
-  rewriteNumericSorts,
 } from '../../datasets/client.ts';
 import type { QueryLimit } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
@@ -30,7 +30,7 @@ import type { TableStore } from '../store/table-store.ts';
 import { checkQuotaGroup } from './check-rights.ts';
 import { describeQuery, type QueryDescription } from './describe-query.ts';
 import { binderError, withCauses } from './errors.ts';
-import { bytesRead, pruneInput, fillTables, limitProblem, type NeededByTable, createEmptyTables } from './fill-tables.ts';
+import { bytesRead, createEmptyTables, fillTables, limitProblem, type NeededByTable, pruneInput } from './fill-tables.ts';
 import type { FileServices } from './find-files.ts';
 import { findSources, type View } from './find-sources.ts';
 import { listingQueryFor } from './listings.ts';
@@ -149,7 +149,12 @@ export async function openQuery(
     }
     const otsNotes = tables.filter(isOtsTable).flatMap((table) => table.notes ?? []);
     if (statement.isDescription) notes.push(...otsNotes);
-    const mismatch = await chooseColumnTypes(connection, statement.query, [...tables, ...views.map((view) => ({ ...view, columns: [] }))], false);
+    const mismatch = await chooseColumnTypes(
+      connection,
+      statement.query,
+      [...tables, ...views.map((view) => ({ ...view, columns: [] }))],
+      false,
+    );
     if (mismatch) {
       const error = statement.edited.relocated(await binderError(connection, statement.edited.sql, mismatch.problem));
       throw withCauses(error, mismatch, otsNotes);

@@ -1,11 +1,11 @@
 /** Opens a set of files as one table of a query. `facts` is the query's static analysis, and `used` its hold on the local file cache. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import {
-  FileInput,
-  asTableFiles,
-  openTable,
-  type InputSlice,
   type analyzeQuery,
+  asTableFiles,
+  FileInput,
+  type InputSlice,
+  openTable,
   type SourceTable,
   type SparseTable,
   sparseTable,

@@ -1,6 +1,6 @@
 /** Infers how to read the files under a query's path: the schema and dialect, plus the columns that directories such as `year=2026` give. */
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { cachedFooterBytes, pathColumns, inferParquetSchema, inferTable, type UsedFiles } from '../../datasets/client.ts';
+import { cachedFooterBytes, inferParquetSchema, inferTable, pathColumns, type UsedFiles } from '../../datasets/client.ts';
 import { type TableReading, tableOptionsSchema } from '../../datasets/contract.ts';
 import { SqlError } from '../contract.ts';
 import type { FileFormat } from '../core/format-of-name.ts';

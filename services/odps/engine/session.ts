@@ -25,7 +25,7 @@ import { sqlErrorOf } from './errors.ts';
 import { explainQuery, planColumns } from './explain-query.ts';
 import { type OpenQuery, openQuery, type QueryOptions, type QueryServices } from './open-query.ts';
 import { isOtsTable } from './open-source.ts';
-import { streamResult, runQuery } from './run-query.ts';
+import { runQuery, streamResult } from './run-query.ts';
 import { TARGET_TABLE } from './target.ts';
 
 /** Runs a query and leaves its result in RESULT_TABLE. */

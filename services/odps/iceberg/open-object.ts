@@ -6,7 +6,7 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import { mayUseTable } from '../engine/check-rights.ts';
 import { historyAt, readHistory, type TableHistory } from '../store/read-history.ts';
 import { filesAt } from '../store/read-table-at.ts';
-import { type Located, parseObjectKey, type MetadataKind } from './locations.ts';
+import { type Located, type MetadataKind, parseObjectKey } from './locations.ts';
 import { manifest, manifestList } from './manifest.ts';
 import { fitsIceberg, schemaOf } from './schema.ts';
 import { tableMetadata } from './table-metadata.ts';

@@ -15,7 +15,7 @@ import type { QueryTable } from '../engine/open-source.ts';
 import { inMiB, tooLarge } from '../engine/too-large.ts';
 import { Attributes, EXPORT_HINT } from './attributes.ts';
 import { columnsOf, fieldTypes } from './columns.ts';
-import { rethrowOtsError, type OtsRows, type OtsSource } from './find-tables.ts';
+import { type OtsRows, type OtsSource, rethrowOtsError } from './find-tables.ts';
 
 /** Limit on the JSON size of items, as a multiple of the limit on their size in OTS. Typical items stay far below it. */
 const STORED_FACTOR = 4;

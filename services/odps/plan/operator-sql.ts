@@ -65,7 +65,10 @@ function withAdded(
   added: readonly string[],
 ): Map<number, SelectItem> {
   const width = widthOf(children[0]!);
-  return new Map([...inputColumns, ...added.map((sql, i): [number, SelectItem] => [width + i, { sql, type: typeSql(expressions[i]!.return_type) }])]);
+  return new Map([
+    ...inputColumns,
+    ...added.map((sql, i): [number, SelectItem] => [width + i, { sql, type: typeSql(expressions[i]!.return_type) }]),
+  ]);
 }
 
 function limitSql(word: 'limit' | 'offset', { type, constant_integer: rows, constant_percentage: share }: LimitValue): string {
@@ -96,7 +99,11 @@ function groupedRows(
  * Gives each key of several grouping sets its own column. SQL would merge keys with the same text even across sets, and DuckDB's plan has such keys
  * where a join makes two columns equal.
  */
-export function groupingKeys(input: Rows, keys: readonly SelectItem[], sets: readonly number[][]): { rows: Rows; keys: readonly SelectItem[] } {
+export function groupingKeys(
+  input: Rows,
+  keys: readonly SelectItem[],
+  sets: readonly number[][],
+): { rows: Rows; keys: readonly SelectItem[] } {
   if (sets.length <= 1) return { rows: input, keys };
   const first = Math.max(-1, ...input.types.keys()) + 1;
   const added = keys.map((key, i): [number, SelectItem] => [first + i, key]);

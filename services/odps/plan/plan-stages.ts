@@ -11,7 +11,7 @@ import { type Planner, quoted, quotedName } from '../../datasets/client.ts';
 import type { TableColumn } from '../../datasets/contract.ts';
 import type { StageRead } from '../../fuxi/query-contract.ts';
 import type { ResultColumn } from '../session-contract.ts';
-import { type SplitQuery, splitPlan, singleStage } from './split-plan.ts';
+import { type SplitQuery, singleStage, splitPlan } from './split-plan.ts';
 
 export interface TableToPlan {
   name: string;

@@ -19,7 +19,8 @@ export function splitGrouping(operator: Grouping, input: Fragment, needed: Reado
   const used = operator.expressions.filter((_, i) => needed.has(groups.length + i));
   const groupLocally = (rows: Fragment, spread: Spread): Fragment =>
     combineFragments([rows], operatorRows(operator, rows, needed), spread, groups.length > 0 ? rowsAfterGrouping(rows.size) : 1);
-  if (input.spread.kind === 'whole') return groupLocally(input, input.spread.once || !used.every(isOrderIndependent) ? SINGLE_INSTANCE : input.spread);
+  if (input.spread.kind === 'whole')
+    return groupLocally(input, input.spread.once || !used.every(isOrderIndependent) ? SINGLE_INSTANCE : input.spread);
   const keys = sets.length <= 1 ? keysInGroups(input.spread, groups) : undefined;
   if (keys) return groupLocally(input, { kind: 'parts', keys });
 

@@ -1,6 +1,6 @@
 import { combineFragments, type Fragment, SINGLE_INSTANCE, type Spread } from './fragment.ts';
+import { areCoPartitioned, findJoinKeys, isEquality, shuffleSides } from './join-keys.ts';
 import { joinRows } from './join-sql.ts';
-import { areCoPartitioned, isEquality, findJoinKeys, shuffleSides } from './join-keys.ts';
 import { widthOf } from './plan-columns.ts';
 import type { Join } from './plan-format.ts';
 import { FEW_ROWS } from './sizes.ts';
@@ -60,7 +60,8 @@ function sizeOf({ type, join_type: kind = 'INNER', conditions = [] }: Join, left
 function spreadOf(join: Join, left: Spread, right: Spread): Spread {
   const kind = join.join_type ?? 'INNER';
   // An `asof` join breaks ties arbitrarily, so only one instance may run it.
-  if (left.kind === 'whole' && right.kind === 'whole') return left.once || right.once || join.type === 'LOGICAL_ASOF_JOIN' ? SINGLE_INSTANCE : left;
+  if (left.kind === 'whole' && right.kind === 'whole')
+    return left.once || right.once || join.type === 'LOGICAL_ASOF_JOIN' ? SINGLE_INSTANCE : left;
   const shift = kind.startsWith('RIGHT_') ? 0 : widthOf(join.children[0]!);
   const leftKeys = RIGHT_BROADCASTABLE.has(kind) ? partitionKeysOf(left) : undefined;
   const rightKeys = LEFT_BROADCASTABLE.has(kind) ? partitionKeysOf(remapKeys(right, (index) => [index + shift])) : undefined;

@@ -7,7 +7,7 @@ import { combineFragments, type Fragment, SINGLE_INSTANCE } from './fragment.ts'
 import type { Constant, Operator, Scan } from './plan-format.ts';
 import { column, type SelectItem, selectRows } from './rows.ts';
 import { scanConditions } from './scan-sql.ts';
-import { FEW_ROWS, rowsAfterFilter, QUICKLY_SCANNED_ROWS } from './sizes.ts';
+import { FEW_ROWS, QUICKLY_SCANNED_ROWS, rowsAfterFilter } from './sizes.ts';
 import type { SplitContext } from './split-context.ts';
 import { typeSql } from './type-sql.ts';
 

@@ -107,7 +107,11 @@ export function splitWindow(
   conditions: readonly Expression[] = [],
 ): Fragment {
   const applyLocally = (rows: Fragment): Fragment =>
-    combineFragments([rows], operatorRows(operator, rows, needed), rows.spread.kind === 'whole' ? SINGLE_INSTANCE : keepingOnly(rows.spread, needed));
+    combineFragments(
+      [rows],
+      operatorRows(operator, rows, needed),
+      rows.spread.kind === 'whole' ? SINGLE_INSTANCE : keepingOnly(rows.spread, needed),
+    );
   if (input.spread.kind === 'whole') return applyLocally(input);
   const [first = [], ...others] = operator.expressions.map(({ partitions }) => partitions);
   const common = first.filter((key) => others.every((keys) => keys.some((other) => isSameExpression(key, other))));

@@ -34,5 +34,10 @@ export function rankLimit(
 /** Keeps the rows whose rank within their own instance is at most `limit`. */
 export function topRanks(input: Fragment, window: Window, limit: number): Fragment {
   const rows = selectFrom(input, new Map(columnsOf(input, 'r')), ` qualify ${windowSql(window, column)} <= ${limit}`);
-  return combineFragments([input], rows, input.spread, window.partitions.length > 0 ? rowsAfterGrouping(input.size) : Math.min(input.size, limit));
+  return combineFragments(
+    [input],
+    rows,
+    input.spread,
+    window.partitions.length > 0 ? rowsAfterGrouping(input.size) : Math.min(input.size, limit),
+  );
 }

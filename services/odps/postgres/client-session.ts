@@ -3,7 +3,7 @@ import type { Edit } from '../core/edited-sql.ts';
 import type { Token } from '../core/sql-tokens.ts';
 import type { MeasureQuery } from '../measure-queries.ts';
 import type { ResultColumn, SqlAnswer, SqlSession } from '../session-contract.ts';
-import { type Answer, emptyAnswer, serverStatement, rowsOf, type Statement, textColumns } from './answer.ts';
+import { type Answer, emptyAnswer, rowsOf, type Statement, serverStatement, textColumns } from './answer.ts';
 import { withUser } from './catalogue-edits.ts';
 import { readsCatalogueTable } from './catalogue-query.ts';
 import type { CopyOptions } from './copy-options.ts';

@@ -36,7 +36,8 @@ export function planParameter(declared: PostgresType | undefined, expected: Duck
 }
 
 const canTake = (inferred: PostgresType, given: PostgresType): boolean =>
-  inferred === given || (WIDENING_ORDER.includes(given.name) && WIDENING_ORDER.indexOf(given.name) <= WIDENING_ORDER.indexOf(inferred.name));
+  inferred === given ||
+  (WIDENING_ORDER.includes(given.name) && WIDENING_ORDER.indexOf(given.name) <= WIDENING_ORDER.indexOf(inferred.name));
 
 /** Types to try for undeclared parameters, the most likely first. */
 export const GUESSES: readonly PostgresType[] = ['text', 'int8', '_int8', '_text', 'timestamp'].map(postgresType);

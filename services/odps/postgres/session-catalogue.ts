@@ -9,7 +9,7 @@ import { typesByName } from '../engine/types-by-name.ts';
 import type { PreparedSql, SqlSession } from '../session-contract.ts';
 import { catalogueEdits } from './catalogue-edits.ts';
 import { isCatalogueQuery, usesCatalogue } from './catalogue-query.ts';
-import { type ConnectionInfo, catalogueDefinitions, CREATE_BASE_TABLES } from './catalogue-views.ts';
+import { type ConnectionInfo, CREATE_BASE_TABLES, catalogueDefinitions } from './catalogue-views.ts';
 import { prepareInDuckDb } from './duckdb-statement.ts';
 import { modifierOf, postgresTypeOf } from './postgres-types.ts';
 import { readSchemas, readTables } from './read-tables.ts';

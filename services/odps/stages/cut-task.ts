@@ -6,7 +6,15 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
-import { chooseColumnTypes, LocalFiles, openPlanner, type Planner, analyzeQuery, type Storage, rewriteNumericSorts } from '../../datasets/client.ts';
+import {
+  analyzeQuery,
+  chooseColumnTypes,
+  LocalFiles,
+  openPlanner,
+  type Planner,
+  rewriteNumericSorts,
+  type Storage,
+} from '../../datasets/client.ts';
 import type { CutTask, TaskQuery, TaskStages } from '../../fuxi/sql-contract.ts';
 import { partitionsFor } from '../core/query-size.ts';
 import { bytesRead, pruneInput } from '../engine/fill-tables.ts';

@@ -24,7 +24,9 @@ function orderDependence(node: Node): string | undefined {
   if (node.class === 'FUNCTION') return ORDER_SENSITIVE.test(name) && isEmpty((node.order_bys as Node).orders) ? name : undefined;
   if (node.class === 'WINDOW') {
     const coversWholePartition =
-      node.type === 'WINDOW_AGGREGATE' && !ORDER_SENSITIVE.test(name) && !/ROW/.test(`${node.start} ${node.end}`.replace('CURRENT_ROW_RANGE', ''));
+      node.type === 'WINDOW_AGGREGATE' &&
+      !ORDER_SENSITIVE.test(name) &&
+      !/ROW/.test(`${node.start} ${node.end}`.replace('CURRENT_ROW_RANGE', ''));
     return coversWholePartition || !isEmpty(node.orders) ? undefined : name;
   }
   const modifiers = (node.modifiers ?? []) as Node[];

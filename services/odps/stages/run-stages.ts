@@ -18,8 +18,8 @@ import { notesOf, RESULT_TABLE } from '../engine/run-query.ts';
 import { type PlannedQuery, type QueryDocument, type QueryPort, queryDocumentSchema, stagesId } from '../query-contract.ts';
 import type { ResultColumn } from '../session-contract.ts';
 import { toResultTypes, toStoredTypes } from './exact-result.ts';
-import { type StagedQuery, splitQuery } from './split-query.ts';
 import { inlineParameters } from './inline-parameters.ts';
+import { type StagedQuery, splitQuery } from './split-query.ts';
 
 export interface StageServices {
   cluster: string;

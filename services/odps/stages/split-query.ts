@@ -4,8 +4,8 @@ import { isOtsTable } from '../engine/open-source.ts';
 import { cannotBeJob } from '../ots/refusals.ts';
 import { planStages } from '../plan/plan-stages.ts';
 import type { ResultColumn } from '../session-contract.ts';
-import { assignTables } from './table-plans.ts';
 import { inlineViews } from './inline-views.ts';
+import { assignTables } from './table-plans.ts';
 
 export interface StagedQuery {
   plan: QueryPlan;

@@ -26,7 +26,9 @@ export const FUNCTION_COLUMNS_SQL = sql`name, owner, parameters, returns, langua
 export const createFunctionStore = (db: Database): FunctionStore => ({
   list: () => rows(db, sql`select ${FUNCTION_COLUMNS_SQL} from odps.functions order by name`),
   read: async (names) =>
-    names.length === 0 ? [] : rows(db, sql`select ${FUNCTION_COLUMNS_SQL} from odps.functions where name in (${textRowsSql(names)}) order by name`),
+    names.length === 0
+      ? []
+      : rows(db, sql`select ${FUNCTION_COLUMNS_SQL} from odps.functions where name in (${textRowsSql(names)}) order by name`),
   create: (created, replaces) => createFunction(db, created, replaces),
   drop: async (name) => (await rows(db, sql`delete from odps.functions where name = ${name} returning name`)).length > 0,
 });

@@ -28,7 +28,9 @@ export class PendingFiles {
   /** Call it before the files are written. */
   async add(paths: readonly string[]): Promise<void> {
     if (paths.length > 0)
-      await this.#db.execute(sql`insert into odps.pending_files (path, writer) select *, ${this.#writer} from (${textRowsSql(paths)}) as paths`);
+      await this.#db.execute(
+        sql`insert into odps.pending_files (path, writer) select *, ${this.#writer} from (${textRowsSql(paths)}) as paths`,
+      );
   }
 
   /** Deletes files that will never be published. It never throws: `removeLeftovers` cleans up any that remain. */

@@ -2,7 +2,7 @@ import { type SQL, sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
 import { FILES_JSON_SQL, TABLE_ROW_SQL, withColumnIds } from './read-tables.ts';
-import type { VersionChoice, StoredTable, TableRow } from './stored-table.ts';
+import type { StoredTable, TableRow, VersionChoice } from './stored-table.ts';
 
 /** How long a version stays readable after it is superseded. */
 const RETENTION = sql`interval '24 hours'`;
@@ -49,7 +49,10 @@ export const readVersions = (db: Queryable, id: string): Promise<VersionInfo[]> 
 
 /** Looks the table up by id, since another table may have taken its name meanwhile. */
 export async function filesAt(db: Queryable, id: string, version: number): Promise<StoredTable['files']> {
-  const [found] = await rows<Pick<StoredTable, 'files'>>(db, sql`select ${FILES_JSON_SQL} as files from (${filesOfVersionSql(id, version)}) files`);
+  const [found] = await rows<Pick<StoredTable, 'files'>>(
+    db,
+    sql`select ${FILES_JSON_SQL} as files from (${filesOfVersionSql(id, version)}) files`,
+  );
   return found!.files;
 }
 

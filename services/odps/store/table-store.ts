@@ -13,11 +13,11 @@ import { createFunctionStore, type FunctionStore } from './function-store.ts';
 import { listTables, type TableSummary } from './list-tables.ts';
 import { PendingFiles } from './pending-files.ts';
 import { type Publication, publish } from './publish.ts';
-import { readVersions, readTableAt, type VersionInfo } from './read-table-at.ts';
+import { readTableAt, readVersions, type VersionInfo } from './read-table-at.ts';
 import { areCurrent, readTables } from './read-tables.ts';
 import { createSchemaStore, type SchemaStore } from './schema-store.ts';
 import { storeFiles } from './store-files.ts';
-import type { VersionChoice, StoredTable, TableFile } from './stored-table.ts';
+import type { StoredTable, TableFile, VersionChoice } from './stored-table.ts';
 import { Transaction } from './transaction.ts';
 
 /** Table definitions and file lists. Each transaction has its own view of them. */

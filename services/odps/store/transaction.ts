@@ -20,7 +20,7 @@ import type { FunctionStore, StoredFunction } from './function-store.ts';
 import { sizesAt } from './list-tables.ts';
 import { NEXT_VERSION, NO_CHANGES, overlay, type PendingChanges, withEdit, withPublication } from './pending-changes.ts';
 import { areFilesCurrent, type Publication } from './publish.ts';
-import { filesAt, readVersions, readTableRowAt } from './read-table-at.ts';
+import { filesAt, readTableRowAt, readVersions } from './read-table-at.ts';
 import { checkDroppable, noSchema, type SchemaStore } from './schema-store.ts';
 import { readSnapshot, type SchemaRow, type Snapshot } from './snapshot.ts';
 import type { StoredTable, TableFile, TableRow } from './stored-table.ts';

@@ -18,7 +18,8 @@ const CRCS: Partial<Record<ChecksumAlgorithm, Crc>> = {
   CRC64NVME: { bits: 64n, polynomial: 0x9a6c9329ac4bc9b5n },
 };
 
-export const defaultChecksumType = (algorithm: ChecksumAlgorithm): ChecksumType => (algorithm === 'CRC64NVME' ? 'FULL_OBJECT' : 'COMPOSITE');
+export const defaultChecksumType = (algorithm: ChecksumAlgorithm): ChecksumType =>
+  algorithm === 'CRC64NVME' ? 'FULL_OBJECT' : 'COMPOSITE';
 
 export const allowsChecksumType = (algorithm: ChecksumAlgorithm, type: ChecksumType): boolean =>
   type === 'FULL_OBJECT' ? algorithm in CRCS : algorithm !== 'CRC64NVME';

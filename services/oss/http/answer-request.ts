@@ -5,7 +5,7 @@ import type { Website } from '../core/website.ts';
 import { S3Error } from '../error.ts';
 import type { S3Response, ServiceCall } from '../ops/operation.ts';
 import type { Bucket, ObjectStore } from '../store-contract.ts';
-import { corsResponseHeaders, answerPreflight } from './answer-cors.ts';
+import { answerPreflight, corsResponseHeaders } from './answer-cors.ts';
 import { answerTables, type Tables } from './answer-tables.ts';
 import { answerWebsite, errorPage } from './answer-website.ts';
 import { authenticate } from './authenticate.ts';

@@ -1,7 +1,7 @@
 import { STATUS_CODES } from 'node:http';
 import { Readable } from 'node:stream';
 import type { Website } from '../core/website.ts';
-import { websiteUrlOf, type Redirect, redirectOf, type WebsiteRequest } from '../core/website-redirects.ts';
+import { type Redirect, redirectOf, type WebsiteRequest, websiteUrlOf } from '../core/website-redirects.ts';
 import { escapeXml } from '../core/xml.ts';
 import { S3Error } from '../error.ts';
 import { getObject, headObject } from '../ops/get-object.ts';

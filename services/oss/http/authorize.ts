@@ -90,7 +90,10 @@ function bucketPolicy({ settings }: Bucket): Policy | undefined {
 }
 
 /** The values of policy condition keys for a request. Keys are in lowercase. */
-function conditionValuesOf({ message, headers, query, caller }: Incoming & { readonly caller?: KeyHolder }, nowMs: number): ConditionValues {
+function conditionValuesOf(
+  { message, headers, query, caller }: Incoming & { readonly caller?: KeyHolder },
+  nowMs: number,
+): ConditionValues {
   const socket = message.socket as TLSSocket;
   return (key) => {
     switch (key) {

@@ -8,7 +8,7 @@ import {
   wrongRegion,
 } from '../../access-keys/client.ts';
 import { parseChecksumHeaders } from '../core/checksum-headers.ts';
-import { checkForm, policyExpired, parseFormPolicy, type SizeRange } from '../core/form-policy.ts';
+import { checkForm, parseFormPolicy, policyExpired, type SizeRange } from '../core/form-policy.ts';
 import { S3Error } from '../core/s3-error.ts';
 import { parseObjectTags } from '../core/tags.ts';
 import type { AuthenticateOptions } from './authenticate.ts';

@@ -23,7 +23,12 @@ export const deleteObject: Operation<ObjectCall> = async (call) => {
 };
 
 /** Deletes the named version permanently; without one, bucket versioning decides. A locked version stays, but a delete marker may hide it. */
-export function deleteVersionOrHide(call: BucketCall, key: string, versionId: string | undefined, expected: ExpectedObject): Promise<Removed> {
+export function deleteVersionOrHide(
+  call: BucketCall,
+  key: string,
+  versionId: string | undefined,
+  expected: ExpectedObject,
+): Promise<Removed> {
   const { store, bucket } = call;
   if (versionId !== undefined) checkVersionId(versionId);
   const isExpected = Object.values(expected).some((value) => value !== undefined);

@@ -1,6 +1,6 @@
 import { eq, sql } from 'drizzle-orm';
-import { type Database, inTransaction, type Queryable, sqlState } from '../../base/database.ts';
 import { Batcher } from '../../base/batcher.ts';
+import { type Database, inTransaction, type Queryable, sqlState } from '../../base/database.ts';
 import { S3Error } from '../error.ts';
 import type { Bucket, ObjectStore } from '../store-contract.ts';
 import { buckets, parts, uploads, versions } from '../tables.ts';

@@ -1,6 +1,6 @@
-import { type Database, inTransaction } from '../../base/database.ts';
 import { Batcher } from '../../base/batcher.ts';
-import { type WriteOutcome, type Replacement, replaceLatest } from './replace.ts';
+import { type Database, inTransaction } from '../../base/database.ts';
+import { type Replacement, replaceLatest, type WriteOutcome } from './replace.ts';
 
 const AT_ONCE = 2;
 const BATCH_MAX = 200;

@@ -25,7 +25,7 @@ export class Packs {
     this.#pangu = pangu;
   }
 
-  /** Protects the open pack from garbage collection, even if all its objects are deleted. Call it more often than every UNUSED_MS. */
+  /** Protects the open pack from garbage collection, even if all its objects are deleted. Call it more often than every UNUSED_FILE_MS. */
   async touch(): Promise<void> {
     const pack = await this.#pack;
     if (pack) await touchFile(this.#db, pack.id);

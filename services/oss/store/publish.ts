@@ -7,7 +7,7 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import { S3Error } from '../core/s3-error.ts';
 import type { Content, ObjectVersion } from '../store-contract.ts';
 import { publications } from '../tables.ts';
-import { pathOfFile, FileReferences } from './files.ts';
+import { FileReferences, pathOfFile } from './files.ts';
 import { listObjects } from './list.ts';
 import { type Replacement, replaceLatest } from './replace.ts';
 

@@ -1,6 +1,6 @@
 import { type SQL, sql } from 'drizzle-orm';
-import { type Database, inTransaction, type Queryable, rows } from '../../base/database.ts';
 import { Batcher } from '../../base/batcher.ts';
+import { type Database, inTransaction, type Queryable, rows } from '../../base/database.ts';
 import { S3Error } from '../error.ts';
 import type { Condition, ObjectDetails, ObjectVersion, Removed } from '../store-contract.ts';
 import { FileReferences } from './files.ts';

@@ -38,7 +38,9 @@ export const empty: WorkStepRunner = async ({ store, nowMs }, { bucket, removeBu
     for (const upload of (await store.uploads(bucket!, { max: PAGE })).uploads) await endUpload(store, upload);
     if ((await store.uploads(bucket!, { max: 1 })).uploads.length > 0) continue;
     const message =
-      lockedCount > 0 ? quantity(lockedCount, 'version is locked against deletion and stays', 'versions are locked against deletion and stay') : '';
+      lockedCount > 0
+        ? quantity(lockedCount, 'version is locked against deletion and stays', 'versions are locked against deletion and stay')
+        : '';
     if (message && removeBucket) throw new OssWorkError('WorkFailed', `${bucket} is not removed: ${message}`);
     if (removeBucket) await store.removeBucket(bucket!);
     return { done: true, message };

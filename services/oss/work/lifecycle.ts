@@ -1,5 +1,5 @@
 import type { StepPacer } from '../../base/pace.ts';
-import { type ExpiredVersion, expiredVersions, expiredUpload, type LifecycleRule } from '../core/lifecycle.ts';
+import { type ExpiredVersion, expiredUpload, expiredVersions, type LifecycleRule } from '../core/lifecycle.ts';
 import { isLocked } from '../core/lock.ts';
 import { S3Error } from '../core/s3-error.ts';
 import type { Bucket, ObjectVersion } from '../store-contract.ts';
@@ -78,7 +78,12 @@ async function nextKeys(
   return { keys, last: keys.at(-1)![0]!.key };
 }
 
-async function removeExpired({ store, log, nowMs }: WorkContext, bucket: string, all: readonly ExpiredVersion[], pace: StepPacer): Promise<void> {
+async function removeExpired(
+  { store, log, nowMs }: WorkContext,
+  bucket: string,
+  all: readonly ExpiredVersion[],
+  pace: StepPacer,
+): Promise<void> {
   for (const { version, rule, how } of all) {
     const { key, versionId, content, details } = version;
     if (how === 'remove' && isLocked(details, nowMs())) continue;

@@ -27,7 +27,8 @@ async function assertEmpty(db: Queryable, what: string): Promise<void> {
       'ResourceInUseException',
       `${what} has ${quantity(names.length, 'table')} (${shown}), and a switch moves none. Export each, try the import under another name, and only then delete them, switch, and import them. Streams, times to live and tags are not exported`,
     );
-  if ((await listOpenTasks(db)).length > 0) throw new OtsError('ResourceInUseException', 'an export is still running; wait until it has ended');
+  if ((await listOpenTasks(db)).length > 0)
+    throw new OtsError('ResourceInUseException', 'an export is still running; wait until it has ended');
 }
 
 /** Installs the fence, if the database has no tables. `what` names the database in messages. Errors: ResourceInUseException. */

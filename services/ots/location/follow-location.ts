@@ -69,7 +69,8 @@ export async function followLocation(
   const connect = async (location: RdsLocation): Promise<boolean> => {
     const url = (await locateDatabase(nuwa, location)).urlOf(location.database);
     if (url === opened?.url) return false;
-    if (opened || current === ownDatabase) await switchTo(unavailableBinding(`the frontend is connecting to ${describeTablesLocation(location)}`));
+    if (opened || current === ownDatabase)
+      await switchTo(unavailableBinding(`the frontend is connecting to ${describeTablesLocation(location)}`));
     // A new database with the name of a removed one must not look as if the tables had been deleted.
     if (!(await host.migrate(url, { mayCreate: false })))
       throw new OtsError('ServiceUnavailable', `${describeTablesLocation(location)} is not the one that had them; see: feitian ots use`);

@@ -2,7 +2,7 @@
 import { ignoreCodes } from '../../base/errors.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import { passwordOf, DatabaseRecords, readKey, backupStoreOf } from '../../rds/client.ts';
+import { backupStoreOf, DatabaseRecords, passwordOf, readKey } from '../../rds/client.ts';
 import { ADMIN, type Database } from '../../rds/contract.ts';
 import { OtsError } from '../contract.ts';
 import { parseTablesLocation, type RdsLocation, TABLES_LOCATION_PATH, type TablesLocation } from '../location-contract.ts';

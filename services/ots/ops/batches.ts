@@ -34,7 +34,11 @@ function requestsByTable(fields: Fields): [given: string, json: unknown][] {
 }
 
 export const batchGetItem: Operation = async (call, fields) => {
-  const parts = requestsByTable(fields).map(([given, json]) => ({ given, json: asObject(json), keys: new Fields(json).list('Keys') ?? [] }));
+  const parts = requestsByTable(fields).map(([given, json]) => ({
+    given,
+    json: asObject(json),
+    keys: new Fields(json).list('Keys') ?? [],
+  }));
   const noteLength = (at: string, bound: string): void =>
     fields.note(`Value at '${at}' failed to satisfy constraint: Member must have length ${bound}`);
   if (parts.length === 0) noteLength('RequestItems', 'greater than or equal to 1');

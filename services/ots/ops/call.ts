@@ -63,7 +63,10 @@ export async function tablesForItemCall(call: Call, uses: readonly { tableName: 
   const tableOf = ({ tableName, right }: (typeof uses)[number]): Promise<Table> => {
     const id = `${right} ${tableName}`;
     if (!found.has(id))
-      found.set(id, tableForItemCall(call, right, tableName, uses.filter((use) => use.tableName === tableName && use.right === right).length));
+      found.set(
+        id,
+        tableForItemCall(call, right, tableName, uses.filter((use) => use.tableName === tableName && use.right === right).length),
+      );
     return found.get(id)!;
   };
   return Promise.all(uses.map(tableOf));

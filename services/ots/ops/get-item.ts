@@ -2,7 +2,7 @@ import { consumedCapacity, readUnits } from '../core/capacity.ts';
 import { checkKey } from '../core/check-keys.ts';
 import { project } from '../core/expressions/path.ts';
 import { parseItem } from '../core/parse-value.ts';
-import { capacityMode, onlyProjectionOf, itemCallTableName } from '../core/requests/common.ts';
+import { capacityMode, itemCallTableName, onlyProjectionOf } from '../core/requests/common.ts';
 import { itemBytes } from '../core/value.ts';
 import { addressOf } from '../store/keys.ts';
 import { type Operation, tableForItemCall } from './call.ts';

@@ -67,7 +67,10 @@ async function answerPage(call: Call, request: PageRequest, source: Source): Pro
     projection ? project(available(each), projection) : select === 'ALL_ATTRIBUTES' ? each.item : each.shown;
   const charge = (read: number, index?: Index) => ({ table: table.name, index, units: readUnits(read, request.isConsistent) });
   const fetchesFromTable = select === 'ALL_ATTRIBUTES' && index !== undefined && index.projection.ProjectionType !== 'ALL';
-  const charges = () => [charge(bytes, index), ...(fetchesFromTable ? [charge(seen.reduce((sum, { item }) => sum + itemBytes(item), 0))] : [])];
+  const charges = () => [
+    charge(bytes, index),
+    ...(fetchesFromTable ? [charge(seen.reduce((sum, { item }) => sum + itemBytes(item), 0))] : []),
+  ];
   return {
     Items: select === 'COUNT' ? undefined : passed.map(selected),
     Count: passed.length,

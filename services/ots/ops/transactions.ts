@@ -8,7 +8,7 @@ import { project } from '../core/expressions/path.ts';
 import { parseItem } from '../core/parse-value.ts';
 import { capacityMode, onlyProjectionOf, wantsCollectionSizes } from '../core/requests/common.ts';
 import { applyWrite, checkWrite } from '../core/requests/item-write.ts';
-import { runAllOrCancel, canonicalJson, parseTransaction, readActions } from '../core/requests/transaction.ts';
+import { canonicalJson, parseTransaction, readActions, runAllOrCancel } from '../core/requests/transaction.ts';
 import type { Table } from '../core/table.ts';
 import { itemBytes } from '../core/value.ts';
 import { TOKENS_TABLE } from '../store/catalogue.ts';

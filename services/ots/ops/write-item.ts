@@ -4,7 +4,7 @@ import { consumedCapacity, writeCharges } from '../core/capacity.ts';
 import { withViolationPrefix } from '../core/errors.ts';
 import { type Path, project } from '../core/expressions/path.ts';
 import { capacityMode, itemCallTableName, wantsCollectionSizes } from '../core/requests/common.ts';
-import { applyWrite, checkWrite, type ItemWrite, validateWriteFields, parseWrite } from '../core/requests/item-write.ts';
+import { applyWrite, checkWrite, type ItemWrite, parseWrite, validateWriteFields } from '../core/requests/item-write.ts';
 import { addressOf } from '../store/keys.ts';
 import { type Operation, tableForItemCall } from './call.ts';
 import { collectionSizes } from './collection-sizes.ts';

@@ -10,7 +10,7 @@ import { readRange } from '../store/read.ts';
 import { updateTask } from '../store/tasks.ts';
 import { type Write, writeAll } from '../store/write.ts';
 import { ITEMS_AT_ONCE } from '../work/work.ts';
-import { finalStepOf, restoreError, type RestoreState, type Step, restoreTimeOf } from './task.ts';
+import { finalStepOf, type RestoreState, restoreError, restoreTimeOf, type Step } from './task.ts';
 
 const UNDEFINED_TABLE = '42P01';
 

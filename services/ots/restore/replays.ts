@@ -9,7 +9,7 @@ import { newId } from '../../base/ids.ts';
 import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import type { OtsHost } from '../host.ts';
-import { type RestorePoint, pinnedSpanOf, type TableArchive } from './archive.ts';
+import { pinnedSpanOf, type RestorePoint, type TableArchive } from './archive.ts';
 
 const POLL_MS = 1_000;
 /** A restore that is paused for longer frees its disk space, and has to replay again. */

@@ -1,5 +1,5 @@
-import { acceptedSettings, type Database, isDatabaseUnavailable, type OpenDatabase, openDatabase } from '../../base/database.ts';
 import { Batcher } from '../../base/batcher.ts';
+import { acceptedSettings, type Database, isDatabaseUnavailable, type OpenDatabase, openDatabase } from '../../base/database.ts';
 import type { Item, OtsError } from '../contract.ts';
 import type { Table } from '../core/table.ts';
 import { findTables } from './catalogue.ts';

@@ -2,7 +2,7 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { Item } from '../contract.ts';
-import { intArray, hexToBytea, textArray } from './columns.ts';
+import { hexToBytea, intArray, textArray } from './columns.ts';
 import { type ItemAddress, type Range, rangeAfter } from './keys.ts';
 
 export async function readItems(db: Queryable, addresses: readonly ItemAddress[]): Promise<(Item | undefined)[]> {

@@ -6,7 +6,7 @@ import { hasCode } from '../../base/errors.ts';
 import type { StepPacer } from '../../base/pace.ts';
 import type { Frontend } from '../frontend.ts';
 import { copyTable } from '../restore/copy-table.ts';
-import { finalStepOf, restoreError, type RestoreState } from '../restore/task.ts';
+import { finalStepOf, type RestoreState, restoreError } from '../restore/task.ts';
 import { changeTable } from '../store/catalogue.ts';
 import { findTask, updateTask } from '../store/tasks.ts';
 import type { Work } from './work.ts';

@@ -6,7 +6,7 @@ import type { Allocation, WrittenChunk } from '../master-contract.ts';
 import type { Opened } from '../write-contract.ts';
 import { releaseBuffer, takeBuffer } from './buffers.ts';
 import { checkBytes, checkNewFile } from './check-options.ts';
-import { ChunkRangeWriter, type ChunkRangeOwner, type WritePiece } from './chunk-run.ts';
+import { type ChunkRangeOwner, ChunkRangeWriter, type WritePiece } from './chunk-run.ts';
 import type { ClientContext } from './context.ts';
 import { EarlySealTimer } from './early-seal.ts';
 import { retryWhileNoServer } from './retry-while-no-server.ts';

@@ -13,7 +13,7 @@ import { objectName } from '../core/chunk-object.ts';
 import type { ChunkToSave } from '../core/chunks-to-save.ts';
 import { NodeFailures } from '../core/node-failures.ts';
 import { RateLimiter } from '../core/pace.ts';
-import { blocksIn, RANDOM_BLOCK_BYTES, decodeChecksums, blockChecksum, encodeChecksums } from '../core/random-format.ts';
+import { blockChecksum, blocksIn, decodeChecksums, encodeChecksums, RANDOM_BLOCK_BYTES } from '../core/random-format.ts';
 import { crc } from '../crc.ts';
 import { findChunkObject, type ObjectStore, type StoredChunk, writeChunkObject } from './chunk-object.ts';
 import { ChunkSource, type SourceContext } from './chunk-source.ts';

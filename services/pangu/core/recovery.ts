@@ -47,7 +47,10 @@ export function planRecovery(chunks: readonly FoundChunk[]): Recovery {
       continue;
     }
     // If several chunks start at the same offset, the recorded one counts. Otherwise the longest, because all have the same bytes.
-    if (length === 0 && atSameOffset.some((other) => other.state === 'sealed' || other.length > 0 || longest(other) > longest({ replicas })))
+    if (
+      length === 0 &&
+      atSameOffset.some((other) => other.state === 'sealed' || other.length > 0 || longest(other) > longest({ replicas }))
+    )
       continue;
     const follower = chunks.find((later) => later.offset > offset && (later.state === 'sealed' || longest(later) > 0));
     // A later chunk that starts within this one's range was allocated for the bytes that this one could not take.

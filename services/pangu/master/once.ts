@@ -10,7 +10,12 @@ export const REQUEST_KEEP_MS = 10 * 60_000;
  * id.
  * @returns the result of `work` if this attempt was committed
  */
-export function transactOnce<T>(db: Database, requestId: string, keepMs: number, work: (tx: Queryable) => Promise<T>): Promise<T | undefined> {
+export function transactOnce<T>(
+  db: Database,
+  requestId: string,
+  keepMs: number,
+  work: (tx: Queryable) => Promise<T>,
+): Promise<T | undefined> {
   return inTransaction(db, async (tx) => {
     const first = await rows(
       tx,

@@ -21,7 +21,10 @@ export function diskLevel(now: { usedBytes: number; freeBytes: number }, limitBy
     if (level === 'ok') return true;
     const hysteresisFactor = DISK_LEVELS.indexOf(before) >= DISK_LEVELS.indexOf(level) ? 1 : 0;
     const { share, freeBytes } = THRESHOLDS[level];
-    return now.usedBytes >= limitBytes * (share - hysteresisFactor * HYSTERESIS.share) || now.freeBytes <= freeBytes + hysteresisFactor * HYSTERESIS.freeBytes;
+    return (
+      now.usedBytes >= limitBytes * (share - hysteresisFactor * HYSTERESIS.share) ||
+      now.freeBytes <= freeBytes + hysteresisFactor * HYSTERESIS.freeBytes
+    );
   };
   return DISK_LEVELS.findLast(isReached)!;
 }

@@ -67,7 +67,12 @@ export class InstanceBackups {
     this.#options = options;
     const { home, log } = options.context;
     this.#dataDir = `${home.real}/${options.database().version}`;
-    const requestOptions = { dataDir: this.#dataDir, requests: ARCHIVE_REQUESTS_DIRECTORY, runAs: home.runAs, signal: this.#stopping.signal };
+    const requestOptions = {
+      dataDir: this.#dataDir,
+      requests: ARCHIVE_REQUESTS_DIRECTORY,
+      runAs: home.runAs,
+      signal: this.#stopping.signal,
+    };
     this.#answering = answerRequests(requestOptions, (file, path) => this.#archiveFile(file, path)).catch((error) =>
       log.error({ error }, 'archive.broken_off'),
     );
@@ -232,4 +237,5 @@ export const storedBuild = (store: BackupStore, version: number): Promise<BuildR
   readJson(store, buildFile(version), buildRecordSchema);
 
 /** Whether a standby can drop a WAL file. The primary archives in order, and each history file repeats the previous one. */
-const isArchivedByPrimary = (file: string, archived: string): boolean => !isSegment(file) || segmentPosition(file) <= segmentPosition(archived);
+const isArchivedByPrimary = (file: string, archived: string): boolean =>
+  !isSegment(file) || segmentPosition(file) <= segmentPosition(archived);

@@ -26,7 +26,11 @@ const SESSION = {
 };
 
 /** Opens one connection as the administrator, and closes it after `use`. */
-export async function withSql<T>({ sockets, port, password }: PostgresSocket, use: (sql: Sql) => Promise<T>, database = 'postgres'): Promise<T> {
+export async function withSql<T>(
+  { sockets, port, password }: PostgresSocket,
+  use: (sql: Sql) => Promise<T>,
+  database = 'postgres',
+): Promise<T> {
   const sql = postgres({
     host: sockets,
     port,

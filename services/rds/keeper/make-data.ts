@@ -96,7 +96,8 @@ export async function createDataDirectory(
     await runInitdb(newDirectory, version);
     await withPrivatePostgres(newDirectory, settings, async (socket) => {
       const quoted = quotedName(name);
-      for (const text of [`create role ${quoted}`, `create database ${quoted} owner ${quoted}`]) await withSql(socket, (sql) => sql.unsafe(text));
+      for (const text of [`create role ${quoted}`, `create database ${quoted} owner ${quoted}`])
+        await withSql(socket, (sql) => sql.unsafe(text));
       await applyRoles(socket, database, key);
     });
   }
@@ -104,7 +105,12 @@ export async function createDataDirectory(
 }
 
 /** Adapts restored data to this build and to the new database. @returns notes for the user */
-async function adaptRestoredData(socket: PostgresSocket, database: Database, { moment: pointInTime, build }: RestoreSource, key: string): Promise<string[]> {
+async function adaptRestoredData(
+  socket: PostgresSocket,
+  database: Database,
+  { moment: pointInTime, build }: RestoreSource,
+  key: string,
+): Promise<string[]> {
   const { name, version, origin } = database;
   const missing = (await inventoryOf(socket)).missingExtensions.join(', ');
   if (missing)

@@ -46,7 +46,11 @@ export async function writePrivateSettings(files: DataDirectory, settings: Setti
 }
 
 /** Starts a private Postgres, waits for its recovery without a timeout, runs `use`, and stops it. Errors: PostgresFailed, the signal's reason. */
-export async function withPrivatePostgres<T>(files: DataDirectory, settings: Settings, use: (socket: PostgresSocket) => Promise<T>): Promise<T> {
+export async function withPrivatePostgres<T>(
+  files: DataDirectory,
+  settings: Settings,
+  use: (socket: PostgresSocket) => Promise<T>,
+): Promise<T> {
   const { home, bin, directory, signal } = files;
   await writePrivateSettings(files, settings);
   signal.throwIfAborted();

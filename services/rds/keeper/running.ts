@@ -12,12 +12,12 @@ import { type Loop, type LoopOptions, startLoop } from '../../base/loop.ts';
 import { ADMIN, type Database } from '../contract.ts';
 import { servesReads } from '../core/build-mismatch.ts';
 import { LAG_BYTES_MAX } from '../core/goals.ts';
-import { isIsolated, trackReplies, type Replies } from '../core/isolation.ts';
+import { isIsolated, type Replies, trackReplies } from '../core/isolation.ts';
 import { accessRules, REPLICATOR, refusesWrites, settingsOf, settingsText } from '../core/postgres-settings.ts';
 import { ROUTES, STOP_MS_MAX } from '../core/service.ts';
 import type { DatabaseInstance, Inventory } from '../keeper-contract.ts';
 import type { PostgresBuild } from '../programs-contract.ts';
-import { type BackupsOptions, InstanceBackups, ARCHIVE_REQUESTS_DIRECTORY } from './backups.ts';
+import { ARCHIVE_REQUESTS_DIRECTORY, type BackupsOptions, InstanceBackups } from './backups.ts';
 import { BuildGuard, type GuardOptions, type Role } from './build-guard.ts';
 import type { Child } from './child.ts';
 import { type PostgresSocket, withSql } from './connect.ts';
@@ -317,7 +317,10 @@ export class RunningInstance {
   async #writeSettings(database: Database): Promise<void> {
     const { home } = this.#options.context;
     const level = this.#disk.now?.level ?? 'ok';
-    const keeperSettings = { archive_command: archiveCommand(ARCHIVE_REQUESTS_DIRECTORY), default_transaction_read_only: refusesWrites(level) ? 'on' : 'off' };
+    const keeperSettings = {
+      archive_command: archiveCommand(ARCHIVE_REQUESTS_DIRECTORY),
+      default_transaction_read_only: refusesWrites(level) ? 'on' : 'off',
+    };
     const [settings, rules] = [settingsText({ ...settingsOf(database), ...keeperSettings }), accessRules(this.#isClosed(database))];
     if (settings + rules === this.#written) return;
     await writePrivateFile(home, SETTINGS_FILE, settings);

@@ -18,7 +18,7 @@ import { KEEPER_SERVICE } from '../keeper-contract.ts';
 import { Keepers } from '../keepers.ts';
 import { readKey } from '../passwords.ts';
 import type { DatabasePrograms } from '../programs-contract.ts';
-import { parseRecord, DatabaseRecords, recordPath } from '../records.ts';
+import { DatabaseRecords, parseRecord, recordPath } from '../records.ts';
 import { zookeeperAddresses } from '../zookeeper.ts';
 import type { KeeperContext } from './engine.ts';
 import { createKeeperHandlers } from './handlers.ts';

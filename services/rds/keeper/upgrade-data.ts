@@ -100,7 +100,18 @@ async function runUpgrade(upgrade: Upgrade, options: readonly string[]): Promise
   await runInitdb(newDirectory, to.version);
   await writePrivateSettings(newDirectory, { ...settings, ...DURING_UPGRADE, archive_mode: 'off' });
   await writeSystemSettings(home, newDirectory.directory, (await readSystemSettings(home, from.version)).filter(isTransferable));
-  const paths = ['-b', from.bin, '-B', to.bin, '-d', home.at(from.version), '-D', home.at(newDirectory.directory), '--socketdir', home.sockets];
+  const paths = [
+    '-b',
+    from.bin,
+    '-B',
+    to.bin,
+    '-d',
+    home.at(from.version),
+    '-D',
+    home.at(newDirectory.directory),
+    '--socketdir',
+    home.sockets,
+  ];
   try {
     await runTool(upgrade, [`${to.bin}/pg_upgrade`, ...paths, '--username', ADMIN, ...options], signal);
   } catch (cause) {

@@ -23,7 +23,12 @@ export interface FollowOptions {
  */
 export async function followServices(nuwa: Pick<NuwaClient, 'follow'>, following: FollowOptions): Promise<{ ended: Promise<void> }> {
   const { services, onChange, signal, log } = following;
-  return keepFollowing(nuwa, SERVICES_PATH, { recursive: true, signal, log, take: (update) => void (applyUpdate(services, update) && onChange()) });
+  return keepFollowing(nuwa, SERVICES_PATH, {
+    recursive: true,
+    signal,
+    log,
+    take: (update) => void (applyUpdate(services, update) && onChange()),
+  });
 }
 
 /** @returns whether anything has changed for requests */

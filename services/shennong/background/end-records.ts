@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/log.ts';
 import { startLoop } from '../../base/loop.ts';
 import type { Anomaly } from '../contract.ts';
-import { rulesSchema, recordsOfEndedAlerts } from '../core/ended-alerts.ts';
+import { recordsOfEndedAlerts, rulesSchema } from '../core/ended-alerts.ts';
 import type { AnomalyStore } from '../store.ts';
 
 const POLL_MS = 10_000;

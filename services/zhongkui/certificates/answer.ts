@@ -23,7 +23,9 @@ export function verifyCertificateAnswer(answer: CertificateAnswer, sent: SentReq
   try {
     const roots = answer.roots.map((pem) => new X509Certificate(pem));
     const leaf = new X509Certificate(answer.certificate);
-    const signer = roots.find((root) => trustedRoots.includes(fingerprintOf(root.raw)) && verifyAnswer(cluster, root.publicKey, csr, answer));
+    const signer = roots.find(
+      (root) => trustedRoots.includes(fingerprintOf(root.raw)) && verifyAnswer(cluster, root.publicKey, csr, answer),
+    );
     if (!signer) throw refused('it is not signed by an authority that this host trusts');
     if (!leaf.checkIssued(signer) || !leaf.verify(signer.publicKey)) throw refused('its certificate was issued by another authority');
     received = readHostCertificate(answer.certificate + answer.roots.join(''), [keyPem]);

@@ -212,7 +212,12 @@ function newSerial(): string {
 const positive = (serial: string): string => `00${serial}`;
 
 /** The root that issued a host's certificate. Undefined if none did, or if the certificate is not valid now. The host's name is not checked. */
-export function issuingRoot<R extends Root>(certificate: X509Certificate, roots: readonly R[], nowMs: number, skewMs: number): R | undefined {
+export function issuingRoot<R extends Root>(
+  certificate: X509Certificate,
+  roots: readonly R[],
+  nowMs: number,
+  skewMs: number,
+): R | undefined {
   if (certificate.ca || nowMs < Date.parse(certificate.validFrom) - skewMs || nowMs >= Date.parse(certificate.validTo) + skewMs)
     return undefined;
   return roots.find((root) => {

@@ -8,7 +8,15 @@ import type { CertificateAnswer, JoinRequest, RenewRequest } from '../join-contr
 import { verifyCertificateAnswer } from './answer.ts';
 import { canonicalAddress, fingerprintOf } from './encodings.ts';
 import type { HostCertificate } from './host-certificate.ts';
-import { deleteNextKey, type HostFiles, hasNextKey, installCertificate, loadHostCertificate, makeKeyDirectory, ensureNextKey } from './host-files.ts';
+import {
+  deleteNextKey,
+  ensureNextKey,
+  type HostFiles,
+  hasNextKey,
+  installCertificate,
+  loadHostCertificate,
+  makeKeyDirectory,
+} from './host-files.ts';
 import { signJoin, signRenewal } from './proofs.ts';
 import { createCsr } from './request.ts';
 

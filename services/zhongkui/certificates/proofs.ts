@@ -19,7 +19,8 @@ function signedMessage(purpose: string, ...parts: (string | Uint8Array)[]): Buff
 
 const sha256 = (bytes: Uint8Array): Buffer => createHash('sha256').update(bytes).digest();
 
-const joinText = (cluster: string, { token, csr }: Omit<JoinRequest, 'proof'>): Buffer => signedMessage('join', cluster, token, sha256(csr));
+const joinText = (cluster: string, { token, csr }: Omit<JoinRequest, 'proof'>): Buffer =>
+  signedMessage('join', cluster, token, sha256(csr));
 const renewText = (cluster: string, { certificate, csr }: Omit<RenewRequest, 'proof'>): Buffer =>
   signedMessage('renew', cluster, certificate, sha256(csr));
 const answerText = (cluster: string, csr: Uint8Array, { certificate, roots }: Omit<CertificateAnswer, 'signature'>): Buffer =>

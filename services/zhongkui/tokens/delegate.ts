@@ -1,7 +1,7 @@
 /** Delegation: the holder of a token appends a signed link that gives some of its capabilities to another key. No issuer or network is needed. */
 import { newId } from '../../base/ids.ts';
 import { type Capability, CHAIN_LINKS_MAX, TOKEN_BYTES_MAX, ZhongkuiError } from '../contract.ts';
-import { checkCapabilities, assertNarrower } from '../core/capability.ts';
+import { assertNarrower, checkCapabilities } from '../core/capability.ts';
 import { isDelegatedName, isName } from '../core/names.ts';
 import type { KeyPair, PublicKey } from '../keys/key-pair.ts';
 import { decodeToken, joinLinks } from './decode-token.ts';

@@ -12,7 +12,7 @@ import { readArchiveStatus } from '../../../infra/backup/archive/status.ts';
 import type { ArchiverOptions } from '../../../services/archive/archiver.ts';
 import { Archiver } from '../../../services/archive/archiver.ts';
 import { isSegment, nextSegment, SEGMENT_BYTES } from '../../../services/archive/log-names.ts';
-import { prefixOf, readSeries, formatTimestamp } from '../../../services/archive/stored-series.ts';
+import { formatTimestamp, prefixOf, readSeries } from '../../../services/archive/stored-series.ts';
 import type { BackupStore } from '../../../services/backup/contract.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { eventually } from '../../helpers/eventually.ts';

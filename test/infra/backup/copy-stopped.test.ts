@@ -50,8 +50,8 @@ describe('files of a process that writes all the time', () => {
     // A copy that does not end: into a pipe that nobody reads.
     await new Promise((resolve) => spawn('mkfifo', [join(directory, 'copy/a')]).once('exit', resolve));
     const module = fileURLToPath(new URL('../../../infra/backup/copy-stopped.ts', import.meta.url));
-    const code = `import { copyStopped } from ${JSON.stringify(module)};
-      await copyStopped(${JSON.stringify(await identity())}, ${JSON.stringify(files())}, ${JSON.stringify(join(directory, 'copy'))});`;
+    const code = `import { copyWhileSuspended } from ${JSON.stringify(module)};
+      await copyWhileSuspended(${JSON.stringify(await identity())}, ${JSON.stringify(files())}, ${JSON.stringify(join(directory, 'copy'))});`;
     await writeFile(join(directory, 'copier.mts'), code);
     const copier = spawn(
       process.execPath,

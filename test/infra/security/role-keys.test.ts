@@ -58,7 +58,13 @@ describe('the keys of a deployment', () => {
 
   const ensure = (nowMs = NOW, nodes = ['m1']) =>
     ensureRoleKeys(
-      { keys: join(dir, 'issuer'), out: join(dir, 'out'), cluster: 'local', processes: processesNeedingKeys({ nodes }), ttlMs: 90 * DAY_MS },
+      {
+        keys: join(dir, 'issuer'),
+        out: join(dir, 'out'),
+        cluster: 'local',
+        processes: processesNeedingKeys({ nodes }),
+        ttlMs: 90 * DAY_MS,
+      },
       nowMs,
     );
   const filesOf = async ({ identities, trustFile, adminFile }: Awaited<ReturnType<typeof ensure>>) =>

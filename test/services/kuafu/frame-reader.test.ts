@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { expect, test } from 'vitest';
 import { FRAME_KINDS, FRAME_LIMITS, type Frame } from '../../../services/kuafu/core/frame.ts';
-import { FrameReader, adoptAcceptedSocket } from '../../../services/kuafu/transports/frame-reader.ts';
+import { adoptAcceptedSocket, FrameReader } from '../../../services/kuafu/transports/frame-reader.ts';
 import { Outbox } from '../../../services/kuafu/transports/outbox.ts';
 
 test.each([

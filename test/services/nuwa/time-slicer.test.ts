@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { TimeSlicer, type SlicedWorker } from '../../../services/nuwa/time-slicer.ts';
+import { type SlicedWorker, TimeSlicer } from '../../../services/nuwa/time-slicer.ts';
 
 let nowMs: number;
 let turns: (() => void)[];

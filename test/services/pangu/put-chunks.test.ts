@@ -16,8 +16,8 @@ import { TABLE_OFFSET } from '../../../services/pangu/core/chunk-format.ts';
 import { decodeOrigin } from '../../../services/pangu/core/chunk-origin.ts';
 import { FIRST_VERSION } from '../../../services/pangu/core/random-format.ts';
 import { crc } from '../../../services/pangu/crc.ts';
-import { locateChunksToRestore } from '../../../services/pangu/master/restore/chunks-to-restore.ts';
 import { adaptRestoredPanguTables } from '../../../services/pangu/master/restore/adapt-restored-tables.ts';
+import { locateChunksToRestore } from '../../../services/pangu/master/restore/chunks-to-restore.ts';
 import { masterService } from '../../../services/pangu/master-contract.ts';
 import { MemoryObjects } from '../../helpers/memory-objects.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
@@ -45,7 +45,13 @@ const bytesOf = (length: number, seed: number): Buffer =>
 async function put(options: Partial<PutChunksOptions> = {}, until = Number.POSITIVE_INFINITY): Promise<PutOutcome[]> {
   const found: PutOutcome[] = [];
   const nodes = NODES.map((node) => ({ node, dataDir: join(directory, node) }));
-  for await (const outcome of restoreChunks({ cluster: 'test', nodes, store: objects, chunks: locateChunksToRestore(database.db, stored), ...options })) {
+  for await (const outcome of restoreChunks({
+    cluster: 'test',
+    nodes,
+    store: objects,
+    chunks: locateChunksToRestore(database.db, stored),
+    ...options,
+  })) {
     found.push(outcome);
     if (found.length === until) break;
   }

@@ -40,7 +40,10 @@ export class Stage {
     return { token, id, keyPair };
   }
 
-  async delegated(from: KeyWithToken, options: Partial<DelegateOptions> & { keyPair?: KeyPair } = {}): Promise<KeyWithToken & { id: string }> {
+  async delegated(
+    from: KeyWithToken,
+    options: Partial<DelegateOptions> & { keyPair?: KeyPair } = {},
+  ): Promise<KeyWithToken & { id: string }> {
     const { keyPair = createKeyPair(), ...rest } = options;
     const { token, id } = await delegate(from, { holder: keyPair, ttlMs: HOUR_MS, ...rest }, this.clock.nowMs());
     return { token, id, keyPair };

@@ -44,7 +44,12 @@ export interface CopyOptions {
 }
 
 /** Checks the plan, then creates its directories. @param into whether the sources are copied into the destination directory */
-export async function prepareTargets(plan: Plan, into: boolean, journal: CopyJournal, makeDirectory: (path: string) => Promise<void>): Promise<void> {
+export async function prepareTargets(
+  plan: Plan,
+  into: boolean,
+  journal: CopyJournal,
+  makeDirectory: (path: string) => Promise<void>,
+): Promise<void> {
   checkPlan(plan);
   await journal.begin(into);
   try {

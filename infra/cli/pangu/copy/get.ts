@@ -4,7 +4,7 @@ import { basename, dirname, join, posix, resolve } from 'node:path';
 import type { FileStat, PanguClient } from '../../../../services/pangu/contract.ts';
 import { crc } from '../../../../services/pangu/crc.ts';
 import { UsageError } from '../../../terminal/action.ts';
-import { STDIO_NAME, pipeToStdout } from '../../../terminal/stdio.ts';
+import { pipeToStdout, STDIO_NAME } from '../../../terminal/stdio.ts';
 import { childrenOf, expandGlob, statIfExists } from '../pangu-paths.ts';
 import { type CopyOptions, type CopyResult, copyAll, prepareTargets } from './copy-all.ts';
 import { contentFingerprint, localChecksum, localFingerprint, panguFingerprint, statFingerprint } from './fingerprints.ts';

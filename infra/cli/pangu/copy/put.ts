@@ -12,7 +12,7 @@ import { sanitizeLine } from '../../../terminal/sanitize.ts';
 import { byteCounter, STDIO_NAME } from '../../../terminal/stdio.ts';
 import { childPath, closedFile, statIfExists } from '../pangu-paths.ts';
 import { type CopyOptions, type CopyResult, copyAll, prepareTargets } from './copy-all.ts';
-import { contentFingerprint, localFingerprint, READ_BUFFER_BYTES, panguFingerprint, statFingerprint } from './fingerprints.ts';
+import { contentFingerprint, localFingerprint, panguFingerprint, READ_BUFFER_BYTES, statFingerprint } from './fingerprints.ts';
 import type { DoneEntry } from './journal.ts';
 import { emptyPlan, type FileCopy, FileCopyError, isPerFileError, type Plan } from './plan.ts';
 

@@ -20,7 +20,8 @@ export async function prepareRollback({ db }: MasterContext, request: Request<'p
     ]);
     if (!target) throw unknownVersion(application, version, now.releases);
     const earlier = target.configuration;
-    const current = now.placements.find((placement) => placement.version !== version) ?? now.placements[0] ?? (await desiredReleaseOf(tx, now));
+    const current =
+      now.placements.find((placement) => placement.version !== version) ?? now.placements[0] ?? (await desiredReleaseOf(tx, now));
     const [running] = await deploymentsOf(tx, application, current ? [current] : []);
     const next = rollbackVariables({ earlier, running: running?.configuration ?? newest, newest });
 

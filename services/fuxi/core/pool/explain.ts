@@ -47,7 +47,8 @@ function holdersOf(pool: Pool, requester: Requester): Map<Requester, number> {
   const counts = new Map<Requester, number>();
   for (const { requester: key, node } of pool.containers.values()) {
     const nodeState = pool.nodes.get(node)!;
-    if (key === requester.key || !fits(requester.resources, nodeState.capacity) || !nodeAllows(nodeState, constraintsOf(requester))) continue;
+    if (key === requester.key || !fits(requester.resources, nodeState.capacity) || !nodeAllows(nodeState, constraintsOf(requester)))
+      continue;
     const holder = pool.requesters.get(key)!;
     counts.set(holder, (counts.get(holder) ?? 0) + 1);
   }

@@ -8,7 +8,7 @@ import type { Container } from '../../contract.ts';
 import { containerId } from './container-id.ts';
 import type { PoolEffect } from './events.ts';
 import { type Group, mayGrow } from './groups.ts';
-import { allLines, compareRequesters, missingContainersOf, endTurn, grantSizeOf, isWithinMinimum, type Line, savedFor } from './lines.ts';
+import { allLines, compareRequesters, endTurn, grantSizeOf, isWithinMinimum, type Line, missingContainersOf, savedFor } from './lines.ts';
 import { fits, TOLERANCE } from './resources.ts';
 import { isSchedulable } from './shapes.ts';
 import {
@@ -171,7 +171,8 @@ function firstOf(open: { line: Line; skipped: number }[]): { line: Line; skipped
   return first;
 }
 
-const openNode = (pool: Pool, requester: Requester): NodeAllocations | undefined => nodeWithInput(pool, requester) ?? anyNode(pool, requester);
+const openNode = (pool: Pool, requester: Requester): NodeAllocations | undefined =>
+  nodeWithInput(pool, requester) ?? anyNode(pool, requester);
 
 /** Like `openNode`, but the request may wait for a node with its input. @returns undefined if it waits or no node fits */
 function maybeWait(pool: Pool, requester: Requester, localityWaits: LocalityWaits, nowMs: number): NodeAllocations | undefined {

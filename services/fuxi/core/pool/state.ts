@@ -15,7 +15,7 @@ import { LargeMap } from './large-map.ts';
 import { constraintsOf, isWithinMinimum, type Line, leaveLine, updateLine } from './lines.ts';
 import type { ServicesUsage } from './registration.ts';
 import { fits, subtractResources, sumResources } from './resources.ts';
-import { nodeAllows, isSchedulable, type Labels, Shapes } from './shapes.ts';
+import { isSchedulable, type Labels, nodeAllows, Shapes } from './shapes.ts';
 import type { Search } from './take-back.ts';
 
 export interface PoolNode {

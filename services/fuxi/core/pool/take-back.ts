@@ -12,8 +12,8 @@
  */
 import type { Resources } from '../../contract.ts';
 import type { PoolEffect } from './events.ts';
-import { type Group, type Load, divergenceDepth, useLoad } from './groups.ts';
-import { constraintsOf, missingContainersOf, isWithinMinimum } from './lines.ts';
+import { divergenceDepth, type Group, type Load, useLoad } from './groups.ts';
+import { constraintsOf, isWithinMinimum, missingContainersOf } from './lines.ts';
 import { fits, subtractResources, sumResources } from './resources.ts';
 import { nodeAllows } from './shapes.ts';
 import { keepFor, mayBeKept, type NodeAllocations, type Pool, type PoolContainer, type Requester, removeContainer } from './state.ts';
@@ -72,7 +72,11 @@ function whyVacate(node: NodeAllocations, owner: Requester): string | undefined 
 type Claim = 'minimum' | 'share' | 'priority';
 
 /** Starts and enforces preemptions. `stuck`: the requests that wait for free capacity. */
-export function runPreemption(pool: Pool, stuck: Iterable<Requester>, nowMs: number): { effects: PoolEffect[]; wakeAtMs: number | undefined } {
+export function runPreemption(
+  pool: Pool,
+  stuck: Iterable<Requester>,
+  nowMs: number,
+): { effects: PoolEffect[]; wakeAtMs: number | undefined } {
   const signals = new PreemptionSignals();
   const wakes: number[] = [];
   const budget = { tries: TRIED_MAX };

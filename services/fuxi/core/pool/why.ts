@@ -4,7 +4,7 @@ import type { Resources } from '../../contract.ts';
 import type { Group } from './groups.ts';
 import { constraintsOf, grantSizeOf, savedFor, waitingRequesters } from './lines.ts';
 import { countFitting, fits, shortages } from './resources.ts';
-import { nodeAllows, hasLabels, isSchedulable, type Labels } from './shapes.ts';
+import { hasLabels, isSchedulable, type Labels, nodeAllows } from './shapes.ts';
 import type { NodeAllocations, Pool, Requester } from './state.ts';
 
 /** Maximum number of nodes listed in an explanation. In a large cluster, those that come closest to fitting are listed. */
@@ -67,7 +67,8 @@ export function whyNeverFits(pool: Pool, requester: Requester): string | undefin
   const access = constraintsOf(requester);
   const needs = `needs ${describe(resources)}`;
   const tooSmallGroup = group.path.find((part) => !part.couldHave(load, gang ? want : 1));
-  if (tooSmallGroup) return `${needs}${gang ? ` for each of ${want} instances at once` : ''}, but ${maximumOf(tooSmallGroup)}, so it can never start`;
+  if (tooSmallGroup)
+    return `${needs}${gang ? ` for each of ${want} instances at once` : ''}, but ${maximumOf(tooSmallGroup)}, so it can never start`;
   let fitting = 0;
   for (const node of pool.nodes.values()) {
     if (nodeAllows(node, access)) fitting += countFitting(resources, node.capacity);

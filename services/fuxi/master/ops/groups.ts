@@ -20,7 +20,8 @@ export function groupStates({ pool, nowMs }: Pick<FuxiMaster, 'pool' | 'nowMs'>)
       const { containers, stuckSinceMs } = requester;
       state.containers += containers.size;
       state.waiting += missingContainersOf(requester);
-      if (stuckSinceMs !== undefined && missingContainersOf(requester) > 0) state.waitingMs = Math.max(state.waitingMs ?? 0, nowMs - stuckSinceMs);
+      if (stuckSinceMs !== undefined && missingContainersOf(requester) > 0)
+        state.waitingMs = Math.max(state.waitingMs ?? 0, nowMs - stuckSinceMs);
     }
   return [...states.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }

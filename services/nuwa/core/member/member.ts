@@ -1,7 +1,7 @@
 import { assertNever } from '../../../base/assert.ts';
 import type { NuwaEvent } from '../../contract.ts';
 import { Raft } from '../raft/raft.ts';
-import type { RaftEffects, Entry, RaftEvent, ServerId, SnapshotMetadata } from '../raft/types.ts';
+import type { Entry, RaftEffects, RaftEvent, ServerId, SnapshotMetadata } from '../raft/types.ts';
 import type { Command } from '../tree/command.ts';
 import type { EventRing } from '../tree/event-ring.ts';
 import type { TreeState } from '../tree/state.ts';
@@ -237,7 +237,8 @@ export class Member {
       const ownBatch = this.#changes.take(entry.data);
       const commands = ownBatch?.commands ?? decodeBatch(entry.data).commands;
       const applied = this.#tree.apply(entry, commands, events);
-      if (ownBatch && ownBatch.firstId >= 0) for (let i = 0; i < applied.length; i++) replies.push({ id: ownBatch.firstId + i, reply: applied[i]!.reply });
+      if (ownBatch && ownBatch.firstId >= 0)
+        for (let i = 0; i < applied.length; i++) replies.push({ id: ownBatch.firstId + i, reply: applied[i]!.reply });
       const duties = this.#duties;
       if (!duties) continue;
       for (const command of commands) duties.applied(this.state, command, this.#now);

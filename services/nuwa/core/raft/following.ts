@@ -98,7 +98,10 @@ export function handleSnapshot(server: Server, from: ServerId, message: RaftMess
 
 export function handleSnapshotLoaded(server: Server, snapshot: SnapshotMetadata): void {
   assertInvariant(server.wantedSnapshot !== undefined, `an unrequested snapshot of ${snapshot.index} was loaded`);
-  assertInvariant(snapshot.index >= server.wantedSnapshot, `a snapshot of ${snapshot.index} was loaded for one of ${server.wantedSnapshot}`);
+  assertInvariant(
+    snapshot.index >= server.wantedSnapshot,
+    `a snapshot of ${snapshot.index} was loaded for one of ${server.wantedSnapshot}`,
+  );
   assertInvariant(server.role !== 'leader', `a leader loads a snapshot of ${snapshot.index}`);
   server.wantedSnapshot = undefined;
   server.resetLog(snapshot);

@@ -7,9 +7,9 @@ import { memberOf, votersOf } from './members.ts';
 import type { Progress } from './progress.ts';
 import type { PendingRead } from './reads.ts';
 import type {
-  RaftEffects,
   Entry,
   GroupConfig,
+  RaftEffects,
   RaftLimits,
   RaftMessage,
   RaftRole,

@@ -1,10 +1,10 @@
 import { assertInvariant } from '../../../base/assert.ts';
 import { applyChange } from './change.ts';
-import type { Applied, EntryPosition, Command, Reply, Write } from './command.ts';
+import type { Applied, Command, EntryPosition, Reply, Write } from './command.ts';
 import type { TreeEdit } from './edit.ts';
 import { applyReap } from './reap.ts';
 import { refused } from './refused.ts';
-import { recallReply, rememberReply, discardRepliesBelow } from './replies.ts';
+import { discardRepliesBelow, recallReply, rememberReply } from './replies.ts';
 import { closeSession, openSession } from './sessions.ts';
 import type { TreeState } from './state.ts';
 import { applyTransaction } from './transaction.ts';

@@ -1,14 +1,14 @@
 import { quantity } from '../../../base/units.ts';
 import { PERMISSIONS, VALUE_BYTES_MAX } from '../../contract.ts';
-import { aclProblem, nodeAllows, internAcl } from './acl.ts';
+import { aclProblem, internAcl, nodeAllows } from './acl.ts';
 import type { Change, Delete, Done, Refused, RequestId, SetAcl, SetValue } from './command.ts';
 import { applyCreate } from './create.ts';
-import { type TreeEdit, removeNode, setRareProps, setValue } from './edit.ts';
-import { versionMismatch } from './version-condition.ts';
+import { removeNode, setRareProps, setValue, type TreeEdit } from './edit.ts';
 import { rarePropsOf, statOf, type TreeNode } from './node.ts';
 import { childPath, lastName, parentPath } from './path.ts';
 import { refused, refuseMissing } from './refused.ts';
 import { nodeAt, type Session } from './state.ts';
+import { versionMismatch } from './version-condition.ts';
 
 /** Applies one change to Nuwa's tree, alone or as a step of a transaction. `edit` holds the tree and collects events; `request` names the caller. */
 export function applyChange(edit: TreeEdit, session: Session, request: RequestId, change: Change): Done | Refused {
@@ -46,7 +46,8 @@ function applySetAcl(edit: TreeEdit, request: RequestId, command: SetAcl): Done 
   if (problem) return refused(state, 'InvalidAcl', problem);
   const node = nodeAt(state, path);
   if (!node) return refuseMissing(state, path);
-  if (!nodeAllows(node, PERMISSIONS.admin, request.identities)) return refused(state, 'NoAuth', `this caller cannot change the ACL of ${path}`);
+  if (!nodeAllows(node, PERMISSIONS.admin, request.identities))
+    return refused(state, 'NoAuth', `this caller cannot change the ACL of ${path}`);
   if (aclVersion !== undefined && aclVersion !== node.aclVersion)
     return refused(state, 'BadVersion', `the ACL of ${path} has version ${node.aclVersion}, not ${aclVersion}`);
 

@@ -1,10 +1,10 @@
 import { PERMISSIONS, VALUE_BYTES_MAX } from '../../contract.ts';
-import { aclProblem, nodeAllows, internAcl } from './acl.ts';
+import { aclProblem, internAcl, nodeAllows } from './acl.ts';
 import type { Create, Done, Refused, RequestId } from './command.ts';
 import type { Directory } from './directory.ts';
-import { type TreeEdit, insertNode, removeNode, setNextSequence } from './edit.ts';
+import { insertNode, removeNode, setNextSequence, type TreeEdit } from './edit.ts';
 import { rarePropsOf, statOf, type TreeNode } from './node.ts';
-import { childPath, childNameProblem, joinPath, lastName, parentPath, parsePath } from './path.ts';
+import { childNameProblem, childPath, joinPath, lastName, parentPath, parsePath } from './path.ts';
 import { refused } from './refused.ts';
 import { nodeAt, type Session, type TreeState, walkPath } from './state.ts';
 

@@ -1,5 +1,5 @@
 import type { NuwaEvent } from '../../contract.ts';
-import { NO_BYTES, copyString, packBytes } from './bytes.ts';
+import { copyString, NO_BYTES, packBytes } from './bytes.ts';
 import { Directory } from './directory.ts';
 import type { TreeEvent } from './event-ring.ts';
 import { type RareProps, TreeNode } from './node.ts';

@@ -57,7 +57,8 @@ function segmentProblem(segment: string, at: number): string | undefined {
   if (segment === '') return `a path cannot have an empty segment (at position ${at})`;
   if (segment === '.' || segment === '..') return `a path cannot have the segments . and .. (at position ${at})`;
   for (let i = 0; i < segment.length; i++)
-    if (isForbiddenCharacter(segment.charCodeAt(i))) return `a path cannot contain ${unitName(segment.charCodeAt(i))} (at position ${at + i})`;
+    if (isForbiddenCharacter(segment.charCodeAt(i)))
+      return `a path cannot contain ${unitName(segment.charCodeAt(i))} (at position ${at + i})`;
   if (exceedsUtf8Bytes(segment, SEGMENT_BYTES_MAX)) return `a segment can have at most ${SEGMENT_BYTES_MAX} bytes`;
   return undefined;
 }

@@ -1,5 +1,5 @@
 import type { Done, Reap } from './command.ts';
-import { type TreeEdit, removeNode } from './edit.ts';
+import { removeNode, type TreeEdit } from './edit.ts';
 import { lastName, parentPath } from './path.ts';
 import { isReapable, reapableAtMs } from './reap-index.ts';
 import { nodeAt, type TreeState } from './state.ts';

@@ -1,6 +1,6 @@
 import { copyString } from './bytes.ts';
 import type { CloseSession, Done, OpenSession, Refused } from './command.ts';
-import { type TreeEdit, removeNode } from './edit.ts';
+import { removeNode, type TreeEdit } from './edit.ts';
 import { lastName, parentPath } from './path.ts';
 import { refused } from './refused.ts';
 import { newSession, nodeAt, sortNames, type TreeState } from './state.ts';
@@ -12,7 +12,8 @@ import { newSession, nodeAt, sortNames, type TreeState } from './state.ts';
 export function openSession(state: TreeState, command: OpenSession): Done | Refused {
   const { session: id, ttlMs, creator, password, holder, connection, again = false } = command;
   const existing = state.sessions.get(id);
-  if (existing && !samePassword(existing.password, password)) return refused(state, 'BadPassword', `session ${id} has a different password`);
+  if (existing && !samePassword(existing.password, password))
+    return refused(state, 'BadPassword', `session ${id} has a different password`);
   if (existing && existing.holder !== undefined && existing.holder !== holder)
     return refused(state, 'NoSession', `session ${id} belongs to another key`);
   if (!existing && again) return refused(state, 'NoSession', `session ${id} is unknown or expired`);

@@ -3,9 +3,9 @@ import { nodeAllows } from './acl.ts';
 import { applyChange } from './change.ts';
 import type { Check, Done, Refused, RequestId, Transaction } from './command.ts';
 import type { TreeEdit } from './edit.ts';
-import { versionMismatch } from './version-condition.ts';
 import { refused, refuseMissing } from './refused.ts';
 import { nodeAt, type Session, type TreeState } from './state.ts';
+import { versionMismatch } from './version-condition.ts';
 
 /**
  * Applies several operations as one atomic step. Nobody can see only some of them, because nothing else is applied in between.
@@ -22,7 +22,8 @@ export function applyTransaction(edit: TreeEdit, session: Session, request: Requ
   const undoableEdit: TreeEdit = { ...edit, undo };
   const results: NonNullable<Done['results']> = [];
   for (const [i, operation] of operations.entries()) {
-    const reply = operation.kind === 'check' ? applyCheck(state, request, operation) : applyChange(undoableEdit, session, request, operation);
+    const reply =
+      operation.kind === 'check' ? applyCheck(state, request, operation) : applyChange(undoableEdit, session, request, operation);
     if (reply.kind === 'refused') {
       while (undo.length > 0) undo.pop()!();
       state.revision = revision;

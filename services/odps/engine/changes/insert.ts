@@ -34,7 +34,11 @@ export async function prepareInsert(context: ChangeContext, change: Insert): Pro
 }
 
 /** @param source the prepared query that produces the rows. It is closed if their columns don't match the table */
-export async function insertRows(context: ChangeContext, change: Omit<Insert, 'query' | 'kind'>, source: PreparedQuery): Promise<PreparedChange> {
+export async function insertRows(
+  context: ChangeContext,
+  change: Omit<Insert, 'query' | 'kind'>,
+  source: PreparedQuery,
+): Promise<PreparedChange> {
   const { store } = context.services;
   // A later run may have different columns than the first.
   const targetsOf = (table: StoredTable, { columns } = source.first) =>
@@ -61,7 +65,10 @@ export async function insertRows(context: ChangeContext, change: Omit<Insert, 'q
       const targets = targetsOf(table, query);
       refuseRegionalText(query, targets);
       const add = await store.store(table.id, await saveResult(query, table, targets, fixed), signal);
-      await store.publish(table.id, change.overwrites ? overwritePublication(table, change, fixed, add) : { change: 'insert', add, remove: [] });
+      await store.publish(
+        table.id,
+        change.overwrites ? overwritePublication(table, change, fixed, add) : { change: 'insert', add, remove: [] },
+      );
       await context.close(query);
       return { command: 'INSERT', changed: countRows(add), notes: notesOf(query) };
     },

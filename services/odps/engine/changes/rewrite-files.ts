@@ -53,7 +53,11 @@ export async function rewriteFiles(
   // Unpublished files are garbage-collected after a day.
   if (Date.now() - beginMs > UNPUBLISHED_MS_MAX)
     throw new SqlError('TooLarge', 'the change has taken too long', { details: { hint: 'Change the rows of fewer files at a time.' } });
-  return { add, remove: matches.map(([fileIndex]) => table.files[fileIndex]!.path), rows: matches.reduce((sum, [, rows]) => sum + rows, 0) };
+  return {
+    add,
+    remove: matches.map(([fileIndex]) => table.files[fileIndex]!.path),
+    rows: matches.reduce((sum, [, rows]) => sum + rows, 0),
+  };
 }
 
 function changedRows(oldRows: string, { columns }: StoredTable, given: readonly AssignedColumn[], fileIndex: number): string {

@@ -3,7 +3,7 @@ import type { Value } from '../../contract.ts';
 import { EarlyValidationError, invalid, isInvalid } from '../errors.ts';
 import type { Fields } from '../fields.ts';
 import { asObject, asText } from '../json.ts';
-import { parseValue, type ErrorWording } from '../parse-value.ts';
+import { type ErrorWording, parseValue } from '../parse-value.ts';
 
 const [NAMES, VALUES] = ['ExpressionAttributeNames', 'ExpressionAttributeValues'];
 

@@ -9,7 +9,7 @@ import { parseUpdate } from '../expressions/parse-update.ts';
 import { checkNoMixedParameters, Placeholders } from '../expressions/placeholders.ts';
 import { type Action, applyUpdate, WRONG_OPERAND } from '../expressions/update.ts';
 import type { Fields } from '../fields.ts';
-import { parseItem, TOO_DEEP, type ErrorWording } from '../parse-value.ts';
+import { type ErrorWording, parseItem, TOO_DEEP } from '../parse-value.ts';
 import { type Definition, keyNames } from '../table.ts';
 import { depthOf, ITEM_BYTES_MAX, itemBytes, NESTING_MAX } from '../value.ts';
 

@@ -2,7 +2,7 @@
 import type { Item } from '../../contract.ts';
 import type { CapacityMode } from '../capacity.ts';
 import { hasTypes } from '../check-keys.ts';
-import { withViolationPrefix, invalid, invalidParameter } from '../errors.ts';
+import { invalid, invalidParameter, withViolationPrefix } from '../errors.ts';
 import { type Condition, pathsOf } from '../expressions/condition.ts';
 import { legacyCondition, legacyTests } from '../expressions/legacy-parameters.ts';
 import { parseCondition } from '../expressions/parse-condition.ts';
@@ -11,7 +11,7 @@ import { checkNoMixedParameters, Placeholders } from '../expressions/placeholder
 import type { Bounds, Fields } from '../fields.ts';
 import { parseItem } from '../parse-value.ts';
 import { allKeyNames, type Index, keyAttributes, keyNames, type Table, visibleIndexes } from '../table.ts';
-import { capacityMode, projectionOf, itemCallTableName } from './common.ts';
+import { capacityMode, itemCallTableName, projectionOf } from './common.ts';
 import { type KeyTest, keyTestsOf } from './key-condition.ts';
 
 const SELECTIONS = ['SPECIFIC_ATTRIBUTES', 'COUNT', 'ALL_ATTRIBUTES', 'ALL_PROJECTED_ATTRIBUTES'] as const;

@@ -4,7 +4,7 @@ import { EmptyKey } from '../check-keys.ts';
 import { invalid } from '../errors.ts';
 import type { Fields } from '../fields.ts';
 import { itemBytes, valueBytes } from '../value.ts';
-import { type ItemWrite, validateWriteFields, parseWrite, WRITE_KINDS } from './item-write.ts';
+import { type ItemWrite, parseWrite, validateWriteFields, WRITE_KINDS } from './item-write.ts';
 
 const ACTIONS_MAX = 100;
 const BYTES_MAX = 4 * 2 ** 20;

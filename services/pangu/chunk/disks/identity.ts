@@ -35,7 +35,9 @@ export async function readKnownDisks(dataDir: string): Promise<KnownDisks> {
   const text = await readFile(join(dataDir, KNOWN_DISKS_FILE), 'utf8').catch(nothingIfMissing);
   const written = text === undefined ? [] : knownDisksSchema.parse(JSON.parse(text));
   const serverDir = await realpath(dataDir).catch(() => resolve(dataDir));
-  return Promise.all(written.map(async ({ id, path }) => ({ id, path: (await findRelocated(serverDir, id, path)) ?? resolve(serverDir, path) })));
+  return Promise.all(
+    written.map(async ({ id, path }) => ({ id, path: (await findRelocated(serverDir, id, path)) ?? resolve(serverDir, path) })),
+  );
 }
 
 /**

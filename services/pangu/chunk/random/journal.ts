@@ -266,7 +266,10 @@ export class Journal {
     for (const [i, { segment, generation }] of found.entries()) {
       const next = found[i + 1];
       const bytesAtLeast = next?.generation === generation + 1 ? next.previousBytes : RECORDS_OFFSET;
-      const { records, end, damaged } = readSegment(segment, generation, bytesAtLeast, { crc, sumOf: (block) => blockChecksum(block, crc) });
+      const { records, end, damaged } = readSegment(segment, generation, bytesAtLeast, {
+        crc,
+        sumOf: (block) => blockChecksum(block, crc),
+      });
       if (damaged)
         throw new ChunkError('BadChecksum', `${this.#path}: records that were on disk are damaged`, { details: { offset: end } });
       for (const record of records) await replay(record);

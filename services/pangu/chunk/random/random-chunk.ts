@@ -1,7 +1,9 @@
 import { constants } from 'node:fs';
 import { ChunkError } from '../../chunk-contract.ts';
 import {
+  blockChecksum,
   blocksIn,
+  encodeChecksums,
   encodeRegion,
   FIRST_STAMP,
   FIRST_VERSION,
@@ -9,8 +11,6 @@ import {
   type RandomState,
   randomDataOffset,
   regionOffset,
-  blockChecksum,
-  encodeChecksums,
 } from '../../core/random-format.ts';
 import { crc } from '../../crc.ts';
 import { closeFile, fdatasync, fileBytesAt, openFile, pread, pwrite } from '../disk.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { hasCode, messageOf } from '../../../base/errors.ts';
 import { type Logger, silentLogger } from '../../../base/log.ts';
 import { ChunkError } from '../../chunk-contract.ts';
-import { FIRST_STAMP, RANDOM_BLOCK_BYTES, blockChecksum } from '../../core/random-format.ts';
+import { blockChecksum, FIRST_STAMP, RANDOM_BLOCK_BYTES } from '../../core/random-format.ts';
 import { canHoldStamp, type JournalRecord, recordBytes, SEGMENT_BYTES_DEFAULT, SPARE_SEGMENTS } from '../../core/random-journal.ts';
 import { crc } from '../../crc.ts';
 import { DirectorySync } from '../directory-sync.ts';

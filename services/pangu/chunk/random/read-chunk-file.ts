@@ -5,12 +5,12 @@ import {
   decodeRegion,
   decodeState,
   decodeStub,
+  encodeChecksums,
   type RandomState,
   regionBytes,
   regionOffset,
   STATE_BYTES,
   type Stub,
-  encodeChecksums,
 } from '../../core/random-format.ts';
 import { crc } from '../../crc.ts';
 import { closeFile, openFile, pread } from '../disk.ts';

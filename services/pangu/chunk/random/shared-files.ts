@@ -6,6 +6,7 @@ import { faultPoint } from '../../../base/fault-points.ts';
 import { newId } from '../../../base/ids.ts';
 import { ChunkError } from '../../chunk-contract.ts';
 import {
+  encodeChecksums,
   encodeRegion,
   encodeStub,
   RANDOM_BLOCK_BYTES,
@@ -13,12 +14,11 @@ import {
   randomDataOffset,
   regionOffset,
   STATE_BYTES,
-  encodeChecksums,
 } from '../../core/random-format.ts';
 import { differingRanges } from '../../core/random-ranges.ts';
 import { crc } from '../../crc.ts';
 import { DirectorySync } from '../directory-sync.ts';
-import { toDiskError, fdatasync, fileBytesAt, fsync, pread, pwrite, withFile } from '../disk.ts';
+import { fdatasync, fileBytesAt, fsync, pread, pwrite, toDiskError, withFile } from '../disk.ts';
 import { findTable } from './read-chunk-file.ts';
 import type { SpareSpace } from './spare-space.ts';
 

@@ -1,5 +1,5 @@
 import type { StoredChunk } from '../../client/chunk-object.ts';
-import { blocksIn, FIRST_VERSION, RANDOM_BLOCK_BYTES, blockChecksum, encodeChecksums } from '../../core/random-format.ts';
+import { blockChecksum, blocksIn, encodeChecksums, FIRST_VERSION, RANDOM_BLOCK_BYTES } from '../../core/random-format.ts';
 import { crc } from '../../crc.ts';
 import type { NodeStores } from './node-stores.ts';
 

@@ -56,7 +56,8 @@ export async function* restoreChunks(options: PutChunksOptions): AsyncGenerator<
     const localStores = nodes.flatMap((node) => opened.get(node) ?? []);
     const content = () => inPieces(readChunkObject(store, stored), signal);
     try {
-      const isWritten = kind === 'random' ? await putRandom(localStores, stored, content) : await putSealed(localStores, { ...stored, origin }, content);
+      const isWritten =
+        kind === 'random' ? await putRandom(localStores, stored, content) : await putSealed(localStores, { ...stored, origin }, content);
       return { outcome: isWritten ? 'written' : 'there', chunk };
     } catch (error) {
       signal.throwIfAborted();

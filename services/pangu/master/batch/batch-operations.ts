@@ -6,15 +6,15 @@
  */
 import { sql } from 'drizzle-orm';
 import type { z } from 'zod';
-import { acceptedSettings, type Database, isDatabaseUnavailable, type OpenDatabase, openDatabase } from '../../../base/database.ts';
 import { Batcher } from '../../../base/batcher.ts';
+import { acceptedSettings, type Database, isDatabaseUnavailable, type OpenDatabase, openDatabase } from '../../../base/database.ts';
 import type { ParsedPath } from '../../core/path.ts';
 import type { masterService } from '../../master-contract.ts';
 import { type PlacedChunk, placeChunk } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
-import { type CreateReply, toCreateReply, insertFiles, newFile } from '../files/new-file.ts';
+import { type CreateReply, insertFiles, newFile, toCreateReply } from '../files/new-file.ts';
 import { CHUNKS_COLUMN, type WithChunks } from '../ops/open.ts';
-import { inheritedChunkBytes, type LastInode, type Inode, walkPaths, resolveLastInodes } from '../tree/inodes.ts';
+import { type Inode, inheritedChunkBytes, type LastInode, resolveLastInodes, walkPaths } from '../tree/inodes.ts';
 import { type CloseRequest, closeInBatch } from './batch-close.ts';
 
 export interface BatchedOperations {

@@ -4,7 +4,7 @@
  */
 import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
-import { messageOf, ignoreCodes } from '../../../base/errors.ts';
+import { ignoreCodes, messageOf } from '../../../base/errors.ts';
 import { inParallel } from '../../../base/in-parallel.ts';
 import { pause } from '../../../base/pause.ts';
 import { reportBadReplica } from '../ops/report-bad-replica.ts';
@@ -82,7 +82,8 @@ async function checkServer(control: ControlContext, node: string, chunks: Chunks
       AT_ONCE,
       () => !control.ending.aborted,
       async ({ chunk, kind, detail }) => {
-        const handling = kind === 'missing' ? dropLostReplica(control, chunk, node) : reportBadReplica(control, { chunk, node, reason: detail });
+        const handling =
+          kind === 'missing' ? dropLostReplica(control, chunk, node) : reportBadReplica(control, { chunk, node, reason: detail });
         await handling.catch(ignoreCodes('ENOENT'));
       },
     );

@@ -17,16 +17,16 @@ import { readHealingSettings } from '../settings.ts';
 import { ReturnedServerChecker } from './check-returned.ts';
 import { repairClaim } from './claim.ts';
 import type { ControlContext } from './context.ts';
-import { findReplicationProblems } from './replication-problems.ts';
 import { ControlLost, takeControl } from './fence.ts';
-import { repairMetrics } from './repair-metrics.ts';
-import { recordUnderReplication } from './under-replication.ts';
-import { type StorageMismatches, markStorage } from './mark-storage.ts';
+import { markStorage, type StorageMismatches } from './mark-storage.ts';
 import { watchNodes } from './missing-nodes.ts';
-import { spreadOverRacks } from './spread-over-racks.ts';
 import { repairChunks } from './repair-chunks.ts';
-import { type UnknownFileTimes, sweepDisks } from './sweep.ts';
+import { repairMetrics } from './repair-metrics.ts';
+import { findReplicationProblems } from './replication-problems.ts';
+import { spreadOverRacks } from './spread-over-racks.ts';
+import { sweepDisks, type UnknownFileTimes } from './sweep.ts';
 import { removeSurplusReplicas } from './trim.ts';
+import { recordUnderReplication } from './under-replication.ts';
 
 export interface ControlOptions {
   /** Interval between checks for missing servers. @default 1_000 */

@@ -4,7 +4,7 @@
  */
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
-import { messageOf, ignoreCodes } from '../../../base/errors.ts';
+import { ignoreCodes, messageOf } from '../../../base/errors.ts';
 import type { DiskMark } from '../../chunk-contract.ts';
 import { type MarkStatus, markStatusOf, type StorageMark, storageMarkSchema } from '../../core/storage-mark.ts';
 import { type ConfirmedPart, confirmedParts, confirmPart, diskPart, raiseGeneration } from '../chunks/storage-parts.ts';
@@ -36,7 +36,8 @@ export async function markStorage(control: ControlContext): Promise<StorageMisma
     chunkServers.list().map(async ({ id: node }) => {
       try {
         const mismatches = await markServer(control, node, mark, confirmed);
-        for (const { disk, standing: status } of mismatches) log.error({ node, disk, standing: status, database: mark }, 'storage.disk-does-not-fit');
+        for (const { disk, standing: status } of mismatches)
+          log.error({ node, disk, standing: status, database: mark }, 'storage.disk-does-not-fit');
         if (mismatches.length > 0) nodes.add(node);
       } catch (error) {
         log.warn({ node, error: messageOf(error) }, 'storage.not-marked');

@@ -5,8 +5,8 @@ import type { RateLimiter } from '../../core/pace.ts';
 import { pickCopy, splitByFreeSpace } from '../../core/pick-copy.ts';
 import type { ControlContext } from './context.ts';
 import { copyAtPace } from './copy-at-pace.ts';
-import type { ReplicationProblems } from './replication-problems.ts';
 import { repairMetrics } from './repair-metrics.ts';
+import type { ReplicationProblems } from './replication-problems.ts';
 
 /**
  * Re-replicates under-replicated chunks, most urgent first. Several are copied in parallel, with a limit per node and a total rate limit. Chunks that

@@ -2,7 +2,7 @@ import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
 import type { UnderReplicatedChunk } from '../../core/pick-copy.ts';
 import { SEGMENT_BYTES_DEFAULT, SPARE_SEGMENTS } from '../../core/random-journal.ts';
-import { REPLICA_BYTES, MANAGED_BY_MASTERS } from '../chunks/chunks.ts';
+import { MANAGED_BY_MASTERS, REPLICA_BYTES } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
 
 /**

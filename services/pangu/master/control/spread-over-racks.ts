@@ -11,7 +11,11 @@ const MOVES_AT_ONCE = 2;
  * Moves replicas that share a rack to other racks that have space now. They share one if they were re-created while a rack was down.
  * @returns the number of moved replicas
  */
-export async function spreadOverRacks(control: ControlContext, crowded: readonly UnderReplicatedChunk[], pace: RateLimiter): Promise<number> {
+export async function spreadOverRacks(
+  control: ControlContext,
+  crowded: readonly UnderReplicatedChunk[],
+  pace: RateLimiter,
+): Promise<number> {
   const { chunkServers, random, ending, log } = control;
   let moved = 0;
   const move = async (chunk: UnderReplicatedChunk): Promise<void> => {

@@ -19,8 +19,8 @@ import { noteInLedger } from '../chunks/ledger.ts';
 import { dropLostReplica } from '../ops/report-replicas.ts';
 import type { ControlContext } from './context.ts';
 import { assertControl } from './fence.ts';
-import { repairMetrics } from './repair-metrics.ts';
 import type { StorageMismatches } from './mark-storage.ts';
+import { repairMetrics } from './repair-metrics.ts';
 
 const PAGE = 2_000;
 const LIST_TIMEOUT_MS = 60_000;

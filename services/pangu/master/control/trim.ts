@@ -3,9 +3,9 @@ import { inTransaction, rows } from '../../../base/database.ts';
 import { chooseSurplus } from '../../core/surplus.ts';
 import { discardReplicas } from '../chunks/chunks.ts';
 import { reportBadReplica } from '../ops/report-bad-replica.ts';
-import { keepOnlyReplicas, alignReplicas } from '../random/random-replicas.ts';
+import { alignReplicas, keepOnlyReplicas } from '../random/random-replicas.ts';
 import { findRandomAccessChunk } from '../random/random-rows.ts';
-import { nodesConfirmingChunk, isUnusable, verifyReplica } from '../replicas/verify-replica.ts';
+import { isUnusable, nodesConfirmingChunk, verifyReplica } from '../replicas/verify-replica.ts';
 import type { ControlContext } from './context.ts';
 import { assertControl } from './fence.ts';
 

@@ -12,17 +12,17 @@
  */
 import { sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../../base/database.ts';
-import { hasCode, messageOf, ignoreCodes } from '../../../base/errors.ts';
+import { hasCode, ignoreCodes, messageOf } from '../../../base/errors.ts';
 import type { LogMark } from '../../chunk-contract.ts';
 import { PanguError } from '../../contract.ts';
 import { endOfLog } from '../../core/log-end.ts';
 import type { LogChunkLocation } from '../../log-contract.ts';
-import { discardChunks, discardReplicas, REPLICA_NODES, type PlacedChunk, placeChunk, toReplica } from '../chunks/chunks.ts';
+import { discardChunks, discardReplicas, type PlacedChunk, placeChunk, REPLICA_NODES, toReplica } from '../chunks/chunks.ts';
 import { recordChunkDamaged } from '../chunks/damaged-chunks.ts';
 import { type SealedReplicas, sealOnAllReplicas, truncateReplicas } from '../chunks/seal-replicas.ts';
 import type { MasterContext } from '../context.ts';
-import { recopyShortReplicas } from '../replicas/recopy-short-replicas.ts';
 import { deadNodes } from '../replicas/dead-nodes.ts';
+import { recopyShortReplicas } from '../replicas/recopy-short-replicas.ts';
 import { INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
 import { SKIP_QUOTA_LIMITS } from '../tree/quotas.ts';
 import { reserveQuotaBytes } from '../tree/reserve.ts';
@@ -126,7 +126,9 @@ export async function endLogChunk(context: MasterContext, request: EndRequest): 
   const notTruncated = await truncateReplicas(context, chunk.id, length, longer);
   const complete = whole.filter((node) => !notTruncated.includes(node));
   const recopied =
-    complete.length === 1 ? await recopyShortReplicas(context, { chunk: chunk.id, chunkBytes: file.chunkBytes, length, from: complete[0]!, to: short }) : [];
+    complete.length === 1
+      ? await recopyShortReplicas(context, { chunk: chunk.id, chunkBytes: file.chunkBytes, length, from: complete[0]!, to: short })
+      : [];
   const kept = frozen.replicas.filter(({ node }) => lost || complete.includes(node) || recopied.includes(node));
   // Without space or a server for the next chunk, nothing is recorded. A repeated call finds the same state.
   const outcome = await record(context, claimed, { kept, length, frozen, wish: request }).catch(async (error) => {

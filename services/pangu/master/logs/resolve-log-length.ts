@@ -7,7 +7,11 @@ const ASK_TIMEOUT_MS = 2_000;
  * Determines how much of a log's open chunk was acknowledged, when its primary replica does not tell a reader. If the primary answers this master,
  * that gives `length`. Otherwise the chunk is sealed, or records that readers have seen could disappear. `settled`: the length is known now.
  */
-export async function resolveLogLength(context: MasterContext, file: string, chunk: string): Promise<{ settled: boolean; length?: number }> {
+export async function resolveLogLength(
+  context: MasterContext,
+  file: string,
+  chunk: string,
+): Promise<{ settled: boolean; length?: number }> {
   const open = await openChunkOf(context.db, file);
   if (open?.id !== chunk) return { settled: true };
   const primary = context.chunkServers.get(open.primary);

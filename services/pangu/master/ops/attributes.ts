@@ -3,7 +3,7 @@ import { inTransaction, rows } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';
 import { checkAttribute, checkAttributesTotal } from '../../core/attributes.ts';
 import type { MasterContext } from '../context.ts';
-import { transactOnce, REQUEST_KEEP_MS } from '../once.ts';
+import { REQUEST_KEEP_MS, transactOnce } from '../once.ts';
 import { findInode } from '../tree/inodes.ts';
 
 export async function attributes({ db }: MasterContext, { path }: { path: string }) {

@@ -7,7 +7,7 @@ import { closeInBatch, toCloseRequest } from '../batch/batch-close.ts';
 import type { MasterContext, Request } from '../context.ts';
 import { closeFile, recordChunks } from '../files/close-file.ts';
 import { assertEpoch, removedError } from '../files/lease.ts';
-import { inodeAtPath, INODE_COLUMNS, type Inode, parentOf, statOf, walkPaths } from '../tree/inodes.ts';
+import { INODE_COLUMNS, type Inode, inodeAtPath, parentOf, statOf, walkPaths } from '../tree/inodes.ts';
 import { detachInode } from '../tree/tree.ts';
 
 /** Records a writer's chunks, and optionally closes the file. Idempotent, because it sets absolute values. A closed file is not changed. */

@@ -3,8 +3,8 @@ import { rows } from '../../../base/database.ts';
 import type { HealingSettings } from '../../core/healing.ts';
 import type { MasterContext } from '../context.ts';
 import * as claims from '../control/claim.ts';
-import { findReplicationProblems } from '../control/replication-problems.ts';
 import { controlHolder } from '../control/fence.ts';
+import { findReplicationProblems } from '../control/replication-problems.ts';
 import { readUnderReplication } from '../control/under-replication.ts';
 import { readHealingSettings, setHealing } from '../settings.ts';
 

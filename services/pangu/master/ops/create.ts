@@ -5,7 +5,7 @@ import { type ParsedPath, parsePath } from '../../core/path.ts';
 import { checkFilePath } from '../../core/trash.ts';
 import { findAllocation, placeChunk } from '../chunks/chunks.ts';
 import type { MasterContext, Request } from '../context.ts';
-import { type CreateReply, toCreateReply, insertFiles, newFile } from '../files/new-file.ts';
+import { type CreateReply, insertFiles, newFile, toCreateReply } from '../files/new-file.ts';
 import { inheritedChunkBytes, inodeAtPath, parentOf, walkPaths } from '../tree/inodes.ts';
 import { makeDirectories } from '../tree/tree.ts';
 

@@ -10,7 +10,7 @@ import { type Finding, type FsckChunk, type FsckFile, findChunkProblems, findFil
 import { ROOT_ID } from '../../core/states.ts';
 import type { FsckPage, FsckProblem } from '../../healing-contract.ts';
 import { WRITERS_PATH } from '../../write-contract.ts';
-import { REPLICA_NODES, MANAGED_BY_MASTERS } from '../chunks/chunks.ts';
+import { MANAGED_BY_MASTERS, REPLICA_NODES } from '../chunks/chunks.ts';
 import { isDamaged } from '../chunks/damaged-chunks.ts';
 import type { MasterContext, Request } from '../context.ts';
 import { findDivergent } from '../random/find-divergent.ts';

@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
 import type { HeldReplica } from '../../master-contract.ts';
-import { REPLICA_NODES, MANAGED_BY_MASTERS } from '../chunks/chunks.ts';
+import { MANAGED_BY_MASTERS, REPLICA_NODES } from '../chunks/chunks.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { lacksReplicas } from '../replicas/lacks-replicas.ts';
 

@@ -2,7 +2,7 @@ import { inTransaction } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';
 import { parsePath } from '../../core/path.ts';
 import type { MasterContext, Request } from '../context.ts';
-import { transactOnce, REQUEST_KEEP_MS } from '../once.ts';
+import { REQUEST_KEEP_MS, transactOnce } from '../once.ts';
 import { inodeAtPath, parentOf, walkPaths } from '../tree/inodes.ts';
 import { insertDirectory, makeDirectories } from '../tree/tree.ts';
 

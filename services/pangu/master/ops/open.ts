@@ -3,7 +3,7 @@ import { PanguError } from '../../contract.ts';
 import { parsePath } from '../../core/path.ts';
 import { chunksOf, type FoundChunk, toLocatedChunks } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
-import { requireWholePath, statOf, resolveLastInodes } from '../tree/inodes.ts';
+import { requireWholePath, resolveLastInodes, statOf } from '../tree/inodes.ts';
 
 /** An extra column for `resolveLastInodes`, so that one statement resolves the path and finds the chunks of the file. */
 export const CHUNKS_COLUMN = sql`, case when i.type = 'file' then ${chunksOf(sql`i.id`)} else '[]' end as chunks`;
@@ -15,7 +15,9 @@ export interface WithChunks {
 export async function open(context: MasterContext, { path, near }: { path: string; near?: string | undefined }) {
   const parsed = parsePath(path);
   const { names } = parsed;
-  const found = context.batched ? await context.batched.open.add(names) : (await resolveLastInodes<WithChunks>(context.db, [names], CHUNKS_COLUMN))[0]!;
+  const found = context.batched
+    ? await context.batched.open.add(names)
+    : (await resolveLastInodes<WithChunks>(context.db, [names], CHUNKS_COLUMN))[0]!;
   const inode = requireWholePath(found, parsed, path);
   if (inode.type === 'directory') throw new PanguError('EISDIR', `${path} is a directory`);
   const visible = inode.size > 0 || (inode.kind === 'log' && inode.state === 'open');

@@ -11,7 +11,7 @@ import { sealRemovedLogs } from '../logs/removed-logs.ts';
 import { transactOnce } from '../once.ts';
 import { trashRetentionMs } from '../settings.ts';
 import { type Child, childrenOf } from '../tree/children.ts';
-import { inodeAtPath, findInode, type Inode, parentOf, walkPaths } from '../tree/inodes.ts';
+import { findInode, type Inode, inodeAtPath, parentOf, walkPaths } from '../tree/inodes.ts';
 import { lockQuotasForMove, lockTree } from '../tree/quotas.ts';
 import { moveToTrash } from '../tree/trash.ts';
 import { detachInode, insertDirectory, makeDirectories } from '../tree/tree.ts';

@@ -9,7 +9,7 @@ import { discardChunks, discardReplicas, placeChunk } from '../chunks/chunks.ts'
 import type { MasterContext, Request } from '../context.ts';
 import { assertEpoch, removedError } from '../files/lease.ts';
 import { assertQuorum } from '../random/quorum.ts';
-import { findRandomAccessChunk, toRandomLocation, RANDOM_COLUMNS, type RandomChunkRow } from '../random/random-rows.ts';
+import { findRandomAccessChunk, RANDOM_COLUMNS, type RandomChunkRow, toRandomLocation } from '../random/random-rows.ts';
 import { INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
 import { hasByteQuotas } from '../tree/quotas.ts';
 import { reserveQuotaBytes } from '../tree/reserve.ts';

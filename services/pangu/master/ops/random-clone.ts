@@ -18,9 +18,9 @@ import { pathOf } from '../access/file-access.ts';
 import { discardReplicas, REPLICA_NODES } from '../chunks/chunks.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { assertEpoch, busyError } from '../files/lease.ts';
-import { transactOnce, REQUEST_KEEP_MS } from '../once.ts';
+import { REQUEST_KEEP_MS, transactOnce } from '../once.ts';
 import { type ClonedChunk, cloneReplicas } from '../random/clone-replicas.ts';
-import { inodeAtPath, INODE_COLUMNS, type Inode, parentOf, statOf, walkPaths } from '../tree/inodes.ts';
+import { INODE_COLUMNS, type Inode, inodeAtPath, parentOf, statOf, walkPaths } from '../tree/inodes.ts';
 import { makeDirectories } from '../tree/tree.ts';
 
 /** TTL of an unpublished clone: longer than one call to a chunk server, and than a client's attempts to publish. */

@@ -2,7 +2,7 @@ import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';
 import type { MasterContext } from '../context.ts';
-import { toRandomLocation, RANDOM_COLUMNS, type RandomChunkRow } from '../random/random-rows.ts';
+import { RANDOM_COLUMNS, type RandomChunkRow, toRandomLocation } from '../random/random-rows.ts';
 
 /** Returns a random-access file's size and the locations of the chunks at `indexes`. One statement reads both, so that they are consistent. */
 export async function randomLocate(context: MasterContext, { file, indexes }: { file: string; indexes: number[] }) {

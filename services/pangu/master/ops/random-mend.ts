@@ -6,7 +6,7 @@ import type { MasterContext, Reply, Request } from '../context.ts';
 import { assertQuorum } from '../random/quorum.ts';
 import { beginRandomCopy, commitRandomCopy } from '../random/random-copy.ts';
 import { keepOnlyReplicas } from '../random/random-replicas.ts';
-import { findRandomAccessChunk, toRandomLocation, type RandomChunkRow, withWriterStamp } from '../random/random-rows.ts';
+import { findRandomAccessChunk, type RandomChunkRow, toRandomLocation, withWriterStamp } from '../random/random-rows.ts';
 import { stillDeadNodes } from '../replicas/dead-nodes.ts';
 
 /**

@@ -3,8 +3,8 @@ import { PanguError } from '../../contract.ts';
 import { isWithin, parsePath } from '../../core/path.ts';
 import { checkFilePath } from '../../core/trash.ts';
 import type { MasterContext } from '../context.ts';
-import { transactOnce, REQUEST_KEEP_MS } from '../once.ts';
-import { inodeAtPath, type Inode, parentOf, walkPaths } from '../tree/inodes.ts';
+import { REQUEST_KEEP_MS, transactOnce } from '../once.ts';
+import { type Inode, inodeAtPath, parentOf, walkPaths } from '../tree/inodes.ts';
 import { lockQuotasForMove, lockTree } from '../tree/quotas.ts';
 import { detachInode, moveInode, removeEmptyDirectory } from '../tree/tree.ts';
 

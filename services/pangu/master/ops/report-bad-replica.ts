@@ -5,7 +5,7 @@ import { discardReplicas } from '../chunks/chunks.ts';
 import { recordChunkAvailable, recordChunkDamaged } from '../chunks/damaged-chunks.ts';
 import type { MasterContext } from '../context.ts';
 import { sealOpenLogChunks } from '../logs/end-open-logs.ts';
-import { dropAlignedReplicas, alignReplicas } from '../random/random-replicas.ts';
+import { alignReplicas, dropAlignedReplicas } from '../random/random-replicas.ts';
 import { findRandomAccessChunk } from '../random/random-rows.ts';
 import { isUnusable, VERIFY_TIMEOUT_MS, verifyReplica } from '../replicas/verify-replica.ts';
 

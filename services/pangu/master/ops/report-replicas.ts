@@ -6,7 +6,7 @@ import { discardReplicas } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
 import { repairMetrics } from '../control/repair-metrics.ts';
 import { sealOpenLogChunks } from '../logs/end-open-logs.ts';
-import { dropAlignedReplicas, alignReplicas } from '../random/random-replicas.ts';
+import { alignReplicas, dropAlignedReplicas } from '../random/random-replicas.ts';
 import { findRandomAccessChunk } from '../random/random-rows.ts';
 import { nodesConfirmingChunk, verifyReplica } from '../replicas/verify-replica.ts';
 import { reportBadReplica } from './report-bad-replica.ts';

@@ -64,7 +64,12 @@ async function probe(context: MasterContext, node: string): Promise<string | und
 }
 
 /** A server that has failed once is not asked again. @returns the reason for each chunk that was not cloned */
-async function cloneOn(context: MasterContext, node: string, clone: CloneRequest, refusal: string | undefined): Promise<Map<string, string>> {
+async function cloneOn(
+  context: MasterContext,
+  node: string,
+  clone: CloneRequest,
+  refusal: string | undefined,
+): Promise<Map<string, string>> {
   const failures = new Map<string, string>();
   const held = clone.chunks
     .filter(({ nodes }) => nodes.includes(node))

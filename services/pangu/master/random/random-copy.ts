@@ -7,7 +7,7 @@
  */
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
-import { messageOf, ignoreCodes } from '../../../base/errors.ts';
+import { ignoreCodes, messageOf } from '../../../base/errors.ts';
 import { quantity } from '../../../base/units.ts';
 import { placeReplicas } from '../../core/placement.ts';
 import { type ReplicaState, repairSources } from '../../core/random-replicas.ts';
@@ -16,7 +16,7 @@ import { cancelCopy, discardReplicas } from '../chunks/chunks.ts';
 import { noteInLedger } from '../chunks/ledger.ts';
 import type { MasterContext } from '../context.ts';
 import { stillDeadNodes } from '../replicas/dead-nodes.ts';
-import { keepOnlyReplicas, alignReplicas } from './random-replicas.ts';
+import { alignReplicas, keepOnlyReplicas } from './random-replicas.ts';
 import { findRandomAccessChunk, type RandomChunkRow } from './random-rows.ts';
 import { probeReplicas, pullReplica, setReplicaVersions } from './replica-calls.ts';
 import { retireReplicas } from './retire.ts';
@@ -61,7 +61,10 @@ export async function commitRandomCopy(
     return undefined;
   }
   const current = [...sources.filter(({ node }) => node !== from), { node: target }];
-  await Promise.all([setReplicaVersions(context, made, current), from === undefined ? undefined : retireReplicas(context, row.chunk, [from])]);
+  await Promise.all([
+    setReplicaVersions(context, made, current),
+    from === undefined ? undefined : retireReplicas(context, row.chunk, [from]),
+  ]);
   context.log.info({ chunk: row.chunk, node: target, from, version: made.version }, 'random.replica.made');
   // Drop replicas on dead nodes here: nothing else removes the rows of an open file, so such a node could never be drained.
   const survivors = await liveNodes(context, made);

@@ -166,7 +166,11 @@ const isSame = (a: ReplicaState, b: ReplicaState): boolean => a.digest === b.dig
  * Completes a pending truncation. Throws if a replica cannot be cut; the next recovery continues.
  * @returns the stamp of the cut. A replica that did not answer lacks it, so the bytes after the end never come back
  */
-async function completeTruncation({ chunkServers, chunkServerAt }: MasterContext, row: RandomChunkRow, current: readonly ReplicaState[]): Promise<number> {
+async function completeTruncation(
+  { chunkServers, chunkServerAt }: MasterContext,
+  row: RandomChunkRow,
+  current: readonly ReplicaState[],
+): Promise<number> {
   const { chunk, version, length } = row;
   const stamp = 1 + Math.max(row.stamp, ...current.map((state) => state.stamp ?? 0));
   await Promise.all(

@@ -107,11 +107,19 @@ async function completeEarlierChange(context: MasterContext, { chunk, stamp }: B
   return aligned;
 }
 
-async function raiseAndAlign(context: MasterContext, before: RandomChunkRow, probed: ProbeResults, request: BumpRequest): Promise<AlignedReplicas> {
+async function raiseAndAlign(
+  context: MasterContext,
+  before: RandomChunkRow,
+  probed: ProbeResults,
+  request: BumpRequest,
+): Promise<AlignedReplicas> {
   const raised = await inTransaction(context.db, (tx) => raise(tx, request));
   if (!raised) return completeEarlierChange(context, request);
   const { row, dropped } = raised;
-  const [aligned] = await Promise.all([align(context, withWriterStamp(row, request.stamp), probed, before), retireReplicas(context, row.chunk, dropped)]);
+  const [aligned] = await Promise.all([
+    align(context, withWriterStamp(row, request.stamp), probed, before),
+    retireReplicas(context, row.chunk, dropped),
+  ]);
   context.log.info({ chunk: row.chunk, version: row.version, nodes: row.nodes, dropped, silent: aligned.silent }, 'random.version');
   return aligned;
 }
@@ -137,7 +145,12 @@ async function raise(tx: Queryable, request: BumpRequest): Promise<{ row: Random
  * Brings the replicas to the row's version. `before`: the row at the time of the probe. The sources get the version first. From then on no write can
  * be acknowledged until all replicas have it, so none is overwritten by a pull.
  */
-async function align(context: MasterContext, row: RandomChunkRow, { states, broken, silent }: ProbeResults, before: RandomChunkRow): Promise<AlignedReplicas> {
+async function align(
+  context: MasterContext,
+  row: RandomChunkRow,
+  { states, broken, silent }: ProbeResults,
+  before: RandomChunkRow,
+): Promise<AlignedReplicas> {
   const sources = repairSources(states, before);
   const current = sources[0]?.version === row.version ? sources : await setReplicaVersions(context, row, sources);
   const others = current.length > 0 ? states.filter((state) => !sources.includes(state)) : [];

@@ -17,7 +17,10 @@ export interface ProbeResults {
 }
 
 /** Asks for the state of each replica, and changes nothing. */
-export async function probeReplicas(context: MasterContext, row: Pick<RandomChunkRow, 'chunk' | 'version' | 'nodes'>): Promise<ProbeResults> {
+export async function probeReplicas(
+  context: MasterContext,
+  row: Pick<RandomChunkRow, 'chunk' | 'version' | 'nodes'>,
+): Promise<ProbeResults> {
   const answers = await Promise.all(row.nodes.map((node) => probe(context, node, row.chunk, row.version)));
   return {
     states: answers.filter((answer) => typeof answer !== 'string'),

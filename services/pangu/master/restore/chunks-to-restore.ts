@@ -11,7 +11,10 @@ const BATCH = 1_000;
  * Looks up the chunks of a backup in the restored tables, for `restoreChunks`: the nodes that should have them, and the files to which they belong.
  * Chunks that are in no table are omitted.
  */
-export async function* locateChunksToRestore(db: Queryable, chunks: AsyncIterable<StoredChunk> | Iterable<StoredChunk>): AsyncGenerator<ChunkToRestore> {
+export async function* locateChunksToRestore(
+  db: Queryable,
+  chunks: AsyncIterable<StoredChunk> | Iterable<StoredChunk>,
+): AsyncGenerator<ChunkToRestore> {
   for await (const batch of inBatches(chunks, BATCH)) {
     const ids = JSON.stringify(batch.map(({ chunk }) => chunk));
     const found = await rows<ChunkOrigin & { chunk: string; nodes: string[] }>(

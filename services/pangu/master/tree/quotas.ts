@@ -82,7 +82,10 @@ export async function hasByteQuotas(db: Queryable): Promise<boolean> {
 }
 
 /** Locks the quotas of the directories above until the transaction ends, and returns the one with the fewest remaining bytes. */
-export async function lockTightestQuota(tx: Queryable, directory: string): Promise<{ path: string; max: number; bytes: number } | undefined> {
+export async function lockTightestQuota(
+  tx: Queryable,
+  directory: string,
+): Promise<{ path: string; max: number; bytes: number } | undefined> {
   if (!(await hasByteQuotas(tx))) return undefined;
   // The same locks as in transactions that update usage, in the same order.
   await tx.execute(sql`select pg_advisory_xact_lock_shared(7203683)`);

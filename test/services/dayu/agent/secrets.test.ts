@@ -11,7 +11,7 @@ import { registerRelease } from '../../../../services/dayu/master/ops/register-r
 import { Routes } from '../../../../services/dayu/master/routes.ts';
 import { deploymentsOf } from '../../../../services/dayu/master/store.ts';
 import { seal, unseal } from '../../../../services/dayu/secrets/seal.ts';
-import { ensureSecretKey, decryptSecrets, SECRET_KEY_PATH } from '../../../../services/dayu/secrets/secret-key.ts';
+import { decryptSecrets, ensureSecretKey, SECRET_KEY_PATH } from '../../../../services/dayu/secrets/secret-key.ts';
 import { type AgentUnderTest, ask, startAgentUnderTest } from './agent-under-test.ts';
 
 const SECRET = 'correct horse; battery "staple"\n飞天';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Descriptor, Instance, Placement } from '../../../../services/dayu/contract.ts';
-import { runningShareOf, presentInstances, withoutInstances } from '../../../../services/dayu/core/instances.ts';
+import { presentInstances, runningShareOf, withoutInstances } from '../../../../services/dayu/core/instances.ts';
 import { deploymentOf, factsOf } from '../../../helpers/dayu-workflows.ts';
 
 const resources = { cpu: 0.5, memoryMiB: 64 };

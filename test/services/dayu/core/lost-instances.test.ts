@@ -39,5 +39,9 @@ test('attempts are repeated after growing pauses of at most five minutes, and at
 });
 
 test('a replacement is not judged by its answers, and gets as long to start as the version got', () => {
-  expect(replacementRollout(service(), V1!, 90_000)).toMatchObject({ ...V1, partly: true, gate: { health: 'none', healthyWithinMs: 90_000 } });
+  expect(replacementRollout(service(), V1!, 90_000)).toMatchObject({
+    ...V1,
+    partly: true,
+    gate: { health: 'none', healthyWithinMs: 90_000 },
+  });
 });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import type { Guest } from '../../../../services/ecs/contract.ts';
-import { containerScriptOf, cloudInitFilesOf } from '../../../../services/ecs/core/first-boot.ts';
+import { cloudInitFilesOf, containerScriptOf } from '../../../../services/ecs/core/first-boot.ts';
 import { lacksLinux } from '../../../helpers/requirements.ts';
 import { guestOf } from './records.ts';
 

@@ -1,6 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { ENGINES } from '../../../../services/ecs/contract.ts';
-import { enginesForRestart, enginesFor, type PlacementRequest, type ProbedNode, placeGuests } from '../../../../services/ecs/core/placement.ts';
+import {
+  enginesFor,
+  enginesForRestart,
+  type PlacementRequest,
+  type ProbedNode,
+  placeGuests,
+} from '../../../../services/ecs/core/placement.ts';
 import { acceleratorOf } from '../../../../services/ecs/core/qemu-arguments.ts';
 
 const node = (id: string, rack: string, more: Partial<ProbedNode> = {}): ProbedNode => ({

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type InputFile, planSplits, estimateSplitCounts } from '../../../../services/fuxi/core/splits.ts';
+import { estimateSplitCounts, type InputFile, planSplits } from '../../../../services/fuxi/core/splits.ts';
 
 const file = (path: string, size: number, splitBytes = 100, nodes: string[] = []): InputFile => ({
   path,
@@ -9,7 +9,7 @@ const file = (path: string, size: number, splitBytes = 100, nodes: string[] = []
   chunks: size > 0 ? [{ offset: 0, length: size, nodes }] : [],
 });
 
-describe('sizeOfSplits', () => {
+describe('estimateSplitCounts', () => {
   it('counts what would be made, without making it', () => {
     const file = { path: '/a', size: 20_000_000_000, splitBytes: 1, chunks: [] };
     expect(estimateSplitCounts([file], 'auto')).toEqual({ instancesMin: 20_000_000_000, rangesMax: 20_000_000_000 });

@@ -116,7 +116,9 @@ describe('groups', () => {
   test('a maximum that is smaller than one container is named as the reason', () => {
     const cluster = new SharedCluster(nodes(2), { small: { max: { cpu: 0.5 } } });
     cluster.submit('job', { instances: 1, ms: 1_000, quotaGroup: 'small' });
-    expect(listWaitingRequests(cluster.pool)[0]!.why).toBe('needs cpu 1, 256 MiB, but the group small may use at most cpu 0.5, so it can never start');
+    expect(listWaitingRequests(cluster.pool)[0]!.why).toBe(
+      'needs cpu 1, 256 MiB, but the group small may use at most cpu 0.5, so it can never start',
+    );
   });
 
   test('groups whose minima are more than the cluster do not take back from each other', () => {
@@ -222,7 +224,9 @@ describe('gangs', () => {
   test('a gang that can never start says so', () => {
     const cluster = new SharedCluster(nodes(2));
     cluster.submit('gang', { instances: 9, ms: 1_000, gang: true });
-    expect(listWaitingRequests(cluster.pool)[0]!.why).toContain('for each of 9 instances at once, but all nodes together have capacity for 8');
+    expect(listWaitingRequests(cluster.pool)[0]!.why).toContain(
+      'for each of 9 instances at once, but all nodes together have capacity for 8',
+    );
   });
 
   test.each([

@@ -1,19 +1,19 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { bufferedRecords } from '../../../../services/fuxi/core/memory-cursors.ts';
 import { chooseBounds, rangeOf } from '../../../../services/fuxi/core/key-ranges.ts';
-import { RunCursor } from '../../../../services/fuxi/core/sorted-run.ts';
+import { bufferedRecords } from '../../../../services/fuxi/core/memory-cursors.ts';
 import {
+  byteRangeAround,
   compareKeys,
   decodeSamples,
-  byteRangeAround,
+  downsample,
   positionOf,
   type SampledRun,
   Sampler,
-  downsample,
 } from '../../../../services/fuxi/core/sampled-file.ts';
 import { encodeShuffle } from '../../../../services/fuxi/core/shuffle-file.ts';
 import { SortBuffer } from '../../../../services/fuxi/core/sort-buffer.ts';
+import { RunCursor } from '../../../../services/fuxi/core/sorted-run.ts';
 
 function encode(keys: readonly Buffer[]): Buffer {
   const buffer = new SortBuffer(1, 1 << 30);

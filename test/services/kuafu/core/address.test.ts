@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseAddressAs, formatAddress, parseAddress } from '../../../../services/kuafu/core/address.ts';
+import { formatAddress, parseAddress, parseAddressAs } from '../../../../services/kuafu/core/address.ts';
 
 test.each([
   ['tcp://10.0.0.1:80', { scheme: 'tcp', host: '10.0.0.1', port: 80 }],

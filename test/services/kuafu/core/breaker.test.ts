@@ -1,12 +1,23 @@
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
-import { allowsCall, type Breaker, breakerAfterStart, CLOSED, breakerAfterEnd, hasNoRecentFailures, type Outcome } from '../../../../services/kuafu/core/breaker.ts';
+import {
+  allowsCall,
+  type Breaker,
+  breakerAfterEnd,
+  breakerAfterStart,
+  CLOSED,
+  hasNoRecentFailures,
+  type Outcome,
+} from '../../../../services/kuafu/core/breaker.ts';
 
 /** Each step is an outcome at a time, or the beginning of a call; what is asked is the state it leads to. */
 type Step = [atMs: number, what: Outcome | 'begin'];
 
 function run(steps: readonly Step[], from: Breaker = CLOSED): Breaker {
-  return steps.reduce((breaker, [atMs, what]) => (what === 'begin' ? breakerAfterStart(breaker, atMs) : breakerAfterEnd(breaker, what, atMs)), from);
+  return steps.reduce(
+    (breaker, [atMs, what]) => (what === 'begin' ? breakerAfterStart(breaker, atMs) : breakerAfterEnd(breaker, what, atMs)),
+    from,
+  );
 }
 
 const OPEN = run([[0, 'unanswered']]);

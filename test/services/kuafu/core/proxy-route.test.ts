@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { openingOf, parseOpening } from '../../../../services/kuafu/core/proxy-opening.ts';
-import { proxiesByHost, type Endpoint, parseEndpoint, routeOf, targetProblem } from '../../../../services/kuafu/core/proxy-route.ts';
+import { type Endpoint, parseEndpoint, proxiesByHost, routeOf, targetProblem } from '../../../../services/kuafu/core/proxy-route.ts';
 
 const place = (address: string): Endpoint => parseEndpoint(address) as Endpoint;
 const own = new Set(['10.0.0.1', 'one']);

@@ -1,6 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
-import { answerClaim, type Claim, type ClaimAnswer, FoundingProgress, type FoundingState } from '../../../../services/nuwa/core/founding.ts';
+import {
+  answerClaim,
+  type Claim,
+  type ClaimAnswer,
+  FoundingProgress,
+  type FoundingState,
+} from '../../../../services/nuwa/core/founding.ts';
 
 const MEMBERS = ['a', 'b', 'c'];
 

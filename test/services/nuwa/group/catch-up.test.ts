@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { register } from '../../../../infra/cli/nuwa/nuwa.ts';
 import { systemClock } from '../../../../services/base/clock.ts';
-import { nodeFiles } from '../../../../services/nuwa/log/file-system.ts';
 import { systemEnvironment } from '../../../../services/nuwa/log/environment.ts';
+import { nodeFiles } from '../../../../services/nuwa/log/file-system.ts';
 import { openStorage } from '../../../../services/nuwa/log/storage.ts';
 import type { NuwaOptions } from '../../../../services/nuwa/server.ts';
 import { eventually } from '../../../helpers/eventually.ts';

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { systemClock } from '../../../../services/base/clock.ts';
-import { type FileSystem, nodeFiles, type OpenFile } from '../../../../services/nuwa/log/file-system.ts';
 import { systemEnvironment } from '../../../../services/nuwa/log/environment.ts';
+import { type FileSystem, nodeFiles, type OpenFile } from '../../../../services/nuwa/log/file-system.ts';
 import { openStorage } from '../../../../services/nuwa/log/storage.ts';
 import type { NuwaOptions } from '../../../../services/nuwa/server.ts';
 import { bytes } from '../core/tree/script.ts';

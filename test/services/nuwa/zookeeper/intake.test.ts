@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { type FlowBounds, FlowControl } from '../../../../services/nuwa/zookeeper/flow.ts';
 import { Intake } from '../../../../services/nuwa/zookeeper/intake.ts';
-import { RequestQueue, type QueuedRequest } from '../../../../services/nuwa/zookeeper/request-queue.ts';
+import { type QueuedRequest, RequestQueue } from '../../../../services/nuwa/zookeeper/request-queue.ts';
 
 const KIB = 1024;
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { fileLocation, parseObjectKey, metadataLocation, TABLES_BUCKET } from '../../../../services/odps/iceberg/locations.ts';
+import { fileLocation, metadataLocation, parseObjectKey, TABLES_BUCKET } from '../../../../services/odps/iceberg/locations.ts';
 import { isBucketName } from '../../../../services/oss/core/bucket-name.ts';
 
 const ID = '00130e25-a50b-4b90-a83b-920dfdec0770';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { checkReadConditions, checkDeleteConditions, isRangeWanted, writeCondition } from '../../../../services/oss/core/conditions.ts';
+import { checkDeleteConditions, checkReadConditions, isRangeWanted, writeCondition } from '../../../../services/oss/core/conditions.ts';
 import { S3Error } from '../../../../services/oss/error.ts';
 import type { ObjectVersion } from '../../../../services/oss/store-contract.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { expiredVersions, expiredUpload, type LifecycleRule } from '../../../../services/oss/core/lifecycle.ts';
+import { expiredUpload, expiredVersions, type LifecycleRule } from '../../../../services/oss/core/lifecycle.ts';
 import type { ObjectVersion } from '../../../../services/oss/store-contract.ts';
 
 const DAY_MS = 86_400_000;

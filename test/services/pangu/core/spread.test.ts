@@ -1,6 +1,6 @@
 import { describe, expect, it, test } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
-import { excessBytes, planBalanceMoves, type SpreadNode, imbalanceOf, targetBytesByNode } from '../../../../services/pangu/core/spread.ts';
+import { excessBytes, imbalanceOf, planBalanceMoves, type SpreadNode, targetBytesByNode } from '../../../../services/pangu/core/spread.ts';
 
 const MIB = 1024 * 1024;
 interface Cluster {

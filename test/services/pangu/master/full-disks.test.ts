@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { HEALING_DEFAULTS } from '../../../../services/pangu/core/healing.ts';
 import { RateLimiter } from '../../../../services/pangu/core/pace.ts';
-import { findReplicationProblems } from '../../../../services/pangu/master/control/replication-problems.ts';
 import { repairChunks } from '../../../../services/pangu/master/control/repair-chunks.ts';
+import { findReplicationProblems } from '../../../../services/pangu/master/control/replication-problems.ts';
 import { fsckChunks } from '../../../../services/pangu/master/ops/fsck.ts';
 import { ledger } from '../../../../services/pangu/master/ops/ledger.ts';
 import { type TestMetadata, withMetadata } from '../../../helpers/pangu-metadata.ts';

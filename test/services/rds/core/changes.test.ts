@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { changedParameterNames, changeableSettingsOf, stayingNodes } from '../../../../services/rds/core/change.ts';
+import { changeableSettingsOf, changedParameterNames, stayingNodes } from '../../../../services/rds/core/change.ts';
 import { chooseNodes } from '../../../../services/rds/core/choose-nodes.ts';
 import { restoredDraft, sourceOf } from '../../../../services/rds/core/new-database.ts';
 import { passwordOf } from '../../../../services/rds/passwords.ts';
@@ -37,7 +37,8 @@ test('more memory changes the buffers, unless a parameter sets them', () => {
 
 describe('a user', () => {
   test('who is added again does not get the old password', () => {
-    const password = (revision: number) => passwordOf('key', changeableSettingsOf(shop({ revision }), { users: { report: 'read' } }), 'report');
+    const password = (revision: number) =>
+      passwordOf('key', changeableSettingsOf(shop({ revision }), { users: { report: 'read' } }), 'report');
     expect(password(5)).not.toBe(password(7));
   });
 

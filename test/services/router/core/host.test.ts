@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { targetOf, servicesNamedBy } from '../../../../services/router/core/host.ts';
+import { servicesNamedBy, targetOf } from '../../../../services/router/core/host.ts';
 
 describe('a host name', () => {
   test.each([

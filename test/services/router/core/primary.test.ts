@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { tcpTargetsOf, isNoLongerPrimary } from '../../../../services/router/core/primary.ts';
+import { isNoLongerPrimary, tcpTargetsOf } from '../../../../services/router/core/primary.ts';
 import { type Instance, Services } from '../../../../services/router/core/services.ts';
 
 /** Notes what instances say, one after the other, such as `a+`: a is the primary; `a-`: it is not; `a`: it says nothing; `a!`: it has left. */

@@ -8,7 +8,7 @@ import { maintainOnce } from '../../../../services/zhongkui/background/maintain-
 import { openAuthority } from '../../../../services/zhongkui/certificates/authority.ts';
 import { newPrivateKeyPem } from '../../../../services/zhongkui/certificates/encodings.ts';
 import type { HostCertificate } from '../../../../services/zhongkui/certificates/host-certificate.ts';
-import { loadHostCertificate, ensureNextKey } from '../../../../services/zhongkui/certificates/host-files.ts';
+import { ensureNextKey, loadHostCertificate } from '../../../../services/zhongkui/certificates/host-files.ts';
 import { renewHostCertificate } from '../../../../services/zhongkui/certificates/join-host.ts';
 import { signRenewal } from '../../../../services/zhongkui/certificates/proofs.ts';
 import { createCsr } from '../../../../services/zhongkui/certificates/request.ts';

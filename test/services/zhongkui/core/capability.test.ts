@@ -3,12 +3,12 @@ import { describe, expect, test } from 'vitest';
 import { hasCode } from '../../../../services/base/errors.ts';
 import type { Capability, CapabilityLimits } from '../../../../services/zhongkui/contract.ts';
 import {
+  assertNarrower,
   CAPABILITIES_MAX,
   checkCapabilities,
   coveringCapability,
   formatCapability,
   isNarrower,
-  assertNarrower,
   parseCapability,
 } from '../../../../services/zhongkui/core/capability.ts';
 import { seeds } from '../../../helpers/seeds.ts';

@@ -3,12 +3,12 @@ import { memberOf, votersOf } from '../../../../../services/nuwa/core/raft/membe
 import { Raft } from '../../../../../services/nuwa/core/raft/raft.ts';
 import type {
   DiskWrite,
-  RaftEffects,
   Entry,
   GroupConfig,
   GroupMember,
   HardState,
   OutgoingMessage,
+  RaftEffects,
   RaftEvent,
   ServerId,
   SnapshotMetadata,

@@ -1,12 +1,12 @@
 import { Raft } from '../../../../../services/nuwa/core/raft/raft.ts';
 import type {
   DiskWrite,
-  RaftEffects,
   Entry,
   GroupConfig,
   GroupMember,
   MemberChange,
   OutgoingMessage,
+  RaftEffects,
   RaftEvent,
   RaftMessage,
   RaftStored,
