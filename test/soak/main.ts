@@ -8,10 +8,10 @@ const SOAKS: Record<
 > = {
   cgroups: () => import('./cgroups.ts'),
   connections: () => import('./connections.ts'),
-  'database-faults': testFile('database-faults'),
   'database-moves': testFile('database-moves'),
+  'database-standbys': testFile('database-standbys'),
   day: () => import('./day.ts'),
-  'ecs-faults': testFile('ecs-faults'),
+  ecs: testFile('ecs'),
   'kuafu-stall': () => import('./kuafu-stall.ts'),
   'like-postgres': () => import('./like-postgres.ts'),
   machines: () => import('./machines.ts'),

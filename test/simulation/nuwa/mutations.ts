@@ -23,8 +23,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: 'a server votes twice in a term',
     file: `${RAFT}/election.ts`,
-    find: 'const free = server.leader === undefined && (server.vote === undefined || server.vote === from);',
-    replace: 'const free = true;',
+    find: 'const canVoteForSender = server.leader === undefined && (server.vote === undefined || server.vote === from);',
+    replace: 'const canVoteForSender = true;',
     from: 28,
   },
   {
@@ -54,8 +54,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: 'an append is taken without a look at what comes before it (section 3.5)',
     file: `${RAFT}/following.ts`,
-    find: 'if (known === 0 && log.termAt(prevIndex) !== message.prevTerm) {',
-    replace: 'if (known === 0 && prevIndex > log.lastIndex) {',
+    find: 'if (committedCount === 0 && log.termAt(prevIndex) !== message.prevTerm) {',
+    replace: 'if (committedCount === 0 && prevIndex > log.lastIndex) {',
     from: 6,
   },
   {

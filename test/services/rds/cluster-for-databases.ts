@@ -4,17 +4,16 @@ import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
 import { deleteClusterData } from '../../../infra/cluster/launch.ts';
 import { openCluster, type TestCluster } from '../../helpers/cluster.ts';
-import { addDebian } from './debian.ts';
 
-/** Gives the current suite a cluster of three racks with the image `debian`. */
-export function useClusterWithImage(): () => TestCluster {
+/** Gives the current test file a cluster of four nodes in three racks. Its AWS credentials file lies beside the cluster's directory. */
+export function useClusterForDatabases(): () => TestCluster {
   let cluster: TestCluster;
   let directory: string;
   beforeAll(async () => {
-    directory = await mkdtemp(join(tmpdir(), 'feitian-test-ecs-'));
-    cluster = await openCluster({ dir: join(directory, '.feitian'), nodes: 3, racks: 3, cpuPerNode: 4, memoryMiBPerNode: 8_192 });
-    await addDebian(cluster);
-  }, 1_200_000);
+    directory = await mkdtemp(join(tmpdir(), 'feitian-test-databases-'));
+    const env = { AWS_SHARED_CREDENTIALS_FILE: join(directory, 'credentials') };
+    cluster = await openCluster({ dir: join(directory, '.feitian'), nodes: 4, racks: 3, cpuPerNode: 2, env });
+  });
   afterAll(async () => {
     await cluster?.stop();
     await deleteClusterData(join(directory, '.feitian'));
