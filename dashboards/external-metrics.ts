@@ -36,11 +36,7 @@ export const TEMPORAL_SDK_METRICS = {
     name: 'temporal_workflow_task_schedule_to_start_latency',
     labels: ['task_queue', 'namespace'],
   },
-  workflowTaskSeconds: {
-    kind: 'histogram',
-    name: 'temporal_workflow_task_execution_latency',
-    labels: ['task_queue', 'workflow_type'],
-  },
+  workflowTaskSeconds: { kind: 'histogram', name: 'temporal_workflow_task_execution_latency', labels: ['task_queue', 'workflow_type'] },
   workflowTasksFailed: { kind: 'counter', name: 'temporal_workflow_task_execution_failed', labels: ['workflow_type', 'failure_reason'] },
   workflowSeconds: { kind: 'histogram', name: 'temporal_workflow_endtoend_latency', labels: ['workflow_type'] },
   activityWaitSeconds: { kind: 'histogram', name: 'temporal_activity_schedule_to_start_latency', labels: ['task_queue'] },

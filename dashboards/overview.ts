@@ -110,12 +110,7 @@ export function overviewDashboard(settings: DashboardSettings): Dashboard {
         unit: 'short',
         queries: [{ expression: sum(series(SHENNONG_METRICS.events), 'alert', 'status'), legend: '{{alert}} {{status}}' }],
       }),
-      stat({
-        title: 'Files',
-        description: 'Files in Pangu.',
-        unit: 'short',
-        expression: max(series(PANGU_MASTER_METRICS.files)),
-      }),
+      stat({ title: 'Files', description: 'Files in Pangu.', unit: 'short', expression: max(series(PANGU_MASTER_METRICS.files)) }),
       stat({
         title: 'Bytes of files',
         description: 'Total size of all files in Pangu, without additional replicas.',

@@ -98,10 +98,7 @@ export function table({ title, description, unit, limits, link, expression, colu
   panel.withTransformation({ id: 'filterFieldsByName', options: { include: { names: order } } });
   panel.withTransformation({
     id: 'organize',
-    options: {
-      indexByName: Object.fromEntries(order.map((name, index) => [name, index])),
-      renameByName: { ...columns, Value: value },
-    },
+    options: { indexByName: Object.fromEntries(order.map((name, index) => [name, index])), renameByName: { ...columns, Value: value } },
   });
   return panel.withTarget(query(0, expression).instant().format(PromQueryFormat.Table));
 }

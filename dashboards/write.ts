@@ -51,11 +51,5 @@ export const FOLDER = { uid: 'feitian', title: 'Feitian' };
  * It is the default data source only in the Grafana of a local cluster.
  */
 export function dataSource(prometheusUrl: string): object {
-  return {
-    name: 'Feitian',
-    ...DATASOURCE,
-    access: 'proxy',
-    url: prometheusUrl,
-    jsonData: { timeInterval: '5s', httpMethod: 'POST' },
-  };
+  return { name: 'Feitian', ...DATASOURCE, access: 'proxy', url: prometheusUrl, jsonData: { timeInterval: '5s', httpMethod: 'POST' } };
 }

@@ -88,11 +88,7 @@ export async function checkParts(layout: ClusterLayout, shape: ClusterShape, { d
   const accepted = await readAcceptedParts(layout, shape);
   const disks = await findDisks(layout, shape);
   const found: FoundParts = {
-    database: {
-      mark: await databaseMarkIfAny(db),
-      confirmed: await confirmedParts(db),
-      ...(await queryChunkTables(db, disks)),
-    },
+    database: { mark: await databaseMarkIfAny(db), confirmed: await confirmedParts(db), ...(await queryChunkTables(db, disks)) },
     nuwa: await readNuwaMark(nuwa),
     ...(temporal ? { temporal } : {}),
     disks,

@@ -130,12 +130,7 @@ class Launcher {
     this.#supervisor = new Supervisor(this.#log, () => this.#writeStateFiles());
     if (!before) return;
     for (const each of before.processes) this.#supervisor.adopt(specOfHandedOver(each), adoptProcessRun(each, each.address));
-    this.#upgrade = new Upgrade({
-      layout,
-      ...(shape.tls ? { tls: layout.machine } : {}),
-      supervisor: this.#supervisor,
-      log: this.#log,
-    });
+    this.#upgrade = new Upgrade({ layout, ...(shape.tls ? { tls: layout.machine } : {}), supervisor: this.#supervisor, log: this.#log });
   }
 
   async run(): Promise<number> {

@@ -14,11 +14,7 @@ const ADVICE: Record<PartName, Advice> = {
     where: ({ dir }) => `${dir}/postgres, or the database of FEITIAN_DATABASE_URL`,
     accepting: 'files that are missing in this database stay on the disks; "feitian fs adopt" brings them back',
   },
-  nuwa: {
-    title: 'The data of Nuwa',
-    where: ({ dir }) => `${dir}/nuwa`,
-    accepting: 'missing locks, sessions and values are lost',
-  },
+  nuwa: { title: 'The data of Nuwa', where: ({ dir }) => `${dir}/nuwa`, accepting: 'missing locks, sessions and values are lost' },
   temporal: {
     title: "Temporal's database",
     where: ({ dir }) => `${dir}/temporal (first remove the existing temporal.db* files)`,

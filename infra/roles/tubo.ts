@@ -86,9 +86,5 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     await workflows.close();
     await connection.close();
   };
-  return {
-    address: tubo.address,
-    stop: () => (stopped ??= stop(agent.detach())),
-    end: () => (stopped ??= stop(agent.stop())),
-  };
+  return { address: tubo.address, stop: () => (stopped ??= stop(agent.detach())), end: () => (stopped ??= stop(agent.stop())) };
 }

@@ -26,12 +26,7 @@ export function parseS3Address(address: string): S3Address {
     throw bad(address, `the endpoint ${endpoint} is not a URL such as https://storage.example:9000`);
   const region = url.searchParams.get('region');
   const path = decodeURIComponent(url.pathname).replace(/^\/+|\/+$/g, '');
-  return {
-    bucket: url.hostname,
-    prefix: path === '' ? '' : `${path}/`,
-    ...(endpoint ? { endpoint } : {}),
-    ...(region ? { region } : {}),
-  };
+  return { bucket: url.hostname, prefix: path === '' ? '' : `${path}/`, ...(endpoint ? { endpoint } : {}), ...(region ? { region } : {}) };
 }
 
 const bad = (address: string, why: string): BackupError =>

@@ -6,10 +6,7 @@ export interface Random {
   int(below: number): number;
 }
 
-export const systemRandom: Random = {
-  next: () => Math.random(),
-  int: (below) => Math.floor(Math.random() * below),
-};
+export const systemRandom: Random = { next: () => Math.random(), int: (below) => Math.floor(Math.random() * below) };
 
 /** The sfc32 generator (from PractRand). The same seed gives the same sequence on every platform. */
 export function seededRandom(seed: number): Random {

@@ -46,10 +46,7 @@ export const KEEPER_SERVICE = 'ecs-keeper';
 
 const named = z.object({ machine: z.string() });
 const access = (operation: 'read' | 'run' | 'peer') =>
-  ({
-    operation,
-    on: ({ machine }: { machine: string }, cluster: string) => resourceOf('dayu', cluster, applicationOf(machine)),
-  }) as const;
+  ({ operation, on: ({ machine }: { machine: string }, cluster: string) => resourceOf('dayu', cluster, applicationOf(machine)) }) as const;
 
 /** One message of a tunnelled connection; its bytes are the attachment. `isEnd`: this side has finished sending. */
 const tunnelMessage = z.object({ isEnd: z.boolean().optional() });

@@ -39,9 +39,6 @@ export const reflectionService = defineService(REFLECTION_SERVICE, {
       access: 'identified',
     }),
     /** Open, because load balancers and supervisors need it before they have an identity. It reveals no data. */
-    health: idempotentMethod({
-      response: z.object({ services: z.record(z.string(), z.enum(HEALTH_STATES)) }),
-      access: 'open',
-    }),
+    health: idempotentMethod({ response: z.object({ services: z.record(z.string(), z.enum(HEALTH_STATES)) }), access: 'open' }),
   },
 });

@@ -181,10 +181,7 @@ export async function serve(options: ServeOptions): Promise<KuafuServer> {
     for (const repeats of [violations, refusals]) repeats.flush();
   };
 
-  return {
-    address: listener.address,
-    close: ({ graceMs = 5_000 } = {}) => (closing ??= close(graceMs)),
-  };
+  return { address: listener.address, close: ({ graceMs = 5_000 } = {}) => (closing ??= close(graceMs)) };
 }
 
 function methodsOf({ contract, handlers }: Implementation): ServedMethods {

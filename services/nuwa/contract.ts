@@ -219,23 +219,10 @@ export const nuwaService = defineService('nuwa', {
       access: 'identified',
     }),
     /** Renews the session for its full TTL. Errors: NoSession. */
-    keepAlive: idempotentMethod({
-      request: z.object({ session: sessionId }),
-      response: z.object({ revision }),
-      access: 'identified',
-    }),
-    closeSession: idempotentMethod({
-      request: z.object({ session: sessionId }),
-      response: z.object({ revision }),
-      access: 'identified',
-    }),
+    keepAlive: idempotentMethod({ request: z.object({ session: sessionId }), response: z.object({ revision }), access: 'identified' }),
+    closeSession: idempotentMethod({ request: z.object({ session: sessionId }), response: z.object({ revision }), access: 'identified' }),
     create: idempotentMethod({
-      request: z.object({
-        ...requestId,
-        path: z.string(),
-        value: bytes,
-        ...createOptions,
-      }),
+      request: z.object({ ...requestId, path: z.string(), value: bytes, ...createOptions }),
       response: z.object({ path: z.string(), revision }),
       access: { operation: 'write', on: newNodeResource },
     }),
@@ -251,10 +238,7 @@ export const nuwaService = defineService('nuwa', {
     }),
     transact: idempotentMethod({
       request: z.object({ ...requestId, operations: z.array(operationSchema).min(1).max(TRANSACTION_OPERATIONS_MAX) }),
-      response: z.object({
-        revision,
-        results: z.array(z.object({ path: z.string().optional(), version: z.number().int().optional() })),
-      }),
+      response: z.object({ revision, results: z.array(z.object({ path: z.string().optional(), version: z.number().int().optional() })) }),
       access: { operation: 'write', on: ({ operations }, cluster) => operationResources(operations, cluster) },
     }),
     get: idempotentMethod({

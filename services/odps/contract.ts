@@ -31,10 +31,7 @@ export const ODPS_SERVICE = 'odps';
 
 /** JSON values. Integers above 32 bits, decimals, dates and times are strings, so that they stay exact. */
 const valueSchema = z.json();
-const columnSchema = z.object({
-  name: z.string(),
-  type: z.string(),
-});
+const columnSchema = z.object({ name: z.string(), type: z.string() });
 export type QueryColumn = z.output<typeof columnSchema>;
 export type QueryValue = z.output<typeof valueSchema>;
 

@@ -18,10 +18,7 @@ import type { FileRanges, TableColumn } from './core/table-columns.ts';
 export const odps = pgSchema('odps');
 
 /** All schemas except the default one. A schema's name is the prefix of its tables' names. Names here and below are lowercase. */
-export const sqlSchemas = odps.table('schemas', {
-  name: text('name').primaryKey(),
-  owner: text('owner').notNull(),
-});
+export const sqlSchemas = odps.table('schemas', { name: text('name').primaryKey(), owner: text('owner').notNull() });
 
 export const sqlTables = odps.table('tables', {
   name: text('name').primaryKey(),
@@ -41,11 +38,7 @@ export const sqlTables = odps.table('tables', {
   query: text('query'),
 });
 
-const file = {
-  path: text('path').primaryKey(),
-  bytes: count('bytes').notNull(),
-  rows: count('rows').notNull(),
-};
+const file = { path: text('path').primaryKey(), bytes: count('bytes').notNull(), rows: count('rows').notNull() };
 const fileMetadata = {
   added: count('added').notNull(),
   /** The file's values of the partition columns. */

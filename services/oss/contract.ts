@@ -48,20 +48,11 @@ export const ossService = defineService(OSS_SERVICE, {
   errors: OssError,
   methods: {
     /** Lists the buckets that the caller may read, sorted by name. */
-    buckets: idempotentMethod({
-      response: z.object({ buckets: z.array(bucketSchema) }),
-      access: 'identified',
-    }),
+    buckets: idempotentMethod({ response: z.object({ buckets: z.array(bucketSchema) }), access: 'identified' }),
     /** Errors: InvalidName, BucketExists. */
-    createBucket: method({
-      request: z.object({ bucket: bucketName }),
-      access: { operation: 'admin', on: ofBucket },
-    }),
+    createBucket: method({ request: z.object({ bucket: bucketName }), access: { operation: 'admin', on: ofBucket } }),
     /** Errors: NoSuchBucket, BucketNotEmpty. */
-    removeBucket: method({
-      request: z.object({ bucket: bucketName }),
-      access: { operation: 'admin', on: ofBucket },
-    }),
+    removeBucket: method({ request: z.object({ bucket: bucketName }), access: { operation: 'admin', on: ofBucket } }),
     /** Omitted limits are unchanged. Errors: NoSuchBucket. */
     setQuota: idempotentMethod({
       request: z.object({ bucket: bucketName, bytesMax: limit.optional(), objectsMax: limit.optional() }),
@@ -77,15 +68,9 @@ export const ossService = defineService(OSS_SERVICE, {
     /** Lists the keys that the caller may revoke, newest first. */
     keys: idempotentMethod({ response: z.object({ keys: z.array(accessKeySchema) }), access: 'identified' }),
     /** Errors: UnknownAccessKey, InvalidRights (it would get more rights). */
-    narrowKey: idempotentMethod({
-      request: z.object({ accessKeyId: z.string(), capabilities: rightsSchema }),
-      access: 'identified',
-    }),
+    narrowKey: idempotentMethod({ request: z.object({ accessKeyId: z.string(), capabilities: rightsSchema }), access: 'identified' }),
     /** Errors: UnknownAccessKey. */
-    revokeKey: idempotentMethod({
-      request: z.object({ accessKeyId: z.string() }),
-      access: 'identified',
-    }),
+    revokeKey: idempotentMethod({ request: z.object({ accessKeyId: z.string() }), access: 'identified' }),
     /** Whether S3 accepts this pair. */
     checkKey: idempotentMethod({ request: keyPairSchema, response: z.object({ works: z.boolean() }), access: 'identified' }),
   },

@@ -99,10 +99,7 @@ export const ossWorkService = defineService('oss-work', {
       access: { operation: 'admin', on: wholeOf('oss') },
     }),
     /** The kinds of maintenance that are due and should be started now. */
-    wanted: idempotentMethod({
-      response: z.object({ kinds: z.array(z.enum(OSS_WORK_KINDS)) }),
-      access: WORKER_ACCESS,
-    }),
+    wanted: idempotentMethod({ response: z.object({ kinds: z.array(z.enum(OSS_WORK_KINDS)) }), access: WORKER_ACCESS }),
   },
 });
 

@@ -27,12 +27,7 @@ export const tables = ots.table('tables', {
 /** store/keys.ts describes the keys. */
 export const items = ots.table(
   'items',
-  {
-    tableId: integer('table_id').notNull(),
-    key: bytes('key').notNull(),
-    item: text('item').notNull(),
-    bytes: integer('bytes').notNull(),
-  },
+  { tableId: integer('table_id').notNull(), key: bytes('key').notNull(), item: text('item').notNull(), bytes: integer('bytes').notNull() },
   (table) => [primaryKey({ columns: [table.tableId, table.key] })],
 );
 

@@ -73,11 +73,7 @@ export const otsWorkService = defineService('ots-work', {
   errors: OtsWorkError,
   methods: {
     /** Runs one step. `objects` in the response counts items. Errors: WorkFailed. */
-    step: idempotentMethod({
-      request: stepRequest,
-      response: workStepSchema,
-      access: WORKER_ACCESS,
-    }),
+    step: idempotentMethod({ request: stepRequest, response: workStepSchema, access: WORKER_ACCESS }),
     /** Records that a task has failed or was cancelled, and removes its partial results. */
     abandon: idempotentMethod({
       request: z.object({ kind, task: z.string(), reason: z.string(), isCancelled: z.boolean() }),

@@ -160,10 +160,7 @@ export const chunkServerService = defineService(CHUNK_SERVICE, {
      * `draining`: the server takes no new chunks, because its node is about to be removed. It keeps this setting across restarts until it is
      * changed.
      */
-    setDraining: idempotentMethod({
-      request: z.object({ node: nodeSchema, draining: z.boolean() }),
-      access: PEER,
-    }),
+    setDraining: idempotentMethod({ request: z.object({ node: nodeSchema, draining: z.boolean() }), access: PEER }),
     /** Until the server restarts, the disk takes no new chunks, and its chunks move to the others. Errors: DiskFailed, NoSpace (it is the last one). */
     retireDisk: idempotentMethod({ request: z.object({ node: nodeSchema, path: z.string() }), access: PEER }),
     /** Returns the bytes and the CRC32C of each piece, so that the reader can detect transmission errors too. */

@@ -27,10 +27,7 @@ export const headerMethods = {
    */
   headers: idempotentMethod({
     request: z.object({ node: nodeSchema, chunks: z.array(idSchema).max(HEADERS_MAX) }),
-    response: z.object({
-      headers: z.array(chunkHeaderSchema),
-      unreadable: z.array(z.object({ chunk: idSchema, reason: z.string() })),
-    }),
+    response: z.object({ headers: z.array(chunkHeaderSchema), unreadable: z.array(z.object({ chunk: idSchema, reason: z.string() })) }),
     access: PEER,
   }),
 };

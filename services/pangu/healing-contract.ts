@@ -133,9 +133,5 @@ export const healingMethods = {
   }),
   healingSettings: idempotentMethod({ response: healingSchema, access: ADMIN }),
   /** Changes only the given settings. */
-  setHealing: idempotentMethod({
-    request: z.object({ settings: healingSchema.partial() }),
-    response: healingSchema,
-    access: ADMIN,
-  }),
+  setHealing: idempotentMethod({ request: z.object({ settings: healingSchema.partial() }), response: healingSchema, access: ADMIN }),
 };

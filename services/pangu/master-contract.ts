@@ -221,10 +221,7 @@ export const masterService = defineService('pangu-master', {
       access: ADMIN,
     }),
     /** Starts or cancels draining a chunk server. The server stores this itself. Errors: EIO (it is down). */
-    setDraining: idempotentMethod({
-      request: z.object({ node: nodeSchema, draining: z.boolean() }),
-      access: ADMIN,
-    }),
+    setDraining: idempotentMethod({ request: z.object({ node: nodeSchema, draining: z.boolean() }), access: ADMIN }),
     /** Retires a disk of a chunk server until that server restarts. Errors: EIO (the server is down, has no such disk, or has no other disk). */
     retireDisk: idempotentMethod({ request: z.object({ node: nodeSchema, path: z.string() }), access: ADMIN }),
     /** The replicas on a node, ordered by chunk. */

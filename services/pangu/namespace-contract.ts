@@ -63,10 +63,7 @@ const OWN_TRASH = {
 } as const;
 
 export const namespaceMethods = {
-  setOwner: idempotentMethod({
-    request: z.object({ path: pathSchema, owner: ownerSchema }),
-    access: ADMIN_PATH,
-  }),
+  setOwner: idempotentMethod({ request: z.object({ path: pathSchema, owner: ownerSchema }), access: ADMIN_PATH }),
   setTimes: idempotentMethod({
     request: z.object({ path: pathSchema, modifiedAtMs: z.int().min(0).max(TIME_MS_MAX) }),
     access: WRITE_PATH,
@@ -92,14 +89,8 @@ export const namespaceMethods = {
     access: WRITE_PATH,
   }),
   /** How long removed files stay in the trash; 0: they are deleted at once. */
-  trashSettings: idempotentMethod({
-    response: z.object({ retentionMs: z.int() }),
-    access: { operation: 'read', on: wholeOf('pangu') },
-  }),
-  setTrashRetention: idempotentMethod({
-    request: z.object({ retentionMs: z.int().min(0) }),
-    access: ADMIN,
-  }),
+  trashSettings: idempotentMethod({ response: z.object({ retentionMs: z.int() }), access: { operation: 'read', on: wholeOf('pangu') } }),
+  setTrashRetention: idempotentMethod({ request: z.object({ retentionMs: z.int().min(0) }), access: ADMIN }),
   /** Permanently deletes what has been in the trash of one user, or of all, for at least this time. */
   emptyTrash: idempotentMethod({
     request: z.object({ user: ownerSchema.optional(), olderThanMs: z.int().min(0) }),
@@ -107,10 +98,7 @@ export const namespaceMethods = {
     access: OWN_TRASH,
   }),
   /** The used and free space of each chunk server. */
-  space: idempotentMethod({
-    response: z.object({ servers: z.array(serverSchema) }),
-    access: { operation: 'read', on: wholeOf('pangu') },
-  }),
+  space: idempotentMethod({ response: z.object({ servers: z.array(serverSchema) }), access: { operation: 'read', on: wholeOf('pangu') } }),
   /** Sets or removes a quota; it is removed if both limits are null. Existing files stay even if they exceed the limit; usage can then only decrease. */
   setQuota: idempotentMethod({
     request: z.object({ path: pathSchema, filesMax: bytesSchema.nullable(), bytesMax: bytesSchema.nullable() }),

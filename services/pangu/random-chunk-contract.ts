@@ -28,10 +28,7 @@ const changedSchema = z.object({ boot: z.string(), stampBefore: stampSchema });
 
 export const randomChunkMethods = {
   /** Creates a chunk of zeros on disk. An existing chunk with this version is not changed. */
-  randomMake: idempotentMethod({
-    request: z.object({ ...replicaFields, capacityBytes: chunkBytesSchema }),
-    access: PEER,
-  }),
+  randomMake: idempotentMethod({ request: z.object({ ...replicaFields, capacityBytes: chunkBytesSchema }), access: PEER }),
   /**
    * Creates each `chunk` with the first version and the bytes of `from`, on disk. The two share a file until one is changed. An existing chunk is not
    * changed. `from` must have `version` or a later one, and the caller ensures that it is not written meanwhile. Errors: Draining.

@@ -48,13 +48,7 @@ const locationSchema = z.object({
 });
 export type RandomLocation = z.infer<typeof locationSchema>;
 
-const openedSchema = z.object({
-  file: idSchema,
-  epoch: bytesSchema,
-  size: bytesSchema,
-  chunkBytes: z.int(),
-  minReplicas: z.int(),
-});
+const openedSchema = z.object({ file: idSchema, epoch: bytesSchema, size: bytesSchema, chunkBytes: z.int(), minReplicas: z.int() });
 export type RandomOpened = z.infer<typeof openedSchema>;
 
 const writerFields = { file: idSchema, epoch: bytesSchema };
@@ -141,10 +135,7 @@ export const randomMethods = {
     response: z.object({ epoch: bytesSchema, cutting: z.boolean() }),
     access: BY_FILE_ID,
   }),
-  randomCutDone: idempotentMethod({
-    request: z.object({ ...writerFields, length: bytesSchema }),
-    access: BY_FILE_ID,
-  }),
+  randomCutDone: idempotentMethod({ request: z.object({ ...writerFields, length: bytesSchema }), access: BY_FILE_ID }),
   /** Deletes chunks, so that their ranges read as zeros. They are named by id, so a delayed call cannot hit newer chunks at the same index. */
   randomDiscard: idempotentMethod({
     request: z.object({ ...writerFields, chunks: z.array(idSchema).max(RANDOM_INDEXES_MAX) }),

@@ -232,11 +232,7 @@ export const parts = pangu.table('parts', {
  * Missing chunk servers. Their replicas count for redundancy until `deadAt` is set. When a server comes back, its row is deleted and they count
  * again.
  */
-export const nodes = pangu.table('nodes', {
-  id: text('id').primaryKey(),
-  goneAt: time('gone_at').notNull(),
-  deadAt: time('dead_at'),
-});
+export const nodes = pangu.table('nodes', { id: text('id').primaryKey(), goneAt: time('gone_at').notNull(), deadAt: time('dead_at') });
 
 /** Every loss and recovery of redundancy, written in the same transaction as the change (core/ledger.ts). */
 export const ledger = pangu.table(

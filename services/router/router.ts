@@ -166,12 +166,7 @@ export class Router {
       this.#changes.off('change', cutIfReplaced);
       return failure;
     };
-    const delivery: Delivery = {
-      instances: () => tcpTargetsOf(service),
-      isOver: () => socket.destroyed,
-      mayRepeat: () => true,
-      send,
-    };
+    const delivery: Delivery = { instances: () => tcpTargetsOf(service), isOver: () => socket.destroyed, mayRepeat: () => true, send };
     const problem = await this.#deliver(service, delivery);
     this.#tunnels.delete(socket);
     if (problem) resetConnection(socket);

@@ -67,10 +67,7 @@ export const jobs = shennong.table(
   ],
 );
 
-export const teams = shennong.table('teams', {
-  quotaGroup: text('quota_group').primaryKey(),
-  team: jsonb('team').$type<Team>().notNull(),
-});
+export const teams = shennong.table('teams', { quotaGroup: text('quota_group').primaryKey(), team: jsonb('team').$type<Team>().notNull() });
 
 /** Transactional outbox of job notifications: a row is added with its job record, and removed when the message is sent. */
 export const messages = shennong.table('messages', {

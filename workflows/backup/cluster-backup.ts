@@ -33,20 +33,12 @@ const LIMITS = {
 } as const;
 const { beginBackup, saveParts, endBackup, holdDeletions, reportBackup } = proxyActivities<Activities>(LIMITS);
 /** A cancelled step returns what it has copied before it ends, so wait for it. */
-const { saveChunks } = proxyActivities<Activities>({
-  ...LIMITS,
-  cancellationType: ActivityCancellationType.WAIT_CANCELLATION_COMPLETED,
-});
+const { saveChunks } = proxyActivities<Activities>({ ...LIMITS, cancellationType: ActivityCancellationType.WAIT_CANCELLATION_COMPLETED });
 
 export async function clusterBackup(document: unknown): Promise<BackupResult> {
   const { to, keep, files, bytesPerSecond, takeOver, user } = parsed(document);
   const state = new BackupState(setName(Date.now(), uuid4()), bytesPerSecond, Date.now());
-  const longWork = new LongWork(state, {
-    user,
-    details: () => backupDetails(state.progress(), to),
-    unit: 'bytes',
-    recordsRate: false,
-  });
+  const longWork = new LongWork(state, { user, details: () => backupDetails(state.progress(), to), unit: 'bytes', recordsRate: false });
   const { set } = state;
   const hold = (forMs: number): Promise<void> =>
     holdDeletions.executeWithOptions({ summary: forMs > 0 ? 'hold deletions of chunks' : 'allow deletions of chunks' }, [{ set, forMs }]);

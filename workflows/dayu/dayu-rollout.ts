@@ -52,10 +52,7 @@ import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
 
 const { beginRollout, place, splitRequests, endRollout } = proxyActivities<
   Pick<Activities, 'beginRollout' | 'place' | 'splitRequests' | 'endRollout'>
->({
-  startToCloseTimeout: '10 seconds',
-  retry: { initialInterval: '200 milliseconds', maximumInterval: '3 seconds' },
-});
+>({ startToCloseTimeout: '10 seconds', retry: { initialInterval: '200 milliseconds', maximumInterval: '3 seconds' } });
 
 /**
  * Attempts to roll back a node, each with several activity retries. An attempt on a lost node takes a minute or more and delays the other nodes, so it gets

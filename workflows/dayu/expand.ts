@@ -70,9 +70,7 @@ class ExpandRun {
     this.#run.show(id, { state: 'starting' });
     const { keeper } = await longActivities.addNode.executeWithOptions({ summary: `start ${id} in ${rack}` }, [node]);
     if (keeper === 'manual')
-      this.#run.show(id, {
-        message: `waiting for you: run \`feitian run pangu-chunk tubo --node ${id} --rack ${rack} …\` on its host`,
-      });
+      this.#run.show(id, { message: `waiting for you: run \`feitian run pangu-chunk tubo --node ${id} --rack ${rack} …\` on its host` });
     await longActivities.awaitNode.executeWithOptions({ summary: `wait until ${id} is registered` }, [{ id }]);
     this.#run.show(id, { state: 'joined' });
   }

@@ -49,9 +49,7 @@ export async function cleanUp(run: JobRun, masters: TaskMasters, failure: unknow
     run.shortSteps,
     JOB_ACTIVITY_OPTIONS,
     (steps) => steps.cleanupJob.executeWithOptions({ summary }, [input]),
-    {
-      turns: run.turns,
-    },
+    { turns: run.turns },
   );
   await Promise.all(masters.givingBack);
   if (cleaned?.isUnrecorded) await startReport(record, ParentClosePolicy.ABANDON);

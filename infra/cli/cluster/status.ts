@@ -130,15 +130,7 @@ async function withoutLauncher(dir: string, info: ClusterInfo): Promise<Pick<Clu
   const processes = info.processes.map(async ({ role, node, instance, pid, log }) => {
     const findings = started.find((each) => each.pid === pid);
     const alive = findings !== undefined && (await isSameProcess(pid, findings.startTime));
-    return {
-      role,
-      node,
-      instance,
-      pid: alive ? pid : undefined,
-      state: alive ? 'unsupervised' : 'ended',
-      restarts: 0,
-      log,
-    };
+    return { role, node, instance, pid: alive ? pid : undefined, state: alive ? 'unsupervised' : 'ended', restarts: 0, log };
   });
   return { state: 'unsupervised', processes: await Promise.all(processes) };
 }

@@ -42,13 +42,7 @@ export function registerImport(oss: Command): void {
       if (!buckets.some(({ name }) => name === bucket))
         throw new UsageError(`there is no bucket ${bucket}; make it with: feitian oss mb ${bucket}`);
       const credentials = signRequest ? await encryptedCredentials(options.dir, region) : undefined;
-      const from = {
-        endpoint: endpoint ?? amazonEndpoint(region),
-        bucket: source,
-        region,
-        prefix,
-        credentials,
-      };
+      const from = { endpoint: endpoint ?? amazonEndpoint(region), bucket: source, region, prefix, credentials };
       const document = { user: userName(), bucket, from, objectsPerSecond: rate };
       await runOssWork('import', document, { ...options, wait: options.wait ?? false });
     });

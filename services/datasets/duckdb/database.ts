@@ -69,9 +69,7 @@ async function loadDuckDb(): Promise<typeof import('@duckdb/node-api')> {
     throw new DatasetError(
       'ProgramNotFound',
       `SQL needs DuckDB, the npm package @duckdb/node-api, which can't be loaded here (${system}): ${reason}`,
-      {
-        cause: error,
-      },
+      { cause: error },
     );
   }
 }

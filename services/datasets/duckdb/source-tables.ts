@@ -59,11 +59,7 @@ export async function openTable(
   if (format !== 'csv' && format !== 'json') throw new DatasetError('InvalidJob', `SQL does not read the format ${format}`);
   const planned = plan?.table;
   const { reading, rows, files } = planned
-    ? {
-        reading: { ...planned, columns: planned.columns.map((column) => ({ ...column })) },
-        rows: pieces,
-        files: plan.files,
-      }
+    ? { reading: { ...planned, columns: planned.columns.map((column) => ({ ...column })) }, rows: pieces, files: plan.files }
     : await inferFromOwnFiles(pieces, format, analysis.columns, directory);
   if (reading.columns.length === 0) {
     if (plan?.instances.length !== 1) return undefined;

@@ -80,11 +80,6 @@ export class NodesState extends LongWorkState<NodesPhase> {
 
   result(outcome: NodesResult['outcome'], underReplicated: number): NodesResult {
     const nodes = [...this.#nodes].map(([id, { rack, replicasMoved, bytesMoved }]) => [id, { rack, replicasMoved, bytesMoved }]);
-    return {
-      outcome,
-      nodes: Object.fromEntries(nodes),
-      underReplicated,
-      ...this.#reason,
-    };
+    return { outcome, nodes: Object.fromEntries(nodes), underReplicated, ...this.#reason };
   }
 }

@@ -58,10 +58,7 @@ interface SavedImage {
 
 const dockerSchema = z.array(z.object({ Config: z.string(), Layers: z.array(z.string()) }));
 const blobSchema = z.string().regex(/^[a-z0-9]+:[A-Za-z0-9]+$/);
-const descriptorSchema = z.object({
-  digest: blobSchema,
-  platform: z.object({ os: z.string(), architecture: z.string() }).optional(),
-});
+const descriptorSchema = z.object({ digest: blobSchema, platform: z.object({ os: z.string(), architecture: z.string() }).optional() });
 const indexSchema = z.object({ manifests: z.array(descriptorSchema) });
 const manifestSchema = z.object({ config: z.object({ digest: blobSchema }), layers: z.array(z.object({ digest: blobSchema })) });
 const configSchema = z.object({ config: z.object({ Env: z.array(z.string()).nullish() }).nullish() });

@@ -50,11 +50,7 @@ export class LocalChannel implements OpenChannel {
       this.#timeout.abort();
       this.#channels.delete(this);
     });
-    this.#side.start({
-      bytes: (chunk) => this.#handleHead(chunk),
-      ended: () => this.#side.end(),
-      broken: () => {},
-    });
+    this.#side.start({ bytes: (chunk) => this.#handleHead(chunk), ended: () => this.#side.end(), broken: () => {} });
   }
 
   cut(): void {

@@ -33,9 +33,5 @@ export function pipeBothWays(one: Side, other: Side): void {
 }
 
 function forwardTo(side: Side): SideEvents {
-  return {
-    bytes: (chunk) => side.write(chunk),
-    ended: () => side.end(),
-    broken: (reason) => side.break(reason),
-  };
+  return { bytes: (chunk) => side.write(chunk), ended: () => side.end(), broken: (reason) => side.break(reason) };
 }

@@ -149,8 +149,5 @@ export class SocketSide implements Side {
 type Reader = Parameters<typeof adoptAcceptedSocket>[1];
 
 function readerOf(read: (chunk: Buffer) => boolean): Reader {
-  return {
-    onread: { buffer: () => SCRATCH, callback: (bytes) => read(Buffer.from(SCRATCH.subarray(0, bytes))) },
-    read,
-  };
+  return { onread: { buffer: () => SCRATCH, callback: (bytes) => read(Buffer.from(SCRATCH.subarray(0, bytes))) }, read };
 }

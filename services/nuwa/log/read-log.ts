@@ -68,14 +68,7 @@ export class LogReader {
       }
       offset += FRAME_HEADER_BYTES + payload.length;
     }
-    return {
-      salt: Buffer.from(salt),
-      endOffset,
-      fileBytes: file.length,
-      frames: payloads.length,
-      torn,
-      maxIndex,
-    };
+    return { salt: Buffer.from(salt), endOffset, fileBytes: file.length, frames: payloads.length, torn, maxIndex };
   }
 
   /** An entry invalidates all earlier ones with the same or a higher index, which came from another leader. */

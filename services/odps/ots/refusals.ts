@@ -28,9 +28,7 @@ export async function refuseOtsChange(store: TableStore, change: Change): Promis
 /** A job can't read OTS tables, because its instances would not see the same snapshot. */
 export const cannotBeJob = (name: string): SqlError =>
   new SqlError('TooLarge', `this query would run as a job, and a job can't read ${name}: copy it first, with "create table … as"`, {
-    details: {
-      hint: `Queries that read much, need much memory or call user-defined functions are jobs. ${EXPORT_HINT}`,
-    },
+    details: { hint: `Queries that read much, need much memory or call user-defined functions are jobs. ${EXPORT_HINT}` },
   });
 
 export const hasNoVersions = (name: string): SqlError =>

@@ -156,12 +156,7 @@ const sqlRow = (values: readonly (string | number | boolean | null)[]): string =
   `(${values.map((value) => (typeof value === 'string' ? quoted(value) : String(value))).join(', ')})`;
 
 async function openDuckDb(): Promise<{ instance: DuckDBInstance; connection: DuckDBConnection }> {
-  const settings = {
-    threads: '1',
-    memory_limit: '256MB',
-    autoinstall_known_extensions: 'false',
-    autoload_known_extensions: 'false',
-  };
+  const settings = { threads: '1', memory_limit: '256MB', autoinstall_known_extensions: 'false', autoload_known_extensions: 'false' };
   const instance = await DuckDBInstance.create(':memory:', settings);
   const connection = await instance.connect();
   // Clients' SQL runs here, so it must not reach files or the network, or fill the disk.

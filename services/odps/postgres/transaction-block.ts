@@ -191,9 +191,5 @@ const outcomeUnknown = (cause: unknown): PostgresError =>
   new PostgresError(
     'commitOutcomeUnknown',
     'the catalogue did not confirm the commit, so the transaction is either stored whole or not at all',
-    {
-      detail: reasonOf(cause),
-      hint: 'Check whether its changes are there before you run it again.',
-      cause,
-    },
+    { detail: reasonOf(cause), hint: 'Check whether its changes are there before you run it again.', cause },
   );

@@ -15,10 +15,7 @@ export const deleteObject: Operation<ObjectCall> = async (call) => {
   });
   return {
     status: 204,
-    headers: {
-      'x-amz-version-id': removed.versionId ?? versionId,
-      'x-amz-delete-marker': removed.isDeleteMarker ? 'true' : undefined,
-    },
+    headers: { 'x-amz-version-id': removed.versionId ?? versionId, 'x-amz-delete-marker': removed.isDeleteMarker ? 'true' : undefined },
   };
 };
 

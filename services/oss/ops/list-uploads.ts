@@ -13,13 +13,7 @@ export const listUploads: Operation<BucketCall> = async ({ request, store, bucke
   const keyMarker = query.get('key-marker') ?? '';
   // The upload id marker is ignored without a key marker.
   const idMarker = keyMarker ? (query.get('upload-id-marker') ?? '') : '';
-  const page = await store.uploads(bucket.name, {
-    prefix,
-    delimiter,
-    after: keyMarker || undefined,
-    afterId: idMarker || undefined,
-    max,
-  });
+  const page = await store.uploads(bucket.name, { prefix, delimiter, after: keyMarker || undefined, afterId: idMarker || undefined, max });
   return {
     body: xmlDocument(
       'ListMultipartUploadsResult',

@@ -40,11 +40,7 @@ export function parseResource(text: string): Resource {
   const at = text.indexOf('://');
   const path = text.indexOf('/', at + 3);
   const rest = text.slice(path + 1);
-  return {
-    scheme: text.slice(0, at),
-    cluster: text.slice(at + 3, path),
-    segments: rest === '' ? [] : rest.split('/'),
-  };
+  return { scheme: text.slice(0, at), cluster: text.slice(at + 3, path), segments: rest === '' ? [] : rest.split('/') };
 }
 
 /** The problem with a name, as the end of a sentence; undefined if it is canonical. */

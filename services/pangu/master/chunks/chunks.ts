@@ -29,9 +29,7 @@ export function placeChunk({ chunkServers, random }: MasterContext, request: Pla
         throw new PanguError(
           'EIO',
           `only ${quantity(placement.nodes.length, 'chunk server is available', 'chunk servers are available')}, but the file needs at least ${minReplicas}`,
-          {
-            details: { excluded: request.exclude ?? [], minReplicas },
-          },
+          { details: { excluded: request.exclude ?? [], minReplicas } },
         );
       return { chunk: newId('c'), nodes: placement.nodes };
     case 'noSpace':

@@ -169,12 +169,7 @@ function claim(db: Database, id: string, chunkId: string, force: boolean): Promi
 function record(
   context: MasterContext,
   { file, chunk }: OpenLogChunk,
-  found: {
-    kept: SealedReplicas['replicas'];
-    length: number;
-    frozen: SealedReplicas;
-    wish: EndRequest;
-  },
+  found: { kept: SealedReplicas['replicas']; length: number; frozen: SealedReplicas; wish: EndRequest },
 ): Promise<EndChunkOutcome> {
   const { kept, length, frozen, wish: request } = found;
   return inTransaction(context.db, async (tx) => {

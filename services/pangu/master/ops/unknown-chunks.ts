@@ -31,11 +31,7 @@ export async function unknownChunks(context: MasterContext, { node, after, limit
     unknown.length > 0 ? await call.headers({ node, chunks: unknown }, { timeoutMs: TIMEOUT_MS }) : { headers: [], unreadable: [] };
   const leftovers = await leftoversAmong(context, headers);
   const next = listed.more ? listed.chunks.findLast((chunk) => CHUNK_ID.test(chunk)) : undefined;
-  return {
-    chunks: headers.filter(({ chunk }) => !leftovers.has(chunk)),
-    unreadable,
-    ...(next === undefined ? {} : { next }),
-  };
+  return { chunks: headers.filter(({ chunk }) => !leftovers.has(chunk)), unreadable, ...(next === undefined ? {} : { next }) };
 }
 
 /** Chunks in `garbage` were removed by this database, so they are not unknown. */

@@ -62,9 +62,7 @@ export async function keepOnlyReplicas(context: MasterContext, request: BumpRequ
   throw new PanguError(
     'EIO',
     `chunk ${request.chunk} has only ${quantity(complete, 'replica')} left, and needs at least ${least}${silent}`,
-    {
-      details: { chunk: request.chunk, file: before.file },
-    },
+    { details: { chunk: request.chunk, file: before.file } },
   );
 }
 
