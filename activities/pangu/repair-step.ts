@@ -10,10 +10,7 @@ const LIST_LIMIT = 1_000;
 export const CLAIM_MS = 60_000;
 const CLAIM_RENEW_MS = 20_000;
 
-/**
- * One step of re-replicating under-replicated chunks, those with the fewest replicas first. A retry continues with the replicas that are still
- * missing.
- */
+/** One step of re-replicating chunks, those with the fewest replicas first. A retry continues with the replicas still missing. */
 export function createRepairStep({ panguMaster }: PanguServices) {
   return async function repairStep(
     request: Omit<StepRequest, 'bytesPerSecond'> & { holder: string; bytesPerSecond?: number },

@@ -1,7 +1,4 @@
-/**
- * Grafana's well-known default admin password. Grafana applies the configured password only when it creates its database, so an older database still
- * has this one.
- */
+/** Grafana's default admin password. An older database still has it: Grafana applies the configured one only to a new database. */
 const DEFAULT = 'admin';
 
 /** Replaces the default admin password with `password`. Keeps a password that a user has set in Grafana. @returns a note for the user, if any */

@@ -76,10 +76,7 @@ export function findPartMismatches({ database, nuwa, temporal, disks }: FoundPar
   return mismatches;
 }
 
-/**
- * A single disk that was emptied or is an older copy is harmless: its chunks are copied again from other disks. It is a problem only when no
- * intact disk is left.
- */
+/** One emptied or outdated disk is harmless: its chunks are copied again from other disks. It matters only if no intact disk is left. */
 function judgeDisks(disks: readonly FoundDisk[], mark: StorageMark, { confirmed, hasChunks }: FoundParts['database']): string | undefined {
   const foreign = disks.find((disk) => disk.mark && disk.mark.id !== mark.id);
   if (foreign) return `${foreign.path} belongs to another cluster (${foreign.mark!.id}, not ${mark.id})`;

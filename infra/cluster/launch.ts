@@ -197,10 +197,7 @@ async function spawnLauncher(dir: string, request: LaunchRequest, env?: StartOpt
   }
 }
 
-/**
- * Waits until the cluster is ready, its start fails, or another launcher turns out to run in the directory. After that, the launcher is
- * independent of this process.
- */
+/** Waits until the cluster is ready, fails to start, or turns out to have another launcher. The launcher then runs independently. */
 async function firstOutcome(
   launcher: ChildProcess,
   dir: string,

@@ -66,10 +66,7 @@ export async function clearOldLogs(tuboDir: string, beforeMs: number): Promise<n
   return [...rotated, ...jobLogs].reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-/**
- * Copies the tail to `<log>.1` and truncates the log. Lines written in between, about a millisecond's worth, are lost. If the disk is full, the copy
- * is lost too.
- */
+/** Copies the tail to `<log>.1` and truncates the log. Lines written in between (about 1 ms) are lost, as is the copy on a full disk. */
 async function rotate(log: string, bytesMax: number): Promise<void> {
   const { size } = await lstat(log);
   const copy = createWriteStream(`${log}.1`, { mode: 0o600 });

@@ -173,10 +173,7 @@ export type NuwaServerClient = ServiceClient<typeof nuwaService>;
 const LEADER_MS_MAX = 10_000;
 const LEADER_RETRY_MS = 200;
 
-/**
- * Runs `call` on the current leader, and retries while the leader changes. Errors: those of the call; no server answers; NotLeader after ten
- * seconds without a leader.
- */
+/** Runs `call` on the leader, retrying while it changes. Errors: the call's; no server answers; NotLeader after 10 s without a leader. */
 export async function callNuwaLeader<T>(
   kuafu: KuafuClient,
   addresses: readonly string[],

@@ -1,7 +1,4 @@
-/**
- * Word count as TypeScript modules. A word is a maximal run of bytes other than space, \t, \n, \v, \f and \r. Upper and lower case stay
- * different.
- */
+/** Word count as TypeScript modules. A word is a maximal run of bytes other than space, \t, \n, \v, \f and \r. Case is significant. */
 import type { MapProgram, ReduceProgram } from 'feitian/sdk';
 
 const SPACE = 0x20;

@@ -1,7 +1,4 @@
-/**
- * Finds Prometheus, Alertmanager and Grafana on PATH. They are not downloaded, because Feitian works without them. If one is missing, a message
- * says how to get it.
- */
+/** Finds Prometheus, Alertmanager and Grafana on PATH, or says how to get them. They are optional, so they are not downloaded. */
 import { realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { runProgram } from '../../services/base/run-program.ts';

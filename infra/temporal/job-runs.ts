@@ -71,10 +71,7 @@ export async function startedDates(
   return dates;
 }
 
-/**
- * Reconstructs the runs buffered in a schedule, as in a backfill from the Web UI. Temporal reports only their number; they are for the times after
- * the last run.
- */
+/** Reconstructs a schedule's buffered runs (as in a Web UI backfill), which follow its last run. Temporal reports only their number. */
 function bufferedRuns({ document, described }: JobSchedule, identity: RunIdentity): LedgerRun[] {
   const count = Number(described.raw.info?.bufferSize ?? 0);
   const last = described.info.recentActions.at(-1);

@@ -120,10 +120,7 @@ const stateOf = ({ set, manifest }: FoundSet): SetState => {
   return { set, finished: manifest !== undefined, whole: files !== undefined && !isLeftOut(files) && files.missing === 0 };
 };
 
-/**
- * Deletes the oldest sets, and then all chunks that no remaining set references. Nobody else may write to the store at the same time. @returns the deleted
- * sets
- */
+/** Deletes the oldest sets, then all unreferenced chunks. Nobody else may write to the store meanwhile. @returns the deleted sets */
 export async function removeOldSets(store: BackupStore, keep: number, onFile: () => void = () => {}): Promise<string[]> {
   const removed = setsToRemove((await findSets(store)).map(stateOf), keep);
   for (const set of removed) await removeSet(store, set);

@@ -294,10 +294,7 @@ class Client implements KuafuClient {
     return await attempt.promise;
   }
 
-  /**
-   * Records a failed attempt for its instance and decides whether to retry. Returns the delay before the next attempt, or throws the caller's error
-   * if there is to be none.
-   */
+  /** Records a failed attempt for its instance. Returns the delay before a retry, or throws the caller's error if there is no retry. */
   #pauseAfter(call: Call, { choice, untilMs, begun, sent }: AttemptProgress, error: unknown): number {
     const { target, what, idempotent, stream, deadlineMs, tries } = call;
     const nowMs = this.#clock.monotonicMs();

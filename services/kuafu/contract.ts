@@ -141,10 +141,7 @@ export interface CallOptions {
    * this is set. @default 10_000
    */
   timeoutMs?: number;
-  /**
-   * How long one attempt of an idempotent method may take before another instance is called. @default the service's setting, or all of
-   * `timeoutMs`
-   */
+  /** Time limit for one attempt of an idempotent method, before another instance is called. @default the service's, or all of `timeoutMs` */
   tryTimeoutMs?: number;
   /**
    * For long polls and similar calls, whose caller has another way to detect a hung server. The first attempt of such a call causes a ping only every
@@ -185,10 +182,7 @@ export interface CallContext {
   readonly signal: AbortSignal;
   /** How many milliseconds the caller will still wait. */
   remainingMs(): number;
-  /**
-   * The request's attachment; empty if there is none. Valid as long as it is referenced, or until it is returned with `recycleAttachment`
-   * (client.ts).
-   */
+  /** The request's attachment, or empty. Valid while it is referenced, or until it is returned with `recycleAttachment` (client.ts). */
   readonly attachment: Buffer;
   readonly priority: Priority;
   /** W3C traceparent of the caller. Pass it on to calls made on its behalf. */
@@ -274,10 +268,7 @@ export interface KuafuClient {
    * `nuwa://cluster/service/instance`.
    */
   service<S extends ServiceContract>(contract: S, address: string, options?: ServiceOptions): ServiceClient<S>;
-  /**
-   * Returns a client with another identity that shares the connections, for a process that works on behalf of several users. Closing it does
-   * nothing.
-   */
+  /** Returns a client with another identity on the same connections, for a process that acts for several users. Closing it does nothing. */
   as(identity: Identity): KuafuClient;
   close(): Promise<void>;
 }

@@ -11,10 +11,7 @@ export interface Challenge {
   readonly nonce: Uint8Array;
   /** The server's cluster, as stated in its hello. */
   readonly cluster: string;
-  /**
-   * A value that only the two ends of this TLS connection know (RFC 9266 tls-exporter); absent without TLS. So a proof is only valid for this
-   * connection.
-   */
+  /** A secret shared by the two ends of this TLS connection (RFC 9266 tls-exporter), which binds a proof to it. Absent without TLS. */
   readonly binding?: Uint8Array;
 }
 
@@ -34,10 +31,7 @@ export interface Identity {
 
 /** The server's side of authentication: verifies credentials and audits calls. */
 export interface Guard {
-  /**
-   * Throws FeitianError if the credentials are refused (forged, expired, revoked, wrong holder); with `details.undecided` if this cannot be
-   * determined now.
-   */
+  /** Throws FeitianError for refused credentials (forged, expired, revoked, wrong holder), with `details.undecided` if it can't tell now. */
   admit(credentials: Credentials, challenge: Challenge): Promise<Caller> | Caller;
   /** Called for each refusal, for the audit log; `caller` is NOBODY if none was authenticated. */
   refused(caller: Caller, method: string, operation: string, resource: string, reason: string): void;

@@ -80,10 +80,7 @@ export interface ServeOptions {
   strangers?: boolean;
 }
 
-/**
- * How long a call can continue after its caller's credentials have expired. Each check costs almost nothing, and revocations take longer to
- * spread.
- */
+/** How long a call can continue after its caller's credentials expire. Each check is almost free, and revocations take longer to spread. */
 const CALLERS_CHECK_MS = 10_000;
 /** Interval of log entries that count repeated violations. */
 const REPEATS_FLUSH_MS = 10_000;

@@ -84,10 +84,7 @@ export interface Channel {
   send(frame: OutgoingFrame): void;
   /** Removes the waiting frames of this call. Returns true if its request or reply was among them, so that the peer knows nothing about it. */
   withdraw(id: number): boolean;
-  /**
-   * Sends what is queued, then closes. Frames that wait for a slow peer are sent too, unless `reason` is set, which means that the channel is no
-   * longer usable.
-   */
+  /** Sends what is queued, then closes. Frames waiting for a slow peer are sent too, unless `reason` is set: the channel is then unusable. */
   close(reason?: string): void;
   /** Whether this channel keeps the process from exiting. */
   setReferenced(referenced: boolean): void;

@@ -71,10 +71,7 @@ export interface NuwaClient {
   watch(path: string, options?: { recursive?: boolean; afterRevision?: number; signal?: AbortSignal }): AsyncIterable<NuwaEvent>;
   /** Waits for a single change. Rejects when `signal` aborts. */
   watchOnce(path: string, options?: { recursive?: boolean; afterRevision?: number; signal?: AbortSignal }): Promise<NuwaEvent>;
-  /**
-   * Yields the node with its children (with `recursive`, everything below it), then all changes. If the node does not exist, the snapshot is
-   * empty.
-   */
+  /** Yields the node with its children (with `recursive`, all descendants), then all changes. A missing node gives an empty snapshot. */
   follow(path: string, options?: { recursive?: boolean; signal?: AbortSignal }): AsyncIterable<FollowUpdate>;
   /** Registers `nuwa://<cluster>/<service>/<instance>` until this client is closed. Registers again if the session expires. Errors: BadArguments. */
   register(service: string, instance: string, info: ServiceInfo): Promise<Registration>;
@@ -111,10 +108,7 @@ export interface HeldLock {
   readonly token: number;
   /** Aborts when the session is in jeopardy or expired, or when the lock's node was deleted. Then stop everything that depends on the lock. */
   readonly lost: AbortSignal;
-  /**
-   * Whether the lock is held right now. Also checks the clock: false after the process was suspended for longer than its session's TTL, even
-   * before `lost` aborts.
-   */
+  /** Whether the lock is held now. Checks the clock too: false after a process pause beyond the session's TTL, even before `lost` aborts. */
   readonly held: boolean;
   release(): Promise<void>;
 }

@@ -268,10 +268,7 @@ export const nuwaService = defineService('nuwa', {
     }),
     /** Status of the server that is called. */
     status: idempotentMethod({ response: serverStatusSchema, access: 'identified' }),
-    /**
-     * Changes the members of the group, one at a time. Returns when the change is committed. Does nothing if it was already made. Errors:
-     * NotLeader, BadMembers.
-     */
+    /** Changes the group's members, one at a time, and returns once the change is committed. Idempotent. Errors: NotLeader, BadMembers. */
     changeMembers: idempotentMethod({
       request: z.object({
         kind: z.enum(['add', 'promote', 'remove', 'move']),

@@ -104,10 +104,7 @@ export const chunkServerService = defineService(CHUNK_SERVICE, {
       response: z.object({ length: z.int() }),
       access: WITH_TICKET,
     }),
-    /**
-     * Seals a chunk at `length` and drops the bytes after it; without `length`, at its current end. A sealed chunk can still be sealed at a
-     * smaller length.
-     */
+    /** Seals a chunk at `length` (default: its current end) and drops later bytes. A sealed chunk can be sealed again at a smaller length. */
     seal: method({
       request: z.object({
         node: nodeSchema,
@@ -156,10 +153,7 @@ export const chunkServerService = defineService(CHUNK_SERVICE, {
       response: z.object({ copiedBytes: z.int() }),
       access: PEER,
     }),
-    /**
-     * `draining`: the server takes no new chunks, because its node is about to be removed. It keeps this setting across restarts until it is
-     * changed.
-     */
+    /** `draining`: the server takes no new chunks, because its node is about to be removed. The setting persists across restarts. */
     setDraining: idempotentMethod({ request: z.object({ node: nodeSchema, draining: z.boolean() }), access: PEER }),
     /** Until the server restarts, the disk takes no new chunks, and its chunks move to the others. Errors: DiskFailed, NoSpace (it is the last one). */
     retireDisk: idempotentMethod({ request: z.object({ node: nodeSchema, path: z.string() }), access: PEER }),
@@ -205,10 +199,7 @@ export const chunkServerService = defineService(CHUNK_SERVICE, {
       response: z.object({ problems: z.array(z.object({ chunk: z.string(), code: z.string(), reason: z.string() })) }),
       access: PEER,
     }),
-    /**
-     * Repairs damaged blocks of a sealed chunk with blocks from its other replicas. Errors: NoChunk, BadChecksum (no replica has a correct copy
-     * of a block), DiskFailed.
-     */
+    /** Repairs a sealed chunk's damaged blocks from other replicas. Errors: NoChunk, BadChecksum (a block has no good copy), DiskFailed. */
     mend: idempotentMethod({
       request: z.object({
         node: nodeSchema,

@@ -4,10 +4,7 @@ import { type ChunkServerContract, chunkServerService } from './chunk-contract.t
 /** Cache size: more servers than a cluster has. A limit is needed because a server can get a new address with each restart. */
 const CACHED_MAX = 4_096;
 
-/**
- * Returns clients for chunk servers by address. Clients are cached: creating one for each small append or read would add 5% to the cost of the
- * call.
- */
+/** Returns clients for chunk servers by address. They are cached: creating one per small append or read would add 5% to the call's cost. */
 export function chunkServersAt(kuafu: KuafuClient): (address: string) => ServiceClient<ChunkServerContract> {
   const cache = new Map<string, ServiceClient<ChunkServerContract>>();
   return (address) => {

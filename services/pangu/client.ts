@@ -41,10 +41,7 @@ import { checkAttribute } from './core/attributes.ts';
 import { NodeFailures } from './core/node-failures.ts';
 import { childPath, formatPath, parsePath } from './core/path.ts';
 
-/**
- * Returns the memory of a buffer from `read` or a read stream for reuse. Optional; for callers that move much data and keep no other reference to
- * the buffer.
- */
+/** Recycles a buffer from `read` or a read stream. Optional; for callers that move much data and keep no other reference to the buffer. */
 export { recycleAttachment as recycleBytes } from '../kuafu/client.ts';
 export { adoptLostFiles, findLostFiles, type Skipped } from './client/adopt.ts';
 export { type ObjectStore, readChunkObject, type StoredChunk } from './client/chunk-object.ts';

@@ -73,10 +73,7 @@ export const healingMethods = {
     response: z.object({ entries: z.array(ledgerEntrySchema), more: z.boolean() }),
     access: ADMIN,
   }),
-  /**
-   * Checks the files at and below a path, ordered by id: whether their chunks are complete, and whether a writer that no longer exists still has
-   * them open.
-   */
+  /** Checks the files at and below a path, in id order, for incomplete chunks and for being held open by a writer that no longer exists. */
   fsckFiles: idempotentMethod({
     request: z.object({ path: pathSchema, after: idSchema.optional(), limit: z.int().min(1).max(FSCK_LIMIT_MAX) }),
     response: fsckPageSchema,

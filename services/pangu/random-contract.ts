@@ -97,10 +97,7 @@ export const randomMethods = {
     response: locationSchema.extend({ lengthMax: bytesSchema.optional() }),
     access: BY_FILE_ID,
   }),
-  /**
-   * Returns the existing chunks among `indexes`, for readers. While the file is open for writing, all readers use the replicas in the given
-   * order.
-   */
+  /** Returns the existing chunks among `indexes`, for readers. While the file is open for writing, all must use the given replica order. */
   randomLocate: idempotentMethod({
     request: z.object({ file: idSchema, indexes: z.array(indexSchema).max(RANDOM_INDEXES_MAX) }),
     response: z.object({

@@ -40,19 +40,13 @@ export const inodes = pangu.table(
     state: text('state', { enum: FILE_STATES }).notNull(),
     kind: text('kind', { enum: FILE_KINDS }).notNull().default('append'),
     size: count('size').notNull().default(0),
-    /**
-     * The size to which writers of a log or random-access file may extend it without asking a master again. Null if no quota applies, and while there
-     * is no writer.
-     */
+    /** The size up to which writers may extend a log or random-access file without asking a master. Null without a quota or a writer. */
     reserved: count('reserved'),
     chunkBytes: integer('chunk_bytes').notNull().default(0),
     replicas: integer('replicas').notNull().default(0),
     /** A write is acknowledged only when at least this many replicas have it. */
     minReplicas: integer('min_replicas').notNull().default(1),
-    /**
-     * Fencing token of the writer's lease. It increases with each new writer, and every write request must have it, so that requests of an old
-     * writer are refused.
-     */
+    /** Fencing token of the writer's lease. It grows with each new writer and every write must carry it, so an old writer is refused. */
     epoch: count('epoch').notNull().default(0),
     /** The writer: the id of a client in Nuwa (client/lease), which exists as long as the client's session. Null if there is no writer. */
     writer: text('writer'),
@@ -228,10 +222,7 @@ export const parts = pangu.table('parts', {
 
 // ---- repair (master/control) ----
 
-/**
- * Missing chunk servers. Their replicas count for redundancy until `deadAt` is set. When a server comes back, its row is deleted and they count
- * again.
- */
+/** Missing chunk servers. Their replicas count for redundancy until `deadAt` is set, and again once the server is back and its row deleted. */
 export const nodes = pangu.table('nodes', { id: text('id').primaryKey(), goneAt: time('gone_at').notNull(), deadAt: time('dead_at') });
 
 /** Every loss and recovery of redundancy, written in the same transaction as the change (core/ledger.ts). */

@@ -1,7 +1,4 @@
-/**
- * Master methods for the writer's lease (master/files/lease.ts), for reopening files to write, and for the chunk size of directories. Part of
- * `masterService`.
- */
+/** The part of `masterService` for the writer's lease (master/files/lease.ts), reopening files to write, and directories' chunk size. */
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
 import { BY_FILE_ID, WRITE_PATH } from './access-contract.ts';
@@ -33,10 +30,7 @@ export const openedSchema = z.object({
 export type Opened = z.infer<typeof openedSchema>;
 
 export const writeMethods = {
-  /**
-   * Takes the lease of an existing file. If the previous writer has failed, its file is closed first, without a wait. Errors: ENOENT, EISDIR,
-   * EBUSY (details.holder).
-   */
+  /** Takes an existing file's lease, first closing it at once if the last writer failed. Errors: ENOENT, EISDIR, EBUSY (details.holder). */
   openForWrite: idempotentMethod({
     request: z.object({ requestId: requestIdSchema, path: pathSchema, writer: leaseFields.writer }),
     response: openedSchema,

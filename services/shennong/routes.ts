@@ -22,10 +22,7 @@ function limitOf(text: string | null): number {
   return parsed.data;
 }
 
-/**
- * Handles Alertmanager's webhook. Alertmanager retries after a status 5xx, but not after 4xx. So an unreachable Postgres gives 503, and an invalid body
- * gives 400.
- */
+/** Handles Alertmanager's webhook. Alertmanager retries 5xx but not 4xx, so an unreachable Postgres gives 503, and an invalid body 400. */
 async function alerts({ store, events, log }: ShennongContext, text: string): Promise<HttpResponse> {
   const parsed = parseAlerts(jsonOf(text));
   if (!parsed.ok) throw new HttpProblem(400, new ShennongError('BadAlerts', parsed.problem).message);

@@ -1,7 +1,4 @@
-/**
- * Moves replicas until all nodes are equally full, relative to their size. Useful after nodes were added or removed, or when some nodes have grown faster
- * than others.
- */
+/** Moves replicas until all nodes are equally full relative to their size. Useful after adding or removing nodes, or after uneven growth. */
 import type { WorkResult } from '../../services/pangu/work-contract.ts';
 import { stepActivities, WorkRun } from './work-run.ts';
 

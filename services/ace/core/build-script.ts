@@ -3,10 +3,7 @@ export interface PackageLimits {
   unpackedBytes: number;
 }
 
-/**
- * Generates the build's shell script. It runs the shell commands in `steps` in the app's directory and writes the package to stdout. All other output
- * goes to the job's log.
- */
+/** Generates the build's shell script, which runs `steps` in the app's directory. The package goes to stdout, other output to the job's log. */
 export function buildScript(steps: readonly string[], limits: PackageLimits): string {
   return `set -eu
 exec 3>&1 >&2

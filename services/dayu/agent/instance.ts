@@ -221,10 +221,7 @@ export class RoleInstance {
     return this.#left;
   }
 
-  /**
-   * Deregisters, waits until callers have noticed and their requests are answered, sends SIGTERM, waits, and sends SIGKILL. Resolves when the process
-   * group is gone.
-   */
+  /** Deregisters, waits for callers to notice and get their replies, sends SIGTERM, later SIGKILL. Resolves when the process group is gone. */
   stop(hurry: AbortSignal): Promise<void> {
     this.#stopped ??= this.#stop(hurry);
     return this.#stopped;

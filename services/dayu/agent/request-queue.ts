@@ -1,9 +1,6 @@
 import { DayuError } from '../contract.ts';
 
-/**
- * Runs requests for one application, one at a time. A new request cancels the running one at once, and waits until that
- * has stopped.
- */
+/** Runs requests for one application, one at a time. A new request cancels the running one at once, and waits until that has stopped. */
 export class RequestQueue {
   readonly #application: string;
   #last: { abort(reason: unknown): void; ended: Promise<unknown> } | undefined;

@@ -50,10 +50,7 @@ function contradictions({ approval, canary, targets, stop, restart, instances, t
   return problems;
 }
 
-/**
- * Resolves a number or a percentage such as `"50%"` of `total`, to at least 1 and at most `total`. Limits on unavailable nodes are rounded down, wave sizes
- * up.
- */
+/** Resolves a number, or a percentage of `total` like `"50%"`, to 1..`total`. Limits on unavailable nodes round down, wave sizes up. */
 export function resolveCount(count: number | string, total: number, round: 'up' | 'down'): number {
   const wanted = typeof count === 'number' ? count : (Number(count.slice(0, -1)) * total) / 100;
   return Math.min(Math.max(1, round === 'up' ? Math.ceil(wanted) : Math.floor(wanted)), Math.max(1, total));

@@ -16,10 +16,7 @@ import { ClientConnection, SILENCE_MS_DEFAULT } from './connection.ts';
 const CONNECT_MS_MAX = 3_000;
 /** A refused connection costs the peer almost nothing, so retry soon, but not in a loop. */
 const CONNECT_BACKOFF = { firstMs: 20, maxMs: 1_000 };
-/**
- * The operating system still accepts connections for a process that hangs. Such an attempt costs its full timeout, so wait longer before the next
- * one.
- */
+/** The OS still accepts connections for a hung process. Such an attempt costs its full timeout, so wait longer before the next one. */
 const SILENT_BACKOFF_MS = 3_000;
 
 interface Endpoint {

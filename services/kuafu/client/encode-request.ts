@@ -5,10 +5,7 @@ import { NO_DEADLINE_MS } from '../core/deadline-wheel.ts';
 import { sizeProblem } from '../core/frame.ts';
 import { byteLength } from '../transports/outbox.ts';
 
-/**
- * Encodes the body of a request frame. Errors: InvalidRequest (the request cannot be encoded or is too large for a frame; the remaining time is
- * not a number).
- */
+/** Encodes a request frame's body. Errors: InvalidRequest (not encodable, too large for a frame, or the remaining time is not a number). */
 export function encodeRequest(
   service: string,
   method: string,

@@ -20,10 +20,7 @@ import { WINDOW_BYTES } from './messages.ts';
 
 /** Approximate memory of an unread message in addition to its bytes. */
 export const MESSAGE_COST_BYTES = 128;
-/**
- * Maximum size of one message, body and attachment. A writer exceeds its credit by at most this much, and it blocks a 1 Gbit/s connection for 32
- * ms.
- */
+/** Maximum size of a message, body plus attachment. A writer exceeds its credit by at most this, which blocks a 1 Gbit/s link for 32 ms. */
 export const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
 /** 4 MiB are enough for 1 Gbit/s with a round trip of 32 ms, and for 10 Gbit/s within a building. */
 export const WINDOW_BYTES_MAX = 4 * 1024 * 1024;

@@ -75,10 +75,7 @@ export function errorToBody(error: unknown, logged: string): ErrorBody {
   return { name: KuafuError.name, code: 'Internal', reason, details: { logged } };
 }
 
-/**
- * Returns an instance of the contract's own error class if the body names it, so that errors can be caught as for a local call; otherwise a
- * KuafuError.
- */
+/** Returns the contract's own error class if the body names it, so that errors are caught as for a local call; otherwise a KuafuError. */
 export function errorFromBody(body: unknown, contract: ServiceContract): FeitianError {
   if (!isRecord(body) || typeof body.name !== 'string' || typeof body.code !== 'string') {
     return new KuafuError('Internal', 'the server answered with an invalid error');

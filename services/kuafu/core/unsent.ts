@@ -9,10 +9,7 @@
  * limit does not count, because it is normally in transit.
  */
 export const UNSENT_BYTES_MAX = 256 * 1024 * 1024;
-/**
- * How much a connection keeps in addition to the kernel's buffers. It is twice the largest message, so that one can be sent while the next is being
- * created.
- */
+/** Bytes that a connection buffers beyond the kernel's. Twice the largest message, so that one can be sent while the next is created. */
 export const CONNECTION_UNSENT_BYTES_MAX = 8 * 1024 * 1024;
 export const CONNECTION_UNSENT_BYTES_SHRUNK = 64 * 1024;
 /**

@@ -19,10 +19,7 @@ interface Entry<F> {
   bytes: number;
 }
 
-/**
- * Kinds of frames whose order within their call matters. Other kinds never wait, nor do frames without a call (the id of `identify` is not a call
- * id).
- */
+/** Frame kinds whose order within a call matters. Other kinds never wait, nor do frames without a call (`identify`'s id is no call id). */
 const ORDERED: ReadonlySet<FrameKind> = new Set([
   FRAME_KINDS.request,
   FRAME_KINDS.reply,

@@ -8,10 +8,7 @@ import type { Side, SideEvents } from './side.ts';
 const UNREAD_BYTES_MAX = 256 * 1024;
 /** How long a peer may take to close after it has received everything. */
 const LINGER_MS = 1_000;
-/**
- * All sockets read into one shared buffer, and the bytes are then copied. This costs less than the new 64 KiB buffer that Node allocates for each
- * read.
- */
+/** All sockets read into one shared buffer, and the bytes are copied out. That is cheaper than Node's new 64 KiB buffer for each read. */
 const SCRATCH = Buffer.allocUnsafeSlow(256 * 1024);
 
 /** One side of a connection that the host's RPC proxy relays: the socket of a process, with raw bytes in both directions and backpressure. */

@@ -11,10 +11,7 @@ export interface ByteStream {
   break(reason: string): void;
 }
 
-/**
- * Number of sends that may wait for credit before the other side must wait: one in transit keeps a fast stream busy, and more would only use
- * memory.
- */
+/** Sends that may wait for credit before the other side must wait. One in transit keeps a fast stream busy; more would only use memory. */
 const WAITING_MAX = 2;
 
 /**

@@ -47,10 +47,7 @@ export class WatchIndex<Watcher> {
     };
   }
 
-  /**
-   * The watches for a change: first `node`, then `children`, then `below` from the node upwards; within each kind, in the order in which they
-   * were added.
-   */
+  /** The watches for a change: `node`, then `children`, then `below` from the node upwards; within each kind, in insertion order. */
   matching({ kind, path }: Pick<NuwaEvent, 'kind' | 'path'>): Watch<Watcher>[] {
     const found: Watch<Watcher>[] = [];
     if (this.#size === 0) return found;

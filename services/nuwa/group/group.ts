@@ -301,10 +301,7 @@ export class Group implements NuwaGroup {
     this.snapshots.maybeMake();
   }
 
-  /**
-   * The number of ticks to step before the turn's events. Ticks are batched while the group is idle: it has a leader, and only reads and keep-alives
-   * arrive.
-   */
+  /** Ticks to step before the turn's events. They are batched while the group is idle: it has a leader and gets only reads and keep-alives. */
   #ticksBefore(turnEvents: readonly MemberEvent[]): number {
     const { leader } = this.#member;
     if (leader === undefined || this.#commands.length > 0 || turnEvents.some(({ kind }) => kind !== 'receive' && kind !== 'keepAlive'))

@@ -7,10 +7,7 @@ import type { Group } from './group.ts';
 /** Longer than it takes to bring a follower up to date. After that, the other servers elect a leader by themselves. */
 const HAND_OVER_MS_MAX = 1_000;
 
-/**
- * Before a leader stops, it transfers the leadership to the follower with the most entries, so that the group does not have to wait for an
- * election.
- */
+/** A leader that is stopping transfers leadership to the follower with the most entries, so that the group need not wait for an election. */
 export async function handOverLeadership(group: Group, clock: Clock, log: Logger): Promise<void> {
   const { role, progress, config } = group.status();
   if (role !== 'leader') return;

@@ -29,10 +29,7 @@ const FETCH_TIMEOUT_MS = 60_000;
 const REFETCH_MS_MIN = 250;
 const REFETCH_MS_MAX = 60_000;
 
-/**
- * Makes this server's snapshots, one at a time. Fetches a snapshot from another server if this one is so far behind that the log no longer has
- * the missing entries.
- */
+/** Makes this server's snapshots, one at a time. Fetches one from a peer if this server needs entries that the log no longer has. */
 export class Snapshots {
   readonly #options: SnapshotsOptions;
   #making: Promise<SnapshotMetadata> | undefined;

@@ -54,10 +54,7 @@ export class FrameFileReader {
     return this.#offset;
   }
 
-  /**
-   * Returns the payload of the next frame, as a view of the read buffer, or undefined at the end of the file. Throws LogDamage if there is no
-   * complete frame.
-   */
+  /** Returns the next frame's payload as a view of the read buffer, or undefined at end of file. Throws LogDamage if no frame is complete. */
   async next(): Promise<Buffer | undefined> {
     const left = this.fileBytes - this.#offset;
     if (left === 0) return undefined;

@@ -33,10 +33,7 @@ export interface Storage {
    * with low priority, while writes continue. Then deletes what the snapshot replaces. If it rejects, nothing has changed.
    */
   makeSnapshot(index: number): Promise<SnapshotMetadata>;
-  /**
-   * The newest snapshot on disk, for other servers to read. While it is being read, it is kept for a minute after a newer one was made. Index 0:
-   * there is none.
-   */
+  /** The newest snapshot on disk (index 0 if none), for peers to read. While being read, it is kept for a minute after a newer one is made. */
   newestSnapshot(): { index: number; term: number; bytes: number };
   /** Undefined if the snapshot has been deleted. */
   readSnapshot(index: number, offset: number, bytes: number): Promise<Buffer | undefined>;

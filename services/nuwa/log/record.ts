@@ -62,10 +62,7 @@ function writeEntry(buffer: Buffer, at: number, { index, term, kind, timeMs }: E
 
 export type LogRecord = { hardState: HardState; entry?: undefined } | { hardState?: undefined; entry: Entry };
 
-/**
- * The records of a frame. The data of entries is copied, because otherwise each entry would keep its whole segment in memory. Throws if the
- * payload is invalid.
- */
+/** The records of a frame. Entry data is copied, or each entry would keep its whole segment in memory. Throws if the payload is invalid. */
 export function* decodeRecords(payload: Buffer): Generator<LogRecord> {
   for (let at = 0; at < payload.length; ) {
     const code = payload[at]!;

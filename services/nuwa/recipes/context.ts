@@ -21,10 +21,7 @@ export interface RecipeContext {
   readonly log: Logger;
 }
 
-/**
- * Runs a change in our own session, and repeats it until there is a reply. So none of our nodes can exist without our knowledge. Errors:
- * NoSession.
- */
+/** Runs a change in our session and repeats it until there is a reply, so that we know of every node that we own. Errors: NoSession. */
 export function writeInSession<T>(context: RecipeContext, call: (id: RequestId) => Promise<T>): Promise<T> {
   return context.session.writeUntilAnswered(call);
 }

@@ -159,10 +159,7 @@ export class GrantedLock implements HeldLock {
     return (this.#released ??= this.#release());
   }
 
-  /**
-   * Resolves when other clients can get the lock. If no server answers, it resolves after the session's TTL at the latest, and keeps trying in the
-   * background.
-   */
+  /** Resolves when other clients can get the lock. If no server answers, resolves within the session's TTL and retries in the background. */
   async #release(): Promise<void> {
     this.#watching.abort();
     const removed = removeInSession(this.context, this.path).catch((error: unknown) =>

@@ -97,10 +97,7 @@ function untilExit(child: ChildProcess): Promise<{ problem: string }> {
   });
 }
 
-/**
- * The compiled program if we run from a build, otherwise the source through tsx. It gets the same heap size as this process, because it loads the
- * same tree.
- */
+/** The compiled program in a build, otherwise the source through tsx. It loads the same tree as this process, so it gets the same heap size. */
 function snapshotterCommand(): { program: string; execArgv: string[] } {
   const heap = process.execArgv.filter((option) => /^--max[-_]old[-_]space[-_]size=/.test(option));
   const build = process.env.FEITIAN_BUILD;

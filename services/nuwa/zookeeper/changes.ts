@@ -40,10 +40,7 @@ export function readChange(op: number, reader: Reader, identities: readonly stri
   return error === undefined ? request : { error, write: request!.write };
 }
 
-/**
- * The error code for a request that is refused before it reaches the tree. A check reveals something about a node, so it needs the same protection as
- * a read.
- */
+/** The error code for a request refused before it reaches the tree. A check reveals facts about a node, so it is protected like a read. */
 function problemOf(operation: Change | Check): number | undefined {
   if (isInternalPath(operation.path)) return ERRORS.noAuth;
   return operation.kind === 'check' ? undefined : systemNodeChangeError(operation);

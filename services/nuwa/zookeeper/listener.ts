@@ -53,10 +53,7 @@ const TTL_MS = { min: 1_000, max: 120_000 };
 /** A client must send its first packet within this time. */
 const GREETING_MS_MAX = 10_000;
 const CHECK_INTERVAL_MS = 500;
-/**
- * A server that has had no leader for this long disconnects its clients, so that they move to other servers. Here their sessions would not be
- * renewed.
- */
+/** A server without a leader for this long cannot renew sessions, so it disconnects its clients, which then move to other servers. */
 const LEADERLESS_MS_MAX = 2_000;
 
 /** Serves the ZooKeeper protocol on a TCP port, backed by the tree of this server's Raft group. @returns its address, and a function that stops it */

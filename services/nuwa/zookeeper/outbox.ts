@@ -3,10 +3,7 @@ import type { FlowControl } from './flow.ts';
 import { replyHeader } from './protocol.ts';
 import { Writer } from './wire.ts';
 
-/**
- * Answers are sent at the end of a turn, or when they exceed this size. So a client that does not read is noticed before more answers are made
- * for it.
- */
+/** Answers are sent at the end of a turn or above this size, so that a client that doesn't read is noticed before more are made for it. */
 const FLUSH_BYTES = 128 * 1024;
 
 /** The outgoing side of a ZooKeeper client's connection: one write for all answers of an event-loop turn; stalls if the client does not read. */

@@ -138,10 +138,7 @@ export function sessionNameOf(hex: string): string {
   return PREFIX + hex;
 }
 
-/**
- * The numeric id of a session, in hex. For a ZooKeeper session it is part of the name. For a native one it is a hash of the name, which is always
- * positive.
- */
+/** A session's numeric id, in hex: part of the name for a ZooKeeper session, and an always positive hash of the name for a native one. */
 export function sessionHexOf(session: string): string {
   if (session.startsWith(PREFIX) && session.length === PREFIX.length + 16) return session.slice(PREFIX.length);
   // Two FNV-1a hashes with different initial values (Fowler, Noll, Vo).

@@ -30,10 +30,7 @@ export type Spread =
    * order) or too expensive to repeat.
    */
   | { kind: 'whole'; once?: true }
-  /**
-   * Partitioned: each row is in exactly one instance. With `keys`, rows with equal keys are in the same instance. Each key is a set of columns known
-   * to be equal.
-   */
+  /** Partitioned: each row is in exactly one instance, and rows with equal `keys` share one. A key is a set of columns known to be equal. */
   | { kind: 'parts'; keys?: readonly ReadonlySet<number>[] };
 
 export const SINGLE_INSTANCE: Spread = { kind: 'whole', once: true };

@@ -12,10 +12,7 @@ import type { ChunkOrigin } from '../core/chunk-origin.ts';
 import { crc } from '../crc.ts';
 import type { DiskCalls } from './disk.ts';
 
-/**
- * Writes a chunk file's header records (length, sealed flag). Two slots alternate, so one stays valid while the next is written
- * (core/chunk-format.ts).
- */
+/** Writes a chunk file's header records (length, sealed flag) to two alternating slots, so one is always valid (core/chunk-format.ts). */
 export class ChunkRecords {
   readonly #disk: DiskCalls;
   readonly #fd: number;

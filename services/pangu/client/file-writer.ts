@@ -293,10 +293,7 @@ export class FileWriter implements PanguFile, ChunkRangeOwner {
     }
   }
 
-  /**
-   * All servers reported that they are full, but a server with several disks reports it for one of them. So try all once more; after that, they
-   * are really full.
-   */
+  /** All servers reported being full, but a server with several disks reports that for just one. So try all once more before believing it. */
   #onOtherDisks(error: unknown, request: (avoid: readonly string[]) => Promise<Allocation>): Promise<Allocation> {
     if (!hasCode(error, 'EIO') || this.#triedOtherDisks) throw error;
     this.#triedOtherDisks = true;

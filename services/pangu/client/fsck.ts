@@ -28,10 +28,7 @@ const PAGE = 2_000;
 /** The time limit for a page of chunks. It is enough to read 256 MiB of replicas. */
 const PAGE_TIMEOUT_MS = 10 * 60_000;
 
-/**
- * Checks all files at and below a path: the tables, and the replicas on the chunk servers. At the root it also checks the usage counts of quotas.
- * Changes nothing.
- */
+/** Checks the tables and the chunk servers' replicas for all files at and below a path; at the root, quota usage too. Changes nothing. */
 export async function fsck(kuafu: KuafuClient, cluster: string, options: FsckOptions = {}): Promise<FsckReport> {
   const { path = '/', verify = false, onProgress } = options;
   const masters = connectMasters(kuafu, cluster);

@@ -1,7 +1,4 @@
-/**
- * Extended attributes are small metadata of a file or directory. The limits are those of Linux file systems, so that attributes can be copied
- * there.
- */
+/** Extended attributes are small metadata of a file or directory. The limits match Linux file systems, so attributes can be copied there. */
 import { PanguError } from '../contract.ts';
 
 export const ATTRIBUTE_NAME_BYTES_MAX = 255;

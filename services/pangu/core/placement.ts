@@ -71,10 +71,7 @@ export function bestTargets(nodes: readonly PlacementNode[], request: Omit<Place
   return leastCrowded(nodesWithSpace(nodes, request), request.beside ?? []);
 }
 
-/**
- * Nodes that can take the chunk, with their free space for its kind. A chunk may grow to its full size, so a node without space for a whole one
- * counts as full.
- */
+/** Nodes that can take the chunk, with their free space for its kind. Chunks grow, so a node without space for a full one counts as full. */
 export function nodesWithSpace(
   nodes: readonly PlacementNode[],
   request: Pick<PlacementRequest, 'chunkBytes' | 'exclude' | 'kind'>,

@@ -102,10 +102,7 @@ export function encodeRecordHead(
   return head;
 }
 
-/**
- * Decodes the record at `position` of a segment; returns undefined if there is no valid one of this generation. `sumOf`: computes checksums as in
- * the table.
- */
+/** Decodes the record at `position` of a segment; undefined if no valid one of this generation is there. `sumOf`: the table's checksum. */
 export function decodeRecord(
   segment: Buffer,
   position: number,

@@ -26,15 +26,9 @@ export const TICK_MS = 25;
 /** While a group is idle ("rests"), ticks are batched: the leader gets REST_TICKS at once, and a follower at most RESTED_TICKS_MAX. */
 export const REST_TICKS = 8;
 export const RESTED_TICKS_MAX = 10;
-/**
- * An election starts after 1 to 1.5 s without a heartbeat, which is several times the delay that a busy host causes. A broken connection is noticed
- * at once.
- */
+/** An election starts after 1 to 1.5 s without a heartbeat, several times a busy host's delay. A broken connection is noticed at once. */
 export const MEMBER_TIMING: RaftTiming = { electionTicks: 40, heartbeatTicks: 4 };
-/**
- * Duration of a leader's lease, if leases are on: the shortest election timeout, minus a generous allowance for clocks that run at different
- * rates.
- */
+/** Duration of a leader's lease, if leases are on: the shortest election timeout, minus a generous allowance for clock drift. */
 export const LEASE_MS = 600;
 export const MEMBER_LIMITS: RaftLimits = { appendBytesMax: 1024 * 1024, inflightMax: 64, keptBytesMax: 16 * 1024 * 1024 };
 /** Size of the buffer of recent events: a few minutes of heavy writing. */

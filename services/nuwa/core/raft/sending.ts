@@ -20,10 +20,7 @@ export function sendAppends(server: Server, to: ServerId, progress: Progress): v
   }
 }
 
-/**
- * Sends an append without entries. It asserts the leadership and carries the commit index, and its `prevIndex` checks that all earlier appends
- * arrived.
- */
+/** Sends an empty append. It asserts leadership and carries the commit index, and its `prevIndex` checks that earlier appends arrived. */
 export function sendHeartbeat(server: Server, to: ServerId, progress: Progress): void {
   const { log, term } = server;
   if (progress.state !== 'snapshot' && progress.nextIndex <= log.baseIndex) progress.becomeSnapshot();

@@ -131,10 +131,7 @@ export class Server {
     return this.isVoter(this.id) || (!memberOf(this.log.config, this.id) && this.log.configIndex > this.commitIndex);
   }
 
-  /**
-   * Whether the leader heard from a member recently. At the start of the term all members count as active, so that a new leader has time to hear from
-   * them.
-   */
+  /** Whether the leader heard from a member recently. All count as active when a term starts, to give a new leader time to hear from them. */
   isActive(progress: Progress): boolean {
     return this.tick - progress.heardTick < this.timing.electionTicks;
   }

@@ -77,10 +77,7 @@ export type RaftEvent =
    * then no entries are accepted, because installing a snapshot discards the log, including what was acknowledged meanwhile.
    */
   | { readonly kind: 'snapshotFailed' }
-  /**
-   * The connection to a peer broke, so it may be dead. If it was the leader, a follower need not wait for its election timeout; the pre-vote
-   * keeps that safe.
-   */
+  /** A peer's connection broke, so it may be dead. If it was the leader, a follower may skip its election timeout; pre-vote makes that safe. */
   | { readonly kind: 'peerLost'; readonly peer: ServerId }
   /**
    * Changes the group on the leader, one change at a time (section 4.1). The answer is `effects.refused` on other servers, and while another change
@@ -133,10 +130,7 @@ export type RaftMessage =
       readonly conflictIndex?: number;
       readonly conflictTerm?: number;
     }
-  /**
-   * The entries that the follower needs are compacted, so it must fetch the leader's snapshot, with at least this index. `indexTerm`: term of
-   * that entry.
-   */
+  /** The follower needs compacted entries, so it must fetch the leader's snapshot, of at least this index. `indexTerm`: that entry's term. */
   | { readonly kind: 'snapshot'; readonly term: number; readonly index: number; readonly indexTerm: number; readonly round: number }
   | { readonly kind: 'timeoutNow'; readonly term: number };
 

@@ -12,10 +12,7 @@ import type { TreeState } from './state.ts';
 export const ACL_ENTRIES_MAX = 128;
 const ACL_ID_BYTES_MAX = 255;
 
-/**
- * Whether the node's ACL gives this permission (one of PERMISSIONS) to one of the identities, `scheme:id` each. Without identities, ACLs are not
- * checked.
- */
+/** Whether the node's ACL gives this permission (see PERMISSIONS) to one of the `scheme:id` identities. No identities means no check. */
 export function nodeAllows(node: TreeNode, permission: number, identities: readonly string[] | undefined): boolean {
   if (identities === undefined || node.rare?.acl === undefined) return true;
   return aclGrants(node.acl, permission, identities);

@@ -49,10 +49,7 @@ export type SessionRow = [
   holder?: string,
 ];
 
-/**
- * Size of the replies in one row; a row has at least one. The reply to a transaction can take about 100 KB, and a session may have a thousand
- * replies.
- */
+/** Size of the replies in one row, which has at least one. A transaction's reply can take about 100 KB, and a session may have 1,000 replies. */
 const REPLIES_BYTES_MAX = 256 * 1024;
 
 /** The state must not change during the iteration. */

@@ -60,10 +60,7 @@ export class SortedNames {
   }
 }
 
-/**
- * With longer chunks, each change moves more names. With shorter ones, the list of chunks gets long. At 1,000,000 names both costs are about
- * equal.
- */
+/** Longer chunks make each change move more names; shorter ones lengthen the list of chunks. At 1,000,000 names the costs are about equal. */
 const CHUNK_MAX = 512;
 /** Initial length of chunks, which leaves space for insertions. */
 const CHUNK_FILL = 384;

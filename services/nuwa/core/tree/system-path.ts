@@ -1,9 +1,6 @@
 import { isUnder } from './path.ts';
 
-/**
- * ZooKeeper clients find fixed content at this path, which is not stored in the tree (zookeeper/system-nodes.ts). So no client can create nodes
- * there.
- */
+/** ZooKeeper clients find fixed content here that is not stored in the tree (zookeeper/system-nodes.ts), so no client can create nodes here. */
 export const SYSTEM_NAME = 'zookeeper';
 export const SYSTEM_PATH = `/${SYSTEM_NAME}`;
 

@@ -6,10 +6,7 @@ import type { ChunkStore } from '../chunk-store.ts';
 /** Each check costs one small synced write per disk. Failures between two checks are found by the next operation on the disk. */
 const CHECK_MS = 30_000;
 
-/**
- * Checks the disks periodically, to detect changes on idle ones: a mount that vanished, a file system that became read-only, a missing disk that is
- * back.
- */
+/** Checks the disks periodically to detect changes on idle ones: a vanished mount, a file system turned read-only, a disk that is back. */
 export function startCheckingDisks(context: { store: ChunkStore; clock: Clock; log: Logger }, intervalMs = CHECK_MS): Loop {
   return startLoop({ name: 'disks.check', intervalMs, ...context, round: () => context.store.disks.check() });
 }

@@ -40,10 +40,7 @@ export async function readKnownDisks(dataDir: string): Promise<KnownDisks> {
   );
 }
 
-/**
- * Finds a disk inside the server's directory after that was moved or copied. Older versions stored absolute paths, which still point to the old
- * location.
- */
+/** Finds a disk in a server directory that was moved or copied. Older versions stored absolute paths, which point to the old location. */
 async function findRelocated(serverDir: string, id: string, path: string): Promise<string | undefined> {
   if (!isAbsolute(path) || isInside(serverDir, path)) return undefined;
   const names = await readdir(serverDir, { withFileTypes: true }).catch(() => []);

@@ -9,10 +9,7 @@ import type { LogChunk } from './log-chunk.ts';
 /** A replica that does not answer for this long has failed. All writers of the log wait for it meanwhile. */
 const BATCH_TIMEOUT_MS = 3_000;
 
-/**
- * Delay before a new acknowledged length is reported to a master. The report lets the master detect a replica whose disk was rolled back to a
- * snapshot.
- */
+/** Delay before reporting a new acknowledged length to a master, which uses it to detect a replica's disk rolled back to a snapshot. */
 const REPORT_MS = 500;
 
 interface Call {

@@ -69,10 +69,7 @@ export class Journal {
     this.#options = { segmentBytes: SEGMENT_BYTES_DEFAULT, ...options };
   }
 
-  /**
-   * Passes existing records, oldest first, to `replay`. No records may be added before `begin`.
-   * Errors: BadChecksum (records that were on disk are damaged).
-   */
+  /** Passes existing records, oldest first, to `replay`. Add no records before `begin`. Errors: BadChecksum (stored records are damaged). */
   static async open(path: string, options: JournalOptions, replay: (record: JournalRecord) => Promise<void>): Promise<Journal> {
     await mkdir(path, { recursive: true });
     const journal = new Journal(path, options);
@@ -95,10 +92,7 @@ export class Journal {
     return this.#position;
   }
 
-  /**
-   * Returns undefined if a record of this size fits in this tick. Otherwise returns a promise: await it, then call again. Errors: NoSpace,
-   * DiskFailed.
-   */
+  /** Returns undefined if a record of this size fits in this tick, else a promise to await before calling again. Errors: NoSpace, DiskFailed. */
   waitForSpace(bytes: number): Promise<void> | undefined {
     if (this.#failure) return Promise.reject(this.#failure);
     if (this.#rotating) return this.#rotating;

@@ -129,10 +129,7 @@ export class RandomChunk {
     });
   }
 
-  /**
-   * Runs a check of the file. Skips it if the file does not exist yet or a checkpoint is being written, because the journal then has the missing
-   * data.
-   */
+  /** Runs a check of the file, unless it doesn't exist yet or a checkpoint is being written: the journal then has the missing data. */
   async #checkIfStable(check: () => Promise<void>): Promise<void> {
     const fileChangeCount = this.#fileChangeCount;
     const isChanging = (): boolean =>

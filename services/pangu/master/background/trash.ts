@@ -1,7 +1,4 @@
-/**
- * Permanently deletes files that have been in the trash for the retention time. Every master runs this loop; each directory of the trash is
- * deleted once.
- */
+/** Permanently deletes files whose retention time in the trash is over. Every master runs this loop; each trash directory is deleted once. */
 import { systemClock } from '../../../base/clock.ts';
 import { isDatabaseUnavailable } from '../../../base/database.ts';
 import { type Loop, startLoop } from '../../../base/loop.ts';

@@ -56,10 +56,7 @@ export async function findAllocation(context: MasterContext, file: string, index
   return found && { chunk: found.chunk, index, replicas: found.nodes.map((node) => toReplica(context, node)) };
 }
 
-/**
- * Returns a file's chunks in order, up to the length that readers may see; with their distance from the node `near`, if it belongs to this
- * cluster.
- */
+/** Returns a file's chunks in order, up to the length visible to readers, with their distance from node `near` if it is in this cluster. */
 export async function locateChunks(context: MasterContext, file: string, near?: string): Promise<LocatedChunk[]> {
   const [found] = await rows<{ chunks: FoundChunk[] }>(context.db, sql`select ${chunksOf(sql`${file}::text`)} as chunks`);
   return toLocatedChunks(context, found!.chunks, near);
@@ -74,10 +71,7 @@ export interface FoundChunk {
   nodes: string[];
 }
 
-/**
- * An SQL expression for a file's chunks in order, up to the length that readers may see: an array of `FoundChunk`s, for statements that find the
- * file themselves.
- */
+/** SQL for a file's chunks in order, up to the length visible to readers: a `FoundChunk` array, for statements that find the file themselves. */
 export function chunksOf(file: SQL): SQL {
   return sql`(
     select coalesce(json_agg(json_build_object(

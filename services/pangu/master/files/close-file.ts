@@ -6,10 +6,7 @@ import { discardChunks, discardReplicas } from '../chunks/chunks.ts';
 import type { Request } from '../context.ts';
 import { INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
 
-/**
- * Records the reported state of an open file's chunks. A chunk can only grow until it is sealed. Errors: EINVAL, EIO (a chunk has no replica
- * left).
- */
+/** Records the reported state of an open file's chunks. A chunk can only grow until sealed. Errors: EINVAL, EIO (a chunk has no replica). */
 export async function recordChunks(tx: Queryable, inode: Inode, chunks: Request<'commit'>['chunks']): Promise<void> {
   if (chunks.some((chunk) => chunk.length > inode.chunkBytes))
     throw new PanguError('EINVAL', `a chunk is longer than ${inode.chunkBytes} bytes`);

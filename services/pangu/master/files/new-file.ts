@@ -19,10 +19,7 @@ export function newFile(request: Request, at: { parent: string; name: string; ch
   return { id: file, ...at, ...location, replicas, minReplicas, writer, ...placed };
 }
 
-/**
- * Inserts files, chunks and replicas in one statement, in a fixed order, so that two masters cannot deadlock. @returns the ids of the created
- * files
- */
+/** Inserts files, chunks and replicas in one statement, in a fixed order so that two masters cannot deadlock. @returns the new files' ids */
 export async function insertFiles(db: Database, files: readonly NewFile[], onConflict: SQL): Promise<ReadonlySet<string>> {
   const made = await rows<{ id: string }>(
     db,

@@ -57,10 +57,7 @@ export function toLogChunkLocation(
   return { chunk: id, index, offset, primary, replicas, ...(lengthMax === null ? {} : { lengthMax }) };
 }
 
-/**
- * Adds the next chunk of a log, with space for `bytes`. Call it in a transaction that has locked the file's row. Errors: EDQUOT, and nothing has
- * changed.
- */
+/** Adds a log's next chunk, with space for `bytes`. Call it in a transaction that has locked the file's row. Errors: EDQUOT (no change). */
 export async function addLogChunk(tx: Queryable, file: Inode, placed: PlacedChunk, bytes: number): Promise<OpenLogChunk['chunk']> {
   const primary = placed.nodes[0]!;
   const reserved = await reserveQuotaBytes(tx, file, { wanted: file.size + bytes, lengthMax: file.size + file.chunkBytes });

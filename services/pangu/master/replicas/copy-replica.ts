@@ -169,10 +169,7 @@ async function dropIfEnough(context: MasterContext, { id, state, length, wanted,
   });
 }
 
-/**
- * Prefers the replica that will be removed, because its server has little else to do. For an open chunk, only that one is certain to be long
- * enough.
- */
+/** Prefers the replica to be removed, because its server has little else to do. For an open chunk, only that one is surely long enough. */
 function sourcesOf({ chunkServers }: MasterContext, { nodes, state }: Chunk, first: string | undefined): ChunkServerInfo[] {
   const order = state === 'open' ? [first!] : [...nodes].sort((a, b) => Number(b === first) - Number(a === first));
   return order.flatMap((node) => chunkServers.get(node) ?? []);
