@@ -183,12 +183,8 @@ async function planSideInputs(
   for (const [name, { format, table: options }] of Object.entries(task.sideInputs)) {
     const files = found[name]!.map((file) => ({ ...file, whole: true }));
     const table = await readTable(services, task, files, format, options);
-    const splits = {
-      ...planSplits(files, 1).splits,
-      ...versionsOf(files),
-      decompress: formatTraits(format).text,
-      ...(table ? { table } : {}),
-    };
+    const decompress = formatTraits(format).text;
+    const splits = { ...planSplits(files, 1).splits, ...versionsOf(files), decompress, ...(table ? { table } : {}) };
     planned[name] = { kind: 'files', format, splits: await storeSplitsIfLarge(services.pangu, directory, splits) };
   }
   return planned;

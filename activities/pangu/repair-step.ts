@@ -30,13 +30,8 @@ export function createRepairStep({ panguMaster }: PanguServices) {
           copied = step.total.replicas - before;
         }
         const { chunks, bytes } = await panguMaster.lacking({ limit: 1 });
-        return {
-          ...step.total,
-          replicasLeft: chunks,
-          bytesLeft: bytes,
-          done: chunks === 0,
-          waiting: chunks === 0 ? '' : describeWaiting(waiting),
-        };
+        const done = chunks === 0;
+        return { ...step.total, replicasLeft: chunks, bytesLeft: bytes, done, waiting: done ? '' : describeWaiting(waiting) };
       });
     } finally {
       clearInterval(renewalTimer);

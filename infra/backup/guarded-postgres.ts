@@ -6,10 +6,6 @@ export function startGuardedPostgres(
   home: PostgresHome,
   { port, settings, logFile }: { port: number; settings?: Readonly<Record<string, string>>; logFile: string },
 ): Promise<GuardedProcess> {
-  return startGuarded(postgresCommand(home, port, settings), {
-    logFile,
-    stopSignal: 'INT',
-    env: postgresEnvironment(),
-    ...home.programs.runAs,
-  });
+  const command = postgresCommand(home, port, settings);
+  return startGuarded(command, { logFile, stopSignal: 'INT', env: postgresEnvironment(), ...home.programs.runAs });
 }

@@ -19,13 +19,7 @@ import { pauseWorkflows } from './pause-workflows.ts';
 /** Workflow types that keep running: they change no user data and have no external effects. A paused repair would also block the next one. */
 const CONTINUED: readonly string[] = [...Object.values(PANGU_WORKFLOWS), OSS_WORKFLOWS.compact, OTS_WORKFLOWS.addIndex];
 /** Workflow types that concern the original's state or its backups. The copy starts its own when it needs them. */
-const TERMINATED: readonly string[] = [
-  BACKUP_WORKFLOW,
-  MAINTENANCE_WORKFLOW,
-  REMEDY_WORKFLOW_TYPE,
-  OSS_WORKFLOWS.lifecycle,
-  OTS_WORKFLOWS.expire,
-];
+const TERMINATED: string[] = [BACKUP_WORKFLOW, MAINTENANCE_WORKFLOW, REMEDY_WORKFLOW_TYPE, OSS_WORKFLOWS.lifecycle, OTS_WORKFLOWS.expire];
 
 /** Type of the marker workflow of `untilListsAreCurrent`. No worker implements it. */
 const MARKER = 'restoreMarker';

@@ -88,13 +88,8 @@ export function groupViewOf(answers: readonly ServerAnswer[]): GroupView {
     if (servers.some((server) => server.id === id)) continue;
     const matchIndex = leader?.progress.find((each) => each.id === id)?.matchIndex;
     const problem = answers.find((answer) => answer.address === address)?.problem;
-    servers.push({
-      id,
-      address,
-      state: 'silent',
-      lag: leader && matchIndex !== undefined ? leader.lastIndex - matchIndex : undefined,
-      problem,
-    });
+    const lag = leader && matchIndex !== undefined ? leader.lastIndex - matchIndex : undefined;
+    servers.push({ id, address, state: 'silent', lag, problem });
   }
   // Without any answer the members are unknown, so list the addresses.
   if (!best) for (const { address, problem } of answers) servers.push({ id: address, address, state: 'silent', problem: problem ?? '' });

@@ -80,16 +80,7 @@ export async function takeBaseBackup(options: BaseBackupOptions): Promise<BaseMa
 }
 
 /** Contents of these directories belong to the running server or are created at its next start. The directories themselves must exist. */
-const COPIED_EMPTY = new Set([
-  'pg_wal',
-  'pg_replslot',
-  'pg_dynshmem',
-  'pg_notify',
-  'pg_serial',
-  'pg_snapshots',
-  'pg_stat_tmp',
-  'pg_subtrans',
-]);
+const COPIED_EMPTY = ['pg_wal', 'pg_replslot', 'pg_dynshmem', 'pg_notify', 'pg_serial', 'pg_snapshots', 'pg_stat_tmp', 'pg_subtrans'];
 const EXCLUDED = new Set([
   'postmaster.pid',
   'postmaster.opts',
@@ -128,9 +119,9 @@ async function* walk(dataDir: string, parent: string): AsyncGenerator<{ path: st
         'NotPossible',
         `the database has a tablespace outside of its directory (pg_tblspc/${entry.name}), which the archive does not copy`,
       );
-    const isDirectory = entry.isDirectory() || COPIED_EMPTY.has(path);
+    const isDirectory = entry.isDirectory() || COPIED_EMPTY.includes(path);
     yield { path, isDirectory };
-    if (isDirectory && !COPIED_EMPTY.has(path)) yield* walk(dataDir, path);
+    if (isDirectory && !COPIED_EMPTY.includes(path)) yield* walk(dataDir, path);
   }
 }
 

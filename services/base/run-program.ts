@@ -28,13 +28,8 @@ export function runProgram(command: string, args: readonly string[], options: Ru
   const { timeoutMs, env, ...rest } = options;
   return new Promise((resolve, reject) => {
     if (stopped) return reject(new Error(`${command} was not started, because this process is stopping`));
-    const settings = {
-      timeout: timeoutMs,
-      killSignal: 'SIGKILL' as const,
-      maxBuffer: 16 * 1_048_576,
-      env: { ...process.env, ...env },
-      ...rest,
-    };
+    const maxBuffer = 16 * 1_048_576;
+    const settings = { timeout: timeoutMs, killSignal: 'SIGKILL' as const, maxBuffer, env: { ...process.env, ...env }, ...rest };
     const child = execFile(command, [...args], settings, (error, stdout, stderr) => {
       running.delete(child);
       if (error) reject(new Error(reasonOf(error, command, timeoutMs, stderr || stdout), { cause: error }));

@@ -120,17 +120,8 @@ class Client implements KuafuClient {
   #closed = false;
 
   constructor(options: KuafuClientOptions) {
-    const {
-      resolver,
-      identity,
-      clock = systemClock,
-      random = systemRandom,
-      log = silentLogger,
-      transports,
-      tls,
-      proxy,
-      silenceMs,
-    } = options;
+    const { resolver, identity, transports, tls, proxy, silenceMs } = options;
+    const { clock = systemClock, random = systemRandom, log = silentLogger } = options;
     this.#unread = new UnreadAccount(options.unreadBytesMax);
     this.#resolver = resolver;
     this.#identity = identity;

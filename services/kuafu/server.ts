@@ -89,18 +89,8 @@ const RETRY_AFTER_MS = 50;
 
 /** Starts an RPC server for the given services, plus the built-in reflection service. */
 export async function serve(options: ServeOptions): Promise<KuafuServer> {
-  const {
-    address,
-    implementations,
-    guard,
-    cluster,
-    limits = {},
-    log = silentLogger,
-    clock = systemClock,
-    transports,
-    tls,
-    strangers,
-  } = options;
+  const { address, implementations, guard, cluster, transports, tls, strangers } = options;
+  const { limits = {}, log = silentLogger, clock = systemClock } = options;
   if (guard !== 'none' && !cluster) throw new Error('a server with a guard needs a cluster');
   if (implementations.some(({ contract }) => contract.name === REFLECTION_SERVICE))
     throw new Error(`${REFLECTION_SERVICE} is reserved: every server has this service itself`);

@@ -31,15 +31,8 @@ async function remove(removal: Removal): Promise<RolloutResult> {
   const { application } = removal;
   const { workflowId, runId } = workflowInfo();
   const self = { workflowId, runId };
-  const progress: RolloutProgress = {
-    application,
-    version: NO_VERSION,
-    phase: 'planning',
-    wave: 1,
-    waves: 1,
-    nodes: {},
-    startedAtMs: Date.now(),
-  };
+  const startedAtMs = Date.now();
+  const progress: RolloutProgress = { application, version: NO_VERSION, phase: 'planning', wave: 1, waves: 1, nodes: {}, startedAtMs };
   setHandler(progressQuery, () => progress, { description: DESCRIPTIONS.progress });
   const show = (): void =>
     setCurrentDetails([`Removal of **${application}**: ${progress.phase}`, '', '```', ...nodeTable(progress), '```'].join('\n'));

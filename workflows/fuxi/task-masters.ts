@@ -193,19 +193,10 @@ export class TaskMasters {
   }
 
   async #sendEmptyExchange(more: { epoch?: string; ended?: string[] }): Promise<void> {
-    const { workflowId, runId } = workflowInfo();
+    const { workflowId: taskWorkflowId, runId: taskRunId } = workflowInfo();
     const { user, quotaGroup, priority } = this.#run.job;
     const nothing = { grantSeen: 0, resources: { cpu: 1, memoryMiB: 1 }, want: 0, holding: [], avoid: [], prefer: {} };
-    const request = {
-      taskWorkflowId: workflowId,
-      taskRunId: runId,
-      sequence: ++this.#exchanges,
-      user,
-      quotaGroup,
-      priority,
-      ...nothing,
-      ...more,
-    };
+    const request = { taskWorkflowId, taskRunId, sequence: ++this.#exchanges, user, quotaGroup, priority, ...nothing, ...more };
     await runStep(true, EXCHANGE_OPTIONS, (steps) => steps.exchange.executeWithOptions({ summary: 'no more containers held' }, [request]), {
       turns: this.#run.turns,
     });

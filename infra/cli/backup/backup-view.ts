@@ -28,15 +28,9 @@ export function backupsTable(backups: readonly (Manifest | { set: string; unfini
     const { set } = manifest;
     if ('unfinished' in manifest) return [set, '', '', '', '', 'running or interrupted'];
     const { files } = manifest.parts;
-    const tookMs = Date.parse(manifest.endedAt) - Date.parse(manifest.begunAt);
-    return [
-      set,
-      formatTime(Date.parse(manifest.endedAt)),
-      formatMs(tookMs),
-      formatBytes(ownBytes(manifest)),
-      chunksOf(manifest),
-      stateOf(files),
-    ];
+    const endedAtMs = Date.parse(manifest.endedAt);
+    const tookMs = endedAtMs - Date.parse(manifest.begunAt);
+    return [set, formatTime(endedAtMs), formatMs(tookMs), formatBytes(ownBytes(manifest)), chunksOf(manifest), stateOf(files)];
   });
   return renderTable(COLUMNS, rows);
 }

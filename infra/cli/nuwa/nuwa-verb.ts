@@ -43,11 +43,8 @@ export async function groupOf({ dir, nuwa }: NuwaOptions): Promise<Group> {
         ? new Error(`${messageOf(error)}, or give the servers of a group with --nuwa`, { cause: error })
         : error;
     });
-    return {
-      cluster: known.name,
-      addresses: known.nuwa.kuafu.map((address) => asAddress(address)),
-      identity: await commandIdentity(known),
-    };
+    const addresses = known.nuwa.kuafu.map((address) => asAddress(address));
+    return { cluster: known.name, addresses, identity: await commandIdentity(known) };
   }
   const given = nuwa.split(',').filter((part) => part.trim() !== '');
   const wrong = given.find((part) => !/^((tcp|tls):\/\/)?[^/\s]+:\d{1,5}$/.test(part.trim()));

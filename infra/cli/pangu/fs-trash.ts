@@ -82,13 +82,7 @@ interface TrashEntry {
 }
 
 function trashTable(found: readonly TrashEntry[]): string {
-  const rows = found.map(({ user, sinceMs, files, bytes, path }) => [
-    user,
-    formatTime(sinceMs),
-    formatCount(files),
-    formatBytes(bytes),
-    path,
-  ]);
+  const rows = found.map((each) => [each.user, formatTime(each.sinceMs), formatCount(each.files), formatBytes(each.bytes), each.path]);
   return renderTable(['removed by', 'since', right('files'), right('bytes'), 'path'], rows);
 }
 

@@ -94,13 +94,8 @@ export function statusText({ name, state, address, readAddress, work, problems, 
     const standby = primary?.standbys?.find((each) => each.node === node);
     const { version = '', connections, disk } = instance;
     const use = [connections ? `${connections.open} of ${connections.max}` : '', disk ? formatBytes(disk.usedBytes) : ''];
-    return [
-      node,
-      standby?.isSynchronous ? 'synchronous standby' : instance.state,
-      version,
-      standby ? formatBytes(standby.lagBytes) : '',
-      ...use,
-    ];
+    const lag = standby ? formatBytes(standby.lagBytes) : '';
+    return [node, standby?.isSynchronous ? 'synchronous standby' : instance.state, version, lag, ...use];
   });
   const parameters = Object.entries(record.parameters).map(([parameter, value]) => `${parameter}=${value}`);
   const inventory = primary?.build?.inventory;

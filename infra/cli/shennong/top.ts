@@ -48,12 +48,8 @@ async function top(
       instancesOf(member),
       downNodes(member),
     ]);
-    const load = {
-      nodes,
-      jobs,
-      services: servicesOf(before.instances, now.instances, atMs - before.atMs),
-      silent: [...now.silent, ...down],
-    };
+    const services = servicesOf(before.instances, now.instances, atMs - before.atMs);
+    const load = { nodes, jobs, services, silent: [...now.silent, ...down] };
     if (json) printJson(load);
     else print((repeats ? CLEAR : '') + page(load));
     if (!repeats) return;

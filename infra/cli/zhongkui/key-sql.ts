@@ -43,11 +43,7 @@ async function create(name: string, texts: string[], { dir }: VerbOptions) {
     }));
     const capabilities = given.length > 0 ? given : all;
     const { accessKeyId: user, secretAccessKey: password } = await ossOf(member).createKey({ name, capabilities });
-    return {
-      user,
-      password,
-      url: `postgresql://${user}@${sql?.address ?? 'HOST:PORT'}/feitian`,
-      rights: capabilities.map(formatCapability),
-    };
+    const url = `postgresql://${user}@${sql?.address ?? 'HOST:PORT'}/feitian`;
+    return { user, password, url, rights: capabilities.map(formatCapability) };
   });
 }

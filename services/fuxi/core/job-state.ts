@@ -81,14 +81,8 @@ export class JobState {
     for (const name of this.#job.order) {
       const { resources } = this.#job.tasks[name]!;
       const { instances, inputBytes, inputFiles } = planned.tasks[name]!;
-      tasks[name] = {
-        instances,
-        after: this.after(name),
-        inputBytes,
-        inputFiles,
-        program: describeProgram(this.#job.tasks[name]!),
-        resources,
-      };
+      const program = describeProgram(this.#job.tasks[name]!);
+      tasks[name] = { instances, after: this.after(name), inputBytes, inputFiles, program, resources };
       this.#reports.set(name, new Map([[-1, noProgress(instances, inputBytes)]]));
     }
     this.plan = { tasks, order: this.#job.order, outputs: this.#outputs() };

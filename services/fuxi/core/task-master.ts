@@ -313,14 +313,8 @@ export class TaskMaster {
       return { instance: instance.index, attempt: instance.lastAttempt, backup };
     });
     held.batch = id;
-    this.#batches.set(id, {
-      id,
-      container: held.container,
-      attempts,
-      open: [...attempts],
-      openSinceMs: nowMs,
-      alone: attempts.length === 1,
-    });
+    const alone = attempts.length === 1;
+    this.#batches.set(id, { id, container: held.container, attempts, open: [...attempts], openSinceMs: nowMs, alone });
     return { id, container: held.container, attempts };
   }
 

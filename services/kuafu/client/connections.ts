@@ -123,15 +123,7 @@ export class Connections {
         if (endpoint.connection === connection && connection.open && this.#shouldBypassProxy(address, connection))
           this.#bypassProxy(address, endpoint, connection).catch(() => {});
       };
-      const connection: ClientConnection = new ClientConnection({
-        channel,
-        unsent: this.#unsent,
-        alarm,
-        nowMs,
-        onClosed,
-        onSilent,
-        silenceMs,
-      });
+      const connection = new ClientConnection({ channel, unsent: this.#unsent, alarm, nowMs, onClosed, onSilent, silenceMs });
       this.#live.add(connection);
       totals.clientConnections++;
       giveUp.signal.addEventListener('abort', () => connection.close(messageOf(giveUp.signal.reason)));

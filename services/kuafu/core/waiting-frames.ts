@@ -20,13 +20,7 @@ interface Entry<F> {
 }
 
 /** Frame kinds whose order within a call matters. Other kinds never wait, nor do frames without a call (`identify`'s id is no call id). */
-const ORDERED: ReadonlySet<FrameKind> = new Set([
-  FRAME_KINDS.request,
-  FRAME_KINDS.reply,
-  FRAME_KINDS.error,
-  FRAME_KINDS.data,
-  FRAME_KINDS.end,
-]);
+const ORDERED = new Set<FrameKind>([FRAME_KINDS.request, FRAME_KINDS.reply, FRAME_KINDS.error, FRAME_KINDS.data, FRAME_KINDS.end]);
 
 export function keepsOrder(kind: FrameKind): boolean {
   return ORDERED.has(kind);

@@ -70,13 +70,8 @@ export class Admission {
    */
   refusedByHandler(what: string, caller: Caller, error: KuafuError): void {
     const { operation = '', resource = NO_RESOURCE } = error.details;
-    this.guard.refused(
-      caller,
-      what,
-      String(operation),
-      String(resource),
-      error.cause instanceof Error ? error.cause.message : error.reason,
-    );
+    const reason = error.cause instanceof Error ? error.cause.message : error.reason;
+    this.guard.refused(caller, what, String(operation), String(resource), reason);
   }
 
   /** Audits an unauthenticated request that was too large to be kept. */

@@ -50,14 +50,8 @@ export function splitPlan(plan: string, query: PlannedQuery): SplitQuery {
       const table = query.tableOf(scan);
       return table && { ...table, alias: `t${query.tables.indexOf(table.name) + 1}` };
     };
-    const result = splitOperator(root, {
-      needed: neededColumns(root),
-      partitions: query.partitions,
-      stages,
-      tableOf,
-      notes,
-      ctes: new Map(),
-    });
+    const needed = neededColumns(root);
+    const result = splitOperator(root, { needed, partitions: query.partitions, stages, tableOf, notes, ctes: new Map() });
     const last = lastStage(query.hasOneEnd && result.spread.kind !== 'whole' ? stages.broadcast(result) : result, query, stages);
     return { stages: mergeStages([...stages.drafts, last]).map(stageOf), notes: [...notes] };
   } catch (error) {

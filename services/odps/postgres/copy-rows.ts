@@ -6,15 +6,7 @@ import { writeMessage } from './server-messages.ts';
 
 /** Signature of the binary format. Eight zero bytes follow: no flags and no header extension. */
 const SIGNATURE = Buffer.from('PGCOPY\n\xff\r\n\0', 'latin1');
-const ESCAPES: Readonly<Record<string, string>> = {
-  '\\': '\\\\',
-  '\n': '\\n',
-  '\r': '\\r',
-  '\t': '\\t',
-  '\b': '\\b',
-  '\f': '\\f',
-  '\v': '\\v',
-};
+const ESCAPES: Record<string, string> = { '\\': '\\\\', '\n': '\\n', '\r': '\\r', '\t': '\\t', '\b': '\\b', '\f': '\\f', '\v': '\\v' };
 
 /** Writes the rows of `copy … to stdout` to a Postgres client, as text, CSV or binary. */
 export interface CopyWriter {

@@ -80,13 +80,8 @@ export function createStageRunner({ cluster, pangu, workflows, identity }: Stage
     query.notes.push(...notes);
     const { user, quotaGroup, priority, memoryMiB, destination, format, overwrite } = wanted;
     const result = { filePattern: destination, format, overwrite };
-    const job = {
-      name: 'query',
-      user,
-      quotaGroup,
-      priority,
-      ...queryTasks(plan, `pangu://${cluster}${path}`, result, { cpu: 1, memoryMiB }),
-    };
+    const resources = { cpu: 1, memoryMiB };
+    const job = { name: 'query', user, quotaGroup, priority, ...queryTasks(plan, `pangu://${cluster}${path}`, result, resources) };
     const signed = identity ? signedJob(identity, job, { cluster, workflowId: stagesId(id) }) : job;
     return { planned: { job: signed as PlannedQuery['job'], notes: notesOf(query) }, columns };
   };
@@ -101,12 +96,8 @@ export function createStageRunner({ cluster, pangu, workflows, identity }: Stage
     const id = newId('query');
     const directory = newDirectory();
     const result = `${directory}/result`;
-    const document = queryDocumentSchema.parse({
-      sql: text,
-      user,
-      quotaGroup: query.quotaGroup,
-      destination: `pangu://${cluster}${result}`,
-    });
+    const destination = `pangu://${cluster}${result}`;
+    const document = queryDocumentSchema.parse({ sql: text, user, quotaGroup: query.quotaGroup, destination });
     try {
       const sql = await inlineParameters(connection, query.sql, query.parameters, values);
       const { planned, columns } = await planJob({ ...query, sql }, document, { id, directory, partitions, isReadHere: true });

@@ -10,15 +10,8 @@ export const putObject: Operation<ObjectCall> = async (call) => {
   const { body } = request;
   body.calculate('CRC64NVME');
   const content = await store.writeBytes(body);
-  const { checksum } = body;
-  const version = await store.putObject({
-    bucket: bucket.name,
-    key,
-    content,
-    etag: body.md5,
-    details: { ...details, checksum },
-    condition,
-  });
+  const { checksum, md5: etag } = body;
+  const version = await store.putObject({ bucket: bucket.name, key, content, etag, details: { ...details, checksum }, condition });
   return {
     headers: {
       etag: `"${version.etag}"`,

@@ -103,13 +103,8 @@ async function readPage(
   const seen: ScannedItem[] = [];
   let [bytes, wholeBytes] = [0, 0];
   for (let range: Range | undefined = source.range; range; ) {
-    const { found, rest } = await readRange(store.db, {
-      tableId: table.id,
-      indexId: index?.id,
-      range,
-      isForward,
-      limit: limit - seen.length,
-    });
+    const remaining = limit - seen.length;
+    const { found, rest } = await readRange(store.db, { tableId: table.id, indexId: index?.id, range, isForward, limit: remaining });
     for (const { item, bytes: wholeSize } of found) {
       const shown = index ? projectToIndex(index, table, item)! : item;
       const projectedSize = shown === item ? wholeSize : itemBytes(shown);

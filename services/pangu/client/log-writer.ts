@@ -141,21 +141,13 @@ export class LogWriter implements PanguLog {
     const others = present.filter((replica) => replica !== first);
     const origin = chunk === this.#begunChunk ? undefined : this.#originOfChunk();
     try {
-      const { offset } = await this.#context.chunkServerAt(first.address).appendRecords(
-        {
-          node: primary,
-          chunk,
-          capacityBytes: chunkBytes,
-          writer: this.#writer,
-          sequence,
-          crc: crc(bytes),
-          others,
-          lengthMax,
-          ticket,
-          origin,
-        },
-        { attachment: bytes, timeoutMs: APPEND_TIMEOUT_MS },
-      );
+      const writer = this.#writer;
+      const { offset } = await this.#context
+        .chunkServerAt(first.address)
+        .appendRecords(
+          { node: primary, chunk, capacityBytes: chunkBytes, writer, sequence, crc: crc(bytes), others, lengthMax, ticket, origin },
+          { attachment: bytes, timeoutMs: APPEND_TIMEOUT_MS },
+        );
       this.#begunChunk = chunk;
       return base + offset;
     } catch (error) {

@@ -17,19 +17,9 @@ export const replacesSource = (name: string, source: Pick<Database, 'name'>): bo
 /** `version`: the backup's major version, which may be older than the source's current one. */
 export function restoredDraft({ from: _, to, ...given }: Restore, source: Database, version: number): Draft {
   const { id, name, backups, instances, cpu, memoryMiB, diskBytes, pool, keepMs, parameters } = source;
-  const draft = emptyDraft({
-    instances,
-    cpu,
-    memoryMiB,
-    diskBytes,
-    pool,
-    keepMs,
-    parameters,
-    version,
-    ...(backups ? { backups } : {}),
-    ...given,
-  });
-  const origin = { id, name, ...(backups ? { backups } : {}), moment: pointInTimeOf(to) };
+  const withBackups = backups ? { backups } : {};
+  const draft = emptyDraft({ instances, cpu, memoryMiB, diskBytes, pool, keepMs, parameters, version, ...withBackups, ...given });
+  const origin = { id, name, ...withBackups, moment: pointInTimeOf(to) };
   if (replacesSource(draft.name, source))
     return { ...draft, origin, users: source.users, revision: source.revision + 1, port: given.port ?? source.port };
   if (Object.hasOwn(source.users, draft.name)) throw new RdsError('NotPossible', `${name} has a user ${draft.name}; choose another name`);

@@ -80,13 +80,8 @@ export async function startPatroni(context: KeeperContext, database: Database, b
       const { status, answer } = await call('GET', '/primary');
       const { state, pending_restart } = JSON.parse(answer) as { state: string; pending_restart?: boolean };
       const problem = state.includes('failed') ? { problem: child.failure(`Postgres: ${state}`).reason } : {};
-      return {
-        isLeader: status === 200,
-        successor,
-        isCopying: state === 'creating replica',
-        needsRestart: pending_restart === true,
-        ...problem,
-      };
+      const needsRestart = pending_restart === true;
+      return { isLeader: status === 200, successor, isCopying: state === 'creating replica', needsRestart, ...problem };
     },
     async apply(now, isPrimary) {
       const next = JSON.stringify(patroniFile(now, instance));

@@ -111,13 +111,8 @@ export class RunningInstance {
   get status(): Omit<DatabaseInstance, 'node'> {
     const { sample, backups, guard } = this;
     const problem = this.#watchdog.problem ?? guard.problem ?? this.#problem;
-    const known = {
-      revision: this.#applied.revision,
-      version: this.#options.build.version,
-      build: guard.record,
-      disk: this.#disk.now,
-      problem,
-    };
+    const { version } = this.#options.build;
+    const known = { revision: this.#applied.revision, version, build: guard.record, disk: this.#disk.now, problem };
     if (!sample || (!sample.isStandby && !this.#isPrimary))
       return { ...known, state: this.#engineStatus.isCopying ? 'copying' : 'starting' };
     const { connections, lostSlots } = sample;

@@ -56,12 +56,8 @@ export async function upgradeData(upgrade: Upgrade): Promise<void> {
     return { tables: await tablesOf(socket), subscriptions: await readSubscriptionStates(socket), text: await readTextRules(socket) };
   });
   await writePrivateSettings(oldFiles(upgrade), { ...settings, ...DURING_UPGRADE });
-  await runUpgrade(upgrade, [
-    '--old-options',
-    '-c max_logical_replication_workers=0',
-    '--new-options',
-    '-c max_logical_replication_workers=0',
-  ]);
+  const noWorkers = '-c max_logical_replication_workers=0';
+  await runUpgrade(upgrade, ['--old-options', noWorkers, '--new-options', noWorkers]);
   const rebuilt = await withPrivatePostgres(newFiles(upgrade), { ...settings, archive_mode: 'off' }, async (socket) => {
     const after = new Set(await tablesOf(socket));
     const other = before.tables.find((table) => !after.has(table));
@@ -100,18 +96,8 @@ async function runUpgrade(upgrade: Upgrade, options: readonly string[]): Promise
   await runInitdb(newDirectory, to.version);
   await writePrivateSettings(newDirectory, { ...settings, ...DURING_UPGRADE, archive_mode: 'off' });
   await writeSystemSettings(home, newDirectory.directory, (await readSystemSettings(home, from.version)).filter(isTransferable));
-  const paths = [
-    '-b',
-    from.bin,
-    '-B',
-    to.bin,
-    '-d',
-    home.at(from.version),
-    '-D',
-    home.at(newDirectory.directory),
-    '--socketdir',
-    home.sockets,
-  ];
+  const newData = home.at(newDirectory.directory);
+  const paths = ['-b', from.bin, '-B', to.bin, '-d', home.at(from.version), '-D', newData, '--socketdir', home.sockets];
   try {
     await runTool(upgrade, [`${to.bin}/pg_upgrade`, ...paths, '--username', ADMIN, ...options], signal);
   } catch (cause) {

@@ -163,15 +163,8 @@ export class Services {
     let service = roles.get(role);
     if (!service) {
       const shares = this.#shares.get(application);
-      service = {
-        application,
-        role,
-        instances: new Set(),
-        split: shares && new TrafficSplit(shares),
-        isScaled: false,
-        requests: 0,
-        open: 0,
-      };
+      const split = shares && new TrafficSplit(shares);
+      service = { application, role, instances: new Set(), split, isScaled: false, requests: 0, open: 0 };
       roles.set(role, service);
     }
     return service;

@@ -9,14 +9,8 @@ export function createHolders({ pool }: FuxiMaster) {
     >();
     for (const { taskWorkflowId: workflowId, group, want, containers, resources } of pool.requesters.values()) {
       if (want + containers.size === 0) continue;
-      const job = jobs.get(workflowId) ?? {
-        workflowId,
-        group: group.name.replace(/\/$/, ''),
-        containers: 0,
-        wanted: 0,
-        cpu: 0,
-        memoryMiB: 0,
-      };
+      const groupName = group.name.replace(/\/$/, '');
+      const job = jobs.get(workflowId) ?? { workflowId, group: groupName, containers: 0, wanted: 0, cpu: 0, memoryMiB: 0 };
       jobs.set(workflowId, job);
       job.containers += containers.size;
       job.wanted += want;

@@ -43,12 +43,8 @@ export async function randomClonePrepare(
   });
   try {
     faultPoint('clone.inserted');
-    const lacking = await cloneReplicas(context, {
-      path,
-      chunks,
-      minReplicas: source.minReplicas,
-      progressed: () => renewClone(db, clone),
-    });
+    const progressed = () => renewClone(db, clone);
+    const lacking = await cloneReplicas(context, { path, chunks, minReplicas: source.minReplicas, progressed });
     faultPoint('clone.made');
     await inTransaction(db, async (tx) => {
       const now = await readSource(tx, file, path);
