@@ -5,7 +5,10 @@ export type { UserIds };
 
 const USER = 'postgres';
 
-/** The user for Postgres: ours (undefined), or `postgres` (created if missing) under root, which Postgres refuses. Errors: NoPostgres. */
+/**
+ * The user for Postgres. Usually ours (undefined). Postgres refuses to run as root, so root uses the user `postgres`, which is created if
+ * missing. Errors: NoPostgres.
+ */
 export async function postgresUser(): Promise<UserIds | undefined> {
   if (process.getuid!() !== 0) return undefined;
   return (await lookUp()) ?? (await create());

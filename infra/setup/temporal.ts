@@ -1,4 +1,7 @@
-/** Finds Temporal, in order: at TEMPORAL_ADDRESS, on PATH, in the cache, or by the first download that works (only this needs a network). */
+/**
+ * Finds Temporal, in this order: the server at TEMPORAL_ADDRESS, `temporal` on PATH, the cache, and then the first download that works. Only the
+ * download needs a network.
+ */
 import { join } from 'node:path';
 import { runProgram } from '../../services/base/run-program.ts';
 import { ClusterError } from '../errors.ts';

@@ -4,7 +4,10 @@ import { z } from 'zod';
 
 export const variable = z.string().regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'must be the name of an environment variable');
 
-/** A role's volumes by name: per-instance directories that survive versions and restarts. `$VOLUME_DATA` is the path of volume `data`. */
+/**
+ * Volumes of a role by name: directories that survive versions and restarts. Each instance has its own. The variable `VOLUME_DATA` has the path of the volume
+ * `data`.
+ */
 export const volumesSchema = z.record(
   z.string().regex(/^[a-z][a-z0-9_]{0,31}$/, 'must be 1 to 32 lower-case letters, digits and "_"'),
   z.strictObject({

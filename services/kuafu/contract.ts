@@ -141,7 +141,10 @@ export interface CallOptions {
    * this is set. @default 10_000
    */
   timeoutMs?: number;
-  /** Time limit for one attempt of an idempotent method, before another instance is called. @default the service's, or all of `timeoutMs` */
+  /**
+   * How long one attempt of an idempotent method may take before another instance is called. @default the service's setting, or all of
+   * `timeoutMs`
+   */
   tryTimeoutMs?: number;
   /**
    * For long polls and similar calls, whose caller has another way to detect a hung server. The first attempt of such a call causes a ping only every

@@ -11,7 +11,10 @@ export interface Challenge {
   readonly nonce: Uint8Array;
   /** The server's cluster, as stated in its hello. */
   readonly cluster: string;
-  /** A secret shared by the two ends of this TLS connection (RFC 9266 tls-exporter), which binds a proof to it. Absent without TLS. */
+  /**
+   * A value that only the two ends of this TLS connection know (RFC 9266 tls-exporter); absent without TLS. So a proof is only valid for this
+   * connection.
+   */
   readonly binding?: Uint8Array;
 }
 

@@ -18,7 +18,10 @@ type Nuwa = Pick<NuwaClient, 'get' | 'create'>;
 /** Returns the cluster's key for secrets, creating it on first use. Only the master needs this. */
 export const ensureSecretKey = (nuwa: Nuwa): Promise<Buffer> => ensureSharedKey(nuwa, SECRET_KEY_PATH);
 
-/** A deployment's plaintext secrets, for its processes' environment. Errors: StartFailed; Nuwa's and the disk's if the node lacks the key. */
+/**
+ * The secrets of a deployment in plain text, for the environment of its processes. Errors: StartFailed; those of Nuwa and of the disk, if the node has no copy
+ * of the key.
+ */
 export async function decryptSecrets(
   { release: { application }, configuration: { secrets } }: Deployment,
   { nuwa, keyFile }: { nuwa: Nuwa; keyFile: string },

@@ -41,7 +41,10 @@ export class Slots {
     this.#inUse = inUse;
   }
 
-  /** Returns an identity's slot, sending its credentials if needed. Errors: Unauthenticated (no credentials), Overloaded (no free slot). */
+  /**
+   * Returns the slot of an identity; sends its credentials if necessary. Throws KuafuError Unauthenticated (it has no credentials), Overloaded
+   * (all slots are in use).
+   */
   slotOf(identity: Identity, nowMs: number): number {
     const sent = this.#sent.get(identity);
     if (sent?.version === identity.version && !isDue(sent, nowMs)) return sent.slot;

@@ -159,7 +159,10 @@ export class LogWriter implements PanguLog {
     }
   }
 
-  /** A chunk's first writer tells the servers its file. No writer knows whether it is first, so each sends this with its first records. */
+  /**
+   * The first writer of a chunk tells its servers to which file it belongs. Since no writer knows whether it is the first, each sends this with
+   * its first records.
+   */
   #originOfChunk() {
     const { file, index, offset } = this.#location;
     return { file, kind: 'log' as const, path: this.path, index, offset, madeAtMs: this.#context.clock.nowMs() };

@@ -102,7 +102,10 @@ export function encodeRecordHead(
   return head;
 }
 
-/** Decodes the record at `position` of a segment; undefined if no valid one of this generation is there. `sumOf`: the table's checksum. */
+/**
+ * Decodes the record at `position` of a segment; returns undefined if there is no valid one of this generation. `sumOf`: computes checksums as in
+ * the table.
+ */
 export function decodeRecord(
   segment: Buffer,
   position: number,

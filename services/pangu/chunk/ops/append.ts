@@ -36,7 +36,10 @@ async function useExisting({ node, store }: ChunkServerContext, chunk: string, w
   });
 }
 
-/** Not cancelled if the caller gives up: a sealed chunk refuses late appends, and an abort signal costs more than a small append itself. */
+/**
+ * Not cancelled if the caller gives up: late appends are refused once the chunk is sealed, and an abort signal would cost more than the rest of a
+ * small append.
+ */
 async function forward(context: ChunkServerContext, request: Request<'append'>, call: CallContext): Promise<void> {
   const [next, ...rest] = request.next;
   if (!next) return;
