@@ -10,10 +10,7 @@ const LIST_LIMIT = 1_000;
 export const CLAIM_MS = 60_000;
 const CLAIM_RENEW_MS = 20_000;
 
-/**
- * One step of re-replicating under-replicated chunks, those with the fewest replicas first. A retry continues with the replicas that are still
- * missing.
- */
+/** One step of re-replicating chunks, those with the fewest replicas first. A retry continues with the replicas still missing. */
 export function createRepairStep({ panguMaster }: PanguServices) {
   return async function repairStep(
     request: Omit<StepRequest, 'bytesPerSecond'> & { holder: string; bytesPerSecond?: number },
@@ -33,13 +30,8 @@ export function createRepairStep({ panguMaster }: PanguServices) {
           copied = step.total.replicas - before;
         }
         const { chunks, bytes } = await panguMaster.lacking({ limit: 1 });
-        return {
-          ...step.total,
-          replicasLeft: chunks,
-          bytesLeft: bytes,
-          done: chunks === 0,
-          waiting: chunks === 0 ? '' : describeWaiting(waiting),
-        };
+        const done = chunks === 0;
+        return { ...step.total, replicasLeft: chunks, bytesLeft: bytes, done, waiting: done ? '' : describeWaiting(waiting) };
       });
     } finally {
       clearInterval(renewalTimer);

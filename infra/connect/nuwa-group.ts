@@ -88,13 +88,8 @@ export function groupViewOf(answers: readonly ServerAnswer[]): GroupView {
     if (servers.some((server) => server.id === id)) continue;
     const matchIndex = leader?.progress.find((each) => each.id === id)?.matchIndex;
     const problem = answers.find((answer) => answer.address === address)?.problem;
-    servers.push({
-      id,
-      address,
-      state: 'silent',
-      lag: leader && matchIndex !== undefined ? leader.lastIndex - matchIndex : undefined,
-      problem,
-    });
+    const lag = leader && matchIndex !== undefined ? leader.lastIndex - matchIndex : undefined;
+    servers.push({ id, address, state: 'silent', lag, problem });
   }
   // Without any answer the members are unknown, so list the addresses.
   if (!best) for (const { address, problem } of answers) servers.push({ id: address, address, state: 'silent', problem: problem ?? '' });
@@ -173,10 +168,7 @@ export type NuwaServerClient = ServiceClient<typeof nuwaService>;
 const LEADER_MS_MAX = 10_000;
 const LEADER_RETRY_MS = 200;
 
-/**
- * Runs `call` on the current leader, and retries while the leader changes. Errors: those of the call; no server answers; NotLeader after ten
- * seconds without a leader.
- */
+/** Runs `call` on the leader, retrying while it changes. Errors: the call's; no server answers; NotLeader after 10 s without a leader. */
 export async function callNuwaLeader<T>(
   kuafu: KuafuClient,
   addresses: readonly string[],

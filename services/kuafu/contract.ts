@@ -185,10 +185,7 @@ export interface CallContext {
   readonly signal: AbortSignal;
   /** How many milliseconds the caller will still wait. */
   remainingMs(): number;
-  /**
-   * The request's attachment; empty if there is none. Valid as long as it is referenced, or until it is returned with `recycleAttachment`
-   * (client.ts).
-   */
+  /** The request's attachment, or empty. Valid while it is referenced, or until it is returned with `recycleAttachment` (client.ts). */
   readonly attachment: Buffer;
   readonly priority: Priority;
   /** W3C traceparent of the caller. Pass it on to calls made on its behalf. */
@@ -274,10 +271,7 @@ export interface KuafuClient {
    * `nuwa://cluster/service/instance`.
    */
   service<S extends ServiceContract>(contract: S, address: string, options?: ServiceOptions): ServiceClient<S>;
-  /**
-   * Returns a client with another identity that shares the connections, for a process that works on behalf of several users. Closing it does
-   * nothing.
-   */
+  /** Returns a client with another identity on the same connections, for a process that acts for several users. Closing it does nothing. */
   as(identity: Identity): KuafuClient;
   close(): Promise<void>;
 }

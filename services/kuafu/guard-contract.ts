@@ -34,10 +34,7 @@ export interface Identity {
 
 /** The server's side of authentication: verifies credentials and audits calls. */
 export interface Guard {
-  /**
-   * Throws FeitianError if the credentials are refused (forged, expired, revoked, wrong holder); with `details.undecided` if this cannot be
-   * determined now.
-   */
+  /** Throws FeitianError for refused credentials (forged, expired, revoked, wrong holder), with `details.undecided` if it can't tell now. */
   admit(credentials: Credentials, challenge: Challenge): Promise<Caller> | Caller;
   /** Called for each refusal, for the audit log; `caller` is NOBODY if none was authenticated. */
   refused(caller: Caller, method: string, operation: string, resource: string, reason: string): void;

@@ -80,10 +80,7 @@ export interface ServeOptions {
   strangers?: boolean;
 }
 
-/**
- * How long a call can continue after its caller's credentials have expired. Each check costs almost nothing, and revocations take longer to
- * spread.
- */
+/** How long a call can continue after its caller's credentials expire. Each check is almost free, and revocations take longer to spread. */
 const CALLERS_CHECK_MS = 10_000;
 /** Interval of log entries that count repeated violations. */
 const REPEATS_FLUSH_MS = 10_000;
@@ -92,18 +89,8 @@ const RETRY_AFTER_MS = 50;
 
 /** Starts an RPC server for the given services, plus the built-in reflection service. */
 export async function serve(options: ServeOptions): Promise<KuafuServer> {
-  const {
-    address,
-    implementations,
-    guard,
-    cluster,
-    limits = {},
-    log = silentLogger,
-    clock = systemClock,
-    transports,
-    tls,
-    strangers,
-  } = options;
+  const { address, implementations, guard, cluster, transports, tls, strangers } = options;
+  const { limits = {}, log = silentLogger, clock = systemClock } = options;
   if (guard !== 'none' && !cluster) throw new Error('a server with a guard needs a cluster');
   if (implementations.some(({ contract }) => contract.name === REFLECTION_SERVICE))
     throw new Error(`${REFLECTION_SERVICE} is reserved: every server has this service itself`);
@@ -181,10 +168,7 @@ export async function serve(options: ServeOptions): Promise<KuafuServer> {
     for (const repeats of [violations, refusals]) repeats.flush();
   };
 
-  return {
-    address: listener.address,
-    close: ({ graceMs = 5_000 } = {}) => (closing ??= close(graceMs)),
-  };
+  return { address: listener.address, close: ({ graceMs = 5_000 } = {}) => (closing ??= close(graceMs)) };
 }
 
 function methodsOf({ contract, handlers }: Implementation): ServedMethods {
