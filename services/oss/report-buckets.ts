@@ -46,7 +46,7 @@ export function reportBuckets({ db, log, registry = processRegistry }: { db: Dat
   };
 }
 
-/** The fraction of the tighter quota that is used; undefined without quotas. A quota of 0 counts as full. */
+/** The used fraction of the bucket's object or byte quota, whichever is fuller; undefined without quotas. A quota of 0 counts as full. */
 export function quotaShare({
   objects,
   objectsMax,

@@ -24,7 +24,7 @@ export const tables = ots.table('tables', {
   definition: text('definition').notNull(),
 });
 
-/** store/keys.ts describes the keys. */
+/** The items of all tables. store/keys.ts describes how `key` is encoded. */
 export const items = ots.table(
   'items',
   { tableId: integer('table_id').notNull(), key: bytes('key').notNull(), item: text('item').notNull(), bytes: integer('bytes').notNull() },

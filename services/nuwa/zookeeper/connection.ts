@@ -46,7 +46,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
   readonly #number = 1 + randomInt(2 ** 31);
   readonly #intake: Intake;
   readonly #requests: RequestQueue;
-  /** Reads of this turn. They share one request to the group. */
+  /** Reads that arrived in this turn of the event loop. They share one request to the group, which confirms that the local state is current. */
   #reads: QueuedRequest[] = [];
   /** Reads that are answered from the local state. */
   #localReads: QueuedRequest[] = [];
@@ -64,7 +64,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
     this.watches = new ConnectionWatches(shared.watches, this);
     this.#requests = new RequestQueue(({ atMs }) => {
       shared.latency.note(performance.now() - atMs);
-      // Set this as soon as the client stops reading, so that no further answers are written.
+      // Mark the queue as stalled as soon as the client stops reading, so that no further answers are written.
       this.#requests.stalled = this.#outbox.stalledAtMs !== undefined;
     });
     this.#outbox = new Outbox(socket, shared.flow, () => {
@@ -106,7 +106,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
     const session = this.#shared.group.state.sessions.get(this.#session);
     if (this.#session !== '' && !session) return this.close('its session expired');
     if (session && session.connection !== this.#number) return this.close('its session moved to another connection');
-    // We are not reading from this client, so it cannot renew its session. Do it for the client.
+    // The socket is paused, so the client's pings do not arrive. Renew its session for it.
     if (this.#intake.paused && stalledAtMs === undefined && session) this.#shared.group.touch(this.#session);
   }
 
@@ -126,8 +126,6 @@ export class Connection implements WatchingConnection, SlicedWorker {
     const linger = setTimeout(() => this.#socket.destroy(), 1_000).unref();
     this.#socket.once('close', () => clearTimeout(linger));
   }
-
-  // ---- packets ----
 
   #receive(chunk: Buffer): void {
     if (this.#state === 'closed') return;
@@ -175,7 +173,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
     }
   }
 
-  /** Errors only close this connection, because this may run inside the group's own turn. */
+  /** Errors only close this connection. They must not propagate, because the caller may be the Raft group's own processing loop. */
   #handleFailure(error: unknown): void {
     if (error instanceof MalformedPacket || error instanceof WatchesFull) return this.close(error.message);
     this.#shared.log.error({ err: error, peer: this.peer }, 'nuwa.zookeeper.request-failed');
@@ -201,8 +199,6 @@ export class Connection implements WatchingConnection, SlicedWorker {
     const op = reader.int();
     this.#handleRequest(xid, op, reader);
   }
-
-  // ---- sessions ----
 
   #handleConnect(reader: Reader): void {
     const request = readConnect(reader);
@@ -253,8 +249,6 @@ export class Connection implements WatchingConnection, SlicedWorker {
     this.#shared.opened(this);
     this.#shared.slicer.schedule(this);
   }
-
-  // ---- requests ----
 
   #handleRequest(xid: number, op: number, reader: Reader): void {
     if (op === OPS.ping) return this.#answered(() => this.#reply(XIDS.ping, ERRORS.ok));
@@ -384,7 +378,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
     this.#requests.submitReady();
   }
 
-  // ---- answers ----
+  // Queues a request, to be answered in order once it is marked `ready`.
 
   #wait(isRead: boolean, answer?: () => void): QueuedRequest {
     return this.#requests.wait({ isRead, bytes: this.#packetBytes, atMs: this.#receivedAtMs }, answer);

@@ -10,11 +10,10 @@ export const isOtsName = (name: string): boolean => name.startsWith(PREFIX);
 export interface OtsName {
   /** Schema-qualified and lowercase, as used in the query. */
   name: string;
-  /** Without the schema, in the original case. */
+  /** The name as the user wrote it: in the original case, but without the schema. */
   written: string;
 }
 
-/** @param written the schema-qualified name */
 export const otsName = (written: string): OtsName => ({ name: written.toLowerCase(), written: written.slice(PREFIX.length) });
 
 /** Picks the exact match, or else the only case-insensitive match. Errors: InvalidSql if there are several. */

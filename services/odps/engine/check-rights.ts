@@ -17,7 +17,7 @@ import type { NamedFiles } from './name-tables.ts';
 const WILDCARD = /[*?[{\\]/;
 const OBJECTS = /^oss:\/\/([^/]*)\/?/;
 
-/** Throws PermissionDenied unless the user may read all that the path pattern can match. Files that a client uploaded (`isLent`) need no right. */
+/** Throws PermissionDenied unless the user may read all that the path pattern can match. A client's own uploads (`isLent`) need no right. */
 export function checkMayRead(user: SqlUser, { path, position }: Pick<NamedFiles, 'path' | 'position'>, cluster: string): void {
   if (isLent(cluster, path)) return;
   const resource = resourceAt(path, position, cluster);
@@ -64,7 +64,7 @@ export function checkOtsTable(user: SqlUser, table: string, cluster: string): vo
   throw new SqlError('PermissionDenied', `${user.name} may not read the table ots.${table}`, { details });
 }
 
-/** The quota group that the user has chosen. Throws PermissionDenied. */
+/** Returns the quota group that the user has chosen, or throws PermissionDenied if the user may not use it. */
 export function checkQuotaGroup(user: SqlUser, cluster: string): string {
   const group = user.quotaGroup?.() ?? DEFAULT_GROUP;
   const resource = quotaResource(group, cluster);

@@ -22,7 +22,7 @@ export async function createTable(tx: Queryable, { id, name, owner, columns, par
 
 export type NewView = Pick<StoredTable, 'name' | 'owner' | 'columns'> & { query: string };
 
-/** @param replaces whether an existing view may be replaced. Errors: TableExists. */
+/** Adds a view to the catalogue. `mayReplace`: whether it may replace an existing view. Errors: TableExists. */
 export async function createView(tx: Queryable, { name, owner, columns, query }: NewView, replaces: boolean): Promise<void> {
   await lockSchemaOf(tx, name);
   const inserted = await rows(

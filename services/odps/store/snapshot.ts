@@ -20,7 +20,7 @@ export interface Snapshot {
 /** The keys of rows in each part of a snapshot. */
 export type SnapshotKeys = Readonly<Record<keyof Snapshot, readonly string[]>>;
 
-/** Uses one statement, so no Postgres transaction stays open while a client idles. @param locked reads and locks only these rows */
+/** Reads the catalogue in one statement, so no Postgres transaction stays open while a client idles. With `locked`, reads and locks only those rows. */
 export async function readSnapshot(db: Queryable, locked?: SnapshotKeys): Promise<Snapshot> {
   const only = (part: keyof Snapshot, key: string, type: string) =>
     locked

@@ -14,7 +14,7 @@ import { recheckFile } from './recheck-file.ts';
  * memory for its checksums per 64 MiB.
  */
 const OPEN_MAX = 2_048;
-/** Number of deleted chunks to remember: far more than are deleted while an append can be delayed. */
+/** Number of deleted chunks to remember: far more than are deleted during the longest delay of an append. */
 const DELETED_MAX = 10_000;
 
 interface OpenChunk {
@@ -101,7 +101,7 @@ export class ChunkStore {
         try {
           return await this.#find(chunk);
         } catch (error) {
-          // If the chunk was not found because a disk is unavailable, create it here: had it been started there, `disks.isKnown` would say so.
+          // An unavailable disk prevented the lookup. Create the chunk anyway, unless `disks.isKnown` says that it was already created on some disk.
           const elsewhere = hasCode(error, 'DiskFailed') && this.disks.isIncomplete && !this.disks.isKnown(chunk);
           if (!hasCode(error, 'NoChunk') && !elsewhere) throw error;
         }
@@ -163,7 +163,7 @@ export class ChunkStore {
   ): Promise<T | undefined> {
     return this.use(chunk, async ({ sealed, length, log }) => {
       const entry = this.#entries.get(chunk);
-      // Do not move a chunk that still has its log index: the writers' last calls, which no master has stored yet, would be lost.
+      // Do not move a `log` file's chunk that still has its index of the writers' last calls: no master has stored these yet, so they would be lost.
       if (!sealed || !entry || (await log.exists())) return undefined;
       const { file, disk } = await entry.open;
       const switchTo = (to: ChunkDisk): boolean => {

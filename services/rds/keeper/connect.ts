@@ -11,7 +11,7 @@ export interface PostgresSocket {
   password?: string;
 }
 
-/** The keeper's own changes wait for no standby, because the next primary repeats them. Session defaults set by users are overridden. */
+/** Settings of the keeper's sessions, which override users' defaults. Commits wait for no standby: the next primary's keeper repeats them. */
 const SESSION = {
   application_name: 'feitian',
   synchronous_commit: 'local',

@@ -26,7 +26,7 @@ export function targetGroups(processes: Iterable<TargetProcess>, fixed: readonly
   return [...groups, ...fixed].sort((a, b) => (order(a) < order(b) ? -1 : 1));
 }
 
-/** Parses the option for additional targets: `temporal=127.0.0.1:9233,postgres=…`, each as `<role>=<host>:<port>`. @returns a text if there is a problem. */
+/** Parses the option for additional targets, such as `temporal=127.0.0.1:9233,postgres=…`. @returns the targets, or an error message */
 export function parseFixedTargets(text: string): TargetGroup[] | string {
   const groups: TargetGroup[] = [];
   for (const part of text.split(',').map((each) => each.trim())) {

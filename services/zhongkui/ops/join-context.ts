@@ -29,7 +29,7 @@ export function createJoinContext(parts: Omit<JoinContext, 'inTurn'>): JoinConte
   };
 }
 
-/** Issues a certificate for a validated request, and stores the host's record first. `token` is the id of the join token that the host used. */
+/** Issues a certificate for a validated request, and records the host before returning it. `token`: the id of the host's join token. */
 export async function issueCertificate(
   { authority, store }: JoinContext,
   request: ParsedCsr,

@@ -43,7 +43,7 @@ export interface CopyOptions {
   skipSame?: boolean | undefined;
 }
 
-/** Checks the plan, then creates its directories. @param into whether the sources are copied into the destination directory */
+/** Checks the plan, then creates its directories. `into`: whether the sources are copied into the destination directory. */
 export async function prepareTargets(
   plan: Plan,
   into: boolean,

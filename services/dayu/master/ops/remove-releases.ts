@@ -7,7 +7,7 @@ import { desiredReleaseOf } from '../desired-state.ts';
 import { assertApplication, readApplication, releasesOf } from '../store.ts';
 import { retryAfterDeadRollout } from './end-dead-rollout.ts';
 
-/** Rollouts to scan: enough to find two versions, even if autoscaling has rolled out the last one many times. */
+/** How many past rollouts to scan for the last two distinct versions. Autoscaling may have rolled out the last version many times. */
 const ROLLOUTS_MAX = 1_000;
 
 /** Removes an application's old releases, except those that it still needs. The caller deletes the packages. */
@@ -17,7 +17,7 @@ export function removeReleases(context: MasterContext, request: Request<'removeR
 
 async function remove({ db, log }: MasterContext, { application, keep }: Request<'removeReleases'>): Promise<Reply<'removeReleases'>> {
   const removed = await inTransaction(db, async (tx) => {
-    // Rollouts begin under this lock too.
+    // Rollouts begin under this lock too, so none can start before the releases are deleted.
     await assertApplication(tx, application, { lock: true });
     const needed = await neededVersions(tx, application);
     const old = (await releasesOf(tx, application)).slice(keep).filter(({ version }) => !needed.has(version));
@@ -27,7 +27,7 @@ async function remove({ db, log }: MasterContext, { application, keep }: Request
   });
   if (removed.length === 0) return { versions: [], digests: [] };
   const digests = [...new Set(removed.map(({ digest }) => digest))];
-  // Another release can have the same content.
+  // Keep the package if a remaining release has the same digest.
   const used = await db.select({ digest: releases.digest }).from(releases).where(inArray(releases.digest, digests));
   const versions = removed.map(({ version }) => version);
   log.info({ application, versions }, 'releases.removed');
