@@ -9,7 +9,7 @@ export interface S3Settings {
   readonly followRegionRedirects: true;
 }
 
-/** Signatures need a region. Other services often accept any, and Amazon's redirects to the right one. */
+/** The default region, since signatures need one. Other services often accept any region, and Amazon S3 redirects to the right one. */
 const ANY_REGION = 'us-east-1';
 /** Services that accept only virtual-hosted-style URLs. Most others, and all self-hosted ones, lack a host name per bucket and use the path style. */
 const HOST_STYLE_ONLY = /\.(aliyuncs|myqcloud)\.com$/;

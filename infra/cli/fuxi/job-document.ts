@@ -11,7 +11,6 @@ import { readDocument } from '../shared/read-document.ts';
 import type { Fields } from './job-values.ts';
 import { isObject, type PackedPrograms, packPrograms } from './local-programs.ts';
 
-/** Transforms a document before it is validated. */
 export type DocumentTransform = (document: Fields) => Fields;
 
 /** Reads a job document from a file, or from standard input for `-`, packs the programs next to it, and validates it. Errors: UsageError. */

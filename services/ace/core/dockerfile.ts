@@ -1,6 +1,6 @@
 /**
- * The start command of a Dockerfile: its last ENTRYPOINT and CMD, each in exec form (a JSON list) or shell form. All other instructions concern
- * images, which apps don't have.
+ * Extracts the start command from a Dockerfile's last ENTRYPOINT and CMD, each in exec form (a JSON list) or shell form. All other instructions
+ * concern images, which apps don't have.
  */
 export function startInDockerfile(text: string): string | undefined {
   const instructions = text

@@ -11,7 +11,7 @@ const isHiddenName = (name: string): boolean =>
 /** Matches a pattern segment that starts like a hidden name, also inside braces. */
 const NAMES_HIDDEN = /(?:^|[{,])\\?[._]|\._COPYING_$/;
 
-/** @returns whether a matched file or one of its directories is hidden. Names that the pattern spells out don't count as hidden. */
+/** @returns a test for whether a matched file or one of its directories is hidden. Names that the pattern spells out don't count as hidden. */
 export function hiddenFor(pattern: string): (path: string) => boolean {
   const named = pattern
     .split('/')

@@ -8,7 +8,7 @@ import { ignoreErrno } from '../../base/errno.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 import { deploymentSchema, digestSchema } from '../contract.ts';
 
-/** One instance. It is saved before the process starts, so that the process can be found by its `id` if the agent dies just then. */
+/** One instance. The record is saved before the process starts, so that the process can be found by its `id` if the agent dies just then. */
 export const instanceRecordSchema = z.object({
   id: z.string(),
   deployment: deploymentSchema,
@@ -17,7 +17,7 @@ export const instanceRecordSchema = z.object({
   ports: z.record(z.string(), z.int()),
   startedAtMs: z.number(),
   restarts: z.int(),
-  /** Whether it was healthy when this was written. */
+  /** Whether the instance was healthy when this record was written. */
   healthy: z.boolean(),
   /** The number of its volume set, if the role has volumes. */
   volume: z.int().optional(),
@@ -35,7 +35,7 @@ const stateSchema = z.object({
   previous: digestSchema.optional(),
   /** Instances by role. Those of another deployment than the desired one will be stopped. */
   instances: z.record(z.string(), instanceRecordSchema),
-  /** Instances that are draining their requests while their successor of the same name runs. */
+  /** Old instances that are finishing their requests while a successor of the same name already runs. */
   leaving: z.record(z.string(), instanceRecordSchema).optional(),
 });
 export type ApplicationState = z.output<typeof stateSchema>;

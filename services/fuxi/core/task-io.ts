@@ -23,7 +23,7 @@ export function taskInputOf({ runId, job, planned }: PlannedRun, { name, input }
   return { kind: 'shuffle', from, ranges: { directory: rangesDirectory(runId, name), count: instances } };
 }
 
-/** All readers of a stage of a query read the same files. The plan of the query says which rows each of them takes. */
+/** A stage of a SQL query writes one output, which all downstream tasks read. The query's plan says which rows each of them takes. */
 const hasOneOutput = ({ program }: Task): boolean => 'operator' in program && program.operator === 'query';
 
 export function taskOutputOf({ runId, job, planned }: PlannedRun, task: Task): TaskOutput {

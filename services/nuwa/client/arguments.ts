@@ -42,7 +42,6 @@ export function assertValue(value: Uint8Array): void {
   if (value.length > VALUE_BYTES_MAX) throw new NuwaError('ValueTooLarge', `${value.length} bytes, the limit is ${VALUE_BYTES_MAX}`);
 }
 
-/** Checks the type of each option that is present. */
 export function assertOptions(options: object | undefined, shape: OptionTypes): void {
   if (options === undefined) return;
   if (typeof options !== 'object' || options === null) throw badArguments(`options must be an object, not ${describe(options)}`);

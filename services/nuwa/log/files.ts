@@ -38,9 +38,7 @@ export function snapshotFile({ index, segment }: SnapshotName): string {
 }
 
 export interface Listing {
-  /** Segment numbers, ascending. */
   segments: number[];
-  /** Sorted by index, ascending. */
   snapshots: SnapshotName[];
   /** The highest segment number so far. 0 if there is none: an older version wrote the log, or the file is lost (birth.ts tells which). */
   reached: number;
@@ -100,7 +98,7 @@ export async function downloadToFile(
   }
 }
 
-/** A call can carry up to 4 MiB. Smaller pieces keep other calls of a leader from waiting too long. */
+/** An RPC can carry up to 4 MiB. Smaller pieces keep the leader's other calls from waiting too long. */
 const PIECE_BYTES = 1024 * 1024;
 
 /** Creates a file atomically and durably: writes it under a temporary name, syncs it, renames it, and syncs the directory. */

@@ -63,7 +63,7 @@ export interface StoredRecord {
   readonly record: StreamRecord;
 }
 
-/** As in DynamoDB. */
+/** The size limit of one page of records, as in DynamoDB. */
 const BYTES_MAX = 2 ** 20;
 
 export async function readRecords(db: Queryable, streamId: number, after: number, limit: number): Promise<StoredRecord[]> {

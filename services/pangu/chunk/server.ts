@@ -127,7 +127,7 @@ export async function startChunkServer(config: RoleConfig, options: ChunkServerO
       async begin({ address, registration }) {
         const { id, rack } = config.node!;
         announceAll = () => registration!.update({ address, node: id, rack, pid: process.pid, attributes });
-        // Something may have changed while this server registered.
+        // The attributes may have changed while this server registered.
         if (attributes !== registered) await announceAll();
         const clock = systemClock;
         const loops = [
@@ -152,7 +152,7 @@ export async function startChunkServer(config: RoleConfig, options: ChunkServerO
   });
 }
 
-/** Wraps an operation as an RPC handler that checks the node and the caller's ticket. `needs`: what it must permit; absent for internal methods. */
+/** Wraps an operation as an RPC handler that checks the node, and that the caller's ticket permits `needs` (absent for internal methods). */
 const handlerFor =
   (context: ChunkServerContext) =>
   <Request extends { node: string; chunk?: string; ticket?: string }, Reply>(

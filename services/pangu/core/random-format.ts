@@ -38,7 +38,7 @@ export interface RandomState {
   stamp: number;
   /** The offset after the last written byte; 0 if nothing was written. */
   end: number;
-  /** Number of the checkpoint: the region with the larger one is current. */
+  /** Number of the checkpoint: the region with the larger number is current. */
   sequence: number;
 }
 

@@ -39,7 +39,7 @@ export interface MasterContext {
   chunkServerAt(address: string): ServiceClient<ChunkServerContract>;
   /** Counts a replica that was dropped because of wrong checksums. */
   replicaDropped?(): void;
-  /** Absent if the operations only need the tables. */
+  /** The connection to Nuwa. Absent if the operations only need Postgres. */
   readonly nuwa?: NuwaClient;
   /** Signs clients' permissions for chunks. Absent if callers are not authenticated. */
   readonly tickets?: Tickets;

@@ -22,7 +22,7 @@ const FIRST_SEEN_MS = 30_000;
  */
 export function replaceLost(context: MasterContext, clock = systemClock): Loop {
   const everUp = new Set<string>();
-  /** When each node that is down counts as lost. */
+  /** For each node that is down, the time from which it counts as lost. */
   let lostAtMs = new Map<string, number>();
   const attempts = new Map<string, Attempt>();
 

@@ -23,10 +23,10 @@ export function toCloseRequest({ file, chunks, close, epoch }: Request): CloseRe
 }
 
 /**
- * Closes a batch of small files. Most have one chunk, are at their path, and are written by their creator. For these, one statement instead of five
- * does all checks and changes; "hidden" files, which appear only now, take a second path. The result is undefined where a condition is not met; the
- * normal transaction then reports which one. Chunks that are added while this statement waits for a row belong to another writer with another epoch;
- * this writer created all of its chunks before closing. The row is locked, so it can be found again by its `ctid`.
+ * Closes a batch of small files, each with one chunk and written by its creator. One statement instead of five does all checks and changes for files
+ * that are already at their path; hidden files, which appear only when closed, are handled afterwards. A result is undefined if a condition is not
+ * met; the unbatched transaction then reports which. A chunk that is added while the statement waits for a row lock belongs to a writer with another
+ * epoch, since this writer created all its chunks before closing. A locked row keeps its `ctid`, which finds it again.
  */
 export async function closeInBatch(db: Database, requests: CloseRequest[]): Promise<(Inode | undefined)[]> {
   const closed = await closeAtPaths(db, requests);

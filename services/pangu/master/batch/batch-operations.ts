@@ -27,7 +27,7 @@ export interface BatchedOperations {
 
 type Names = readonly string[];
 
-/** Concurrent statements. While they run, the next batch is collected. Two use both processors of a small host. */
+/** Statements in flight; while they run, the next batch is collected. Two keep both processors of a small host busy. */
 const AT_ONCE = 2;
 /** Larger batches save nothing, and delay their first request. */
 const BATCH_MAX = 64;

@@ -16,7 +16,7 @@ import { lockQuotasForMove, lockTree } from '../tree/quotas.ts';
 import { moveToTrash } from '../tree/trash.ts';
 import { detachInode, insertDirectory, makeDirectories } from '../tree/tree.ts';
 
-/** The caller may be a workflow that was paused, so ids are kept for a month. */
+/** How long a `publishId` is remembered to detect retries: a month, because the caller may be a workflow that was paused. */
 const PUBLISH_KEEP_MS = 30 * 24 * 3600_000;
 
 type Publication = Request<'publish'>['publications'][number];
@@ -33,7 +33,7 @@ export async function publish(context: MasterContext, { publishId, publications 
   checkPublications(publications, directories);
 
   const replaced = await transactOnce(context.db, `publish:${publishId}`, PUBLISH_KEEP_MS, async (tx) => {
-    // The replaced entry is usually a directory, which is removed with everything in it.
+    // Overwriting usually removes a directory with everything in it, which needs the lock on the tree.
     if (publications.some(({ overwrite }) => overwrite)) await lockTree(tx);
     for (const { names } of directories) await makeDirectories(tx, names.slice(0, -1), owner);
     const found = await walkPaths(

@@ -10,12 +10,12 @@ const SERVERS_AT_ONCE = 16;
 
 export interface InspectedChunk {
   id: string;
-  /** The length in the tables; 0: there may be no file yet. */
+  /** The length recorded in Postgres. With 0, the replicas' files may not exist yet. */
   length: number;
   nodes: readonly string[];
   /** Maximum length of the chunks of its file. */
   capacityBytes: number;
-  /** A chunk of a random-access file. Its length in the tables says nothing about the size on disk; its `stamp` (write counter) is checked. */
+  /** Whether the chunk belongs to a random-access file. Then `length` says nothing about its size on disk, and `stamp` (write counter) is checked. */
   random: boolean;
   stamp: number;
   /** If given, a replica of a random-access file with another version has a problem. */
@@ -46,7 +46,7 @@ export async function inspectReplicas(
   const heldBy = new Map<string, InspectedChunk[]>();
   for (const chunk of chunks) {
     found.reports.set(chunk.id, []);
-    // For a server that is not registered, the tables are enough.
+    // Servers that are not registered are not asked: what Postgres records about their replicas is enough.
     const nodes = chunk.length > 0 ? chunk.nodes.filter((node) => context.chunkServers.get(node)) : [];
     for (const node of nodes) {
       const held = heldBy.get(node);
