@@ -35,7 +35,7 @@ export function createNodeActivities(services: EcsServices) {
     }: CapacityRequest): Promise<{ nodes: Candidate[]; siblings: PlacementRequest['siblings'] }> {
       const [{ nodes }, all] = await Promise.all([fuxiMaster.nodes({}), guest?.group ? new Guests(nuwa).list() : []]);
       const currentUsage = guest && { counts: { [KEEPER_ROLE]: 1 }, cpu: guest.cpu, memoryMiB: guest.memoryMiB + OVERHEAD_MIB };
-      // Requesting more instances than needed reveals every node with free capacity.
+      // Requesting far more instances than needed reveals how many fit on each node (its `room`).
       const { nodes: room } = await fuxiMaster.placeServices({
         roles: [{ name: KEEPER_ROLE, count: count * nodes.length, cpu, memoryMiB: memoryMiB + OVERHEAD_MIB, onePerNode: count === 1 }],
         present: currentUsage && guest.node ? { [guest.node]: currentUsage } : {},

@@ -1,7 +1,7 @@
 /** Sparse copies of disks: blocks of zeros, which make up most of a disk, are skipped in Pangu and in local files. */
 import type { FileHandle } from 'node:fs/promises';
 
-/** Smaller blocks would find more zeros, but need more writes. */
+/** Smaller blocks would skip more zeros, but need more writes. */
 const BLOCK_BYTES = 64 * 1024;
 const ZEROS = Buffer.alloc(BLOCK_BYTES);
 

@@ -6,8 +6,8 @@ import type { JobRun } from './job-run.ts';
 import type { TaskMasters } from './task-masters.ts';
 
 /**
- * Repairs lost shuffle outputs of finished tasks: only those instances run again, while the tasks that read them wait. Runs until it is cancelled or
- * a repair fails. `generation` is the number of repairs that the reader knew of. @param repairing gets each task's latest repair
+ * Repairs lost shuffle outputs of finished tasks: only those instances run again, while the reading tasks wait. Runs until it is cancelled or a
+ * repair fails. `generation` is the number of repairs that the reading task knew of. Stores each task's latest repair in `repairing`.
  */
 export async function repairLoop(run: JobRun, masters: TaskMasters, repairing: Map<string, Promise<void>>): Promise<void> {
   let failure: unknown;
@@ -15,8 +15,7 @@ export async function repairLoop(run: JobRun, masters: TaskMasters, repairing: M
     await condition(() => run.lostOutputs.length > 0 || failure !== undefined);
     if (failure !== undefined) throw failure;
     const { task, instances, generation } = run.lostOutputs.shift()!;
-    // Repairs of the same task run one after the other, so that each skips instances that the previous one has repaired. Different tasks are repaired in
-    // parallel.
+    // Repairs of one task run in sequence, so that each skips what the previous one repaired. Different tasks run in parallel.
     const before = repairing.get(task) ?? Promise.resolve();
     const repair = before
       .then(() => repairTask(run, masters, task, instances, generation))

@@ -148,7 +148,7 @@ async function joinThrough(given: string, options: Omit<JoinOptions, 'ask'>): Pr
   }
 }
 
-/** The token is never a command-line argument, because every user of the host can read those. */
+/** Reads the join token. It is never a command-line argument, because every user of the host can read those. */
 async function readToken(file: string | undefined): Promise<string> {
   if (file !== undefined) return await readTextInput(file);
   if (process.env.FEITIAN_JOIN_TOKEN) return process.env.FEITIAN_JOIN_TOKEN;

@@ -19,10 +19,10 @@ export type StoredFile = z.output<typeof storedFileSchema>;
 const tableDumpSchema = z.object({
   schema: z.string(),
   name: z.string(),
-  /** Columns in the order of the file. Generated columns are left out, because Postgres computes them. */
+  /** Columns in the order of the dump file. Generated columns are left out, because Postgres computes them. */
   columns: z.array(z.object({ name: z.string(), type: z.string() })),
   rows: count,
-  /** A checksum of all rows that does not depend on their order, so that two tables can be compared without sorting them. */
+  /** A checksum of all rows, independent of their order, so that two tables can be compared without sorting. */
   fingerprint: z.string(),
   /** The output of `copy … to stdout` in text format, compressed with gzip. */
   file: storedFileSchema,
@@ -41,7 +41,7 @@ export const databaseDumpSchema = z.object({
 });
 export type DatabaseDump = z.output<typeof databaseDumpSchema>;
 
-/** A part that this cluster does not have, or that is backed up separately. */
+/** A part that this cluster does not have, or that is backed up separately. `leftOut` is the reason. */
 const leftOutSchema = z.object({ leftOut: z.string() });
 export type LeftOut = z.output<typeof leftOutSchema>;
 

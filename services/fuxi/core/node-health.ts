@@ -1,6 +1,6 @@
-/** Tubo's check of whether its node should get new work. Running attempts continue on an unhealthy node, which is tried again after a minute. */
+/** Tubo's check of whether its node should get new work. Running attempts continue on an unhealthy node. */
 
-/** Consecutive failed attempts that mark a node as unhealthy. They must span several jobs, since a single job may just be broken. */
+/** A node gets no work for `COOLDOWN_MS` after this many consecutive failed attempts. They must span several jobs: one job may be broken. */
 const FAILURES_MIN = 10;
 const FAILING_JOBS_MIN = 3;
 const COOLDOWN_MS = 60_000;

@@ -22,7 +22,7 @@ const INDEX_KINDS: Record<ZkWatchKind, readonly WatchKind[]> = {
 };
 const ONE_SHOT: ReadonlySet<ZkWatchKind> = new Set(['data', 'exist', 'child']);
 
-/** Limits for the number of watches and the total length of their paths, per connection and per server. */
+/** Limits for the number of watches and the total length of their paths: per connection, and (`…AllMax`) per server. */
 export interface WatchBounds {
   readonly watchesMax: number;
   readonly pathBytesMax: number;
@@ -124,7 +124,7 @@ export class ServerWatches {
 /** The watches of one connection: at most one of each kind per path. */
 export class ConnectionWatches {
   readonly connection: WatchingConnection;
-  /** Sequence number of the last change that the connection was notified of, as an event of the node and as one of its parent. */
+  /** Numbers of the last changes that the connection was notified of: in an event about the node itself, and in one about its parent. */
   lastNodeEvent = 0;
   lastParentEvent = 0;
   readonly #serverWatches: ServerWatches;

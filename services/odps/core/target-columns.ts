@@ -9,7 +9,7 @@ interface TargetTable {
   partitionedBy: number[];
 }
 
-/** The target columns of an insert, in the order of the query's columns. @param query the query's column names. Errors: InvalidSql. */
+/** The target columns of an insert, in the order of `query`, which lists the query's column names. Errors: InvalidSql. */
 export function targetColumns(
   table: TargetTable,
   { columns, partition = [], isByName }: Pick<ChangeOf<'insert'>, 'columns' | 'partition' | 'isByName'>,
@@ -34,13 +34,16 @@ export function targetColumns(
 export const namedColumn = ({ name: table, columns }: Pick<TargetTable, 'name' | 'columns'>, name: string): TableColumn =>
   findColumn(columns, name) ?? refuse(`the table ${table} has no column ${name}`, UNDEFINED_COLUMN);
 
-/** @param columns the assigned columns. Errors: InvalidSql if one appears twice. */
+/** Rejects a statement that assigns a column twice. Errors: InvalidSql. */
 export function refuseDuplicates(columns: readonly TableColumn[]): void {
   const twice = columns.find((column, i) => columns.indexOf(column) < i);
   if (twice) refuse(`the column ${twice.name} gets two values`);
 }
 
-/** The targets without a column list. After a `partition` clause, partition columns come last, as in Hive; those that it names, in its order. */
+/**
+ * The targets of an insert without a column list. After a `partition` clause, partition columns come last, as in Hive, and those in the clause keep
+ * the clause's order. `fixed` columns get their value from the clause, so they are left out.
+ */
 function expectedColumns(
   { columns, partitionedBy }: TargetTable,
   inClause: readonly TableColumn[],

@@ -9,7 +9,7 @@ import { rethrowAsS3Error } from './signatures.ts';
 /** What the headers of an S3 request declare about its body; it is verified while the body is read. */
 export interface BodyOptions {
   readonly size?: number | undefined;
-  /** In hex. */
+  /** The expected hash, in hex. */
   readonly sha256?: string | undefined;
   /** The header `Content-MD5`, in base64. */
   readonly md5?: string | undefined;

@@ -38,7 +38,7 @@ export async function fence(db: Database, what: string): Promise<void> {
   await inTransaction(db, async (tx) => {
     await tx.execute(sql`create or replace function ots.refuse_moved() returns trigger language plpgsql
                          as $$ begin raise exception 'the tables are in another database' using errcode = 'cannot_connect_now'; end $$`);
-    // This waits for tables that are being created, so the next statement sees them.
+    // Creating the trigger waits for tables that are being created, so the next check sees them.
     await tx.execute(sql`create or replace trigger moved before insert on ots.tables execute function ots.refuse_moved()`);
     await assertEmpty(tx, what);
   });
@@ -48,7 +48,7 @@ export async function unfence(db: Queryable): Promise<void> {
   if (await isFenced(db)) await db.execute(sql`drop trigger if exists moved on ots.tables`);
 }
 
-/** The rate limits of access keys belong to no table, so a switch copies them. */
+/** Copies the rate limits of access keys to the new database. They belong to no table, so no export or import carries them over. */
 export async function copyKeyLimits(from: Queryable, to: Database): Promise<void> {
   const all = await from.select().from(limits).where(eq(limits.kind, 'key'));
   await inTransaction(to, async (tx) => {

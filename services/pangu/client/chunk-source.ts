@@ -19,7 +19,7 @@ export interface SourceContext {
   readonly clock: Clock;
   readonly random: Random;
   readonly failures: NodeFailures;
-  /** Servers that did not come back in time; later reads do not wait for them. */
+  /** Chunk servers that stayed down for a whole retry period; later reads do not wait for them. */
   readonly absent: Set<string>;
   readonly signal: AbortSignal;
 }
@@ -61,7 +61,7 @@ export class ChunkSource {
     return source;
   }
 
-  /** Reads a range. The server verifies each block, and it is verified again here. Errors: EIO. */
+  /** Reads a range. The server verifies each block's checksum, and so does this client. Errors: EIO. */
   async read(offset: number, length: number): Promise<Uint8Array> {
     try {
       return await this.callAnyReplica(async (server, { node, chunk, ticket }, options) => {
@@ -71,7 +71,7 @@ export class ChunkSource {
         return attachment;
       });
     } catch (error) {
-      // A block that is damaged on one server may be valid on another.
+      // A block that is damaged on one server may be valid on another, so read the two halves of the range separately.
       if (length <= BLOCK_BYTES || !(error instanceof PanguError) || !hasCode(error.cause, 'BadChecksum')) throw error;
       const pieces = cutAtBlocks(offset, length);
       const { start } = pieces[Math.ceil(pieces.length / 2)]!;
@@ -135,7 +135,7 @@ export class ChunkSource {
     if (this.#kind === 'random' && found.kind === undefined) await this.#findNewest();
   }
 
-  /** Versions and stamps (write sequence numbers) expose stale replicas, but the database has none for a removed random-access file: use the highest. */
+  /** A removed random-access file has no version or stamp (write sequence number) in the database, so use the highest among its replicas. */
   async #findNewest(): Promise<void> {
     const versions = await Promise.all(this.#replicas.map((replica) => this.#versionAt(replica)));
     this.version = Math.max(0, ...versions.filter((version) => version !== undefined));

@@ -27,7 +27,7 @@ export async function visibleLength(context: ClientContext, chunk: LocatedChunk)
       chunk,
       replicas.filter(({ node }) => node === primary),
     );
-    // A primary with less than masters know has lost the chunk and created it again.
+    // A primary that has fewer bytes than the masters know of has lost the chunk and created it again.
     if (first !== 'changed' && first?.leads && first.acknowledgedLength >= chunk.length)
       return { length: first.acknowledgedLength, changed: first.sealed };
     return { length: chunk.length, changed: chunk.length === 0, unsure: chunk.length > 0 };

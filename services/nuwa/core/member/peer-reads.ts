@@ -4,16 +4,16 @@ import type { ServerId } from '../raft/types.ts';
 export interface PeerRead {
   readonly from: ServerId;
   readonly askId: number;
-  /** Sessions for which that server has received keep-alives. */
+  /** Sessions for which the follower has received keep-alives. */
   readonly sessions: readonly string[];
 }
 
 /**
- * The other servers' pending ReadIndex requests, on the leader. They first wait for a quorum. If they contain sessions, they also wait until this
- * server has applied the read index, because the other server may already know a session that was just opened.
+ * On the leader: the followers' pending ReadIndex requests. Each waits until a quorum confirms the leadership. One with sessions also waits until the
+ * leader has applied the read index, because the follower may already know a session that was just opened.
  */
 export class PeerReads {
-  /** Requests of other servers, by their id in Raft. */
+  /** Requests that wait for the quorum, by the id of their read in Raft. */
   readonly #requests = new Map<number, PeerRead>();
   #confirmed: { ask: PeerRead; index: number }[] = [];
 
@@ -21,7 +21,7 @@ export class PeerReads {
     this.#requests.set(id, ask);
   }
 
-  /** @returns false if the id does not belong to another server's request */
+  /** Records that the quorum has confirmed a read at `index`. @returns false if `id` is not a follower's request */
   confirmed(id: number, index: number): boolean {
     const ask = this.#requests.get(id);
     if (!ask) return false;

@@ -18,11 +18,11 @@ import type { Commit } from './journal.ts';
 import { readChunkFile } from './read-chunk-file.ts';
 import type { SharedFiles, StoredChunk } from './shared-files.ts';
 
-/** A block in memory that is not in the chunk file yet. Without `bytes` it is all zeros. */
+/** A block in memory that is not in the chunk file yet. Without `bytes` it is all zeros. `sum` is its checksum. */
 export interface BufferedBlock {
   bytes: Uint8Array | undefined;
   sum: number;
-  /** The journal record that contains it. */
+  /** The commit of the journal record that contains the block. */
   commit: Commit | undefined;
 }
 
@@ -97,7 +97,7 @@ export class RandomChunk {
     return made;
   }
 
-  /** `base` and errors: see `readChunkFile`. */
+  /** Opens an existing chunk file. For the parameter `base` and the errors, see `readChunkFile`. */
   static async open(files: SharedFiles, chunk: string, base?: number): Promise<RandomChunk> {
     const { state, table, fd, isShared } = await readChunkFile(
       { path: files.chunkPath(chunk), linkPath: files.linkPath(chunk) },
@@ -129,7 +129,7 @@ export class RandomChunk {
     });
   }
 
-  /** Runs a check of the file, unless it doesn't exist yet or a checkpoint is being written: the journal then has the missing data. */
+  /** Runs a check of the file, unless the file doesn't exist yet or is being changed: the journal then has the missing data. */
   async #checkIfStable(check: () => Promise<void>): Promise<void> {
     const fileChangeCount = this.#fileChangeCount;
     const isChanging = (): boolean =>
@@ -232,7 +232,7 @@ export class RandomChunk {
       try {
         return await this.#read(offset, length);
       } catch (error) {
-        // The checksums may have changed during the read.
+        // If the file changed during the read, its checksums did too, so try again.
         if (fileChangeCount === this.#fileChangeCount || attempt === READ_ATTEMPTS) throw error;
       }
     }
@@ -257,7 +257,7 @@ export class RandomChunk {
     return bytes.subarray(offset - first * RANDOM_BLOCK_BYTES, offset - first * RANDOM_BLOCK_BYTES + length);
   }
 
-  /** Blocks that were `found` in memory may be outdated in the file, so they are not verified. */
+  /** Reads and verifies blocks from the file. Those `found` in memory may be outdated in the file, so they are not verified. */
   async #readFile(first: number, count: number, found: readonly (BufferedBlock | undefined)[] = []): Promise<Buffer> {
     const bytes = Buffer.alloc(count * RANDOM_BLOCK_BYTES);
     const sums = this.#table.slice(first, first + count);
@@ -299,7 +299,7 @@ export class RandomChunk {
   /** Creates another chunk with the same bytes. Errors: StaleVersion (some blocks are not in the file yet), NoChunk, BadChecksum, DiskFailed. */
   cloneAs(chunk: string): Promise<void> {
     return this.#changeFile(async () => {
-      // Read the header again, so that a file that was lost or damaged while it was open is not passed on.
+      // Read the header again, so that a file that was lost or damaged while it was open is not cloned.
       (await RandomChunk.open(this.#files, this.id)).close();
       if (this.#fresh.size > 0 || this.#checkpoint?.blocks.size)
         throw new ChunkError('StaleVersion', `chunk ${this.id} was written while it was being cloned`, {

@@ -9,8 +9,8 @@ import { repairMetrics } from './repair-metrics.ts';
 import type { ReplicationProblems } from './replication-problems.ts';
 
 /**
- * Re-replicates under-replicated chunks, most urgent first. Several are copied in parallel, with a limit per node and a total rate limit. Chunks that
- * cannot be copied now are left to the next round. `copyReplica` does the actual work; there is no state here.
+ * Re-replicates under-replicated chunks, most urgent first, in parallel, with a limit per node and a total rate limit (`pace`). Chunks that cannot be
+ * copied now are left to the next round. Stops when the signal `ending` aborts. `made` counts the new replicas.
  */
 export async function repairChunks(
   control: ControlContext,
@@ -65,8 +65,8 @@ export async function repairChunks(
 }
 
 /**
- * Logs in the ledger (the history of replica losses and repairs) the under-replicated chunks for which no server has space. Their writers were told
- * that the data is safe, but not how few replicas there are. One entry per chunk until a replica is created.
+ * Logs in the ledger (the history of replica losses and repairs) the under-replicated chunks for which no server has space, because their writers
+ * were not told how few replicas there are. A chunk gets no second entry until it has gained a replica.
  */
 async function noteNoSpace(db: Database, chunks: readonly { chunk: string; length: number; nodes: string[] }[]): Promise<void> {
   if (chunks.length === 0) return;
