@@ -3,7 +3,7 @@ import { ROUTER_METRICS } from '../../services/router/metrics.ts';
 import { like, max, not, rate, series, sum, unlike } from '../promql.ts';
 import type { AlertGroup } from './alert.ts';
 
-/** Longer than a careful rollout with a few waves takes. Rollouts that wait for a person should cause an alert too. */
+/** Longer than a careful rollout with a few waves takes. A rollout that waits this long for approval is meant to alert too. */
 const STUCK_SECONDS = 1800;
 /** More exits than `most` in `window` raise an alert. With the restart backoff, a process that always crashes exits about 30 times. */
 const CRASHES = { window: '15m', most: 4 };
@@ -31,8 +31,7 @@ export const dayuAlerts: AlertGroup = {
   alerts: [
     {
       name: 'ServiceUnhealthy',
-      // Unhealthy in 90 % of the samples of three minutes. Counted per version and node, so that consecutive rollouts, or the nodes of a long one, do
-      // not add up.
+      // Unhealthy in 90 % of the samples of three minutes. Counted per version and node, so that successive starts do not add up.
       expression: sum(`${NOT_HEALTHY} and count_over_time((${NOT_HEALTHY})[3m:5s]) >= 33`, 'application', 'service'),
       severity: 'warning',
       summary: '{{ $value }} instances of {{ $labels.service }} of {{ $labels.application }} are not healthy',
@@ -48,8 +47,7 @@ export const dayuAlerts: AlertGroup = {
     },
     {
       name: 'ServiceFailing',
-      // Also requires three errors a minute. `for` is longer than the rate window, so that one short burst, such as from a version that is rolled
-      // back, does not fire.
+      // Also requires three errors a minute. `for` exceeds the rate window, so one burst, as from a rolled-back version, does not fire.
       expression: `${requests('5xx')} / ${requests('[2-5]xx')} > 0.05 and ${requests('5xx')} > 0.05`,
       for: '90s',
       severity: 'critical',

@@ -10,8 +10,8 @@ export interface TableCount {
 }
 
 /**
- * Counts rows and sums two checksums of each row. The sums do not depend on row order, which differs between a table and its restored copy. This
- * detects accidental changes; the stored file's SHA-256 guards against deliberate ones.
+ * Counts rows and sums two checksums of each row, CRC-32 and CRC-32C. The sums do not depend on row order, which a restore changes. They detect
+ * accidental changes; the stored file's SHA-256 guards against deliberate ones.
  */
 export class RowCounter {
   #rows = 0;

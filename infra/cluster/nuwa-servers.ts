@@ -14,7 +14,6 @@ const port = z.number().int().min(1).max(65_535);
 const serversSchema = z.array(z.object({ id: z.string(), port, zookeeperPort: port })).min(1);
 
 export interface NuwaServer {
-  /** Name of the server in the group. */
   id: string;
   port: number;
   zookeeperPort: number;
@@ -31,14 +30,13 @@ export function writeNuwaServers(path: string, servers: readonly NuwaServer[]): 
 }
 
 export interface WantedServers {
-  /** @default NUWA_SERVERS_DEFAULT */
+  /** The default, three servers, survives the loss of one. */
   count?: number;
   /** Port of the first server; by default a free one. */
   port?: number;
   zookeeperPort?: number;
 }
 
-/** With three servers, the group survives the loss of one. */
 const NUWA_SERVERS_DEFAULT = 3;
 
 /** Returns the wanted port, or a free one. Errors: StartFailed. */
@@ -59,8 +57,8 @@ export async function newNuwaServers(wanted: WantedServers, portFor: PortFor): P
 }
 
 /**
- * The existing servers, with their old ports where possible. Errors: StartFailed if no majority could keep its ports, because the group could not
- * learn the new addresses.
+ * Returns the existing servers, with their old ports where possible. Errors: StartFailed if half or more would get new ports, because the group could
+ * not learn the new addresses.
  */
 export async function reuseNuwaServers(
   known: readonly NuwaServer[],

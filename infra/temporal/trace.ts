@@ -3,7 +3,7 @@ import { defaultPayloadConverter } from '@temporalio/common';
 import type { ActivityInterceptors } from '@temporalio/worker';
 import { withTrace } from '../../services/base/trace.ts';
 
-/** An activity interceptor for distributed tracing: runs each activity in its workflow's trace, so that its Kuafu calls belong to it. */
+/** An activity interceptor for distributed tracing: each activity, with its Kuafu calls, joins the trace of its workflow. */
 export function traceActivities(_context: Context): ActivityInterceptors {
   return {
     inbound: {

@@ -24,6 +24,6 @@ export async function whileUpgrading<T>(nuwa: Pick<NuwaClient, 'create' | 'set' 
     return await work();
   } finally {
     await renewing.stop();
-    await nuwa.delete(UPGRADE_PATH).catch(() => {}); // it expires
+    await nuwa.delete(UPGRADE_PATH).catch(() => {}); // If this fails, the marker expires.
   }
 }

@@ -33,7 +33,7 @@ export class History {
     const all = text.split('\n').filter((line) => line !== '');
     // Truncate only at twice the limit, so that the file is rarely rewritten.
     if (all.length > 2 * STATEMENTS_MAX)
-      await writeFile(path, `${all.slice(-STATEMENTS_MAX).join('\n')}\n`, { mode: 0o600 }).catch(() => {}); // the next shell tries again
+      await writeFile(path, `${all.slice(-STATEMENTS_MAX).join('\n')}\n`, { mode: 0o600 }).catch(() => {}); // If this fails, the next shell tries again.
     return new History(path, all.slice(-STATEMENTS_MAX).reverse(), warn);
   }
 

@@ -12,7 +12,6 @@ export interface MasterContext {
   readonly pangu: Pick<PanguClient, 'stat' | 'glob'>;
   /** The nodes whose Tubo is registered in Nuwa. */
   nodes(): Promise<PlanFacts['nodes']>;
-  /** The instances that a node's agent reports. */
   instancesOn(node: string): Promise<Instance[]>;
   /** Whether an instance of the application has left a log on the node. */
   hasLogs(node: string, application: string): Promise<boolean>;

@@ -11,12 +11,12 @@ export interface ByteStream {
   break(reason: string): void;
 }
 
-/** Sends that may wait for credit before the other side must wait. One in transit keeps a fast stream busy; more would only use memory. */
+/** `write` applies backpressure once this many sends are pending. One in transit keeps a fast stream busy; more would only use memory. */
 const WAITING_MAX = 2;
 
 /**
- * The side of a relayed connection that leads from this host's RPC proxy to another host's. Written bytes become stream messages, and messages are
- * read only as fast as the other side can write them.
+ * Adapts the stream between this host's RPC proxy and another host's to a `Side`, one of the two ends that a relay connects. Written bytes become
+ * stream messages, and messages are read only as fast as the relay's other end can write them.
  */
 export class StreamSide implements Side {
   readonly #stream: ByteStream;

@@ -5,9 +5,9 @@ import type { UnsentBudget } from '../core/unsent.ts';
  * (core/unsent.ts), and work in one turn of the event loop. Without the latter, a handler with much credit and a fast connection could starve
  * everything else. Streams that must wait are queued here until the peer has read, or until the next turn.
  */
-/** Bytes per turn of the event loop: a few milliseconds of small messages. Large ones reach the other limit first. */
+/** Bytes that may be sent per turn: a few milliseconds of small messages. Large messages reach the limit on unread data first. */
 const TURN_COST_MAX = 4 * 1024 * 1024;
-/** Fixed overhead of a message, in bytes: it takes a few microseconds, like copying this many. */
+/** Added to each message's size: sending one takes a few microseconds, like copying this many bytes. */
 const MESSAGE_TURN_COST = 1024;
 
 export interface Waiter {

@@ -10,8 +10,8 @@ import { writeFiles } from './write-files.ts';
 
 /**
  * Writes a query's result to local Parquet files, which the caller adds to a table. Errors: InvalidSql if a value does not fit.
- * @param given the target column of each result column
- * @param fixed constant values for all rows, by column id, from a `partition (…)` clause
+ * @param targets the table column that each result column goes to
+ * @param constants values for all rows, by column id, from a `partition (…)` clause
  */
 export async function saveResult(
   query: OpenQuery,

@@ -36,7 +36,7 @@ interface PrepareContext {
   runsAtOnce: boolean;
 }
 
-/** A prepared query that can run several times. Each run needs its own `OpenQuery`; `first` was opened to describe the columns. */
+/** A prepared query. Each run needs its own `OpenQuery` (a DuckDB connection with the query's tables); `first` was opened to describe the columns. */
 export interface PreparedQuery {
   first: OpenQuery;
   /** @returns the open query, which holds the result */
@@ -54,7 +54,6 @@ export class Session implements SqlSession {
   readonly #user: SqlUser;
   readonly #onProgress: OnStageProgress | undefined;
   readonly #closing = new AbortController();
-  /** Queries that still hold disk space or memory. */
   readonly #open = new Set<OpenQuery>();
   readonly #working = new Set<Promise<unknown>>();
   /** Incremented by each change and transaction end in this session. Catalogue lookups from an earlier epoch may be stale. */
@@ -102,7 +101,6 @@ export class Session implements SqlSession {
     await this.#tables.rollback();
   }
 
-  /** @param explanation set for `explain` */
   async #prepareQuery(sql: string, preparing: PrepareContext, explanation?: Explanation): Promise<PreparedSql> {
     const runOne: RunQuery | undefined =
       explanation && (async (query, values, signal) => explainQuery(query, explanation, await this.#services(), values, signal));
@@ -158,7 +156,7 @@ export class Session implements SqlSession {
     return change();
   }
 
-  /** The first run reuses the query opened for describing it, unless a table has changed. Later runs open it again. */
+  /** Prepares a query for repeated runs. The first run reuses `first`, unless a table has changed since. Later runs open the query again. */
   async #prepareRuns(
     sql: string,
     { signal, runsAtOnce }: PrepareContext,
@@ -170,7 +168,7 @@ export class Session implements SqlSession {
     const epoch = this.#epoch;
     const first = await open(signal);
     let ready: OpenQuery | undefined = first;
-    // There is no way to tell whether OTS items or the answer to a `show` have changed since.
+    // There is no way to tell whether OTS items, or the answer to a `show` statement, change between preparing and running.
     const mayBeStale = !runsAtOnce && (first.tables.some(isOtsTable) || readListing(sql) !== undefined);
     const run = async (query: OpenQuery, values: readonly DuckDBValue[], signal: AbortSignal): Promise<OpenQuery> => {
       try {

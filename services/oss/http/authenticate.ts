@@ -12,7 +12,7 @@ export interface AuthenticateOptions {
   readonly nowMs: number;
 }
 
-/** Checks the signature of a request. A request without a signature has no caller. */
+/** Checks the signature of an S3 request. An unsigned request is anonymous: the result has no `caller`. */
 export async function authenticate(incoming: Incoming, options: AuthenticateOptions): Promise<S3Request> {
   if (isPostForm(incoming)) return readPostForm(incoming, options);
   const expected = { ...options, service: SIGNED_SERVICE, payloadHash: () => payloadHash(incoming) };

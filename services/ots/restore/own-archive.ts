@@ -5,14 +5,14 @@ import { type Queryable, rows } from '../../base/database.ts';
 import type { OtsHost } from '../host.ts';
 import type { TableArchive } from './archive.ts';
 
-/** The WAL archive of the cluster's own database, for restoring OTS tables. Undefined unless archiving is enabled. */
+/** Returns the WAL archive of the cluster's own database, for restoring OTS tables, or undefined if archiving is off. */
 export async function ownArchive(
   host: Pick<OtsHost, 'ownArchive'>,
   { cluster, url, db }: { cluster: string; url: string; db: Queryable },
 ): Promise<TableArchive | undefined> {
   const settings = host.ownArchive();
   if (!settings) return undefined;
-  // Stale archive settings remain in the directory of a cluster that has switched to the server at FEITIAN_DATABASE_URL.
+  // Ignore stale settings: they remain in the directory of a cluster that has switched to the server at FEITIAN_DATABASE_URL.
   const [server] = await rows<{ command: string }>(db, sql`select current_setting('archive_command') as command`);
   if (!server!.command.includes(REQUESTS_DIRECTORY)) return undefined;
   const keepCommand = (days: number): string => `feitian archive start PLACE --keep ${days}d`;

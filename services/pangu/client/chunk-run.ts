@@ -9,14 +9,14 @@ import type { Allocation, Replica, WrittenChunk } from '../master-contract.ts';
 import type { ClientContext } from './context.ts';
 
 /**
- * An append sends a megabyte down a chain, and the last one of a chunk syncs the rest, which takes time on a busy disk. Each server in the chain
- * has a shorter timeout than the one before it.
+ * Covers sending a megabyte down a chain of replicas, and for a chunk's last append also a sync, which takes time on a busy disk. Each server in the
+ * chain has a shorter timeout than the one before it.
  */
 const APPEND_TIMEOUT_MS = 30_000;
 const SEAL_TIMEOUT_MS = 10_000;
-/** Maximum number of consecutive chunks that stored no bytes. Each failure excludes a node for a while, so more failures mean another problem. */
+/** The write fails after this many consecutive chunks stored no bytes. Each failure excludes a node, so more failures mean another problem. */
 const ATTEMPTS_MAX = 8;
-/** How often to retry if acknowledged bytes are only on servers that do not answer: enough for a restart. */
+/** How often to retry the seal if acknowledged bytes are only on servers that do not answer: enough for a server to restart. */
 const RESTART_TRIES = 15;
 const PAUSE_MS = 1_000;
 
@@ -40,9 +40,9 @@ export interface ChunkRangeOwner {
   readonly durable: boolean;
   /** Bytes are acknowledged only when at least this many servers have them. */
   readonly minReplicas: number;
-  /** Returns a chunk's existing allocation (id and servers), with a new ticket (the master's signed permission to write it). */
+  /** Returns a chunk's existing allocation (id and servers), with a new ticket. */
   refreshAllocation(index: number): Promise<Allocation>;
-  /** Allocates another chunk that starts at `offset` of the file, not on nodes that reported that they are `full`. */
+  /** Allocates another chunk that starts at `offset` of the file, avoiding the nodes in `full`, which reported a full disk. */
   allocate(offset: number, full: readonly string[]): Promise<Allocation>;
   /** Called when the piece is stored. Its buffer can be reused if `reusable`. */
   acknowledged(piece: WritePiece, reusable: boolean): void;
@@ -58,7 +58,7 @@ interface Attempt {
   /** A running request for a new ticket, shared by all calls that need it. */
   renewing: Promise<void> | undefined;
   readonly replicas: Required<Replica>[];
-  /** Replicas whose server was down from the start. */
+  /** Nodes of the replicas whose server was already down when the chunk was allocated. */
   readonly absent: string[];
   /** Offset of the chunk in the file. */
   readonly base: number;
@@ -138,7 +138,7 @@ export class ChunkRangeWriter {
     if (!attempt.broken && !this.#stopped) this.#acknowledge(attempt, piece);
   }
 
-  /** Servers accept bytes that they already have. So after a refusal, the append can be repeated with a new ticket. */
+  /** Runs `work`, and once more with a new ticket if the ticket is refused. This is safe, because servers accept bytes that they already have. */
   async #withTicket(attempt: Attempt, work: () => Promise<unknown>): Promise<void> {
     try {
       await work();
@@ -191,7 +191,7 @@ export class ChunkRangeWriter {
         const length = done.start + done.length - attempt.base;
         if (length > 0) this.#owner.wrote({ chunk: attempt.chunk, offset: attempt.base, length, state, lost: attempt.absent });
       }
-      // A piece that was sent once can be reused when it is acknowledged. If it was sent again, an old copy may still be in a socket buffer.
+      // The buffer is reusable only if the piece was sent once. After a resend, a socket may still be reading from the buffer.
       this.#owner.acknowledged(done, this.#attempts === 1);
     }
   }
@@ -222,7 +222,7 @@ export class ChunkRangeWriter {
     this.#begin(this.#owner.allocate(this.#window.acknowledgedEnd, [...this.#full]));
   }
 
-  /** All bytes are stored and the chunk is sealed: there is nothing left to send. */
+  /** If only the seal was pending, which the recovery has just done, acknowledges the pending pieces and returns true. */
   #onlySealLeft(survivors: number): boolean {
     const { pending } = this.#window;
     if (pending.at(-1)?.finish !== 'seal' || pending.some((piece) => piece.length > 0)) return false;
@@ -236,7 +236,7 @@ export class ChunkRangeWriter {
     return true;
   }
 
-  /** @returns the number of replicas that are sealed at `length` */
+  /** Seals the chunk at `length` on the servers that still work. @returns the number of sealed replicas */
   async #sealSurvivors(attempt: Attempt, length: number, failedNodes: string[], error: unknown): Promise<number> {
     // Skip a node that did not answer, unless there is no other.
     const hopeless = (node: string): boolean =>
@@ -249,7 +249,7 @@ export class ChunkRangeWriter {
           throw this.#ioError(attempt, `no replica of chunk ${attempt.chunk} is left: ${messageOf(error)}`, error);
         await this.#owner.context.clock.sleep(PAUSE_MS);
       }
-      // Fails if the file has another writer by now; then report that error.
+      // Throws if the file has another writer by now, which is then the error to report.
       const { replicas } = await this.#owner.refreshAllocation(attempt.index);
       ({ sealed, mayCome: mayRecover } = await this.#seal(attempt, length, replicas));
     }
@@ -258,7 +258,7 @@ export class ChunkRangeWriter {
     return sealed.length;
   }
 
-  /** `mayRecover`: a server did not answer, so it is unknown whether it has the bytes. */
+  /** Seals these replicas. `mayCome`: a server did not answer, so it may still have the bytes. */
   async #seal(attempt: Attempt, length: number, replicas: readonly Replica[]): Promise<{ sealed: string[]; mayCome: boolean }> {
     const { context, durable } = this.#owner;
     const { chunk } = attempt;

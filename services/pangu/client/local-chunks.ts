@@ -10,7 +10,7 @@ const OPEN_MAX = 64;
 const IDLE_MS = 10_000;
 /** How long direct reads stay off after a file was not readable, because it belongs to another user or host. */
 const REFUSED_MS = 60_000;
-/** The server has the path in memory. If it does not answer quickly, read through the server instead. */
+/** A chunk server has a chunk's path in memory. If it does not return the path this quickly, the chunk is read through the server. */
 const PATH_TIMEOUT_MS = 250;
 
 type Dependencies = Pick<ClientContext, 'node' | 'clock' | 'log' | 'chunkServerAt'>;
@@ -41,7 +41,7 @@ export class LocalChunks {
     try {
       return await (await entry.opened)?.read(offset, length);
     } catch (error) {
-      // The server checks the chunk too and reports its problem.
+      // The read falls back to the chunk server, which checks the chunk too and reports any damage.
       this.#dependencies.log.debug({ chunk: chunk.chunk, error: messageOf(error) }, 'read.local.failed');
       this.#drop(chunk.chunk, entry);
       this.#refusedUntilMs = this.#dependencies.clock.monotonicMs() + IDLE_MS;
@@ -82,7 +82,7 @@ export class LocalChunks {
       return location && (await LocalChunk.open(location.path, chunk, location.dataOffset));
     } catch (error) {
       log.debug({ chunk, node, error: messageOf(error) }, 'read.local.refused');
-      // A server that was down or busy may answer soon.
+      // Pause direct reads only briefly if the server was merely down or busy.
       const forMs = hasCode(error, 'DiskFailed', 'BadChecksum', 'NoTicket') ? REFUSED_MS : IDLE_MS;
       this.#refusedUntilMs = clock.monotonicMs() + forMs;
       return undefined;

@@ -4,8 +4,8 @@ import { PanguError } from '../contract.ts';
 import { MASTER_SERVICE, type MasterContract, masterService } from '../master-contract.ts';
 
 /**
- * How long a call to the masters is retried. Every call may be repeated, so Kuafu retries it until this time is over. A killed master is back, or
- * removed from Nuwa's list, in a third of it.
+ * How long Kuafu retries a call to Pangu's masters; every call is safe to repeat. A killed master is back, or removed from Nuwa's list, within a
+ * third of this time.
  */
 export const MASTER_TIMEOUT_MS = 30_000;
 

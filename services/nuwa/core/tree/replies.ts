@@ -3,12 +3,9 @@ import { refused } from './refused.ts';
 import type { Session, TreeState } from './state.ts';
 
 /**
- * Stores the replies of recent changes. If a reply is lost after its change was applied, the client repeats the change with the same request
- * number, and must get the first reply instead of causing a second change. With each request, the client says up to which number it has all
- * replies.
- *
- * A client that respects its window (`REQUESTS_AHEAD_MAX` in the contract, half of this) never loses a reply. This limit is for clients that do
- * not.
+ * Maximum number of replies that Nuwa stores per session. If a reply is lost after its change was applied, the client repeats the change with the
+ * same request number, and must get the first reply instead of causing a second change. With each request, the client says up to which number it has
+ * all replies (`settled`). A client that respects its window (`REQUESTS_AHEAD_MAX`, half of this limit) never loses a reply.
  */
 export const REPLIES_MAX = 1_024;
 

@@ -14,6 +14,6 @@ export const matchesPrefix = ({ prefix, hasWholeNames }: ImportSource, key: stri
 /** Whether an object can contain items: it is neither empty, like a directory marker, nor a manifest of an export. */
 export const hasItems = ({ key, size }: SourceFile): boolean => size > 0 && EXPORT_KEY.exec(key)?.[2] === undefined;
 
-/** The object key that the caller must be allowed to read. A prefix's last segment also matches longer names, so that name is not enough. */
+/** The key that the caller must be allowed to read. The prefix `a/b` also matches `a/bc`, so it needs `a/`, unless only whole names match. */
 export const coveringKey = ({ prefix, hasWholeNames }: ImportSource): string =>
   hasWholeNames ? prefix : prefix.slice(0, prefix.lastIndexOf('/') + 1);
