@@ -49,7 +49,7 @@ export interface Graph extends PanelOptions {
   queries: { expression: string; legend: string }[];
 }
 
-/** A graph in the common style: it starts at zero and has one line per legend. */
+/** A graph in the common style: the y-axis starts at zero, and each series is a line. */
 export function graph({ title, description, unit, limits, link, queries }: Graph): GraphBuilder {
   const panel = new GraphBuilder().title(title).description(description).unit(unit).min(0).span(12).height(8).datasource(DATASOURCE);
   // The SDK's defaults are not those of a new panel in Grafana: they hide the legend and sort the tooltip.
@@ -115,7 +115,7 @@ function query(index: number, expression: string): DataqueryBuilder {
   return new DataqueryBuilder().refId(String.fromCharCode(65 + index)).expr(expression);
 }
 
-/** The SDK puts every link into the dashboard's controls menu, and can't unset that. Without a placement, Grafana shows it above the panels. */
+/** Removes a link's `placement`, which the SDK always sets to the controls menu. Without it, Grafana shows the link above the panels. */
 export function withoutPlacement(link: DashboardLinkBuilder): Builder<DashboardLink> {
   const { placement: _, ...built } = link.build();
   return { build: () => built };

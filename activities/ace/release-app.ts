@@ -80,7 +80,7 @@ export function createReleaseBeside(services: AceServices) {
       call.end();
     };
     const code = await withHeartbeats(async () => {
-      sendPackage().catch(() => {}); // the command has ended
+      sendPackage().catch(() => {}); // sending fails if the command has already ended
       let output = Buffer.alloc(0);
       for await (const { attachment } of call) output = Buffer.concat([output.subarray(-OUTPUT_BYTES_MAX), attachment]);
       await services.pangu.writeFile(releaseLogPath(application), output, { parents: true });

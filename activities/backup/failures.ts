@@ -5,7 +5,7 @@ import { reasonOf } from '../../services/base/errors.ts';
 
 /**
  * Converts a backup activity's error to a non-retryable failure, so that the workflow sees it at once instead of Temporal retrying silently. The
- * workflow shows the reason and retries itself, unless the error is permanent. `PlaceFailed` (store full or unreachable) is not.
+ * workflow shows the reason, and retries unless the error is permanent. `PlaceFailed` (store full or unreachable) is temporary.
  */
 export function explainBackup(error: unknown): unknown {
   if (error instanceof ApplicationFailure || error instanceof CancelledFailure) return error;

@@ -19,11 +19,11 @@ const HEARTBEAT_MS = 5_000;
 export interface PlannedFile extends InputFile {
   /** Version of the file at planning time. Readers fail if the path has a different version when they open it. */
   version?: string | undefined;
-  /** Also reveals changes that keep the size and the version, such as writes to a random-access file. */
+  /** Modification time. Reveals changes that keep the size and the version, such as writes to a random-access file. */
   changedAtMs?: number | undefined;
   /** The file pattern that matched this file. */
   pattern?: string;
-  /** A note that the pattern also matches hidden files. Set on only one file per pattern. */
+  /** A notice for the user that the pattern also matches hidden files, which are skipped. Set on only one file per pattern. */
   leftOut?: string;
 }
 
@@ -108,7 +108,7 @@ async function findShared(shared: FileFinder, pattern: string): Promise<PlannedF
   }
 }
 
-/** Collects the file versions and the notes about hidden files, which readers need in addition to the paths. */
+/** Collects the files' versions and the notices about hidden files, which readers need in addition to the paths. */
 export function versionsOf(files: readonly PlannedFile[]): Pick<SplitsFile, 'versions'> & LeftOut {
   const leftOut = files.flatMap(({ leftOut = [] }) => leftOut);
   return {

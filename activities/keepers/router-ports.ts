@@ -3,7 +3,7 @@ import type { KeeperServices } from './services.ts';
 /** Size of the range of router ports that RDS and ECS each allocate from. */
 const PORTS_PER_RANGE = 5_000;
 
-/** Ports to try for a database or guest: every `step`th of a range, from an offset derived from `id`, so clusters on one host rarely clash. */
+/** Ports to try for a database or guest: every `step`th port of a range. The start depends on `id`, so clusters on one host rarely clash. */
 export function* candidatePorts(id: string, { first, step }: { first: number; step: number }): Generator<number> {
   const start = step * Number.parseInt(id.slice(0, 6), 16);
   for (let i = 0; i < PORTS_PER_RANGE; i += step) yield first + ((start + i) % PORTS_PER_RANGE);

@@ -10,7 +10,7 @@ import type { RdsServices } from './services.ts';
 
 const FLUSH_MS_MAX = 5 * 60_000;
 
-/** Plans a restore: the new database's record, and a `note` on what it will have or lack. Failures: UnknownDatabase, NoMoment, BackupFailed. */
+/** Plans a point-in-time restore: the new database's record, and a `note` on its contents. Failures: UnknownDatabase, NoMoment, BackupFailed. */
 export function createPlanRestore(services: RdsServices) {
   return function planRestore(restore: Restore): Promise<{ draft: Draft; note: string }> {
     return withHeartbeats(async () => {

@@ -1,7 +1,7 @@
 /**
- * Decides whether the four parts of a cluster (database, Nuwa, Temporal, disks) belong together, by comparing their storage marks: a storage id and a
- * generation number, which each part keeps. A pure function of what was found at a start. Each part may have been lost, restored from an older copy,
- * or taken from another cluster. Starting anyway would mix files, locks or jobs of two histories.
+ * Decides whether the four parts of a cluster (database, Nuwa, Temporal, disks) belong together, by comparing the storage mark (an id and a
+ * generation number) that each part keeps. A part may have been lost, restored from an older copy, or taken from another cluster, and starting anyway
+ * would mix the files, locks or jobs of two histories.
  */
 import { markStatusOf, type StorageMark } from '../../services/pangu/core/storage-mark.ts';
 
@@ -13,7 +13,7 @@ export interface FoundDisk {
   node: string;
   path: string;
   mark: StorageMark | undefined;
-  /** Ids of some of its chunks, if it has chunks but no storage mark. */
+  /** Ids of some of the disk's chunks, if it has chunks but no storage mark. */
   sample: readonly string[];
 }
 

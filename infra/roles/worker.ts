@@ -150,16 +150,15 @@ function createWorker(
     workflowBundle,
     activities,
     interceptors: { activity: [traceActivities] },
-    // Two of these pollers take new workflows; the others poll the sticky queue for workflows that already run here. So when many jobs arrive at
-    // once, the first ones end before the last ones begin. There must be more executions than pollers, because a waiting poll occupies a slot.
+    // Two of these pollers take new workflows, and the others poll the sticky queue of workflows that already run here, so in a burst the first jobs
+    // end before the last ones begin. There must be more executions than pollers, because a waiting poll occupies a slot.
     maxConcurrentWorkflowTaskPolls: 10,
     maxConcurrentWorkflowTaskExecutions: 12,
     maxConcurrentActivityTaskPolls: 10,
     maxConcurrentActivityTaskExecutions: 100,
-    // A pause cancels activities, which learn of it in the reply to a heartbeat.
+    // Short, because a pause cancels activities, and they learn of a cancellation only in the reply to a heartbeat.
     maxHeartbeatThrottleInterval: '1 second',
-    // How long a workflow waits for its worker if that was killed; half of the default. With a shorter time, workflows would be replayed elsewhere
-    // although their worker is only busy.
+    // How long a workflow waits for its worker, which may be dead. Any shorter, and workflows of a busy worker would be replayed elsewhere.
     stickyQueueScheduleToStartTimeout: '5 seconds',
     shutdownGraceTime: '5 seconds',
   });

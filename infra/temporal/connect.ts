@@ -12,7 +12,7 @@ const WAIT_MS = 30_000;
 
 const CLOUD = /\.(tmprl\.cloud|temporal\.io)(:\d+)?$/;
 
-/** gRPC would use a web proxy from the environment, but workers never do. So the proxy is allowed only for Temporal Cloud, which is always external. */
+/** gRPC would use an HTTP proxy from the environment, but workers never do. So only Temporal Cloud, which is always external, may use one. */
 const channelArgsOf = ({ address }: TemporalConfig): Record<string, number> => (CLOUD.test(address) ? {} : { 'grpc.enable_http_proxy': 0 });
 
 /** A client that connects on first use and does not retry calls. */

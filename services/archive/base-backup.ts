@@ -36,7 +36,7 @@ export const FILES = 'files.tar.gz';
 export const MANIFEST = 'manifest.json';
 
 export interface BaseBackupOptions {
-  /** A separate connection that is never replaced, because the backup ends when it closes. */
+  /** A dedicated connection that never reconnects, because Postgres aborts the backup when the connection closes. */
   sql: postgres.Sql;
   dataDir: string;
   store: BackupStore;
@@ -125,7 +125,7 @@ async function* walk(dataDir: string, parent: string): AsyncGenerator<{ path: st
   }
 }
 
-/** Copies the file's size as of opening. WAL replay redoes later changes, so growth is ignored and a truncated file is padded with zeros. */
+/** Copies as many bytes as the file had when opened. WAL replay redoes later changes, so growth is ignored and a truncation is zero-padded. */
 async function* tarOfFile(dataDir: string, path: string, files: CopiedFile[]): AsyncGenerator<Buffer> {
   const file = await open(join(dataDir, path), 'r').catch(ignoreErrno('ENOENT'));
   if (!file) return; // a table that was dropped meanwhile

@@ -1,7 +1,7 @@
 import type { FileStat } from '../pangu/contract.ts';
 
 export interface FoundFile extends Pick<FileStat, 'path' | 'type' | 'size' | 'modifiedAtMs'> {
-  /** The `ctime` of a file outside Pangu. Unlike `modifiedAtMs`, `cp -p` and `rsync` can't preserve it. */
+  /** The `ctime` of a file outside Pangu. Unlike `modifiedAtMs`, it can't be preserved by `cp -p` or `rsync`. */
   changedAtMs?: number;
 }
 

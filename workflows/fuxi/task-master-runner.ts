@@ -45,18 +45,18 @@ export interface TaskMasterRunnerInput {
   shard: number;
   /** Number of TaskMasters of this task. @default 1 */
   shards?: number;
-  /** Instance numbers, with input sizes and preferred nodes in parallel arrays to keep the payload small. `facts`: a file with these arrays. */
+  /** Instance numbers, with their input sizes and preferred nodes in parallel arrays. Large arrays are in the Pangu file `facts` instead. */
   instances: InstanceInputs & { indexes: number[]; facts?: string };
   firstAttempt: number;
   input: TaskInput;
   sideInputs?: SideInputs;
   output: TaskOutput;
   paused: boolean;
-  /** Run quick steps as local activities (short-steps.ts). Not set by jobs that an older version started. */
+  /** Run "short steps", such as exchanges, as local activities (short-steps.ts). This flag and the next two are unset in older jobs. */
   shortSteps?: boolean;
-  /** Start no timer while an exchange is a local activity: see short-steps.ts. Not set by jobs that an older version started. */
+  /** Start no timer while an exchange runs as a local activity: see short-steps.ts. */
   timersWait?: boolean;
-  /** Run local activities one at a time. Not set by jobs that an older version started. */
+  /** Run the local activities one at a time. */
   stepsTakeTurns?: boolean;
 }
 
@@ -66,7 +66,7 @@ export interface TaskRunResult {
   decisions: Decision[];
 }
 
-/** The first detail of a TaskMaster's failure. */
+/** What a failed TaskMaster puts into `details[0]` of its ApplicationFailure. */
 interface FailedTask {
   task: string;
   progress: TaskProgress;
@@ -78,9 +78,9 @@ export function failedTaskOf(error: unknown): FailedTask | undefined {
   return root instanceof ApplicationFailure ? (root.details?.[0] as FailedTask | undefined) : undefined;
 }
 
-/** A Tubo without a heartbeat for this long counts as lost. The SDK sends heartbeats at least after 80% of this time. */
+/** A Tubo without a heartbeat for this long counts as lost. The SDK delays a heartbeat by at most 80% of this time. */
 const HEARTBEAT_TIMEOUT_MS = 8_000;
-/** A running Tubo starts a batch at once, because the container is free. */
+/** A live Tubo starts a batch at once, because the container is free. So a longer wait means that the node is lost. */
 const START_TIMEOUT_MS = 15_000;
 
 export const EXCHANGE_OPTIONS = {
@@ -90,9 +90,9 @@ export const EXCHANGE_OPTIONS = {
 
 /** The job that a task belongs to. */
 export interface TaskOwner {
-  /** Set for an in-job TaskMaster: returns the names that FuxiMaster needs in an exchange. The job then releases its containers. */
+  /** Set only if the TaskMaster runs in the job's workflow, which then releases its containers. Returns the task names to add to an exchange. */
   names?: (() => Pick<Exchange, 'task' | 'siblings' | 'ended'>) | undefined;
-  /** Serializes the short steps of the workflow that the TaskMaster runs in. */
+  /** The queue that runs the workflow's local activities one at a time. */
   readonly turns?: StepQueue | undefined;
   /** Reports progress after each change. @returns when to call again if the report was deferred, or else Infinity */
   report(master: TaskMaster, ended: boolean): number;
@@ -115,12 +115,12 @@ export class TaskMasterRunner {
   #epoch = '';
   #grantSeen = 0;
   #exchanged = false;
-  /** Grants that arrived before an earlier one. */
+  /** Grants that arrived out of order and wait for their predecessors. */
   #early: GrantSignal[] = [];
   readonly #shortSteps: boolean;
   /** Number of exchanges that are currently running as local activities. */
   #shortExchanges = 0;
-  /** Number of finished instances that were already added to the metric. */
+  /** Number of finished instances that the metric `instances` already includes. */
   #counted = 0;
 
   constructor(input: TaskMasterRunnerInput, owner: TaskOwner) {
@@ -177,7 +177,7 @@ export class TaskMasterRunner {
   granted(grant: GrantSignal): void {
     if (this.#isOutdated(grant.epoch)) return;
     this.#enterEpoch(grant.epoch);
-    if (grant.number <= this.#grantSeen) return; // duplicate
+    if (grant.number <= this.#grantSeen) return;
     if (this.#shortSteps && grant.number > this.#grantSeen + 1) {
       this.#early.push(grant);
       return;
@@ -200,7 +200,7 @@ export class TaskMasterRunner {
     this.#early = [];
   }
 
-  /** FuxiMaster has restarted: no grant of the new epoch was seen yet, and it needs a full exchange. */
+  /** FuxiMaster has restarted with a new epoch, so it needs a full exchange, and grant numbers start again. */
   resync(epoch: string): void {
     if (this.#isOutdated(epoch)) return;
     this.#enterEpoch(epoch);
@@ -237,7 +237,7 @@ export class TaskMasterRunner {
         if (decisions.outcome) break;
         const wakeAtMs = Math.min(reportAtMs, decisions.wakeAtMs ?? Number.POSITIVE_INFINITY);
         const waitMs = wakeAtMs === Number.POSITIVE_INFINITY ? undefined : Math.max(1, wakeAtMs - Date.now());
-        // Start no timer during a local exchange (see short-steps.ts), which ends within seconds.
+        // Start no timer while an exchange runs as a local activity (see short-steps.ts), which ends within seconds.
         if (waitMs === undefined || (this.#input.timersWait && this.#shortExchanges > 0)) await condition(() => this.#dirty);
         else
           await condition(() => this.#dirty, waitMs, {
@@ -385,7 +385,7 @@ export class TaskMasterRunner {
     };
     try {
       const summary = `${task.name}: ${exchanged.want} containers wanted, ${exchanged.holding.length} held`;
-      // Histories of older versions have exchanges without a result.
+      // `never`: why FuxiMaster can never grant the request. In histories of older versions, an exchange has no result.
       const answer: { never?: string; grant?: GrantSignal } | undefined = await runStep(
         this.#shortSteps,
         EXCHANGE_OPTIONS,
@@ -436,13 +436,13 @@ export class TaskMasterRunner {
   }
 }
 
-/** The results of a failed batch are in the first detail of its failure. */
+/** The results of a failed batch are in `details[0]` of its failure. */
 function resultsOf(failure: ApplicationFailure): BatchResult['results'] {
   const [result] = failure.details as [BatchResult];
   return result.results;
 }
 
-/** If a signal or activity fails because this workflow or the receiver is ending, nothing needs to be done. */
+/** Logs any error of a signal or activity, and drops it. The usual cause is that this workflow or the receiver is ending. */
 export function ignoreCancellation(error: unknown): void {
   log.debug('message.dropped', { error: String(error) });
 }

@@ -8,7 +8,7 @@ import { describeExpiry, describePaused, EXPIRY, SKIPPED_RUNS_NOTICE } from './p
 
 const NOTHING = 'nothing is paused by a restore';
 
-/** `feitian restored …`: a restore pauses schedules, workflows and data expiry, as the original cluster may still run. This lists or resumes them. */
+/** `feitian restored …` lists or resumes the schedules, workflows and data expiry that a restore paused in case the original cluster still runs. */
 export function register(program: Command): void {
   const restored = verb(program, 'restored', 'list the schedules, workflows and expiry that a restore has paused', 'feitian restored')
     .enablePositionalOptions()

@@ -10,7 +10,7 @@ import { type VerbOptions, verb } from '../shared/verb.ts';
 import { type Address, databaseAddress, databaseLogin, passwordPath } from './address.ts';
 import { runRdsWorkflow } from './work.ts';
 
-/** `feitian rds user …`: manages the Postgres users of a database. Each change is a workflow, which the command waits for. */
+/** `feitian rds user …`: manages a database's Postgres users through workflows, and waits for them. An "address" is a connection URL. */
 export function registerUsers(rds: Command): void {
   const users = rds.command('user').description('the users of a database, and their passwords');
 

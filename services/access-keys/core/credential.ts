@@ -1,4 +1,4 @@
-/** The credential of an AWS signature, `<access key id>/<yyyymmdd>/<region>/<service>/aws4_request`: who signed, for where and which day. */
+/** The credential of an AWS signature, `<access key id>/<yyyymmdd>/<region>/<service>/aws4_request`: who signed, and the signature's scope. */
 export interface Credential {
   readonly accessKeyId: string;
   readonly date: string;

@@ -6,12 +6,12 @@ export interface Build {
   version: string;
   /** Path in Pangu of the archive with the sources and the build script. */
   sources: string;
-  /** The app's variables. Some frameworks inline them into the pages that they build. */
+  /** The app's environment variables. Some frameworks inline them into the pages that they build. */
   variables: Readonly<Record<string, string>>;
   user: string;
 }
 
-/** The id of the job that builds an app's package from its sources. Builds of one version share it, so only one of them can run. */
+/** The id of the job that builds an app's package. All builds of one version have the same id, so only one of them can run. */
 export const buildId = ({ app, version }: Pick<Build, 'app' | 'version'>): string => `build-${app}-${version}`;
 
 /** Pangu directory that holds the package after a successful build. */

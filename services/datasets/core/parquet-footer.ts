@@ -3,7 +3,7 @@ import { PARQUET_MAGIC, TRAILER_BYTES } from './parquet.ts';
 import { columnsOf, type ParquetColumn } from './parquet-schema.ts';
 import { type Span, ThriftReader } from './thrift-reader.ts';
 
-/** Thrift field ids from parquet.thrift, for the fields that are read here. `CHUNK.facts` is `meta_data`. */
+/** Thrift field ids from parquet.thrift, for the fields that are read here. `CHUNK.facts` is the field `meta_data`. */
 const FILE = { schema: 2, rows: 3, groups: 4, encryption: 8 };
 const GROUP = { chunks: 1, rows: 3 };
 const CHUNK = { facts: 3 };
@@ -40,7 +40,7 @@ export interface ColumnChunk {
   bloomFilter?: Span;
 }
 
-/** @param end the tail of the file, including the whole footer. Throws RangeError if it can't be parsed. */
+/** @param end the last bytes of the file, including the whole footer. Throws RangeError if the footer can't be parsed. */
 export function readFooter(end: Buffer): ParquetFooter {
   const magic = end.subarray(-PARQUET_MAGIC.length);
   if (String(magic) === ENCRYPTED_MAGIC) throw new RangeError('it is encrypted');

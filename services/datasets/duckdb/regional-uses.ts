@@ -1,6 +1,6 @@
 /**
- * How a query uses a column of locale-formatted numbers such as `1.234,50`. Comparing, sorting or casting them as text gives wrong answers, so the
- * column becomes numeric. It stays text if the query only selects it or applies string functions. A query that needs both is refused.
+ * Finds how a query uses a column of locale-formatted ("regional") numbers such as `1.234,50`. Comparing, sorting or casting such text gives wrong
+ * answers, so the column becomes numeric, unless the query only selects it or applies string functions. A query that needs both is refused.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { type Node, nodesIn, parseSql } from './syntax-tree.ts';
@@ -18,7 +18,7 @@ export async function regionalUses(connection: DuckDBConnection, texts: readonly
   const queries: Node[] = [];
   for (const text of texts) {
     const { statements } = await parseSql(connection, text);
-    // DuckDB can't serialise a pivot.
+    // DuckDB can't return the syntax tree of a PIVOT, so a stub stands in for it.
     queries.push(statements?.[0]?.node ?? { type: 'PIVOT' });
   }
   return (name) => useOf(nodesIn(queries), name.toLowerCase());
@@ -50,7 +50,7 @@ function useOf(nodes: readonly Node[], name: string): Use {
     const isOnlySelected = names.size === 1 && nodes.filter(isColumn).every((node) => selected.includes(node)) && !nodes.some(combinesRows);
     return isOnlySelected && !needsNumbers ? 'text' : 'numbers';
   }
-  // As in `replace(amount, ',', '.')::double as amount`. Other uses of the name mean that result.
+  // Whether the query converts the column itself, as in `replace(amount, ',', '.')::double as amount`. Other uses then mean that result.
   const isRedefined = selected.some(
     (item) => names.has(String(item.alias).toLowerCase()) && nodesIn(item).some((node) => takesText(node) && asText.includes(node)),
   );
@@ -77,7 +77,7 @@ const sortKeysOf = (node: Node): Node[] =>
 const textOf = (node: Node): string | undefined =>
   node.class === 'CONSTANT' && ((node.value as Node).type as Node).id === 'VARCHAR' ? String((node.value as Node).value) : undefined;
 
-/** `'20.5'` is meant as a number, but `'1.000'` and `''` are not. */
+/** Whether an operand is a string literal that is not meant as a number: `'1.000'` and `''` are text, while `'20.5'` is a number. */
 const hasTextLiteral = (node: Node): boolean => operandsOf(node).some((operand) => !PLAIN_NUMBER.test(textOf(operand) ?? '0'));
 
 function keepsText(node: Node): boolean {
@@ -94,14 +94,14 @@ const takesText = (node: Node): boolean =>
 
 const takesEither = (node: Node): boolean => node.function_name === 'count' || /^OPERATOR_IS_(NOT_)?NULL$/.test(String(node.type));
 
-/** Constructs that can reference a column without naming it. */
+/** Whether the node can reference a column without naming it. */
 const hidesNames = (node: Node): boolean =>
   /^(POSITIONAL_REFERENCE|PIVOT|SHOW_REF)$/.test(String(node.type)) ||
   (node.class === 'STAR' && node.columns === true && Boolean(node.expr)) ||
   (node.class === 'FUNCTION' && operandsOf(node).some((operand) => operand.class === 'STAR')) ||
   ((node.column_name_alias ?? node.aliases ?? []) as string[]).length > 0;
 
-/** Constructs that compare values implicitly. `1,5` equals `1,50` only as a number. */
+/** Whether the node compares values implicitly, as DISTINCT does. `1,5` equals `1,50` only as a number. */
 const combinesRows = (node: Node): boolean =>
   /^(SET_OPERATION_NODE|DISTINCT_MODIFIER)$/.test(String(node.type)) ||
   node.class === 'SUBQUERY' ||

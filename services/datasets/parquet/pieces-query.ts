@@ -12,7 +12,7 @@ export interface StoredPiece extends StoredFile, Pick<ParquetPiece, 'footer' | '
 
 /**
  * Builds a query over *pieces*: sparse local copies of a few row groups of a Parquet file, in which unfetched columns are holes. Reading such a
- * column raises an error, so holes are never mistaken for data. @param fetched column names as in the files @default all
+ * column raises an error, so holes are never mistaken for data. `fetched` has column names as in the files; undefined means all.
  */
 export function queryOfPieces(pieces: readonly StoredPiece[], columns: readonly TableColumn[], fetched: TableReads['columns']): string {
   if (pieces.length === 0) return `select ${columns.map(nullColumnSql).join(', ')} where false`;
@@ -39,7 +39,7 @@ function queryOfGroup(pieces: readonly StoredPiece[], columns: readonly TableCol
   return `select ${select.join(', ')} from read_parquet(${pathListSql(pieces)}, union_by_name = true, hive_partitioning = false)`;
 }
 
-/** Translates DuckDB's virtual columns (file index, row number), which refer to the pieces, to the original files. */
+/** SQL for a virtual column of DuckDB (file index or row number), adjusted so that it refers to the original files instead of the pieces. */
 function virtualColumn(column: string, pieces: readonly StoredPiece[]): string {
   if (column === 'file_index') return perFileSql(pieces.map(({ fileIndex }) => fileIndex));
   return `${quotedName(column)} + ${perFileSql(pieces.map(({ firstRow }) => firstRow))}`;

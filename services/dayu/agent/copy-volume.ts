@@ -1,6 +1,6 @@
 /**
- * Copies a volume (an instance's persistent directory) to Pangu while it is in use. A copy is a manifest, which lists the files, and a pack, one file
- * with the blocks that no earlier copy has. Both are unused until the caller has recorded the copy's name, so a copy appears atomically.
+ * Copies a volume (an instance's persistent directory) to Pangu while it is in use. A copy has a manifest, which lists the files, and a pack: one
+ * file with the blocks that no earlier copy has. Nothing reads either until the caller records the copy's name, so a copy appears atomically.
  */
 import { createHash } from 'node:crypto';
 import { open } from 'node:fs/promises';

@@ -1,6 +1,6 @@
 /**
- * Makes a reproducible `.tgz`: the same content gives the same bytes on every host and at any time. Entries are sorted by name and have no times and
- * no owners, modes say only whether a file is executable, and the gzip header names no operating system.
+ * Makes a reproducible `.tgz`: the same content gives the same bytes on any host. Entries are sorted by name and have no timestamps or owners, modes
+ * say only whether a file is executable, and the gzip header names no operating system.
  */
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';

@@ -11,7 +11,7 @@ export interface MaintenanceFacts {
 
 /** The maintenance actions. `afterMs`: how long the condition must last first. `againMs`: the delay between attempts. */
 export const MAINTENANCE = {
-  /** The guest's node is lost. The delay covers a restart of Tubo, because a failover kills the guest. */
+  /** The guest's node is lost. The delay leaves time for Tubo to restart, because a failover kills the guest. */
   failOver: { afterMs: 10_000, againMs: 20_000 },
   /** A failover has chosen a node, and the keeper did not start there. */
   retryBoot: { afterMs: 10_000, againMs: 60_000 },
@@ -24,7 +24,7 @@ export const MAINTENANCE = {
 };
 export type Maintenance = keyof typeof MAINTENANCE;
 
-/** Prefix of the record's `stuck` message after a failed failover. */
+/** Prefix of `stuck`, the field of a guest's record that describes a lasting problem, after a failed failover. */
 export const FAILOVER_FAILED = 'its node is lost, and it cannot start elsewhere';
 
 export function maintenanceFor(

@@ -54,7 +54,7 @@ export function fillDocument(document: object, values: PlaceholderValues): { fil
 const FIELDS_WITH_PLACEHOLDERS =
   /^(tasks\.[^.]+\.run\.(command\[\d+\]|sql|options\.to)|pipes\[\d+\]\.\w+\.filePattern|after\.(jobs|files)\[\d+\])$/;
 
-/** Rejects an unquoted date placeholder, because SQL evaluates 2026-03-01 to the number 2022. */
+/** Rejects an unquoted date placeholder, because SQL evaluates 2026-03-01 as a subtraction. */
 function assertQuoted(sql: string): void {
   const bare = sql.replace(/'[^']*'|"[^"]*"|--.*|\/\*.*?\*\/|\$\$.*?\$\$/g, ' ');
   const [found] = /(?<![${])\{date(?:[+-]\d+\w)?(?::\w+[-/.][^{}]*)?\}/.exec(bare) ?? [];

@@ -1,6 +1,6 @@
 /**
- * Expands a job's task with the built-in operator `sort` into two. `<task>.parts` sorts each part of the input, and the task itself merges one key
- * range per instance, so its concatenated outputs are sorted. The name can't collide: task names in a document have no dot.
+ * Expands a task with the built-in operator `sort` into two tasks. `<task>.parts` sorts each part of the input. `<task>` merges one key range per
+ * instance, so its concatenated outputs are sorted. The added name can't collide, because task names in a document have no dot.
  */
 import { issueProblems, type ReportProblem } from '../../base/problems.ts';
 import type { RecordFormat } from '../../datasets/contract.ts';
@@ -14,7 +14,7 @@ export function parseSort(options: unknown, at: string, refuse: ReportProblem): 
   return { operator: 'sort', order: sortOrder(parsed.data ?? sortOptionsSchema.parse({})), format: { kind: 'lines' } };
 }
 
-/** Splits a sort task into its two tasks. Call once its pipes are connected. */
+/** Splits a sort task into its two tasks. Call this after the task's pipes are connected. */
 export function splitSort(task: Task, program: SortProgram, refuse: ReportProblem): Task[] {
   const { name, input, output } = task;
   if (input.kind !== 'files' || output.kind !== 'files') {

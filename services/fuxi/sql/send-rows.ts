@@ -14,12 +14,12 @@ import { runQuery } from './deliver-result.ts';
 import { partitionCountOf } from './receive-rows.ts';
 
 const BLOCK_BYTES = 1 << 20;
-/** Half the size of `snappy` for 5 % more time. Worthwhile, since every byte passes through two processes and a disk. */
+/** The output is half the size of `snappy`'s for 5 % more time. Worthwhile, since every byte passes through two processes and a disk. */
 const COMPRESSION = 'compression zstd, compression_level 1';
 /** Name of the partition column, which appears in DuckDB's output paths. */
 const PARTITION = 'partition_of_row';
 
-/** Rows buffered before a write. DuckDB's Parquet writer can't adapt to its memory limit; with this many, rows of 2 KB still fit. */
+/** Rows buffered before a write. DuckDB's Parquet writer can't adapt to its memory limit; this many rows still fit if each has 2 KB. */
 const bufferedRows = (memoryMiB: number): number => 128 * memoryMiB;
 /** Row group size. Larger groups would be slow with many partitions. */
 const rowGroupRows = (memoryMiB: number, partitions: number): number =>
@@ -38,7 +38,7 @@ interface StoredPartition {
   rows: number;
 }
 
-/** Runs the stage's SQL into local files. `sends`: the columns to hash by, or `own` for this instance's partition. `path`: a directory if hashed. */
+/** Writes the stage's rows to local files. `sends` has the columns to hash by (`path` is then a directory), or `own`: this instance's partition. */
 export async function storePartitions(
   connection: DuckDBConnection,
   { sql, sends }: QueryStage,

@@ -21,12 +21,12 @@ export interface ControlGroup {
   limit(resources: Pick<Resources, 'cpu' | 'memoryMiB'>): Promise<void>;
   /** Explains an OOM kill of the cgroup's processes, if there was one. */
   whyKilled(): string | undefined;
-  /** Call when its processes have been killed. */
+  /** Call this after the cgroup's processes have been killed. */
   remove(): Promise<void>;
 }
 
 export interface ControlGroups {
-  /** Creates a cgroup for this process and its future children. */
+  /** Creates a cgroup for the process `pid` and its future children. */
   create(pid: number): Promise<ControlGroup>;
 }
 
@@ -48,7 +48,7 @@ export async function openControlGroups(own?: string): Promise<ControlGroups | u
 async function ownGroup(): Promise<string> {
   const path = /^0::(.*)$/m.exec(await readFile('/proc/self/cgroup', 'utf8'))![1]!;
   const mount = /^\S+ \S+ \S+ \/ (\S+) .* - cgroup2 /m.exec(await readFile('/proc/self/mountinfo', 'utf8'))![1]!;
-  // Use the parent if another or an earlier Tubo has already moved this process into the leaf.
+  // If another Tubo has already moved this process into the child cgroup `rest`, use the parent.
   return join(mount, basename(path) === LEAF_GROUP ? dirname(path) : path);
 }
 
@@ -57,7 +57,7 @@ async function createGroup(directory: string, pid: number): Promise<ControlGroup
   const set = (name: string, value: string | number) => writeFile(join(directory, name), `${value}`);
   await set('memory.oom.group', 1);
   await set('memory.swap.max', 0).catch(() => {}); // the kernel may have no swap
-  // Higher than the limit of watch-use.ts, which then triggers first and can report the reason.
+  // Higher than the process limit of watch-use.ts, so that its check triggers first and can report the reason.
   await set('pids.max', PROCESSES_MAX + 100);
   await set('cgroup.procs', pid);
   let grantMiB = 0;

@@ -8,11 +8,8 @@ import { adoptAcceptedSocket, FrameReader } from './frame-reader.ts';
 import { SocketChannel } from './socket-channel.ts';
 import { connectChannel, startListening } from './sockets.ts';
 
-/**
- * Unix domain sockets. Whoever can open the file can connect, so it is accessible only to its owner from its creation on. A stale socket of a killed
- * process is replaced; one whose server answers is not.
- */
-/** The kernel's limit without the final zero: 108 bytes on Linux, 104 elsewhere. A longer path would be truncated, not refused. */
+/** The transport over Unix domain sockets. Anyone who can open a socket file can connect, so the file is owner-only from the start. */
+/** The kernel's limit (108 bytes on Linux, 104 elsewhere) minus the final NUL. A longer path would be truncated, not refused. */
 const PATH_BYTES_MAX = process.platform === 'linux' ? 107 : 103;
 
 export const unixTransport: Transport = {
@@ -41,7 +38,7 @@ export async function listenAtPath(address: string, onSocket: (socket: Socket) =
   const path = pathOf(address);
   await removeStaleSocket(path, address);
   const server = createServer({ pauseOnConnect: true }, onSocket);
-  // The file is created within this call. During it, no new file of this process is accessible to others.
+  // `startListening` creates the file synchronously, so this umask makes it owner-only, like any other file created meanwhile.
   const umask = process.umask(0o077);
   let listening: ReturnType<typeof startListening>;
   try {
@@ -85,7 +82,7 @@ function answers(path: string): Promise<boolean> {
       socket.destroy();
       resolve(true);
     });
-    // Refused: nobody listens. Other errors (no permission, a full backlog) do not prove that.
+    // Only these two errors prove that nobody listens. Others, such as no permission or a full backlog, do not.
     socket.once('error', (error) => resolve(!hasNodeCode(error, 'ECONNREFUSED', 'ENOENT')));
   });
 }

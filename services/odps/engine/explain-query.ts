@@ -16,7 +16,7 @@ import { takeTurn } from './turns.ts';
 import { typesOfValues } from './types-of-values.ts';
 
 export async function planColumns(): Promise<ResultColumn[]> {
-  const { VARCHAR } = await import('@duckdb/node-api'); // already loaded, since there is a query
+  const { VARCHAR } = await import('@duckdb/node-api'); // cheap: the query has already loaded DuckDB
   return [{ name: 'QUERY PLAN', type: VARCHAR }];
 }
 

@@ -1,4 +1,4 @@
-/** Opens a set of files as one table of a query. `facts` is the query's static analysis, and `used` its hold on the local file cache. */
+/** Opens a set of files as one table of a query. `facts` is the query's static analysis; `used` records which cached local files it uses. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import {
   type analyzeQuery,
@@ -24,7 +24,7 @@ import { planReading } from './plan-reading.ts';
 import { tooLarge } from './too-large.ts';
 
 export type QueryTable = (SourceTable | SparseTable) & {
-  /** Describes the files, for the instances of a job that each read a part. */
+  /** Describes the files, so that each instance of a job can read its part of them. */
   source: TableSource;
   partitioned?: PartitionedFiles | undefined;
   /** Notices for the user about how the files are read. */
@@ -38,11 +38,11 @@ export interface TableSource {
   format: QueryTablePlan['format'];
   files: readonly string[];
   versions: readonly string[];
-  /** The versions identify immutable content. */
+  /** Whether `versions` identify immutable content. */
   isFixed: boolean;
   sizes: readonly number[];
   reading: TableReading;
-  /** The query reads all columns. */
+  /** Whether the query reads all columns, as with `select *`. */
   isStar: boolean;
   /** Indexes of the files that the query does not need. Parquet is pruned by row group instead. */
   skipped: Set<number>;
@@ -54,7 +54,7 @@ export const isOtsTable = ({ otsItems }: QueryTable): boolean => otsItems !== un
 export const bytesOf = ({ source: { sizes, skipped } }: QueryTable): number =>
   sizes.reduce((sum, size, i) => (skipped.has(i) ? sum : sum + size), 0);
 
-/** Holds the signal that aborts file fetches. Each run sets its own. */
+/** Holds the signal that aborts file fetches. Each run of the query replaces the signal with its own. */
 export interface FetchSignal {
   signal: AbortSignal;
 }
@@ -69,7 +69,7 @@ export interface Source {
   /** @default guessed from the file names */
   format?: TableSource['format'];
   options?: FileOptions;
-  /** Expected column names, besides those in the query. They help to tell a header from data. */
+  /** Expected column names, besides those in the query. They help to tell a header row from data. */
   named?: readonly string[];
   /** Set if a job has already inferred the schema. */
   reading?: TableReading;

@@ -9,7 +9,7 @@ import { fieldIds } from './field-ids.ts';
 
 /** Target file size. Queries prune whole files, and changing one row rewrites a whole file. */
 const FILE_SIZE = '256MB';
-/** Longest string kept as a statistic. Longer ones help little, and DuckDB truncates very long ones. */
+/** Longest string kept as a column's maximum. Longer ones help little, and DuckDB truncates very long ones. */
 const BOUND_LENGTH_MAX = 100;
 
 /** A row of DuckDB's `return_stats` output, describing one written file. */
@@ -25,7 +25,7 @@ interface Entry<Value> {
   value: Value;
 }
 
-/** @param query returns the table's columns in order. If it returns no rows, no file is written */
+/** @param query SQL that returns the table's columns in order. If it returns no rows, no file is written */
 export async function writeFiles(
   connection: DuckDBConnection,
   query: string,

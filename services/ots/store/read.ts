@@ -35,7 +35,7 @@ export interface FoundItem {
 /** Limits per statement. The first item that exceeds the byte limit is still returned. */
 const [ROWS_MAX, BYTES_MAX] = [1_000, 2 ** 20];
 
-/** The first items of a range, with all attributes. @returns also the `rest` of the range, if it may have more items */
+/** Returns the first items of a range, with all attributes, and the `rest` of the range if that may have more items. */
 export async function readRange(db: Queryable, request: RangeRequest): Promise<{ found: FoundItem[]; rest?: Range }> {
   const { tableId, indexId, range, isForward = true } = request;
   const limit = Math.min(request.limit ?? ROWS_MAX, ROWS_MAX);

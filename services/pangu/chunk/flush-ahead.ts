@@ -3,7 +3,7 @@ import type { DiskCalls } from './disk.ts';
 
 const FLUSH_BYTES = 8 * 1024 * 1024;
 
-/** Syncs a growing chunk file in the background every `FLUSH_BYTES`, so that the final sync has little left to do. */
+/** Syncs a growing chunk file in the background, so that the final sync has little left to do. Call `reached` with each new file length. */
 export class FlushAhead {
   readonly #disk: DiskCalls;
   readonly #fd: number;
@@ -17,7 +17,7 @@ export class FlushAhead {
     this.#failed = failed;
   }
 
-  /** The running background sync, if any. Keep the descriptor open until it has resolved. */
+  /** The running background sync, if any. Keep the file descriptor open until this promise has resolved. */
   get settled(): Promise<void> | undefined {
     return this.#flushing;
   }

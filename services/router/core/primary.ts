@@ -1,6 +1,6 @@
 /**
- * Decides which instance gets the router's TCP connections. Only a database's primary accepts writes, so its instances say in their registration
- * whether they are the primary. During a failover two may briefly claim it; the later claim wins.
+ * Decides which instance gets the router's TCP connections. Only a database's primary accepts writes, so each instance registers whether it is the
+ * primary. During a failover, two instances may briefly claim to be; the later claim wins.
  */
 import { type Instance, isSameInstance, type Service } from './services.ts';
 
@@ -14,7 +14,7 @@ export function tcpTargetsOf(service: Instances): ReadonlySet<Instance> {
   return new Set(primary ? [primary] : [...service.instances].filter(({ isPrimary }) => isPrimary === undefined));
 }
 
-/** Whether connections to this instance must end because it is not the primary. A process that was registered again is still the same. */
+/** Whether this instance's connections must close because it is not the primary. A process that registered again counts as the same instance. */
 export function isNoLongerPrimary(instance: Instance, service: Instances): boolean {
   const primary = primaryOf(service);
   return primary ? !isSameInstance(primary, instance) : instance.isPrimary === false;

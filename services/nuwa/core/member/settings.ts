@@ -7,10 +7,7 @@ import type { TreeState } from '../tree/state.ts';
 /** Options of a `Member`, the pure state machine of one Nuwa server. `timing` and `limits` default to the constants below. */
 export interface MemberOptions {
   id: ServerId;
-  /**
-   * Identifies this start of the server. Must be larger than at all earlier starts; the current time in milliseconds will do. It distinguishes
-   * log entries and late answers that belong to an earlier start.
-   */
+  /** Identifies this start of the server in log entries and answers. Must grow with each start; the current time in milliseconds will do. */
   boot: number;
   stored: RaftStored;
   /** Contents of the newest snapshot, and the latest events before it. */
@@ -34,17 +31,11 @@ export const MEMBER_LIMITS: RaftLimits = { appendBytesMax: 1024 * 1024, inflight
 /** Size of the buffer of recent events: a few minutes of heavy writing. */
 export const MEMBER_RING: RingBounds = { eventsMax: 65_536, bytesMax: 64 * 1024 * 1024 };
 
-/**
- * How often followers report active sessions to the leader, and the leader checks for expired ones. A session can outlive its TTL by this much, or by
- * REST_TICKS in an idle group.
- */
+/** How often followers report live sessions and the leader expires others. A session can outlive its TTL by this much (REST_TICKS if idle). */
 export const SESSION_TICKS = 4;
-/** How often the leader looks for expired TTL and container nodes. */
+/** How often the leader looks for tree nodes to delete: expired TTL nodes and container nodes, as in ZooKeeper. */
 export const REAP_TICKS = 40;
-/**
- * Timeouts, as multiples of the election timeout. HELD_TIMEOUTS applies to requests that wait for a leader and to reads that wait for its answer;
- * SENT_TIMEOUTS to changes that were sent to the leader.
- */
+/** In election timeouts. HELD: for a request that waits for a leader, or a read for its answer. SENT: for a change sent to the leader. */
 export const HELD_TIMEOUTS = 2;
 export const SENT_TIMEOUTS = 4;
 /** Ids of ReadIndex requests ("asks") start at `boot` times this factor, so that late answers to an earlier start match no request of this one. */

@@ -14,7 +14,7 @@ export async function diskBytesOf(directory: string): Promise<number> {
     AT_ONCE,
     () => true,
     async (name) => {
-      const found = await stat(join(directory, name)).catch(() => undefined); // deleted meanwhile
+      const found = await stat(join(directory, name)).catch(() => undefined); // undefined if deleted meanwhile
       if (found) bytes += (found.blocks * SECTOR_BYTES) / Math.max(1, found.nlink);
     },
   );

@@ -1,6 +1,6 @@
 /**
- * Checks files and chunks page by page, without changing anything. A page compares one snapshot of the tables with the chunk servers. Changes between
- * two pages may or may not be visible. With `verify`, pages are smaller, so that a call takes only seconds even for long chunks.
+ * Checks files and chunks page by page, without changing anything. Each page compares one snapshot of the tables with the chunk servers, so changes
+ * between pages may be missed. `verify` also reads the replicas, in smaller pages so that a call takes only seconds.
  */
 import { type SQL, sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
@@ -48,7 +48,7 @@ export async function fsckFiles(context: MasterContext, request: { path: string;
   return {
     ...EMPTY,
     files: page.length,
-    // The size of the file, as `ls` shows it: chunks of a random-access file are recorded with their capacity.
+    // The sizes as `ls` shows them. Chunk lengths would be wrong, because a random-access file's chunks are recorded with their capacity.
     bytes: page.reduce((sum, { size }) => sum + size, 0),
     problems: await withPaths(
       context,
@@ -103,7 +103,7 @@ export async function fsckChunks(context: MasterContext, request: Request<'fsckC
   };
 }
 
-/** Reports one problem per unchecked server, not one per replica. `verify` works with servers of any version, so old ones are no problem then. */
+/** Reports one problem per unchecked server: `silent` (did not answer) or `outdated` (too old to inspect, though `verify` works with it). */
 function unverifiedServers({ silent, outdated }: Inspection, verify: boolean): Finding[] {
   const find = (node: string, detail: string): Finding => ({ kind: 'unverified', detail, nodes: [node] });
   return [
@@ -194,7 +194,7 @@ async function readReplicas(
   return bytes;
 }
 
-/** Compares the replicas of random-access files, which can each be intact and still differ. For sealed chunks, checksums suffice. */
+/** Compares the replicas of random-access files, which can each be intact and still differ. For other files, checksums suffice. */
 async function compareReplicas(
   context: MasterContext,
   page: readonly ChunkRow[],

@@ -9,7 +9,7 @@ import { addLogChunk, lockLog, openChunkOf, placeLogChunk, toLogChunkLocation } 
 import { inheritedChunkBytes, inodeAtPath, parentOf, walkPaths } from '../tree/inodes.ts';
 import { makeDirectories } from '../tree/tree.ts';
 
-/** Opens a log file for appending records, and creates it if needed. The unique key of (parent, name) decides which of several callers creates it. */
+/** Opens a log file for appending records, creating it if needed. If callers race, the unique key (parent, name) lets only one create it. */
 export async function openLog(context: MasterContext, request: Request<'openLog'>, owner = ''): Promise<LogLocation> {
   const { db } = context;
   const { path, file, replicas, minReplicas, parents } = request;
