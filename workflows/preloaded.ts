@@ -1,6 +1,6 @@
 /**
- * Modules that all workflows of a worker share. Temporal reloads every other module for each workflow, and building the schemas would take ten times
- * longer than the rest of a start. Only modules without mutable state belong here.
+ * Modules that all workflows of a worker share. Temporal reloads every other module for each workflow, and building the Zod schemas would take ten
+ * times longer than the rest of a workflow's start. Only modules without mutable state belong here.
  *
  * Temporal deep-freezes shared modules, but Zod's schemas add methods to themselves at first use. Temporal skips a module that is already frozen, so
  * this shallowly freezes the modules with schemas, which leaves the schemas mutable.

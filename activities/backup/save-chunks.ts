@@ -13,7 +13,7 @@ import type { BackupServices } from './services.ts';
 export interface ChunksRequest {
   to: string;
   set: string;
-  /** Index in the list of chunks that the saved tables reference. */
+  /** Where this step starts: an index in the list of chunks that the backup's Pangu tables reference. */
   position: number;
   stepMs: number;
   bytesPerSecond?: number | undefined;

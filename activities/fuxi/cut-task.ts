@@ -14,9 +14,8 @@ import type { FuxiServices } from './services.ts';
 const LINES = { columns: [{ name: 'line', type: 'VARCHAR' }] };
 
 /**
- * Part of planning a job: has ODPS cut an SQL task into several tasks, one per stage of its query, if one instance would get a large input.
- * @param planned the plan of the task as a single instance
- * @returns no `stages` if the task is not cut
+ * Part of planning a job: asks ODPS to split an SQL task into one task per stage of its query, if one instance would get a large input.
+ * @param planned the plan of the task as a single instance. @returns no `stages` if the task is not split
  */
 export async function cutTask(
   services: Pick<FuxiServices, 'pangu' | 'cutTask'>,

@@ -11,7 +11,7 @@ import type { BytesBar } from '../terminal/bars.ts';
 /** How long the server may take to make the snapshot. A tree of a million entries takes seconds, or longer on a busy disk. */
 const SNAPSHOT_TIMEOUT_MS = 10 * 60_000;
 const READ_TIMEOUT_MS = 60_000;
-/** A snapshot is deleted a minute after the next is made, which can interrupt a download. Three interruptions mean another fault. */
+/** The server deletes a snapshot a minute after it makes the next, which can interrupt a download. Three interruptions point to another fault. */
 const TRIES = 3;
 
 export interface SavedSnapshot {

@@ -1,7 +1,4 @@
-/**
- * Prometheus, Alertmanager and Grafana of a local cluster. Each is started if it is on PATH, and supervised like other processes. A missing
- * program is reported in one line, and the cluster runs without it.
- */
+/** Starts and supervises Prometheus, Alertmanager and Grafana in a local cluster. One that is not on PATH is reported (`note`) and skipped. */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -30,7 +27,7 @@ export type MonitoringUrls = { [Program in MonitoringProgram]?: string };
 export interface MonitoringTargets {
   /** `host:port` of Shennong's HTTP interface. */
   shennong: string;
-  /** URL from `prepareMonitoringProgram`. Shennong needs it before Prometheus starts. */
+  /** Prometheus's URL, chosen early by `prepareMonitoringProgram`, because Shennong needs it before Prometheus starts. */
   prometheus: string;
   temporal: { namespace: string; ui?: string };
   env: Readonly<Record<string, string | undefined>>;

@@ -11,10 +11,9 @@ import type { DemoOptions } from './options.ts';
 import { Screen } from './screen.ts';
 import { namedTexts, packageTexts, type Texts } from './texts.ts';
 
-/** node_modules: inside a clone, or around an installed Feitian. */
+/** The `node_modules` directory, whose text files are the demo's default input: inside a clone, or around an installed Feitian. */
 const PACKAGES = dirname(dirname(createRequire(import.meta.url).resolve('tsx/package.json')));
 
-/** The exit code of a shell after Ctrl-C. */
 const EXIT_INTERRUPTED = 130;
 
 /** `npm run demo`: starts a cluster, runs the demo, and stops everything again, whatever happens. @returns the exit code */

@@ -5,7 +5,6 @@ import { tryOr } from '../../services/base/errors.ts';
 /** Temporal visibility query for open workflows. Testing for the status `Running` would miss paused ones. */
 export const OPEN_WORKFLOWS_QUERY = 'CloseTime IS NULL';
 
-/** Quotes a string for a visibility query. */
 export const quotedForQuery = (text: string): string => `'${text.replace(/[\\']/g, '\\$&')}'`;
 
 /** The first argument of a run, from its first history event. Undefined if it is not JSON. */
@@ -29,7 +28,7 @@ export async function runStatus(client: Client, workflowId: string, runId?: stri
   try {
     return (await client.workflow.getHandle(workflowId, runId).describe()).status.name;
   } catch (error) {
-    // Compares the name instead of the class, because commands load the client only when they need it.
+    // Compares the error's name instead of its class, so that this file need not load Temporal's client, which commands load only on demand.
     if ((error as Error).name === 'WorkflowNotFoundError') return undefined;
     throw error;
   }

@@ -4,7 +4,6 @@ import { DEFAULT_GROUP } from './groups-contract.ts';
 import { storedGroups } from './settings-contract.ts';
 
 export interface QueryLimit {
-  /** The quota group that sets the limit. */
   group: string;
   bytes: number;
 }

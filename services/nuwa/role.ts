@@ -1,6 +1,6 @@
 import type { Role } from '../roles/contract.ts';
 
-/** Declares the role of a Nuwa server. Its `peer` right lets it send Raft messages to the other servers of its group. */
+/** The role of a Nuwa server. `stops`: its group in the shutdown order. The `peer` right lets it send Raft messages to the other servers. */
 export const nuwaRole = {
   name: 'nuwa',
   about: 'coordination: small values, sessions, locks, and the addresses of all other services',

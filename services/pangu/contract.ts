@@ -9,7 +9,7 @@ import type { FileKind } from './core/states.ts';
 
 export const PANGU_CODES = [
   'ENOENT', // no such file or directory; details.file if the file was removed while it was being written
-  'EEXIST', // the file or directory already exists
+  'EEXIST',
   'ENOTDIR', // a parent in the path is a file
   'EISDIR', // the path is a directory, but a file is required
   'ENOTEMPTY',
@@ -36,7 +36,7 @@ export const BLOCK_BYTES = 64 * 1024;
 export const REPLICAS_DEFAULT = 3;
 
 /**
- * What a file is used for; set when it is created. `append`: one writer at a time appends, large pieces in a pipeline. Sealed chunks are immutable.
+ * What a file is used for; set when it is created. `append`: one writer at a time appends; large writes are pipelined. Sealed chunks are immutable.
  * `log`: any number of writers append whole records at the same time; small, synced, with low latency. `random` (random-access): one writer at a time
  * writes at any offset and truncates; readers see the changes.
  */
@@ -86,7 +86,6 @@ export interface Usage {
 
 export type { DiskSpace };
 
-/** A chunk server and its disk space. */
 export interface NodeSpace {
   node: string;
   rack: string;
@@ -135,7 +134,6 @@ export interface WriteOptions {
   quorum?: boolean;
   /** `false`: a power failure may lose the bytes. For temporary data that can be created again. @default true */
   sync?: boolean;
-  /** Create missing parent directories. @default false */
   parents?: boolean;
 }
 
@@ -147,7 +145,6 @@ export interface ReadOptions {
 }
 
 export interface CloneOptions {
-  /** Create missing parent directories. @default false */
   parents?: boolean;
 }
 
@@ -186,8 +183,8 @@ export interface PanguFile {
   /** Frees the chunks of a random-access file that lie wholly within the range; they read as zeros. The length stays. Errors: EBADF for other kinds. */
   discard(position: number, length: number): Promise<void>;
   /**
-   * Resolves when all live replicas have everything written so far, possibly only in memory. Readers that open the file or look up its end from
-   * now on see it. If it exceeds a quota, `sync` or `close` fails, and the file ends at the last successful sync.
+   * Resolves when all live replicas have everything written so far, possibly only in memory. Readers that open the file or look up its end from now
+   * on see that data. If the data exceeds a quota, `sync` or `close` fails, and the file ends at the last successful sync.
    */
   flush(): Promise<void>;
   /** Resolves when everything written so far is on the disks of all live replicas and visible to readers. */
@@ -246,9 +243,9 @@ export interface PanguClient {
   readdir(path: string): AsyncIterable<FileStat>;
   mkdir(path: string, options?: { recursive?: boolean }): Promise<void>;
   /**
-   * Creates `to` with the bytes of a random-access file, copy-on-write. The clone appears whole or not at all. `from` is the path of a closed file,
-   * or the handle of its writer. Then the clone has the writes that were called before, and later ones wait. Errors: EEXIST, EBUSY (the file is being
-   * written), EBADF (another kind of file or handle), EDQUOT, EIO.
+   * Creates `to` with the bytes of a random-access file, copy-on-write, atomically. `from` is the path of a closed file, or the handle of its writer.
+   * With a handle, the clone includes the writes called before it, and later writes wait. Errors: EEXIST, EBUSY (the file is being written), EBADF
+   * (another kind of file or handle), EDQUOT, EIO.
    */
   clone(from: string | PanguFile, to: string, options?: CloneOptions): Promise<FileStat>;
   /** Atomic. Replaces an existing file at `to`, or an empty directory when a directory is moved. */

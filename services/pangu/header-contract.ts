@@ -12,7 +12,6 @@ export const chunkHeaderSchema = z.object({
   /** How many bytes can be read. A chunk that was never sealed may have a few more. */
   length: offsetSchema,
   sealed: z.boolean(),
-  /** Modification time of the chunk file. */
   changedAtMs: bytesSchema,
   /** The day on which the chunk was quarantined, if it is in quarantine. */
   quarantinedOn: z.string().optional(),

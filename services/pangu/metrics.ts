@@ -1,7 +1,7 @@
 import { counter, gauge } from '../base/declare-metric.ts';
 import type { MetricSpecs } from '../base/metrics.ts';
 
-/** Metrics of chunk servers. Each runs for one node, which is a label of the scrape target. */
+/** Metrics of chunk servers. Each server belongs to one node, whose name is a label of the scrape target. */
 export const PANGU_CHUNK_METRICS = {
   readBytes: counter('feitian_pangu_read_bytes_total', 'Bytes read from chunks on this server'),
   writtenBytes: counter('feitian_pangu_written_bytes_total', 'Bytes written to chunks on this server; each replica counts'),
@@ -44,7 +44,7 @@ export const PANGU_MASTER_METRICS = {
   badReplicas: counter('feitian_pangu_bad_replicas_total', 'Replicas dropped because of wrong checksums'),
 } as const satisfies MetricSpecs;
 
-/** Metrics of repair and cleanup, by the control loop and by workflows through any master. Sum the counters over instances. */
+/** Metrics of repair and cleanup, whether a master's control loop or a workflow started them. Sum the counters over all masters. */
 export const PANGU_HEALING_METRICS = {
   controls: gauge('feitian_pangu_control', '1 on the master that runs the control loop'),
   nodesMissed: gauge('feitian_pangu_nodes_missed', 'Missing chunk servers that have replicas; state is away or dead', 'state'),

@@ -14,7 +14,7 @@ export interface HttpResponse {
   status?: number;
   /** @default 'application/json' */
   type?: string;
-  /** Anything other than text is sent as JSON. */
+  /** A string is sent as it is; anything else as JSON. */
   body: unknown;
 }
 export type Routes = Readonly<Record<`${'GET' | 'POST'} /${string}`, (request: HttpRequest) => Promise<HttpResponse> | HttpResponse>>;
@@ -42,7 +42,7 @@ export interface HttpOptions {
   open?: readonly string[];
 }
 
-/** Much more than a webhook with a thousand alerts. */
+/** Much larger than the body of a webhook with a thousand alerts. */
 const BODY_BYTES_MAX = 4 * 1024 * 1024;
 
 /** `listen` is `host:port`; port 0 chooses a free one. Rejects if the port is not available. */
@@ -102,7 +102,7 @@ async function handle(
   });
   const text = typeof body === 'string' ? body : `${JSON.stringify(body)}\n`;
   if (status === 401) response.setHeader('www-authenticate', 'Bearer');
-  // The unread rest of the body would be taken for the next request.
+  // Close the connection, or the unread rest of the body would be parsed as the next request.
   if (!request.complete) response.setHeader('connection', 'close');
   response.writeHead(status, { 'content-type': type ?? 'application/json', 'content-length': Buffer.byteLength(text) });
   response.end(request.method === 'HEAD' ? undefined : text);

@@ -1,4 +1,7 @@
-/** RDS workflow steps for switchovers and rolling restarts. An inspection lists what an instance's data uses, such as extensions and slots. */
+/**
+ * RDS workflow steps for switchovers and rolling restarts. An *inspection* lists what an instance's data uses, such as extensions and slots. `facts`
+ * is the observed state of the database; `run.upOf(facts)` lists those of its nodes that are up.
+ */
 import { changedCollations, notesOnRebuild } from '../../services/rds/core/build-mismatch.ts';
 import { orUndo } from '../keepers/steps.ts';
 import { checksBeforeMoves, type DatabaseRun, failure, type Inspections, longActivity, type ObservedDatabase } from './run.ts';
@@ -36,7 +39,7 @@ export async function switchTo(run: DatabaseRun, to: string, nodes: readonly str
   await orUndo(
     () => run.until('wait for the standbys to follow it', { kind: 'ready', nodes, on: to }),
     async () => {
-      // If the new primary could not rebuild its indexes, it stays closed. Restart it, so that a standby takes over.
+      // If the new primary could not rebuild its indexes after a collation change, it accepts no clients. Restart it, so that a standby takes over.
       if (changedCollations((await run.inspect())[to]?.inventory).length > 0) await run.deploy([to], { restart: true });
     },
   );
@@ -61,7 +64,6 @@ const namesIn = (inspections: Inspections, what: InventoryList): string[] => [
   ...new Set(Object.values(inspections).flatMap((each) => each?.inventory?.[what] ?? [])),
 ];
 
-/** Shows a warning as a step, and adds it to the result. */
 function warn(run: DatabaseRun, what: string, names: readonly string[]): void {
   const warning = `${what}: ${names.join(', ')}`;
   if (names.length === 0 || run.notes.has(warning)) return;
@@ -69,7 +71,6 @@ function warn(run: DatabaseRun, what: string, names: readonly string[]): void {
   run.notes.add(warning);
 }
 
-/** Warns of what a change of the primary loses. */
 function warnOfLosses(run: DatabaseRun, inspections: Inspections): void {
   const slots = namesIn(inspections, 'logicalSlots');
   warn(run, 'Logical replication slots do not move to a new primary, so their clients must begin again', slots);
@@ -81,7 +82,7 @@ function warnOfUnlogged(run: DatabaseRun, tables: readonly string[]): void {
   if (run.database.isReplicated) warn(run, 'This empties the unlogged tables', tables);
 }
 
-/** Call this before a single instance gets a second one. Its users may rely on unlogged tables, which clean restarts have preserved so far. */
+/** Call this before adding a second instance. Users of a single one may rely on unlogged tables, which its clean restarts have preserved. */
 function refuseUnlogged({ name }: DatabaseRun, inspections: Inspections): void {
   const tables = namesIn(inspections, 'unloggedTables');
   if (tables.length > 0)
@@ -96,8 +97,8 @@ export function noteRebuild(run: DatabaseRun, inspections: Inspections): void {
 }
 
 /**
- * Call this before a *move*, after which other Postgres binaries open the data. Keepers of an earlier Feitian release would not check those, so they
- * are restarted. @returns the extensions that the binaries must have
+ * Call this before a *move*: a change after which other Postgres binaries open the data. Keepers of an earlier Feitian release would not check those
+ * binaries, so they are restarted first. @returns the extensions that the binaries must have
  */
 export async function prepareMove(run: DatabaseRun, move: 'minor' | 'major' | 'newStandby' | 'newPrimary'): Promise<string[]> {
   let inspections = await run.inspect();
@@ -127,7 +128,7 @@ export async function restartAll(run: DatabaseRun): Promise<void> {
   if (primary !== undefined) {
     if (standbys.length > 0) await switchTo(run, (await run.readFacts()).synchronous ?? standbys[0]!, nodes);
     else if (run.database.isReplicated) warnOfUnlogged(run, facts.unloggedTables ?? []);
-    // Collects the old primary's notes, which its restart would lose.
+    // Collects the old primary's notices for the user, which its restart would lose. `checksBeforeMoves` is a workflow version check.
     if (standbys.length > 0 && checksBeforeMoves()) await run.readFacts();
     await run.deploy([primary], { restart: true });
   }
@@ -135,7 +136,7 @@ export async function restartAll(run: DatabaseRun): Promise<void> {
   await restartWhereNeeded(run, nodes);
 }
 
-/** A standby can lower some limits, such as `max_connections`, only after its primary has. */
+/** Restarts Postgres where changed settings need it, the primary first: a standby can lower `max_connections` and the like only after that. */
 async function restartWhereNeeded(run: DatabaseRun, nodes: readonly string[]): Promise<void> {
   const { primary, needRestart } = await run.readFacts();
   for (const node of [...needRestart.filter((each) => each === primary), ...needRestart.filter((each) => each !== primary)]) {

@@ -45,7 +45,7 @@ import { lockoutWarning } from './own-key-guard.ts';
 const DAY_MS = 86_400_000;
 const OVERLAP_MS = 3_600_000;
 
-/** `feitian key …`: manages the key files in `<dir>/keys`. Only revocations contact the cluster; their `of` is a fingerprint or a token id. */
+/** `feitian key …`: manages the key files in `<dir>/keys`. Only revocations contact the cluster; `of` is the fingerprint or token id to revoke. */
 export function register(program: Command): void {
   const key = program.command('key').description('keys of users and services, and their rights');
   registerJoin(key);
@@ -242,7 +242,7 @@ async function revokeVerb(who: string, options: NuwaOptions & { reason: string; 
   return { revoked: of, name, reason: options.reason };
 }
 
-/** Revokes in Nuwa first, which is what servers follow; then in the local record, so that the issuer signs no further tokens for this key. */
+/** Revokes in Nuwa first, where servers look; then in the local list of issued tokens, so that the issuer signs no more tokens for this key. */
 async function revokeEverywhere(
   keys: KeyDirectory,
   options: NuwaOptions,

@@ -1,6 +1,7 @@
 /**
- * Decides the type of each column of a CSV table from its observed values (`kinds`), with notices for the user. A *spelling* is a locale's number or
- * date format. Of a text column, `also` is its alternative type, `alsoWritten` that type's spelling, and `because` the value that made it text.
+ * Decides the type of each column of a CSV table from statistics of its values (`kinds`), with notices for the user. A *spelling* is a locale's
+ * number or date format; a column's `written` is the spelling in which it is read. A text column can have `also` (its alternative type),
+ * `alsoWritten` (the spelling of that type) and `because` (the value that made it text).
  */
 import type { TableColumn, TableOptions } from '../contract.ts';
 import type { ColumnKinds } from './column-kinds.ts';

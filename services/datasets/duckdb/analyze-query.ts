@@ -30,7 +30,6 @@ let cachedAggregates: Promise<ReadonlySet<string>> | undefined;
 /** Cached: the aggregate functions are the same in every database, and listing them is slow. */
 const aggregates = (connection: DuckDBConnection): Promise<ReadonlySet<string>> => (cachedAggregates ??= readAggregates(connection));
 
-/** Lists the aggregate functions, including macros that call one. */
 async function readAggregates(connection: DuckDBConnection): Promise<ReadonlySet<string>> {
   const answer = await connection.runAndReadAll(
     "select distinct function_name, function_type, coalesce(macro_definition, '') from duckdb_functions() where function_type in ('aggregate', 'macro')",
@@ -72,7 +71,7 @@ function dependenceOfQuery(node: Node, outer: CteDependences, aggregates: Readon
   return needsSeveral || isGrouped || hasModifiers ? 'several' : 'each';
 }
 
-/** By join type, the sides on which a partitioned input still gives a correct result. */
+/** By join type, the sides of the join on which `input` can be split across instances without changing the result. */
 const INPUT_SIDES: Readonly<Record<string, readonly ('left' | 'right')[]>> = {
   INNER: ['left', 'right'],
   LEFT: ['left'],

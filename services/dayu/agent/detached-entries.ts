@@ -18,8 +18,8 @@ export async function detachEntry(nuwa: Nuwa, path: string): Promise<void> {
 }
 
 /**
- * Detaches the entry of the node's Tubo, because Dayu's masters move services away from a node without one. Its `problem` attribute tells FuxiMaster
- * to start no jobs there.
+ * Detaches the registry entry of the node's Tubo, because Dayu's masters move services away from a node that has no entry. The entry gets a `problem`
+ * attribute, which tells FuxiMaster to start no jobs there.
  */
 export async function detachNodeEntry(nuwa: Nuwa, path: string): Promise<void> {
   await replaceEntry(nuwa, path, (value) => {

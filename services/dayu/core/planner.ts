@@ -1,11 +1,11 @@
 /**
- * Plans a rollout: which nodes change, in which order. Its input has the *placements* (the version that each node runs) and, if Fuxi chooses the
- * nodes, their `assignment` of instances. The workflow that executes the plan makes no such decisions.
+ * Plans a rollout: which nodes change, in which order. `facts` has the nodes that are up, the *placements* (the version that each node runs; `found`
+ * says whether all, some or none of its instances run) and, if Fuxi chooses the nodes, their `assignment` of instances.
  *
  * Racks are failure domains, and a wave never spans several racks. So a bad release in one wave can affect at most one rack, and the next rack starts
  * only when the previous one is done. The canary comes first, in the first rack with nodes to change.
  *
- * Properties of every plan:
+ * Properties of every plan, which the workflow only executes:
  * 1. Each target is in exactly one step, or in `unchanged`.
  * 2. The nodes of a wave are in one rack. There is at least one, and at most `canary` or `waveSize`.
  * 3. Canary waves come before all others and have min(canary, all steps) nodes in total.
@@ -45,7 +45,7 @@ export function plan(rollout: Rollout, facts: PlanFacts): RolloutPlan {
   const of = targets.length;
   const share = typeof rollout.waveSize === 'string' ? `${rollout.waveSize} of ${of}` : `${rollout.waveSize}`;
   const vacated = assignment ? facts.nodes.filter(({ id }) => placements.has(id) && !assignment[id]) : [];
-  // A node that came back after the nodes were listed has its assignment, and keeps what it runs.
+  // Placements on nodes that are down. A node with an assignment is not lost: it came back after the nodes were listed, and keeps what it runs.
   const lost = assignment ? facts.placements.filter(({ node }) => !assignment[node] && !facts.nodes.some(({ id }) => id === node)) : [];
   const removals = byRack(vacated).map(([rack, nodes]): Wave => {
     const steps = nodes.map(({ id }) => ({ node: id, from: placements.get(id)!.version, to: NO_VERSION }));
@@ -101,7 +101,7 @@ function planStop({ application, version }: Rollout, { nodes, placements }: Plan
   };
 }
 
-/** The nodes that Fuxi chose. While a node is down, it is acceptable that some instances fit nowhere. */
+/** The nodes that Fuxi chose. Instances that fit nowhere (`missing`) are an error, unless a node is down or the rollout allows it (`partly`). */
 function assignedNodes({ application, targets, partly }: Rollout, { nodes, placements, assignment = {}, missing = {} }: PlanFacts): Node[] {
   if (targets)
     throw new DayuError(

@@ -10,10 +10,7 @@ import { placements, rollouts } from '../tables.ts';
 
 type Samples = { labels: Record<string, string>; value: number }[];
 
-/**
- * Exports the metrics of Dayu's master, read from the database at each scrape. While Postgres is down, these are missing and the process's other
- * metrics are still reported. @returns a function that stops reporting
- */
+/** Exports Dayu's master metrics, read from Postgres at each scrape; while it is down, only these are missing. @returns a function to stop */
 export function reportMetrics(from: { db: Database; clock: Clock; log: Logger; registry?: Registry }): () => void {
   const { db, clock, log, registry = processRegistry } = from;
   const metrics = createMetrics(DAYU_MASTER_METRICS, registry);

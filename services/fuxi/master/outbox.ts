@@ -50,7 +50,7 @@ export class Outbox {
     });
   }
 
-  /** Drops all unsent signals. The next FuxiMaster has its own state and would not match them. */
+  /** Drops all unsent signals, because they would not match the state of the next FuxiMaster. */
   close(): void {
     this.#closing.abort();
   }

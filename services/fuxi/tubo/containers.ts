@@ -10,7 +10,6 @@ const POLL_MS = 1_000;
 
 interface ContainerEntry {
   container: Container;
-  /** The running batch, if any. */
   batch?: { abort: (reason: FuxiError) => void; ended: Promise<unknown> };
 }
 
@@ -52,7 +51,7 @@ export class Containers {
     }
   }
 
-  /** Finds a container with an idle runner that can be reused for this batch. */
+  /** Finds a container whose idle runner this batch can reuse, and removes its entry, so that the caller can store it under the new id. */
   #takeOver(request: BatchRequest): ContainerEntry | undefined {
     for (const [id, held] of this.#held) {
       if (held.batch || !held.container.canTakeOver(request)) continue;

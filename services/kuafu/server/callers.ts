@@ -36,7 +36,7 @@ const ADMISSION_TIMEOUT_MS = 5_000;
  */
 export const REFUSED_IN_A_ROW_MAX = 32;
 const REFUSED_CHECK_INTERVAL_MS = 1_000;
-/** Maximum size of frames that follow waiting requests on one connection, mainly messages of streams; a window for each of a dozen streams. */
+/** Limit per connection on the frames, mainly stream messages, that follow waiting requests. It fits the flow-control windows of a dozen streams. */
 const FOLLOWING_BYTES_MAX = 4 * 1024 * 1024;
 /** Added to the size of each frame, so that the number of empty ones is limited too. */
 const FRAME_WEIGHT_BYTES = 256;
@@ -64,7 +64,7 @@ export interface CallersOptions {
   overloaded(id: number): void;
   /** Called when the value of `known` may have changed. */
   changed(): void;
-  /** Changes the number and size of waiting requests. They count as running calls, so the same limits apply. */
+  /** Reports an increase or decrease in the number and size of waiting requests. They count as running calls, so the same limits apply. */
   counted(requests: number, bytes: number): void;
 }
 
@@ -74,7 +74,6 @@ export class Callers {
   readonly #options: CallersOptions;
   readonly #slots: (Slot | undefined)[] = [];
   #closed = false;
-  /** The waiting calls by id, with their slots. */
   readonly #calls = new Map<number, Slot>();
   #followingBytes = 0;
   #refusedInARow = 0;
@@ -90,12 +89,11 @@ export class Callers {
     return slot === 0 ? NOBODY : (this.#slots[slot] ?? UNUSED_SLOT).caller;
   }
 
-  /** Why authentication failed for a slot, if it did. */
   failureOf(slot: number): KuafuError | undefined {
     return slot === 0 ? undefined : (this.#slots[slot] ?? UNUSED_SLOT).failure;
   }
 
-  /** Keeps a request while its caller is being checked. Returns false if it need not wait. */
+  /** Holds a request back while its caller is being authenticated. Returns false if it need not wait. */
   maybeWait(frame: Frame): boolean {
     const slot = this.#slots[frame.number];
     if (slot?.state !== 'admitting') return false;
@@ -105,7 +103,7 @@ export class Callers {
     return true;
   }
 
-  /** Keeps further frames of a waiting call, such as the first messages of a stream. Returns false if the call is not waiting. */
+  /** Holds back further frames of a waiting call, such as the first messages of a stream. Returns false if the call is not waiting. */
   maybeFollow(frame: Frame): boolean {
     const slot = this.#calls.get(frame.id);
     if (!slot) return false;
@@ -183,7 +181,6 @@ export class Callers {
     return undefined;
   }
 
-  /** The connection broke: drops everything that is waiting. */
   close(): void {
     this.#closed = true;
     for (const slot of this.#slots) {
@@ -219,7 +216,7 @@ export class Callers {
     this.#options.changed();
     const waiting = slot.waiting;
     slot.waiting = [];
-    // Release all first, so that further frames of a request find it running.
+    // First mark all frames as no longer waiting, so that the later frames of a resumed request are not held back again.
     for (const { frame } of waiting) this.#release(frame);
     for (const { frame, sinceMs } of waiting) {
       if (this.#closed) return; // a resumed frame may have closed the connection

@@ -27,15 +27,16 @@ import { decompressFrame, isCompressed } from './unpack.ts';
 /** A peer must send its hello within this time. */
 const HELLO_TIMEOUT_MS = 5_000;
 const NOTHING = Buffer.alloc(0);
-/** Counter for calls that were refused before their method was determined. */
+/** Counts the calls that were refused before their method was known. */
 const UNROUTED = meterOf('server', '', '');
 
 /**
- * The server side of one RPC connection: authorizes each request, runs its handler and sends the reply.
+ * The server side of one RPC connection: authorizes each request, runs its handler and sends the reply. `shared` is the state of the whole server;
+ * its `admission` asks the guard. A request's `frame.number` is its slot: it names credentials that the client sent earlier.
  *
  *   greeting --hello--> open --drain--> draining --last reply, peer closes--> closed
  *
- * A protocol violation closes the connection in any state, and affects no other connection.
+ * A protocol violation (`violated`) closes the connection in any state, and affects no other connection.
  */
 export class ServerConnection implements ChannelEvents {
   readonly #channel: Channel;
@@ -47,7 +48,6 @@ export class ServerConnection implements ChannelEvents {
   readonly #helloTimeout: AlarmItem;
   /** Undefined if callers are not authenticated. */
   readonly #callers: Callers | undefined;
-  /** Used by streams to write. */
   readonly #wire: FrameSink;
   readonly #frameWatch: StalledFrameDetector;
   readonly #replies: ReplyLimiter;
@@ -93,7 +93,7 @@ export class ServerConnection implements ChannelEvents {
     this.#channel.start(this, this.#shared);
   }
 
-  /** Accepts no more calls. The peer closes the connection after the replies to running ones. */
+  /** Accepts no more calls. The peer closes the connection once it has the replies to its running calls. */
   drain(): void {
     if (this.#state === 'closed') return;
     if (this.#state === 'greeting') return this.end();
@@ -146,7 +146,7 @@ export class ServerConnection implements ChannelEvents {
     this.#channel.close(problem);
   }
 
-  /** Sends an error for a frame that was read but discarded. */
+  /** Sends an error for a frame that was read but discarded. The cause `unknown` means that it was too large for an unauthenticated caller. */
   dropped(header: FrameHeader, cause: DropCause): void {
     const { kind, id, number, bodyBytes, attachmentBytes } = header;
     const bytes = bodyBytes + attachmentBytes;
@@ -162,7 +162,6 @@ export class ServerConnection implements ChannelEvents {
       this.#refuse(id, 'Overloaded', frameOverload(this.#shared, bytes), { retryAfterMs: this.#shared.retryAfterMs });
   }
 
-  /** Checks whether an incomplete frame still makes progress. */
   checkFrame(): void {
     if (this.#frameWatch.check()) this.violated('an incomplete frame has stalled');
   }
@@ -224,7 +223,7 @@ export class ServerConnection implements ChannelEvents {
     this.#channel.close(reason);
   }
 
-  /** `waitedMs`: how long the request waited until its caller was known. */
+  /** `waitedMs`: how long the request waited for its caller's authentication. */
   #handleRequest(frame: Frame, waitedMs = 0): void {
     const shared = this.#shared;
     const { id } = frame;
@@ -248,7 +247,7 @@ export class ServerConnection implements ChannelEvents {
     const [service, name, leftMs, rawRequest, trace] = read.request;
     const remainingMs = leftMs - waitedMs;
 
-    // The health of a closing server can still be queried.
+    // A closing server still answers the reflection service, so that its health can be queried.
     if (this.#state === 'draining' && service !== REFLECTION_SERVICE)
       return this.#refuse(id, 'Unavailable', 'the server is closing', { notRun: true });
     const methods = shared.services.get(service);
@@ -311,7 +310,7 @@ export class ServerConnection implements ChannelEvents {
 
   /** Handles data, end or credit of a stream. Such frames can still arrive after the stream has ended. */
   #handleStreamed(frame: Frame): void {
-    // If the request is still waiting for its caller's check, these frames wait too.
+    // If the request is still waiting for its caller's authentication, these frames wait too.
     if (this.#callers?.maybeFollow(frame)) return;
     const call = this.#calls.get(frame.id);
     if (!call) return;

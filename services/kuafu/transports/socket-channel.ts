@@ -9,14 +9,13 @@ import type { FrameReader } from './frame-reader.ts';
 import { byteLength, Outbox } from './outbox.ts';
 
 /**
- * If the peer has more than this unread, frames with large attachments or low priority wait. Enough to use a fast connection, and little enough
- * that waiting frames can still be cancelled.
+ * Above this many unsent bytes, frames with large attachments or low priority wait. Enough to fill a fast connection, and little enough that waiting
+ * frames can still be cancelled.
  */
 const CONGESTED_BYTES = 1024 * 1024;
 /**
- * Once this much is queued it is written at once, before the end of the event-loop turn. It is about sixty small calls, so splitting the write costs
- * little, and the peer can start on them while the rest of the turn runs here. With 512 parallel calls and a CPU for each end, this almost doubles
- * the throughput.
+ * This much queued data (about sixty small calls) is written at once, not at the end of the event-loop turn, so the peer can start on it while the
+ * turn continues here. The extra write costs little. With 512 parallel calls and a CPU for each end, this almost doubles the throughput.
  */
 const EAGER_BYTES = 8 * 1024;
 /** Frames with smaller attachments never wait. */
@@ -33,7 +32,7 @@ export class SocketChannel implements Channel {
   readonly binding: Uint8Array | undefined;
   /** Set by the transport if the channel goes through a proxy. */
   detour: Detour | undefined;
-  /** Frames that wait until the peer has read. */
+  /** Frames held back while the connection is congested. */
   readonly #waiting = new WaitingFrames<OutgoingFrame>();
   /**
    * Servers stop reading while the peer does not read; otherwise a peer that only sends requests could fill the server's memory. Clients do

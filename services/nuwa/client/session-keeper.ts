@@ -67,7 +67,7 @@ export class ClientSession implements NuwaSession {
     void this.#keepAlive();
   }
 
-  /** Runs a change in this session. */
+  /** Runs a write request in this session, under a new request id. */
   async write<T>(call: (id: RequestId) => Promise<T>): Promise<T> {
     try {
       return await this.requests.run(call);
@@ -109,7 +109,7 @@ export class ClientSession implements NuwaSession {
     const { signal } = this.#stopping;
     const thirdMs = Math.floor(this.ttlMs / 3);
     const tryTimeoutMs = Math.min(TRY_TIMEOUT_MS, Math.ceil(thirdMs / 3));
-    // With so short a timeout, the call detects a hung server sooner than pings would, so mark it `patient`, which makes pings rare.
+    // With so short a timeout, the call detects a hung server sooner than Kuafu's pings would. The option `patient` then makes those pings rare.
     const patient = tryTimeoutMs <= SILENCE_MS;
     let unansweredSinceMs: number | undefined;
     for (;;) {

@@ -1,4 +1,7 @@
-/** Finds the files, tables and past table versions (`states`) that a statement references, and the edits that give each a single name in DuckDB. */
+/**
+ * Finds the files, tables and past table versions (`states`) that a statement references, and the edits of its text that replace each reference with
+ * one identifier, under which DuckDB will find the data. A reference's `first` and `last` are token indexes.
+ */
 import { createHash } from 'node:crypto';
 import type { Node } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
@@ -15,7 +18,7 @@ import { type NamedState, removeAtClause } from './named-states.ts';
 import { TARGET_TABLE } from './target.ts';
 
 export interface NamedFiles extends FileReading {
-  /** The name of their table in the query. */
+  /** The name of the table under which the query reads these files. */
   name: string;
   /** 1-based position in the statement. */
   position: number;

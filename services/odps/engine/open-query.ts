@@ -61,11 +61,11 @@ export interface QueryServices extends OtsServices {
 
 export interface OpenQuery extends QueryDescription {
   connection: DuckDBConnection;
-  /** The query to run once the tables are filled. Before that, `needed` computes which parts of their Parquet files it reads. */
+  /** The query to run after `fill`. `needed` computes which parts of the tables' Parquet files the query reads. */
   sql: string;
   tables: QueryTable[];
   needed(): Promise<NeededByTable>;
-  /** Fetches the tables' rows. */
+  /** Fetches the rows into the tables. */
   fill(): Promise<void>;
   /** Creates the tables without rows, only to plan the query. */
   plan(): Promise<void>;
@@ -73,7 +73,7 @@ export interface OpenQuery extends QueryDescription {
   views: View[];
   /** Definitions of the catalogue tables and views that the query reads. */
   stored: StoredTable[];
-  /** User-defined functions that the query calls. They run only in containers, so the query then does too. */
+  /** User-defined functions that the query calls. They run only in containers, so a query with any runs as a job. */
   functions: StoredFunction[];
   planner(): Promise<Planner>;
   fetching: FetchSignal;
@@ -174,7 +174,7 @@ export async function openQuery(
     let pruning: Promise<NeededByTable> | undefined;
     const needed = (): Promise<NeededByTable> => (pruning ??= pruneInput(opened));
     const bytes = async (): Promise<number> => bytesRead(opened.tables, await needed());
-    // Updates and deletes always run here, because other nodes would number the files and rows differently.
+    // `small` means that the query runs in this process. Updates and deletes must, because other nodes would number the files and rows differently.
     const size = async (): Promise<QuerySize> => (target === undefined ? sizeOf(await bytes(), services.inputBytesMax) : 'small');
     const overLimit = async (): Promise<SqlError | undefined> => limitProblem(await bytes(), await services.limitOf(quotaGroup));
     const fill = async (): Promise<void> => {

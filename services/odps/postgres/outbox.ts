@@ -1,7 +1,6 @@
 import type { Socket } from 'node:net';
 import { ByteWriter } from './byte-writer.ts';
 
-/** Large enough to keep system calls few, and small enough for many connections. */
 const FLUSH_BYTES = 64 * 1024;
 
 /** Buffers messages to a Postgres client, and sends them in batches with backpressure. */
@@ -26,7 +25,7 @@ export class Outbox extends ByteWriter {
     });
   }
 
-  /** Flushes if the buffer is large. Call it between the rows of a result. */
+  /** Call it between the rows of a result. FLUSH_BYTES is large enough for few system calls, and small enough for many connections. */
   async flushIfLong(): Promise<void> {
     if (this.length >= FLUSH_BYTES) await this.flush();
   }

@@ -6,7 +6,6 @@ export interface ListedTable {
   readonly columns: readonly { name: string; type: string; comment: string | null }[];
   readonly rows: number;
   readonly bytes: number;
-  /** Null if unknown. */
   readonly owner: string | null;
   readonly comment: string | null;
   readonly isView: boolean;

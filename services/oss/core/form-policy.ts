@@ -11,7 +11,6 @@ type FormCondition =
   | { readonly kind: 'eq' | 'starts-with'; readonly field: string; readonly value: string; readonly text: string }
   | { readonly kind: 'size'; readonly min: number; readonly max: number };
 
-/** Allowed size of the uploaded file, in bytes. */
 export interface SizeRange {
   readonly min: number;
   readonly max: number;

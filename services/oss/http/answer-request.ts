@@ -26,7 +26,10 @@ export interface RequestContext {
   readonly tables?: Tables;
 }
 
-/** Authenticates, authorizes and runs one S3 request. `onCall` gets the action once it is known. Client errors reject with an S3Error. */
+/**
+ * Authenticates, authorizes and runs one S3 request. `onCall` gets the action once it is known. Client errors reject with an S3Error. A `call` is the
+ * S3 operation that the request names; its `of` says whether it works on the service, a bucket or an object.
+ */
 export async function answerRequest(
   context: RequestContext,
   message: IncomingMessage,
@@ -81,7 +84,7 @@ async function serveWebsite(context: RequestContext, incoming: Incoming, onCall:
   const bucket = await findBucket(context.store, incoming.bucket);
   const request = { ...incoming, query: NO_QUERY, body: await bodyOf(incoming) };
   const website = bucket?.settings.website as Website | undefined;
-  // Same error for both, so that bucket names are not revealed.
+  // The same error for a missing bucket and for one without a website, so that bucket names are not revealed.
   if (!bucket || !website) return errorPage(new S3Error('NoSuchWebsiteConfiguration'), request);
   return withCors(request, bucket, () => answerWebsite({ ...callOf(context, request), bucket }, website));
 }

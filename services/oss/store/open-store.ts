@@ -38,7 +38,7 @@ export interface OpenStore extends ObjectStore {
 
 /**
  * Opens the storage of OSS. Objects are rows in Postgres that refer to ranges of files in Pangu; small objects share files, called packs. Any number
- * of processes can have the same store open.
+ * of processes can have the same store open. Each counts bucket usage in a randomly chosen counter row, to spread the updates.
  */
 export function openStore({ db, pangu, log = silentLogger }: OpenStoreOptions): OpenStore {
   const clock = systemClock;

@@ -51,7 +51,7 @@ export function openStore(db: Database): Store {
       concurrency: 2,
       batchSizeMax: most,
     });
-  // An item can have 400 KB and a transaction 100 items, so these batch sizes bound the memory.
+  // Two batchers, for writes of few and of many items. An item can have 400 KB and a transaction 100 items, so the batch sizes bound the memory.
   const [small, large] = [writers(100), writers(8)];
   return {
     db,

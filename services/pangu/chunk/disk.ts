@@ -1,4 +1,4 @@
-/** A chunk server's file operations, on raw descriptors: half the cost of Node's FileHandle at these sizes. Errors: `NoSpace`, `DiskFailed`. */
+/** A chunk server's file operations. Raw descriptors cost half as much as Node's FileHandle for its request sizes. Errors: NoSpace, DiskFailed. */
 import * as fs from 'node:fs';
 import { ChunkError } from '../chunk-contract.ts';
 
@@ -8,7 +8,6 @@ export function toDiskError(error: unknown, doing: string): ChunkError {
   return new ChunkError(noSpace ? 'NoSpace' : 'DiskFailed', `${doing}: ${message}`, { cause: error });
 }
 
-/** Writes all of `pieces`, one after the other, starting at `position`. */
 export function pwrite(fd: number, pieces: readonly Uint8Array[], position: number): Promise<void> {
   return new Promise((resolve, reject) => {
     const from = (rest: readonly Uint8Array[], at: number): void => {

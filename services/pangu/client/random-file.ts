@@ -16,10 +16,7 @@ type Options = WriteOptions & ReadOptions;
 const RETRY_TIMEOUT_MS_DEFAULT = 8_000;
 /** Maximum number of parallel requests of one write. */
 const PARALLEL_MAX = 8;
-/**
- * Interval at which the size and the stamps (each chunk's last write sequence number) are reported to a master; then readers see the size. `sync`,
- * `flush` and `close` report at once.
- */
+/** How often the size and the stamps (each chunk's write counter) go to a master, for readers to see. `sync`, `flush` and `close` report at once. */
 const REPORT_MS = 500;
 const ALLOCATE_TRIES = 6;
 const ALLOCATE_PAUSE_MS = 1_000;
@@ -27,8 +24,9 @@ const END = Number.POSITIVE_INFINITY;
 
 /**
  * A random-access file that is open for writing. Writes to the same bytes are applied in the order of the calls, others in parallel (range-locks.ts).
- * Each chunk manages its own replicas (random-chunk.ts). The writer knows the size and reports it to a master at intervals; if it crashes before,
- * masters get the size from the chunk servers. The epoch is the fencing number of the writer's lease.
+ * Each chunk manages its own replicas (random-chunk.ts). The writer knows the size and reports it to a master at intervals; if it crashes before a
+ * report, masters get the size from the chunk servers. `epoch` is the fencing number of the writer's lease, `file` the file's id, and `patienceMs`
+ * the retry timeout.
  */
 export class RandomFile implements PanguFile, RandomOwner {
   readonly context: ClientContext;
@@ -116,7 +114,6 @@ export class RandomFile implements PanguFile, RandomOwner {
     return this.#reader.readUpTo(position, length, this.#size);
   }
 
-  /** Appends at the end. */
   async write(bytes: Uint8Array): Promise<void> {
     checkBytes(bytes);
     const position = Math.max(this.#size, this.#appendAt);
@@ -177,7 +174,8 @@ export class RandomFile implements PanguFile, RandomOwner {
       this.#reader.forget();
       if (!cutting) return;
       const index = Math.floor(length / this.#chunkBytes);
-      // Truncating a chunk that is shared with a clone needs disk space. No error is harmless here: if the file grew again, old bytes would reappear.
+      // The new end lies inside a chunk, so truncate that chunk. Any error fails the file, even ENOSPC (a chunk shared with a clone needs space for
+      // this): if the file grew again, old bytes would reappear.
       await this.#failIfTorn(() => this.#chunk(index).cut(length % this.#chunkBytes), []);
       this.#stamped(this.#chunk(index));
       await this.#report(false);
@@ -185,7 +183,6 @@ export class RandomFile implements PanguFile, RandomOwner {
     });
   }
 
-  /** Deletes the chunks that lie wholly within the range. */
   async discard(position: number, length: number): Promise<void> {
     this.#checkOpen();
     checkRange(position, length);
@@ -282,7 +279,7 @@ export class RandomFile implements PanguFile, RandomOwner {
     await this.context.masters.release(held);
   }
 
-  // Implementation of `RandomOwner`.
+  // `epoch`, `allocate`, `moved`, `suspect` and `failed` implement `RandomOwner`, through which the chunk writers call this file.
 
   epoch(): number {
     return this.#epoch;
@@ -292,7 +289,7 @@ export class RandomFile implements PanguFile, RandomOwner {
     return this.#allocate(index);
   }
 
-  /** Raises `#lengthMax` to at least `end`, one request at a time: the first often covers the next. Errors: EDQUOT, and those of `allocate`. */
+  /** Raises `#lengthMax` to at least `end`. Requests run in turn, since one often makes the next unnecessary. Errors: EDQUOT, those of `allocate`. */
   #reserveUpTo(end: number): Promise<void> {
     const made = this.#reserving.then(async () => {
       if (end <= this.#lengthMax) return;
@@ -337,8 +334,9 @@ export class RandomFile implements PanguFile, RandomOwner {
   }
 
   /**
-   * Runs a write and fails the file if the write fails. It may have reached some replicas, and readers must not see it appear and disappear. So no
-   * more writes are accepted, and closing triggers recovery, which makes the replicas equal. `harmless`: errors with which no replica accepted it.
+   * Runs a write, and fails the file if the write fails. The write may have reached only some replicas, and readers must not see it appear and
+   * disappear. So no more writes are accepted, and closing triggers recovery, which makes the replicas equal. `harmless`: errors that change no
+   * replica.
    */
   async #failIfTorn(write: () => Promise<unknown>, harmless: readonly string[] = ['ENOSPC', 'EDQUOT']): Promise<void> {
     try {

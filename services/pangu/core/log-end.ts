@@ -1,21 +1,19 @@
 /**
- * Determines where a log file's open chunk ends if one of its servers has failed, was restarted or hangs.
- * The primary replica starts a batch of records when all replicas have the previous one on disk, and acknowledges it when all have it. So replicas
- * only differ in the last batch, and a replica that ends before the start of that batch (`settledLength`) has lost data: a restarted server truncates
- * a chunk at the first damage. If a replica that has everything it ever had (`certain`) lacks the last batch, the batch was not acknowledged. If
- * there is no such replica, it is unknown, and the longest one counts. A writer whose reply was lost learns from the stored number of its last call
- * whether its records are in the log.
+ * Determines where a log file's open chunk ends if one of its servers has failed, was restarted or hangs. The primary replica starts a batch of
+ * records when all replicas have the previous batch on disk, and acknowledges a batch when all have it. So replicas differ only in the last batch,
+ * which starts at `settledLength`. A replica that ends before that has lost data: a restarted server truncates a chunk at the first damage.
+ *
+ * If a replica that never lost data (`certain`) lacks the last batch, that batch was not acknowledged. Without such a replica nobody can tell, and
+ * the longest replica wins. A writer whose reply was lost learns from the stored number of its last call whether its records are in the log.
  */
 export interface FoundReplica {
   readonly node: string;
   readonly length: number;
-  /** @default 0 */
   readonly settledLength?: number | undefined;
-  /** @default false */
   readonly certain?: boolean | undefined;
 }
 
-/** `whole`: replicas with at least this length. `short`: replicas that only lack the last batch. */
+/** The chunk's `length`. `whole`: the nodes whose replicas have at least this length. `short`: those that lack only the last batch. */
 export interface LogEnd {
   readonly length: number;
   readonly whole: readonly string[];

@@ -23,7 +23,6 @@ export interface MetricsEndpointOptions {
   client?: () => Promise<NuwaClient>;
   /** The roles of this process, separated by `+`. */
   role: string;
-  /** Further attributes of the registration. @default none */
   attributes?: Readonly<Record<string, string>>;
   /** Identity for the registration in Nuwa. @default none */
   identity?: Identity;
@@ -42,10 +41,7 @@ export interface MetricsEndpoint {
 const RETRY_BACKOFF = { firstMs: 200, maxMs: 10_000 };
 const UNREGISTER_MS_MAX = 1_000;
 
-/**
- * Serves `GET /metrics` for this process and registers the endpoint in Nuwa. This runs in the background: nothing waits for it, and its failures do not
- * affect the process.
- */
+/** Serves `GET /metrics` for this process and registers the endpoint in Nuwa, in the background. Failures do not affect the process. */
 export function startMetricsEndpoint(options: MetricsEndpointOptions): MetricsEndpoint {
   const { log } = options;
   const stopping = new AbortController();
@@ -76,7 +72,7 @@ export function startMetricsEndpoint(options: MetricsEndpointOptions): MetricsEn
 
   const register = async (address: string): Promise<void> => {
     const { cluster, role, node, identity } = options;
-    // Create a client if none is given, because the roles own theirs. The client waits until Nuwa is reachable.
+    // The roles' Nuwa clients belong to them, so create one if none is given. It waits until Nuwa is reachable.
     nuwa ??=
       (await options.client?.()) ??
       (own = await connectNuwa({ addresses: options.nuwa, cluster, creator: `metrics of ${role}`, identity, log }));

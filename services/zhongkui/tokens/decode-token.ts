@@ -15,7 +15,6 @@ export interface DecodedToken {
   readonly grant: Grant;
   readonly cluster: string;
   readonly links: readonly ChainLink[];
-  /** The links as encoded in the token. */
   readonly texts: readonly string[];
 }
 
@@ -27,7 +26,7 @@ export function joinLinks(texts: readonly string[]): string {
   return texts.join(SEPARATOR);
 }
 
-/** Errors: TokenMalformed, TokenForged and TokenWidened. The last two mean that the chain was manipulated. */
+/** Errors: TokenMalformed, TokenForged, TokenWidened (the chain claims more than was granted). The last two mean that it was manipulated. */
 export function decodeToken(token: unknown): DecodedToken {
   if (typeof token !== 'string' || token === '') throw malformed('there is none');
   if (token.length > TOKEN_BYTES_MAX) throw malformed(`it is longer than ${TOKEN_BYTES_MAX} bytes`);
@@ -48,8 +47,8 @@ function decodeLink(text: string): ChainLink {
 }
 
 /**
- * The header only says who signed. It is compared as text with the only valid form. This excludes other algorithms, keys or key addresses from the token
- * itself (jwk, jku, x5c), critical extensions (crit), detached payloads (b64) and compression.
+ * Returns the signer's key fingerprint from a link's header, which must equal the only valid header text. This excludes other algorithms, keys or key
+ * addresses from the token itself (jwk, jku, x5c), critical extensions (crit), detached payloads (b64) and compression.
  */
 function signerOf(text: string): string {
   const [, kid] = /"kid":"([A-Za-z0-9_-]{43})"\}$/.exec(text) ?? [];

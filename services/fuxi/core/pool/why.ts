@@ -1,4 +1,7 @@
-/** Explains to users why a TaskMaster's request for containers is not granted. The pool is FuxiMaster's scheduling state. */
+/**
+ * Explains to users why a TaskMaster's request for containers is not granted. The pool is FuxiMaster's scheduling state. A `gang` request needs all
+ * its containers at once. A quota group's `path` is the group and its ancestors.
+ */
 import { quantity } from '../../../base/units.ts';
 import type { Resources } from '../../contract.ts';
 import type { Group } from './groups.ts';
@@ -7,7 +10,7 @@ import { countFitting, fits, shortages } from './resources.ts';
 import { hasLabels, isSchedulable, type Labels, nodeAllows } from './shapes.ts';
 import type { NodeAllocations, Pool, Requester } from './state.ts';
 
-/** Maximum number of nodes listed in an explanation. In a large cluster, those that come closest to fitting are listed. */
+/** An explanation lists at most this many nodes: those that come closest to fitting. */
 const NODES_NAMED_MAX = 4;
 
 export interface WaitingRequest {

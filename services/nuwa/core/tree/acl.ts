@@ -12,7 +12,7 @@ import type { TreeState } from './state.ts';
 export const ACL_ENTRIES_MAX = 128;
 const ACL_ID_BYTES_MAX = 255;
 
-/** Whether the node's ACL gives this permission (see PERMISSIONS) to one of the `scheme:id` identities. No identities means no check. */
+/** Whether the node's ACL gives this permission to one of the `scheme:id` identities; undefined skips the check. `rare` has a node's optional fields. */
 export function nodeAllows(node: TreeNode, permission: number, identities: readonly string[] | undefined): boolean {
   if (identities === undefined || node.rare?.acl === undefined) return true;
   return aclGrants(node.acl, permission, identities);
@@ -26,7 +26,6 @@ function isFor({ scheme, id }: AclEntry, identities: readonly string[]): boolean
   return scheme === 'world' || identities.includes(`${scheme}:${id}`);
 }
 
-/** Returns why an ACL is invalid, or undefined if it is valid. */
 export function aclProblem(acl: Acl): string | undefined {
   if (acl.length === 0) return 'an ACL must have at least one entry';
   if (acl.length > ACL_ENTRIES_MAX) return `an ACL can have at most ${ACL_ENTRIES_MAX} entries`;
@@ -40,7 +39,7 @@ export function aclProblem(acl: Acl): string | undefined {
   return undefined;
 }
 
-/** The ACL in the form in which nodes store it: without repeated entries, the same object for equal ACLs, undefined for the default one. */
+/** Returns an ACL as nodes store it: without repeated entries, the same object for equal ACLs, and undefined for the default, open ACL. */
 export function internAcl(state: TreeState, acl: Acl): Acl | undefined {
   const entries = new Map(acl.map(({ permissions, scheme, id }) => [`${permissions} ${scheme}:${id}`, { permissions, scheme, id }]));
   const text = [...entries.keys()].join(',');

@@ -40,7 +40,7 @@ export function parseTransaction(fields: Fields): (ItemWrite & { tableName: stri
   return writes;
 }
 
-/** Tries every action. If any fails, the transaction is cancelled with a reason for each. */
+/** Tries every action. If any fails, cancels the transaction with a reason for each. With `refusesEmptyKeys`, an EmptyKey error is thrown instead. */
 export function runAllOrCancel<Action, Result>(
   actions: readonly Action[],
   run: (action: Action, position: number) => Result,

@@ -9,7 +9,7 @@ import type { RandomStore } from '../random/random-store.ts';
 /** Interval between measurements. Replica placement only needs approximate numbers, and each report wakes every master. */
 const REPORT_MS = 3_000;
 const CHANGE_MIN = 0.01;
-/** Smallest reported change of a disk's queue length. It only shifts the probabilities of placement, so only large differences matter. */
+/** Smallest change of `busy`, the disks' queue length, that is reported. It only weights the choice of nodes, so small changes don't matter. */
 const BUSY_CHANGE_MIN = 4;
 
 type Stores = { store: ChunkStore; random: Pick<RandomStore, 'freeBytes'> };
@@ -22,7 +22,7 @@ export async function spaceAttributes({ store: { disks }, random }: Stores) {
 
 type SpaceAttributes = Awaited<ReturnType<typeof spaceAttributes>>;
 
-/** Measures the disks periodically, and reports changes that are large enough since `announced`. A disk failure is reported at once. */
+/** Measures the disks periodically, and calls `announce` after a large change or a disk failure. `announced`: the values reported at startup. */
 export function startSpaceReports(
   options: Stores & { announced: SpaceAttributes; announce: ChunkServerContext['announce']; clock: Clock; log: Logger; reportMs?: number },
 ): Loop {

@@ -13,7 +13,6 @@ const DAY_MS = 24 * 3600_000;
 
 export interface Quarantined {
   chunk: string;
-  /** The day on which it was moved here. */
   day: string;
 }
 
@@ -29,7 +28,6 @@ export class Quarantine {
     this.#days = days;
   }
 
-  /** Opens the quarantine for the chunk files in `<directory>/chunks`. */
   static async open(directory: string): Promise<Quarantine> {
     const names = await readdir(join(directory, 'quarantine')).catch(ignoreMissing);
     return new Quarantine(directory, names.filter((name) => DAY.test(name)).sort());
@@ -80,7 +78,6 @@ export class Quarantine {
     return false;
   }
 
-  /** Returns undefined if the chunk is not in quarantine. */
   async find(chunk: string): Promise<Quarantined | undefined> {
     for (const day of [...this.#days].reverse()) {
       const isThere = await access(this.pathOf({ chunk, day })).then(() => true, ignoreMissing);
@@ -102,7 +99,7 @@ export class Quarantine {
   /** Deletes files that were moved here more than `keepMs` ago. @returns the number of deleted files */
   async deleteOld(nowMs: number, keepMs: number): Promise<number> {
     let deleted = 0;
-    // The end of a day is 24 hours after its date.
+    // A date parses as the start of its day, so add a day.
     while (this.#days[0] !== undefined && Date.parse(this.#days[0]) + DAY_MS + keepMs <= nowMs)
       deleted += (await this.#deleteOldest()).files;
     return deleted;
