@@ -6,7 +6,7 @@ import type { KeeperServices } from './services.ts';
 export const findApplication = ({ dayuMaster }: KeeperServices, application: string) =>
   dayuMaster.application({ application }).catch(ignoreCodes('UnknownApplication'));
 
-/** Throws if a user's own service is named `application`. `makeError` gets a message without a subject, and prepends "the guest" or such. */
+/** Throws if a user's own service is named `application`. `makeError` gets a message without a subject, and prepends one, such as "the guest". */
 export async function assertNoOtherService(
   services: KeeperServices,
   application: string,
@@ -17,7 +17,7 @@ export async function assertNoOtherService(
     throw makeError(`would be the service ${application}, which is another one; choose another name`);
 }
 
-/** Removes the keeper from a node in Dayu. If the node is down, it stops the keeper when it comes back. */
+/** Tells Dayu to remove the keeper from a node. A node that is down stops the keeper when it comes back. */
 export async function removeFromNode(services: KeeperServices, application: string, node: string, holder: Holder): Promise<void> {
   if (await findApplication(services, application))
     await services.dayuMaster.place({ ...holder, application, node, configuration: 0, why: holder.workflowId });

@@ -8,8 +8,8 @@ import type { OdpsServices } from './services.ts';
 const PLAN_MS_MAX = 600_000;
 
 /**
- * The activity with which the workflow `odpsQuery` has ODPS split a query into stages. It checks no permissions, so a cluster that requires signed
- * jobs refuses it. Failures: SubmitterUnknown, and the codes of SqlError.
+ * Activity of the workflow `odpsQuery`: asks ODPS to split a query into stages. It checks no permissions, so it fails in a cluster that requires
+ * signed jobs (`submitters` is set). Failures: SubmitterUnknown, and the codes of SqlError.
  */
 export function createPlanQuery({ odps, submitters }: OdpsServices) {
   return async function planQuery(request: PlanRequest): Promise<PlannedQuery> {

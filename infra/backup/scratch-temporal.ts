@@ -9,7 +9,7 @@ import { startGuarded } from './guarded-process.ts';
 
 const START_MS_MAX = 120_000;
 
-/** @param home has the server's database. Errors: NoTemporal, StartFailed. */
+/** Runs `work` with a client of that server, whose database is in the directory `home`. Errors: NoTemporal, StartFailed. */
 export async function withScratchTemporal<T>(home: string, logFile: string, work: (client: Client) => Promise<T>): Promise<T> {
   const [{ path: cli }, { connectClient }] = await Promise.all([ensureTemporalCli(), import('../temporal/connect.ts')]);
   const ports = { grpc: await freePort(), ui: await freePort(), http: await freePort(), metrics: await freePort() };

@@ -22,9 +22,9 @@ export interface LocalJoinOptions {
   log?: Logger;
 }
 
-/** The join token (one-time permission to get a certificate) is used at once. */
+/** Lifetime of the join token (a one-time permission to get a certificate). It is short, because the token is used at once. */
 const TOKEN_TTL_MS = 60_000;
-/** Processes renew the certificate when a third of its lifetime is left. If less than this is left, they failed to do so. */
+/** Reissue a certificate with less than this fraction of its lifetime left. Running processes would have renewed it at a third. */
 const LEFT_SHARE_MIN = 1 / 4;
 
 /**

@@ -20,9 +20,7 @@ export async function cacheDirectory(env: Environment = process.env): Promise<st
       if (candidate === shared && !(await isOwn(candidate, uid))) continue;
       keepFresh(candidate);
       return candidate;
-    } catch {
-      // Try the next candidate.
-    }
+    } catch {}
   }
   throw new Error(`no directory for programs is writable: ${candidates.join(', ')}`);
 }

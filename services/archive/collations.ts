@@ -53,15 +53,15 @@ export async function invalidateCollations(sql: Sql, collations: readonly Pick<C
 }
 
 /**
- * Rebuilds the indexes of all databases for the collation versions of this Postgres build. Needs exclusive access. `beforeRebuild` runs once other
- * servers can see that a database's indexes will change. @returns how many indexes were rebuilt. Errors: NotPossible.
+ * Rebuilds the indexes of all databases for the collation versions of this Postgres build. Needs exclusive access. `beforeRebuild` runs after a
+ * database's changed collations are marked as unknown. @returns how many indexes were rebuilt. Errors: NotPossible.
  */
 export async function adoptCollations(inDatabase: InDatabase, beforeRebuild?: () => Promise<void>): Promise<number> {
   const [databases, isOtherBuild] = await inDatabase(
     'postgres',
     async (sql) =>
       [
-        // `postgres` comes last, because its versions tell whether the databases that accept no connections are done.
+        // The database `postgres` comes last: its recorded versions tell a repeated run whether databases that accept no connections are done.
         await sql`select datname as name, quote_ident(datname) as quoted, datallowconn and datname <> 'template0' as "isOpen"
       from pg_database where datconnlimit <> -2 order by datname = 'postgres', datname`,
         await hasOtherVersions(sql),
@@ -111,7 +111,7 @@ async function adoptCollationsIn(sql: Sql, database: string, beforeRebuild?: () 
   return rebuilt;
 }
 
-/** Whether the catalog comes from a build with other collation libraries. Samples one collation per version, out of nearly a thousand. */
+/** Whether the catalog comes from a build with other collation libraries. Of nearly a thousand collations, it checks one per recorded version. */
 export async function hasOtherVersions(sql: Sql): Promise<boolean> {
   const found = await sql`select from (select min(oid) as oid, collversion from pg_collation group by collprovider, collversion) samples
     where collversion is not null and collversion <> pg_collation_actual_version(oid)`;

@@ -7,7 +7,7 @@ import type { GuestRef } from './contract.ts';
 import type { MaintenanceFacts } from './core/maintenance.ts';
 import { Keepers } from './keepers.ts';
 
-/** Reads which nodes are up or drained, and where keepers run. @returns a lookup by guest, for deciding on its failover or evacuation */
+/** Reads which nodes are up or drained, and where keepers run. @returns a function that gives these facts for a guest's failover or evacuation */
 export async function readMaintenanceFacts(clients: {
   nuwa: NuwaClient;
   kuafu: KuafuClient;

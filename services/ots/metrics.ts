@@ -13,7 +13,7 @@ export const OTS = {
   failingAlert: 'TablesFailing',
 } as const satisfies ClientService;
 
-/** Failed conditions, invalid requests and throttled requests all have status 4xx. Every frontend reports the same gauges. */
+/** OTS's metrics. Failed conditions, invalid requests and throttled requests all count as status 4xx. Every frontend reports the same gauges. */
 export const OTS_METRICS = {
   ...clientServiceMetrics(OTS),
   limited: counter(

@@ -41,7 +41,7 @@ export const adoptMethods = {
     request: z.object({
       /** The directory in which the file is restored. */
       into: pathSchema,
-      /** The file's id from the chunk headers. Absent if they do not have it. */
+      /** The file's id, if the chunk headers have it. `isPathCut`: `path` is only the end of the original path, which did not fit the headers. */
       file: idSchema.optional(),
       path: pathSchema.optional(),
       isPathCut: z.boolean().optional(),
@@ -50,7 +50,6 @@ export const adoptMethods = {
       replicas: z.int().min(1).max(REPLICAS_MAX),
       createdAtMs: bytesSchema,
       modifiedAtMs: bytesSchema,
-      /** Ordered by offset. */
       chunks: z.array(z.object({ chunk: idSchema, offset: bytesSchema, length: offsetSchema.min(1), nodes: nodesSchema })).min(1),
       /** The size of the whole file, if bytes after the last chunk are missing too. @default the end of the last chunk */
       size: bytesSchema.optional(),

@@ -8,8 +8,8 @@ type Handler = Implementation['handlers'][string];
 type OperationsMetric = Metrics<typeof PANGU_CHUNK_METRICS>['operations'];
 
 /**
- * Counts the results of operations: `OK`, or the code of the error. It uses its own map, because a small append takes some tens of microseconds,
- * and building labels for each would be noticeable.
+ * Counts RPC calls by method and result (`OK` or an error code). It keeps its own map and builds the metric's labels only at a scrape, because
+ * building them for each call would noticeably slow a small append, which takes tens of microseconds.
  */
 export class RpcOutcomeCounter {
   readonly #counts = new Map<string, { ok: number; failed: Map<string, number> }>();

@@ -7,21 +7,17 @@ import { CHUNK_STATES, FILE_KINDS, FILE_STATES, INODE_TYPES } from './core/state
 /**
  * Pangu's metadata. Invariants:
  *
- *  1. An inode is in the tree if following `parent` from it leads to the root. `parent` is null for the root, for a file that is being
- *     written with mode `w` (hidden: `target` says where it will appear), and for removed inodes (`deletedAt` is set).
- *  2. Names are unique within a directory, and ordered by their bytes.
- *  3. The tree has no cycles: directories are moved only under one advisory lock (see ops/rename.ts).
- *  4. A row with children cannot be deleted, and a child cannot be added to a deleted row: the foreign key prevents both races.
- *  5. `size` of a file is the sum of `length` over its chunks. In a closed file all chunks are sealed and cover [0, size) by `offset` without
- *     overlap.
- *  6. A chunk of a closed file has at least one row in `replicas`. A chunk without one is a range that `feitian fs adopt` did not find; it cannot
- *     be read.
- *  7. Each chunk file on a chunk server's disk has a row in `replicas`, `copies` or `garbage`, from before it is created until after it is
- *     removed.
- *  8. A chunk is copied to one node at a time, and never to a node that has it or has yet to remove it.
- *  9. `files` and `bytes` of a quota are the number and the total size of the files below its directory, in every state that a transaction can
- *     see.
- *     A file counts with `size` or `reserved`, whichever is larger. Triggers on `inodes` maintain this (master/tree/quotas.ts).
+ * 1. An inode is in the tree if following `parent` leads to the root. `parent` is null for the root, for a hidden file (being written with
+ *    mode `w`; `target` says where it will appear), and for removed inodes (`deletedAt` is set).
+ * 2. Names are unique within a directory, and ordered by their bytes.
+ * 3. The tree has no cycles: directories are moved only under one advisory lock (see ops/rename.ts).
+ * 4. A row with children cannot be deleted, and a child cannot be added to a deleted row: the foreign key prevents both races.
+ * 5. A file's `size` is the sum of its chunks' `length`. A closed file's chunks are all sealed, and cover [0, size) without overlap.
+ * 6. A chunk of a closed file has at least one row in `replicas`, except for an unreadable range that `feitian fs adopt` did not find.
+ * 7. Each chunk file on a disk has a row in `replicas`, `copies` or `garbage`, from before it is created until after it is removed.
+ * 8. A chunk is copied to one node at a time, and never to a node that has it or has yet to remove it.
+ * 9. `files` and `bytes` of a quota are the number and total size of the files below its directory, in every state that a transaction can see.
+ *    A file counts with `size` or `reserved`, whichever is larger. Triggers on `inodes` maintain this (master/tree/quotas.ts).
  */
 export const pangu = pgSchema('pangu');
 
@@ -58,7 +54,7 @@ export const inodes = pangu.table(
     modifiedAt: time('modified_at').notNull().defaultNow(),
     /** The path at which a hidden file appears when it is closed. */
     target: text('target'),
-    /** In the future for a clone that is not published yet (master/ops/random-clone.ts). */
+    /** When the inode was removed. A clone that is not published yet has a time in the future here (master/ops/random-clone.ts). */
     deletedAt: time('deleted_at'),
   },
   (table) => [
@@ -67,7 +63,7 @@ export const inodes = pangu.table(
     index('inodes_deleted_at_index').on(table.deletedAt).where(sql`${table.deletedAt} is not null`),
     // Files that are open for writing, or were when their writer failed.
     index('inodes_writer_index').on(table.writer).where(sql`${table.writer} is not null`),
-    // Masters scan these few files every few seconds.
+    // Finds the few random-access files, which masters scan every few seconds.
     index('inodes_random_index').on(table.id).where(sql`${table.kind} = 'random'`),
     check('inodes_kind_check', sql`${table.kind} in ('append', 'log', 'random')`),
     check('inodes_type_check', sql`${table.type} in ('file', 'directory')`),
@@ -98,7 +94,6 @@ export const chunks = pangu.table(
   },
   (table) => [
     unique('chunks_file_index_key').on(table.file, table.index),
-    // Open chunks of logs.
     index('chunks_open_log_index').on(table.file).where(sql`${table.state} = 'open' and ${table.primary} is not null`),
     check('chunks_state_check', sql`${table.state} in ('open', 'sealed')`),
   ],
@@ -125,7 +120,7 @@ export const garbage = pangu.table(
   {
     chunk: text('chunk').notNull(),
     node: text('node').notNull(),
-    /** The writer continued without this replica, and it is not known yet whether one of the others is complete (master/background/spares.ts). */
+    /** Keep the file for now: the writer continued without this replica, and no other is known to be complete yet (master/background/spares.ts). */
     spare: boolean('spare').notNull().default(false),
   },
   (table) => [
@@ -205,8 +200,8 @@ export const logMarks = pangu.table(
 export const settings = pangu.table('settings', { name: text('name').primaryKey(), value: text('value').notNull() });
 
 /**
- * The other parts of the cluster's state (`nuwa`, `temporal`, `disk/<id>`), and the last generation of the database that each has confirmed. The row
- * `database` has the mark (id and generation) that all others are given. This detects parts from older copies (core/storage-mark.ts).
+ * The parts of the cluster's state (`nuwa`, `temporal`, `disk/<id>`), each with the last generation of the database that it has confirmed. The row
+ * `database` has the storage mark (id and generation) that all others get. This detects parts from older copies (core/storage-mark.ts).
  */
 export const parts = pangu.table('parts', {
   name: text('name').primaryKey(),
@@ -219,8 +214,6 @@ export const parts = pangu.table('parts', {
   /** An administrator has decided that the part belongs to this storage, whatever its mark says. It gets a new mark. */
   claimed: boolean('claimed').notNull().default(false),
 });
-
-// ---- repair (master/control) ----
 
 /** Missing chunk servers. Their replicas count for redundancy until `deadAt` is set, and again once the server is back and its row deleted. */
 export const nodes = pangu.table('nodes', { id: text('id').primaryKey(), goneAt: time('gone_at').notNull(), deadAt: time('dead_at') });

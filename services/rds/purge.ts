@@ -5,7 +5,7 @@ import { backupStoreOf } from './backup-store.ts';
 import { type Database, keyPath } from './contract.ts';
 import { DatabaseRecords, deleteTree } from './records.ts';
 
-/** Deletes a removed database's backups, Patroni's state (below GUESTS_PATH) and its key. The record goes last, so this can be retried. */
+/** Deletes a removed database's backups, Patroni's state (below GUESTS_PATH) and its key. Its record is deleted last, so this can be retried. */
 export async function purgeDatabase({ nuwa, pangu }: { nuwa: NuwaClient; pangu: PanguClient }, database: Database): Promise<void> {
   const store = backupStoreOf(database, pangu);
   const names: string[] = [];

@@ -43,7 +43,7 @@ export interface RouterOptions {
   onLeft?(instance: Instance, answered: Promise<void>): void;
 }
 
-/** A request or TCP connection, as the retry loop in `#deliverTo` sees it. */
+/** An HTTP request or a TCP connection to pass to an instance, as the retry loop in `#deliverTo` sees it. */
 interface Delivery {
   /** The eligible instances. @default all of the service */
   instances?(): ReadonlySet<Instance>;
@@ -51,7 +51,7 @@ interface Delivery {
   isOver(): boolean;
   /** Makes one attempt. `waiting`: tracks the request until its response begins. Never rejects. */
   send(instance: Instance, waiting: Set<WaitingRequest> | undefined): Promise<AttemptFailure | undefined>;
-  /** Whether another instance may be tried after this failure. */
+  /** Whether another instance may be tried after this failure. `sent`: the failed instance may have received the request. */
   mayRepeat(failure: { sent: boolean }): boolean;
   /** The last instance that got the request. */
   instance?: Instance;

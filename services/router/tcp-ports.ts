@@ -22,7 +22,7 @@ export interface TcpPortsOptions {
   /** The local address to listen on. */
   host: string;
   onConnection(service: Service, socket: Socket): void;
-  /** Called when a port can't be opened. `over` resolves when it is open, or no longer wanted. */
+  /** Called when a port can't be opened. `retriesEnded` resolves when the port is open after all, or no longer wanted. */
   onClosed(closed: Omit<ClosedPort, 'host'>, over: Promise<void>): void;
   log: Logger;
 }
@@ -74,7 +74,7 @@ export class TcpPorts {
     }
   }
 
-  /** @returns the error if the port can't be opened */
+  /** Tries once to open the port. @returns the error, or undefined on success */
   async #attempt(port: number, { service: { application, role }, server, closing }: OpenPort): Promise<unknown> {
     try {
       await listenAt(server, `${this.#options.host}:${port}`);

@@ -16,7 +16,6 @@ type Labels = 'role' | 'node' | 'host' | 'pid';
 export class HungProcesses {
   readonly #probes = new Map<Socket, { labels: Record<Labels, string>; connectedAtMs?: number }>();
 
-  /** Probes a process that has lost its registration. */
   probe(registration: unknown): void {
     const { data } = serviceInfoSchema.safeParse(registration);
     if (!data || !URL.canParse(data.address)) return;

@@ -16,7 +16,7 @@ export function createAnomalyStore(db: Database): AnomalyStore {
     async record(anomalies) {
       if (anomalies.length === 0) return [];
       await endEarlier(db, anomalies);
-      // Postgres can't change a row twice in one statement. If a request has several entries for the same firing, use the last one.
+      // Postgres can't change a row twice in one statement. If `anomalies` has several entries for the same firing, use the last one.
       const distinct = new Map(anomalies.map((anomaly) => [`${anomaly.fingerprint} ${anomaly.startsAtMs}`, anomaly]));
       const changed = await rows<{ fingerprint: string; startsAtMs: number }>(
         db,

@@ -25,7 +25,7 @@ export interface ZhongkuiPorts {
   log?: Logger;
 }
 
-/** Starts the role `zhongkui`: the certificate authority, which with the issuer's key also renews tokens. One instance runs, where its files are. */
+/** Starts the role `zhongkui`, the certificate authority. If it has the issuer's key, it also renews tokens. It runs only on the host with its files. */
 export async function start(
   config: RoleConfig,
   { clock = systemClock, log = createLogger({ role: 'zhongkui' }) }: ZhongkuiPorts = {},
@@ -83,8 +83,8 @@ const REGISTER_PAUSE = { firstMs: 1_000, maxMs: 1_000 };
 const UNREGISTER_MS_MAX = 1_000;
 
 /**
- * Registers as soon as Nuwa can be reached. That may be later, because Nuwa's first servers need a certificate from here before they can use TLS. Undefined
- * if the signal aborts first.
+ * Registers this server in Nuwa as soon as Nuwa can be reached. That may take a while, because Nuwa's first servers need a certificate from this
+ * server before they can use TLS. Returns undefined if the signal aborts first.
  */
 function register(config: RoleConfig, address: string, clock: Clock, log: Logger, signal: AbortSignal): Promise<Registered | undefined> {
   const { cluster, nuwa, identity } = config;

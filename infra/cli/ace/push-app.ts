@@ -42,7 +42,7 @@ export interface PushResult extends BuiltPackage {
   address: string;
 }
 
-/** `feitian app push`: uploads sources, and starts a workflow that builds and deploys them. @returns undefined after Ctrl-C, which doesn't stop it */
+/** `feitian app push`: uploads sources, and starts a workflow that builds and deploys them. After Ctrl-C, returns undefined; the workflow goes on. */
 export async function pushApp({ directory, name, health, user, dir, say }: PushOptions): Promise<PushResult | undefined> {
   if (health !== undefined && health !== 'default' && !healthPath.safeParse(health).success)
     throw new UsageError(`--health must be a path such as /healthz, "none" or "default", not ${health}`);

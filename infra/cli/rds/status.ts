@@ -14,7 +14,7 @@ import { activeWorkflow } from '../shared/active-workflow.ts';
 
 export interface DatabaseStatus {
   name: string;
-  /** `busy`: a workflow is changing it. `down`: it takes no writes. `troubled`: it works, but see `problems`. */
+  /** `busy`: a workflow is changing the database. `down`: it accepts no writes. `troubled`: it works, but has `problems`. */
   state: 'ready' | 'troubled' | 'busy' | 'down';
   /** `host:port` */
   address: string;
@@ -23,7 +23,6 @@ export interface DatabaseStatus {
   /** The workflow that is changing the database, and its current step. */
   work?: { workflowId: string; step?: string };
   problems: Finding[];
-  /** The instances that answer. */
   instances: DatabaseInstance[];
   record: Database;
 }

@@ -34,7 +34,7 @@ export const withSmtpOptions = (command: Verb): Verb =>
     .option('--smtp-password-file <file>', 'has the password of that user')
     .option('--smtp-from <address>', 'the sender (default: the user, if that is an address)');
 
-/** Describes the delivered test messages. Mail can still bounce, and Alertmanager before 0.28 does not report whether it was accepted. */
+/** One output line for each test message that was sent. Mail can still bounce, and Alertmanager before 0.28 doesn't report if it was accepted. */
 export const acceptedLines = (sent: readonly Delivery[]): string[] =>
   sent
     .filter(({ error }) => error === undefined)

@@ -11,7 +11,7 @@ import { newAccessKeyId, secretOf } from '../secret.ts';
 import { accessKeys } from '../tables.ts';
 import type { Caller, KeysContext } from './context.ts';
 
-/** Lists the keys that the caller may revoke, newest first. */
+/** Lists the access keys that the caller may revoke, newest first. */
 export async function keys({ db }: KeysContext, _request: object, caller: Caller): Promise<{ keys: AccessKey[] }> {
   const all = await db.select().from(accessKeys).orderBy(desc(accessKeys.createdAt), accessKeys.id);
   return { keys: all.map(toAccessKey).filter((key) => mayManageKey(caller, key)) };
@@ -19,7 +19,7 @@ export async function keys({ db }: KeysContext, _request: object, caller: Caller
 
 const NAME = /^[\w.@-]{1,64}$/;
 
-/** Errors: InvalidName, InvalidRights, PermissionDenied. */
+/** Creates an access key, and returns its id and secret. Errors: InvalidName, InvalidRights, PermissionDenied. */
 export async function createKey(
   context: KeysContext,
   { name, capabilities }: Pick<AccessKey, 'name' | 'capabilities'>,
@@ -35,8 +35,8 @@ export async function createKey(
 }
 
 /**
- * Reduces a key's rights. `revokeGrants` runs in the same transaction and removes permissions that the key has from other sources than its rights.
- * Errors: UnknownAccessKey, InvalidRights, PermissionDenied.
+ * Reduces a key's rights. `revokeGrants` runs in the same transaction, and removes the permissions that the key has from other sources. Errors:
+ * UnknownAccessKey, InvalidRights, PermissionDenied.
  */
 export async function narrowKey(
   context: KeysContext,

@@ -1,6 +1,6 @@
 /**
- * Finds the processes of service instances from the state files below a Tubo's directory, so that the launcher of a local cluster can end them when
- * Dayu's agent cannot. This includes instances whose main process has ended but whose process group still has members.
+ * Finds the processes of service instances from the state files below a Tubo's directory, so that a local cluster's launcher can end them when Dayu's
+ * agent cannot. This includes instances that are being stopped (`leaving`), and process groups whose main process has ended.
  */
 import { readdir } from 'node:fs/promises';
 import type { ProcessIdentity } from '../../base/process.ts';

@@ -38,7 +38,7 @@ export class ArchiveCheck {
   readonly #kinds = new Map<string, ArchiveEntry['kind']>();
   #bytes = 0;
 
-  /** @returns the problem with the next entry, if any. */
+  /** Checks the next entry of the archive. @returns its problem, if any */
   add(entry: ArchiveEntry): Problem | undefined {
     const refuse = (message: string): Problem => ({ path: entry.path, message });
     if (entry.path.startsWith('/') || /^[A-Za-z]:/.test(entry.path)) return refuse('is an absolute path, here or on another system');

@@ -1,12 +1,12 @@
 /**
- * Decides whether a rollout's new instances have clearly more errors or latency than those that ran when it began. A needless rollback costs trust
- * too, so a few requests decide nothing, and a difference must be statistically significant.
+ * Decides whether a rollout's new instances have clearly more errors or latency than the old ones. A needless rollback does harm too, so a verdict
+ * needs `REQUESTS_MIN` requests, and the error rate must exceed the old one by `moreShare` and by several standard errors.
  */
 import type { InstanceAnswers } from '../answers-contract.ts';
 
 const REQUESTS_MIN = 20;
 const ERRORS = { countMin: 5, moreShare: 0.05, standardErrors: 3 };
-/** A new process is slower at first, while it compiles code and fills caches. */
+/** New instances count as slower if their median latency exceeds `times` the old one, `plusMs`. A new process is slow at first, with cold caches. */
 const SLOWER = { times: 3, plusMs: 250 };
 
 type Counts = Pick<InstanceAnswers, 'requests' | 'errors' | 'medianMs'>;

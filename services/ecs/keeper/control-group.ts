@@ -21,7 +21,7 @@ export async function makeControlGroup(
   root = '/sys/fs/cgroup',
 ): Promise<ControlGroup> {
   const isV2 = existsSync(join(root, 'cgroup.controllers'));
-  // systemd in the container makes its own groups in the last two.
+  // The hierarchies of cgroup v1. systemd in the container makes its own groups in `systemd` and `unified`.
   const hierarchies = ['memory', 'cpu', 'cpuacct', 'pids', ...['systemd', 'unified'].filter((each) => existsSync(join(root, each)))];
   const directories = isV2 ? [join(root, name, 'guest')] : hierarchies.map((each) => join(root, each, name));
   const pathOf = (file: string): string => join(root, isV2 ? '' : file.split('.')[0]!, name, file);
@@ -29,7 +29,7 @@ export async function makeControlGroup(
 
   for (const directory of directories) await mkdir(directory, { recursive: true });
   if (isV2) {
-    // The node's systemd disables controllers that its units don't need, which drops their limits. It can't while a child delegates them.
+    // The node's systemd disables controllers that its units don't need, which would drop our limits. It can't while a child group enables them.
     for (const directory of [root, join(root, name)]) await enableControllers(directory);
     // systemd-nspawn delegates only the controllers that the sandbox's init process has.
     await mkdir(join(root, name, LEAF_GROUP));

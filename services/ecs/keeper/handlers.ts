@@ -10,7 +10,10 @@ import type { Keeper } from './keeper.ts';
 const done = (): Record<string, never> => ({});
 const problemOf = (work: Promise<void>): Promise<{ problem?: string }> => work.then(done, (error) => ({ problem: reasonOf(error) }));
 
-/** The RPC handlers of a guest's keeper. `machine` is the guest's name. A run is one boot of it; `running()` throws unless it is running. */
+/**
+ * The RPC handlers of a guest's keeper. `machine` is the guest's name, and a run is one boot of the guest. `keeper.running()` returns the current
+ * run, and `run.running()` that run's sandbox, network and guest. Both throw if the guest is not running.
+ */
 export function createKeeperHandlers(keeper: Keeper, console: GuestConsole) {
   /** A caller is authorized for the guest named in the request, so that must be this keeper's guest. */
   const keeperFor = (machine: string): Keeper => {

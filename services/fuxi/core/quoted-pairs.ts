@@ -13,7 +13,7 @@ export function readPairs(block: Uint8Array, onPair: OnPair): number {
     const keyEnd = endOfField(block, start);
     const valueStart = block[keyEnd] === TAB ? keyEnd + 1 : keyEnd;
     const valueEnd = valueStart === keyEnd ? keyEnd : endOfField(block, valueStart);
-    // The quotes of an incomplete record must stay, because it is read again.
+    // Stop before unquoting an incomplete record, because it is parsed again with the next block.
     if (valueEnd >= block.length) return start;
     const [keyFirst, keyPast] = [block[start] === QUOTE ? start + 1 : start, unquote(block, start, keyEnd)];
     const valueFirst = valueStart < valueEnd && block[valueStart] === QUOTE ? valueStart + 1 : valueStart;
@@ -22,7 +22,7 @@ export function readPairs(block: Uint8Array, onPair: OnPair): number {
   }
 }
 
-/** @returns the position of the tab or newline after the field, or the length of the block if it isn't there yet. */
+/** @returns the position of the tab or newline after the field, or the length of the block if the field is incomplete. */
 function endOfField(block: Uint8Array, start: number): number {
   let at = start;
   if (block[at] === QUOTE)

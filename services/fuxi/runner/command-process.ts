@@ -17,7 +17,6 @@ export interface Exit {
 
 export interface CommandProcess {
   readonly pid: number | undefined;
-  /** Closed when the command has exited. */
   readonly stdin: Writable | null;
   readonly stdout: Readable;
   readonly stderr: Readable;

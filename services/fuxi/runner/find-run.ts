@@ -18,7 +18,7 @@ export async function findPartition(pangu: PanguClient, file: PanguFile, partiti
   return run!;
 }
 
-/** @param partitions in ascending order */
+/** Locates several partitions, whose numbers must be in ascending order. */
 export async function findPartitions(pangu: PanguClient, file: PanguFile, partitions: readonly number[]): Promise<RunExtent[]> {
   const size = await sizeOf(pangu, file);
   let tail = await readTail(file, size, TAIL_BYTES);

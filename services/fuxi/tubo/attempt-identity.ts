@@ -24,7 +24,7 @@ import type { AttemptIdentity } from '../runner/messages.ts';
 
 const TOKEN_MS = 15 * 60_000;
 const RENEW_MS = 5 * 60_000;
-/** If the input has more files than this, the token names their directories instead. */
+/** If the input has more files than this, the attempt's token names their directories instead. */
 const FILES_MAX = 40;
 /** Like FILES_MAX, for objects. A token has at most 64 capabilities. */
 const OBJECTS_MAX = 8;
@@ -57,7 +57,7 @@ export class AttemptIdentities {
     this.#options = options;
   }
 
-  /** Issues the identity of an attempt: a private key and its token. `renewed` is called with each new identity that replaces the first. */
+  /** Issues an attempt's identity (a private key and its token), and renews it until `end`. `onRenewed` is called with each renewed identity. */
   async begin(request: BatchRequest, attempt: AttemptId, renewed: (identity: AttemptIdentity) => void): Promise<RunningIdentity> {
     const { own, nuwa, log } = this.#options;
     const { keyPair, key } = this.#keyOf(attempt.runId);
@@ -169,5 +169,4 @@ function objectResources(paths: readonly string[], cluster: string): string[] {
   return coveringPaths([...new Set(resources)], OBJECTS_MAX).map((path) => `${root}${path}`);
 }
 
-/** The path of a resource, without the cluster's name. */
 const pathOf = (resource: string): string => resource.slice(resource.indexOf('/', 'pangu://'.length));

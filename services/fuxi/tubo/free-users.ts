@@ -21,7 +21,7 @@ const FREE_16_BITS: IdRange = { first: 60_928, count: 256 };
 /** systemd assigns these ids to services with `DynamicUser`. */
 const SYSTEMD_DYNAMIC: IdRange = { first: 61_184, count: 4_096 };
 
-/** The first id of each candidate range of `count` ids, in order of preference. */
+/** The first id of each range of `count` ids that sandboxes could use, in order of preference. `areUsed` tells whether a range is free. */
 export async function possibleUsers(count: number): Promise<number[]> {
   const mapped = await Promise.all(['uid_map', 'gid_map'].map(mappedIds));
   const ranges = existsSync('/run/systemd/system') ? [FREE, FREE_16_BITS] : [FREE, FREE_16_BITS, SYSTEMD_DYNAMIC];

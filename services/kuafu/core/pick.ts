@@ -1,6 +1,5 @@
 import type { PickRule } from '../contract.ts';
 
-/** What the client knows about each instance, by address. */
 export interface InstanceStatus {
   tried(address: string): boolean;
   isHealthy(address: string): boolean;

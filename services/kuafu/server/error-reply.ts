@@ -5,7 +5,7 @@ import { encodeBody } from '../codec.ts';
 import { KuafuError } from '../contract.ts';
 import { errorToBody } from '../core/messages.ts';
 
-/** Logs an error that is no FeitianError, whose details the RPC's caller must not see. Returns the log entry's id, or '' for a FeitianError. */
+/** Logs an error other than a FeitianError, because its details are hidden from the RPC's caller. Returns the log entry's id, or '' if not logged. */
 export function logHiddenError(log: Logger, reported: unknown, cause: unknown, event: string, fields: object): string {
   if (reported instanceof FeitianError) return '';
   const logged = randomBytes(6).toString('hex');
@@ -13,7 +13,7 @@ export function logHiddenError(log: Logger, reported: unknown, cause: unknown, e
   return logged;
 }
 
-/** The body of an error frame. */
+/** The body of an error frame. `logId` is what `logHiddenError` returned. */
 export function encodeError(error: unknown, logged: string): Buffer {
   const body = errorToBody(error, logged);
   try {

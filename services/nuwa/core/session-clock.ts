@@ -56,7 +56,7 @@ export class SessionClock {
     return due;
   }
 
-  /** The session was closed; or closing it failed, and it gets its full TTL again. */
+  /** Forgets a session that was closed. Also called if closing failed: the next check then finds the session and gives it its full TTL again. */
   closed(id: string): void {
     this.#entries.delete(id);
     this.#deadlines.drop(id);
@@ -77,13 +77,12 @@ export class SessionClock {
     for (const { id, ttlMs } of state.sessions.values()) {
       if (this.#entries.has(id)) continue;
       this.#entries.set(id, { deadlineMs: this.#ownMs + ttlMs, closing: false });
-      // At the beginning of a term all sessions start at once. Spread them over the second half of their TTL, so that they are not all checked at the
-      // same time.
+      // A new leader finds all sessions at once. Spread their first checks over the second half of their TTL, in `SPREAD` groups.
       this.#deadlines.schedule(id, this.#ownMs + (ttlMs * (SPREAD + (found++ % SPREAD))) / (2 * SPREAD));
     }
   }
 }
 
-/** The interval of the leader's checks. With narrower buckets, renewed sessions would be moved more often than necessary. */
+/** Width of a bucket of deadlines: the interval of the leader's checks. Narrower buckets would move renewed sessions more often than necessary. */
 const BUCKET_MS = 100;
 const SPREAD = 64;

@@ -14,7 +14,7 @@ export interface SnapshotsOptions {
   log: Logger;
   appliedIndex: () => number;
   onMade: (mark: SnapshotMetadata) => void;
-  /** Called with disk writes blocked (`disk.hold`); the listener must release them. */
+  /** Called with a fetched snapshot, while disk writes are blocked (`disk.hold`). The callback must call `disk.release`. */
   onFetched: (loaded: LoadedSnapshot) => void;
   onFetchFailed: () => void;
 }
@@ -46,7 +46,6 @@ export class Snapshots {
     this.#options = options;
   }
 
-  /** Human-readable descriptions of current problems. */
   get problems(): string[] {
     const problems: string[] = [];
     if (this.#notMade !== undefined) problems.push(`making a snapshot failed ${this.failures} times: ${this.#notMade}`);
@@ -132,7 +131,7 @@ export class Snapshots {
     if (index < wanted) throw new Error(`${from} only has a snapshot up to ${index}, but ${wanted} is needed`);
     log.info({ from, index, bytes }, 'nuwa.snapshot.fetching');
     await this.#making?.catch(() => {});
-    // No entries arrive during this time. Terms and votes wait until the new log exists.
+    // Block disk writes. No log entries arrive during the download, and writes of terms and votes must wait until the new log exists.
     await disk.hold();
     try {
       const read = async (offset: number, length: number): Promise<Buffer> =>

@@ -22,7 +22,7 @@ import type { SnapshotName } from '../log/files.ts';
  */
 export interface SnapshotRequest {
   dir: string;
-  /** All entries up to this index. */
+  /** The snapshot covers all log entries up to this index. */
   index: number;
   /** The newest snapshot, and the closed segments after it. */
   from: { snapshot: SnapshotName; segments: readonly number[] };
@@ -68,7 +68,7 @@ export async function runSnapshotter({
   }
 }
 
-/** Called right after the start, because later threads inherit the priority. */
+/** Call this right after the process has started, because only the threads that it creates later inherit the priority. */
 function lowerPriority({ pid }: ChildProcess): void {
   try {
     if (pid !== undefined) setPriority(pid, PRIORITY);

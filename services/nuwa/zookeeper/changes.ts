@@ -8,7 +8,7 @@ import { MalformedPacket, type Reader, type Writer } from './wire.ts';
 
 /** A ZooKeeper request that changes the tree: the decoded operation, and how to write the reply. */
 export interface ChangeRequest {
-  /** Absent if `error` is already the answer. */
+  /** Absent if the request is refused without running it; `error` then has the error code. */
   operation?: Change | Check;
   error?: number;
   /** Writes the body of a successful reply. */
@@ -115,7 +115,7 @@ export function readMulti(reader: Reader, identities: readonly string[]): { op: 
   }
 }
 
-/** Clients know two kinds of results for a created node. ZooKeeper returns the one without a stat even where a client might expect the other. */
+/** Sets the result type of a create in a transaction as ZooKeeper does: no stat for `create2`, but a stat for container and TTL nodes. */
 function withZookeeperResultType(op: number, request: ChangeRequest): { op: number; request: ChangeRequest } {
   if (op === OPS.create2) return { op: OPS.create, request: { ...request, write: PATH_BODY } };
   return { op: op === OPS.createContainer || op === OPS.createTtl ? OPS.create2 : op, request };

@@ -2,7 +2,7 @@
 import type { TokenReader } from './token-reader.ts';
 
 export const DEFAULT_SCHEMA = 'public';
-/** The name that other engines use for the default schema. */
+/** The name that other SQL engines use for the default schema; accepted as an alias. */
 export const DEFAULT_NAMESPACE = 'default';
 /** Schemas reserved by DuckDB and by the emulated Postgres catalogue. */
 const SYSTEM_SCHEMAS: readonly string[] = ['information_schema', 'main', 'memory', 'pg_catalog', 'system', 'temp'];

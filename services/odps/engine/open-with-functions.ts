@@ -3,12 +3,12 @@ import { openPlanner, type Planner } from '../../datasets/client.ts';
 import { declareFunctions } from '../../fuxi/client.ts';
 import type { StoredFunction } from '../store/function-store.ts';
 
-/** Enough for samples of the tables and for the result. The query itself runs in containers. */
+/** Enough for samples of the tables and for the query's result. The query itself runs in a job's containers. */
 const MEMORY_MIB = 128;
 
 /**
- * Opens a private DuckDB for a query that calls user-defined functions, since they can't be unregistered. It plans the query and reads its result,
- * but never runs a function. @param scratchDirectory contains all files that it reads
+ * Opens a private DuckDB for a query that calls user-defined functions, because DuckDB can't unregister them. This DuckDB plans the query and reads
+ * its result, but never runs a function. `scratchDirectory` contains all files that it reads; it spills below `directory`.
  */
 export async function openWithFunctions(
   functions: readonly StoredFunction[],

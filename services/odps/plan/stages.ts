@@ -5,8 +5,9 @@ import { column, type SelectItem, selectFrom, selectRows } from './rows.ts';
 import { FEW_ROWS } from './sizes.ts';
 
 /**
- * Collects a query's stages. Each exchange ends a fragment (the SQL built so far) as a stage, and returns a fragment that reads its output. Rows are
- * replicated (`whole`) or partitioned (`parts`). A stage `sends` its rows hashed by these columns, or with `own` to the same instance number.
+ * Collects a query's stages. Each method that moves rows ends a fragment (the SQL built so far) as a stage, and returns a fragment that reads that
+ * stage's output. Rows are replicated (`whole`) or partitioned (`parts`). A stage's `sends` is either the columns by which it hashes its rows, or
+ * `own`: each instance sends its rows to the reader's instance with the same number.
  */
 export class Stages {
   readonly drafts: StageDraft[] = [];

@@ -15,7 +15,7 @@ export interface DescribedColumn {
 
 export const formatOf = (formats: Formats, index: number): number => formats[formats.length === 1 ? 0 : index] ?? 0;
 
-/** Frames a message to a client. Each message type has a function below (see "Message Formats" in the Postgres manual). */
+/** Writes one message to a Postgres client. Each message type has a function below (see "Message Formats" in the Postgres manual). */
 export function writeMessage(to: ByteWriter, type: string, write: () => void = () => {}): void {
   const { length } = to;
   try {

@@ -16,7 +16,7 @@ export async function storeFiles(
   files: readonly TableFile[],
   signal: AbortSignal,
 ): Promise<TableFile[]> {
-  // Start names with the time: a version's files are read in path order, which should match the order of a transaction's inserts.
+  // File names start with the time, because a version's files are read in path order, which should match the order of a transaction's inserts.
   const batch = newId(String(Date.now()));
   const stored = files.map((file, i) => ({
     ...file,

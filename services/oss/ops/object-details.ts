@@ -5,7 +5,6 @@ import type { Incoming } from '../http/request.ts';
 import type { Bucket, ObjectDetails } from '../store-contract.ts';
 import type { ObjectCall } from './operation.ts';
 
-/** Headers that are stored with an object. */
 const STORED = ['cache-control', 'content-disposition', 'content-encoding', 'content-language', 'content-type', 'expires'] as const;
 export const REDIRECT_HEADER = 'x-amz-website-redirect-location';
 const DEFAULT_TYPE = 'binary/octet-stream';
@@ -25,7 +24,6 @@ const PRIVATE = ['private', 'bucket-owner-read', 'bucket-owner-full-control'];
 const METADATA = 'x-amz-meta-';
 const METADATA_BYTES_MAX = 2048;
 
-/** Reads a new object's headers, metadata, tags and lock from the request. */
 export function readObjectDetails(call: ObjectCall, nowMs: number): ObjectDetails {
   const { request, bucket, key } = call;
   checkAcl(call);
@@ -41,7 +39,7 @@ export function readObjectDetails(call: ObjectCall, nowMs: number): ObjectDetail
 
 /** Objects have no ACLs, so an ACL that would have an effect is refused: the client must not believe that it has published the object. */
 export function checkAcl({ request: { headers }, bucket, key, isPublic }: ObjectCall): void {
-  // Forms call it `acl`.
+  // In a form upload (POST), the field is called `acl`.
   const acl = (headers['x-amz-acl'] ?? headers.acl ?? 'private') as string;
   const grants = Object.keys(headers).some((name) => name.startsWith('x-amz-grant-'));
   if (!grants && (PRIVATE.includes(acl) || (acl === 'public-read' && isPublic(bucket, key)))) return;

@@ -1,6 +1,6 @@
 import { messageOf } from '../../base/errors.ts';
 
-/** An error of `ossImport`, which copies from another S3 service, that concerns a single object. */
+/** An error that concerns a single object in `ossImport`, the workflow that copies objects from another S3 service. */
 export class ObjectFailure extends Error {}
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -23,7 +23,6 @@ const GLOBAL_ERRORS = [
   'TokenRefreshRequired',
 ];
 
-/** Retryable HTTP statuses: server errors, timeouts and throttling. */
 const isTemporary = (status: number): boolean => status >= 500 || status === 408 || status === 429;
 
 /** The service may be starting, or the network may be down. Other errors, such as an unknown host or a bad certificate, need an operator. */

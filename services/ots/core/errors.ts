@@ -5,7 +5,7 @@ export const invalid = (message: string): OtsError => new OtsError('ValidationEx
 
 export const invalidParameter = (message: string): OtsError => invalid(`One or more parameter values were invalid: ${message}`);
 
-/** The JSON does not have the shape of the request. */
+/** The error for JSON that does not have the shape of the request. */
 export const malformed = (message: string): OtsError => new OtsError('SerializationException', message);
 
 export const isInvalid = (error: unknown): error is OtsError => error instanceof OtsError && error.code === 'ValidationException';

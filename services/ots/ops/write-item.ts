@@ -40,7 +40,7 @@ export const writeItem =
 function returnValuesOf(returns: string, { actions }: ItemWrite, item: Item | undefined): Item | undefined {
   if (returns === 'NONE' || !item) return undefined;
   if (returns.startsWith('ALL')) return item;
-  // List indexes may have shifted, so the whole attribute is returned.
+  // The paths of the updated attributes. For a path into a list, the whole attribute is returned, because list indexes may have shifted.
   const paths = actions.map(({ path }): Path => (path.some((step) => typeof step === 'number') ? [path[0]] : path));
   const updated = project(item, paths);
   return Object.keys(updated).length > 0 ? updated : undefined;

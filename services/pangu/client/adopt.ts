@@ -1,6 +1,6 @@
 /**
  * Recovers ("adopts") lost files, whose chunks are on disk but have no rows in the database, without copying data. Chunk servers list their chunks
- * page by page. These are sorted by file and combined into files, which are then sorted by path. Only the chunks of one file are in memory at a time.
+ * page by page. The chunks are sorted by file and combined into files, which are then sorted by path. Only one file's chunks are in memory at a time.
  * A restored file has rows and is not found again, so an interrupted run can simply be repeated.
  */
 import { hasCode, messageOf } from '../../base/errors.ts';
@@ -28,7 +28,7 @@ export interface Skipped {
 }
 
 export interface LostFilesOptions {
-  /** @default all */
+  /** Selects the files to yield. @default all */
   isWanted?: (file: StrayFile) => boolean;
   onSkipped?: (skipped: Skipped) => void;
   /** Called with the number of chunk files found so far. */

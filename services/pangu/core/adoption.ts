@@ -34,13 +34,13 @@ export interface StrayChunk {
   readonly chunk: string;
   readonly offset: number;
   readonly length: number;
-  /** The length is final. Otherwise a server may have slightly more than its chunk file says. */
+  /** The length is final: the chunk is sealed or another follows it. Otherwise a server may have slightly more bytes than its file's header says. */
   readonly isEnded: boolean;
   readonly nodes: readonly string[];
 }
 
 export interface StrayFile {
-  /** The file's id; absent for a single chunk without an origin. */
+  /** The file's id; absent for a single chunk without an origin. `isPathCut`: `path` is only the end of the path, which did not fit the header. */
   readonly file?: string | undefined;
   readonly path?: string | undefined;
   readonly isPathCut?: boolean | undefined;
@@ -57,7 +57,6 @@ export interface StrayFile {
   readonly quarantinedOn?: string | undefined;
 }
 
-/** A range of a file. */
 export interface Gap {
   readonly offset: number;
   readonly length: number;
@@ -129,7 +128,7 @@ function mostCommon(numbers: readonly number[]): number {
   return numbers.reduce((a, b) => ((count(b) - count(a) || b - a) > 0 ? b : a));
 }
 
-/** The parts of [0, size) that no chunk covers. `chunks`: ordered by offset. `size`: @default the end of the last chunk */
+/** The parts of [0, size) that none of `chunks` covers. These must be ordered by offset. `size` defaults to the end of the last chunk. */
 export function gapsOf(chunks: readonly Gap[], size = 0): Gap[] {
   let end = 0;
   return [...chunks, { offset: Math.max(size, endOf(chunks)), length: 0 }].flatMap(({ offset, length }) => {

@@ -3,7 +3,7 @@ import type { Database } from '../contract.ts';
 import type { DatabaseInstance } from '../keeper-contract.ts';
 
 export type Goal =
-  /** A primary has applied the record, and the rest of `nodes` replicate from it. `on`: the node that must be the primary. */
+  /** A primary has applied the record, and the other `nodes` replicate from it. If set, `on` is the node that must be the primary. */
   | { kind: 'ready'; nodes: readonly string[]; on?: string }
   | { kind: 'synchronous'; node: string }
   | { kind: 'resting'; nodes: readonly string[] }

@@ -1,6 +1,5 @@
 /** Which headers the router forwards in each direction (RFC 9110, section 7.6.1). */
 
-/** Hop-by-hop headers. The HTTP client and server write their own. */
 const HOP_BY_HOP: ReadonlySet<string> = new Set([
   'connection',
   'http2-settings',
@@ -18,8 +17,8 @@ const EXPECT = 'expect';
 const COOKIE = 'cookie';
 const FORWARDED_FOR = 'x-forwarded-for';
 /**
- * Headers that the router rewrites or drops: HTTP/2 may split cookies, and a client could spoof its origin. gunicorn believes each of the others,
- * because apps trust the router.
+ * Request headers that the router rewrites or drops. HTTP/2 may split cookies. A client could spoof its origin or path with the headers after COOKIE:
+ * servers such as gunicorn believe them, because they trust the router.
  */
 const REWRITTEN: ReadonlySet<string> = new Set([
   'host',
@@ -62,7 +61,7 @@ export interface Client {
   readonly host: string;
 }
 
-/** The headers for the instance, as alternating names and values like `raw`. */
+/** The request headers to send to the service instance. Like `raw`, the result is a list of alternating names and values. */
 export function requestHeaders(raw: readonly string[], { address, protocol, host }: Client): string[] {
   const dropped = namedBy(valuesOf(raw, 'connection'));
   const headers = ['host', host];

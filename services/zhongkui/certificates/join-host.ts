@@ -20,7 +20,7 @@ import {
 import { signJoin, signRenewal } from './proofs.ts';
 import { createCsr } from './request.ts';
 
-/** A Kuafu client of `joinService` has this type. It is passed as `ask`. */
+/** The authority's RPC methods. A Kuafu client of `joinService` has this type; the functions below take it as `ask`. */
 export interface AuthorityClient {
   join(request: JoinRequest): Promise<CertificateAnswer>;
   renew(request: RenewRequest): Promise<CertificateAnswer>;
@@ -63,7 +63,7 @@ export async function joinHost(options: JoinOptions): Promise<HostCertificate> {
   const request = { token: id, csr };
   const pending = ask.join({ ...request, proof: signJoin(cluster, secret, request) });
   const answer = await pending.catch(async (error: unknown) => {
-    // After any other error, the authority may have bound the token to this key. Keep the key, because no other can use the token.
+    // Delete a new key only after a refusal. After any other error, the authority may have bound the token to this key, so a retry needs it.
     if (isNewKey && hasCode(error, 'JoinRefused', 'CertificateRefused')) {
       await deleteNextKey(files, keyPem);
       await removeDirectories();
@@ -80,7 +80,7 @@ export async function joinHost(options: JoinOptions): Promise<HostCertificate> {
   return received;
 }
 
-/** If the host has already joined, the used token is not the real problem, so report the host's current state instead. */
+/** For a token that was already used: if this host has a valid certificate, returns an error that says so, because the token is not the problem. */
 async function alreadyJoinedError(
   files: HostFiles,
   wanted: { machine: string; cluster: string },

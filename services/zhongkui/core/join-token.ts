@@ -24,14 +24,16 @@ const BYTES_32 = /^[A-Za-z0-9_-]{42}[AEIMQUYcgkosw048]$/;
 export const JOIN_TOKEN_LENGTH_MAX = 256;
 
 export const JOIN_TTL_MS_DEFAULT = 3_600_000;
-/** A root certificate that is announced later starts to sign only after a certificate's lifetime, so until then the token's roots are sufficient. */
+/**
+ * Join tokens may live as long as a certificate. A root that is created after the token starts to sign only after that time, so the token needn't
+ * list it.
+ */
 export const JOIN_TTL_MS_MAX = CERTIFICATE_LIFE_MS;
 
 export function formatJoinToken({ cluster, id, secret, roots }: JoinToken): string {
   return [PREFIX, cluster, id, secret, ...roots].join('.');
 }
 
-/** Undefined if the text is not a join token. */
 export function parseJoinToken(text: string): JoinToken | undefined {
   if (text.length > JOIN_TOKEN_LENGTH_MAX) return undefined;
   const [prefix, cluster = '', id = '', secret = '', ...roots] = text.split('.');

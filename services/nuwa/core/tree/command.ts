@@ -44,7 +44,7 @@ export type Change = Create | SetValue | Delete | SetAcl;
 
 export interface RequestId {
   session: string;
-  /** Grows by one with each request of the session. 0: the client never repeats it, so its reply is not stored. */
+  /** The request's number, which grows by one with each request of the session. 0: the client never repeats the request, so its reply is not stored. */
   request: number;
   /** The client has the replies to all requests below this number. */
   settled: number;
@@ -84,7 +84,6 @@ export interface SetValue extends VersionCondition {
   kind: 'set';
   path: string;
   value: Uint8Array;
-  /** The node has no value at all, as in `create`. */
   noValue?: boolean;
 }
 
@@ -126,7 +125,6 @@ export interface Done {
   kind: 'done';
   /** The revision of the tree afterwards. */
   revision: number;
-  /** The path that `create` has created. */
   path?: string;
   /** The new version of the node or its ACL, after `set` or `setAcl`. */
   version?: number;

@@ -13,7 +13,7 @@ import { type ChangeContext, countRows, type PreparedChange } from './context.ts
 
 type Create = ChangeOf<'create table' | 'create table as'>;
 
-/** Prepares `create table`. A run writes the query's rows to local files, uploads them to Pangu (`store.store`), and then creates the table. */
+/** Prepares `create table` (`isLenient`: `if not exists`). `run` saves the query's rows locally, uploads them to Pangu, then creates the table. */
 export async function prepareCreate(context: ChangeContext, change: Create): Promise<PreparedChange> {
   const { services, user } = context;
   const exists = async (): Promise<boolean> => {
@@ -42,7 +42,7 @@ export async function prepareCreate(context: ChangeContext, change: Create): Pro
   };
 }
 
-/** For a column list, builds a query without rows, so that DuckDB parses the types. */
+/** The query that gives the table's columns and rows. For a column list, it is a query without rows, which makes DuckDB parse the types. */
 function queryOf(sql: string, change: Create): ComposedSql {
   const query = new ComposedSql(sql);
   if (change.kind === 'create table as') return query.add(change.query);

@@ -1,4 +1,4 @@
-/** Runs the statements that embed no query: drops, renames, comments, schemas and `truncate`. `isLenient` means `if [not] exists`. */
+/** Runs the statements that embed no query: drops, renames, comments, schemas and `truncate`. `isLenient`: the statement has `if [not] exists`. */
 import { hasCode } from '../../../base/errors.ts';
 import { SqlError } from '../../contract.ts';
 import { dropColumn, knownColumn, renameColumn } from '../../core/alter-columns.ts';

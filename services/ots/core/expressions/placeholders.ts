@@ -67,7 +67,7 @@ function parsePlaceholder(json: unknown, key: string, wording: ErrorWording): Va
   try {
     return parseValue(json, wording);
   } catch (error) {
-    // Unless the request is a batch or a transaction (`wording`), DynamoDB names the placeholder only for an empty set.
+    // In a single-item call (`wording` is `single`), DynamoDB names the placeholder only in the error for an empty set.
     if (!isInvalid(error) || (wording === 'single' && !/not be empty$/.test(error.reason))) throw error;
     throw invalid(`${VALUES} contains invalid value: ${error.reason} for key ${key}`);
   }
