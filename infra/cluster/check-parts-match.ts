@@ -4,8 +4,8 @@ import { checkParts } from './check-parts.ts';
 import type { StartContext } from './start-context.ts';
 
 /**
- * A step of a local cluster's start: connects to the database and Nuwa, and checks that they and Temporal belong to the cluster's disks. `readMark`
- * reads Temporal's storage mark, which names the storage that it belongs to. Loads the clients lazily. Errors: PartsDiffer.
+ * A step of a local cluster's start: checks that the database, Nuwa and Temporal belong to the cluster's disks. `readMark` reads the storage mark
+ * kept in Temporal, which names the storage that Temporal belongs to. Loads the clients lazily. Errors: PartsDiffer.
  */
 export async function checkPartsMatch(
   { layout, shape, tls }: StartContext,

@@ -5,7 +5,9 @@ import { callLauncher } from './control.ts';
 import type { ClusterStatus, ProcessStatus } from './events.ts';
 import { clusterLayoutOf } from './layout.ts';
 
-/** Lets remedies (workflows that alerts start) find and kill local processes. Kills go through the launcher, which knows if a pid was reused. */
+/**
+ * Lets remedies (workflows that alerts start) find and kill a local cluster's processes. The launcher does the killing: it knows if a pid was reused.
+ */
 export function launcherProcesses(dir: string | undefined): RemedyServices['supervised'] {
   const find = async (pid: number): Promise<ProcessStatus | undefined> => {
     if (dir === undefined) return undefined;

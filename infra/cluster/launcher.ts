@@ -1,15 +1,16 @@
 /**
  * The launcher: the background process behind `feitian up`. It starts a cluster, restarts processes that crash, and answers on the control socket. It
- * stops everything on request, on a signal, when the start fails, or when the process that it is attached to dies. `layout` has the cluster's paths,
- * `shape` its resolved options, and the record (`launcher.json`) lists its processes for a later launcher.
+ * stops everything on request, on a signal, when the start fails, or when the process that it is attached to dies. `layout` has the cluster's paths
+ * (`layout.machine`: the host's certificate and key), and `shape` its resolved options. The *record* (`launcher.json`) lists the processes for a
+ * later launcher; `record.ready` has the settings for adopting them, and is absent while the cluster starts, stops or upgrades.
  *
  *     starting ──► ready ──► stopping ──► gone
  *         └───────────────────►┘            a step failed, or the process that waits for the start is gone
  *
- * For an upgrade, the launcher of the new version takes the running cluster over from the old one. If a step fails, it rolls the processes back, and
- * a launcher of the old version takes over again.
- *
- * If the previous launcher was killed, this one adopts its processes (adoption.ts). If that fails, they keep running unsupervised.
+ * A launcher can inherit running processes in two ways:
+ * - Hand-over: in an upgrade, the old launcher describes its cluster to the new one (`HandOver`). If a step then fails, the new launcher rolls the
+ *   processes back, and hands them over to a launcher of the old version.
+ * - Adoption: the previous launcher was killed, and the record names its processes (adoption.ts). If that fails, they keep running unsupervised.
  */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -58,7 +59,7 @@ const RENEW_MS = 60_000;
 /** How often to check the host certificate, which is valid for one day. Short, so that a host that was suspended for longer soon gets a new one. */
 const CERTIFICATE_CHECK_MS = 60_000;
 
-/** How often to write the storage mark (id and generation of Pangu's storage) into Temporal, so that a stale copy of it is recognised. */
+/** How often Pangu's storage mark (its id and generation) is written into Temporal, so that an outdated copy of Temporal's data is recognised. */
 const MARK_MS = 60_000;
 
 const PROGRAM = fileURLToPath(new URL('../bin/feitian.mjs', import.meta.url));
@@ -67,7 +68,7 @@ const BUILD = process.env.FEITIAN_BUILD;
 
 export type LaunchRequest = { dir: string } & ({ shape: ClusterShape } | /** Upgrade the cluster that runs there. */ { upgrade: true });
 
-/** Runs until the cluster has stopped. @returns the exit code */
+/** Runs until the cluster has stopped, or reports `occupied` if another launcher already runs in this directory. @returns the exit code */
 export async function runLauncher(request: LaunchRequest): Promise<number> {
   const layout = clusterLayoutOf(request.dir);
   if ('upgrade' in request) {
@@ -113,7 +114,7 @@ class Launcher {
   readonly #stopped = deferred();
   #isDownWanted = false;
 
-  /** `before`: the state handed over by the previous launcher, in an upgrade. */
+  /** `before`: the hand-over from the previous launcher, in an upgrade. */
   constructor(layout: ClusterLayout, shape: ClusterShape, before?: HandOver, adoption?: Adoption) {
     this.#layout = layout;
     this.#shape = shape;
@@ -123,7 +124,7 @@ class Launcher {
     // All processes of a cluster have the same launch id, whichever launcher started them.
     this.#launchId = before?.launchId ?? adoption?.record.launchId ?? randomUUID();
     Object.assign(process.env, before?.env, { ...(BUILD ? { FEITIAN_BUILD: BUILD } : {}), [LAUNCH_ID_VARIABLE]: this.#launchId });
-    // The temporary directory of a shell or a login can be gone when the cluster starts again.
+    // TMPDIR may belong to a shell or a login session, and no longer exist when the cluster starts again.
     if (process.env.TMPDIR && !existsSync(process.env.TMPDIR)) delete process.env.TMPDIR;
     bypassProxyFor([]);
     if (!process.env.FEITIAN_DATABASE_URL) clearPostgresVariables();
@@ -179,7 +180,7 @@ class Launcher {
     }
     const old = upgrade || adoption ? undefined : await readLauncherRecord(layout.recordFile);
     if (old) {
-      await rm(layout.clusterFile, { force: true }); // its addresses are dead
+      await rm(layout.clusterFile, { force: true }); // the addresses in that file are stale
       await this.#step('clean up leftovers', () => clearLeftovers(layout, old));
     }
     const nodes = await readNodes(layout.nodesFile);
@@ -231,7 +232,7 @@ class Launcher {
     const { sql } = cluster.info;
     if (sql)
       Object.assign(sql, {
-        // Avoids calling adopted processes, which may hang. The launcher must still become ready, so that it can restart them.
+        // An adoption reuses the recorded user: adopted processes may hang if called, and the launcher must become ready to restart them.
         user: adoption?.record.ready.sqlUser ?? (await this.#step('access keys', () => ensureAccessKeys(layout, cluster.info))),
         passwordFile: layout.sqlPasswordFile,
       });
@@ -363,7 +364,6 @@ class Launcher {
     return { ...record, ready: { dir: this.#layout.dir, build: BUILD, shape: this.#shape, settings, sqlUser } };
   }
 
-  /** Waits until the cluster is ready. Fails when it is stopping. */
   async #untilReady(): Promise<void> {
     await this.#ready.promise;
     this.#stopping.signal.throwIfAborted();
@@ -396,7 +396,7 @@ class Launcher {
       case 'hold':
         await this.#untilReady();
         await Promise.all([...supervisor.ofNode(request.node).map((held) => held.hold()), killContainers(this.#layout, request.node)]);
-        // Again, because Tubo may have been starting a container when it was killed.
+        // `hold` simulates a node's loss until `release`. Kill twice, because Tubo may have been starting a container when it was killed.
         return await killContainers(this.#layout, request.node);
       case 'release':
         await Promise.all(supervisor.ofNode(request.node).map((held) => held.release()));
@@ -435,7 +435,7 @@ class Launcher {
   }
 }
 
-/** Tags a process with the build, so that an upgrade replaces it. Postgres and Temporal are third-party programs and need no replacement. */
+/** Tags a process with the build, so that an upgrade replaces it. Postgres and Temporal (the tier `engines`) are third-party programs, and stay. */
 const withBuild = (spec: ProcessSpec): ProcessSpec =>
   BUILD === undefined || spec.stopTier === STOP_TIERS.engines ? spec : { ...spec, build: BUILD };
 

@@ -1,9 +1,7 @@
 import { gauge } from '../base/declare-metric.ts';
 import type { MetricSpecs } from '../base/metrics.ts';
 
-/**
- * Each worker reports the same values for the whole cluster, so take the maximum, not the sum. They exist only if there is a schedule or a backup was made.
- */
+/** Every worker reports the same cluster-wide values, so take the maximum, not the sum. Absent until there is a schedule or a backup. */
 export const BACKUP_METRICS = {
   ageSeconds: gauge(
     'feitian_backup_age_seconds',

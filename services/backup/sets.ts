@@ -68,7 +68,7 @@ export async function claimStore(store: BackupStore, owner: Owner, takeOver = fa
   await writeJson(store, OWNER_FILE, { format: FORMAT, ...owner });
 }
 
-/** Errors: BadStore, if there are no backups. */
+/** Throws BadStore if the store contains no backups. */
 export async function assertStore(store: BackupStore): Promise<void> {
   if (!(await readJson(store, OWNER_FILE, ownerSchema))) throw new BackupError('BadStore', `${store.location} contains no backups`);
 }

@@ -1,6 +1,6 @@
 /**
- * A pool of large buffers for attachments (the raw bytes that accompany an RPC message). The garbage collector counts every new buffer and scans the
- * whole heap every few tens of MiB: ten times a second at 500 MB/s, and for longer the more memory the process uses. Callers that move bulk data
+ * A pool of large buffers for attachments (the raw bytes that accompany an RPC message). New buffers trigger a garbage collection of the whole heap
+ * every few tens of MiB: ten times a second at 500 MB/s, and each takes longer the more memory the process uses. So callers that move bulk data
  * return a buffer to the pool when they are done with it. Not returning it only costs speed.
  */
 const CAPACITY_STEP_BYTES = 64 * 1024;
@@ -11,7 +11,7 @@ export class BufferPool {
   /** Free buffers by capacity. The capacity that was used last is at the end. */
   readonly #free = new Map<number, Buffer[]>();
   #freeBytes = 0;
-  /** The Buffer objects that are in use. Each can be returned once; a view of a buffer does not count. */
+  /** The Buffer objects that are in use. Each can be returned once, and only as that object, not as a view of it. */
   readonly #out = new WeakSet<Uint8Array>();
   readonly #keptBytesMax: number;
 
@@ -62,8 +62,8 @@ export function takeAttachmentBuffer(bytes: number): Buffer {
 const buffersToRecycle = new WeakMap<Uint8Array, Uint8Array>();
 
 /**
- * Returns `buffer` (from `takeAttachmentBuffer`) to the pool after `attachment`, which is in it, was
- * sent. It may only be sent once and not be used afterwards. If it is not sent through a socket, it is left to the garbage collector.
+ * Returns `buffer` (from `takeAttachmentBuffer`) to the pool once a socket has sent `attachment`, which is a view of it. The attachment may be sent
+ * only once, and not be used afterwards. If it does not go through a socket, the buffer is left to the garbage collector.
  */
 export function recycleWhenSent(attachment: Uint8Array, buffer: Uint8Array = attachment): void {
   buffersToRecycle.set(attachment, buffer);
@@ -77,7 +77,7 @@ export function recycleCallbackOf(attachment: Uint8Array): (() => void) | undefi
   return () => attachmentPool.give(buffer);
 }
 
-/** Returns the memory of an attachment that Kuafu delivered, for reuse. Optional; only if there is no other reference to it. */
+/** Returns a received attachment's memory to the pool. Calling this is optional, and allowed only if no other reference to the attachment exists. */
 export function recycleAttachment(attachment: Uint8Array): void {
   attachmentPool.give(attachment);
 }

@@ -61,7 +61,7 @@ interface Target {
   picks: PickState;
 }
 
-/** A method at a target. */
+/** One method of a service, with its target. */
 interface Callee {
   readonly contract: ServiceContract;
   readonly name: string;
@@ -82,10 +82,10 @@ interface Call extends Callee {
   readonly deadlineMs: number;
   /** Deadline for opening the call. A stream may run forever, but opening it is always time-limited. */
   readonly openUntilMs: number;
-  /** Cached time, refreshed only after an await: reading the clock costs about 1% of a call. */
+  /** The current time, cached and refreshed only after an await: reading the clock costs about 1% of a call. */
   nowMs: number;
   tries: number;
-  /** Instances that were tried in this round. */
+  /** Addresses tried in this round. A round tries each instance once without a pause; the next one starts after a backoff. */
   tried: Set<string> | undefined;
   /** Number of tried instances that failed with one of `target.elsewhere`, the error codes that mean "try another instance". */
   declined: number;
@@ -95,11 +95,10 @@ interface Call extends Callee {
   credentialsResent: boolean;
 }
 
-/** Progress of one attempt of a call. */
 interface AttemptProgress {
   choice: InstanceChoice;
   readonly untilMs: number;
-  /** The attempt is counted as pending at its instance. */
+  /** Whether the attempt is counted as pending in `InstanceHealth`, and must be ended there. */
   begun: boolean;
   sent: boolean;
 }
@@ -285,7 +284,7 @@ class Client implements KuafuClient {
     return await attempt.promise;
   }
 
-  /** Records a failed attempt for its instance. Returns the delay before a retry, or throws the caller's error if there is no retry. */
+  /** Handles a failed attempt: records it in the instance's health. Returns the delay before a retry, or throws the caller's error if there is none. */
   #pauseAfter(call: Call, { choice, untilMs, begun, sent }: AttemptProgress, error: unknown): number {
     const { target, what, idempotent, stream, deadlineMs, tries } = call;
     const nowMs = this.#clock.monotonicMs();

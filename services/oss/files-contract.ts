@@ -25,8 +25,8 @@ export const LIST_MAX = 1_000;
 export const keyResource = (cluster: string, bucket: string, key: string): string => resourceOf('oss', cluster, bucket, ...segmentsOf(key));
 
 /**
- * Like `keyResource`, for calls between Feitian's processes. These use their rights in Pangu, which holds all object data anyway. So their tokens
- * need no new resource kind, which processes of an earlier version would refuse during an upgrade.
+ * Like `keyResource`, for calls between Feitian's processes, which are checked against their rights in Pangu: it holds all object data anyway. So
+ * their tokens need no new resource kind, which processes of an earlier version would refuse during an upgrade.
  */
 export const storedResource = (cluster: string, bucket: string, key: string): string =>
   resourceOf('pangu', cluster, '.oss', 'buckets', bucket, ...segmentsOf(key));
@@ -54,7 +54,7 @@ export const ossFilesService = defineService('oss-files', {
       request: z.object({ bucket: z.string().min(1), prefix: z.string(), after: z.string().optional() }),
       response: z.object({
         objects: z.array(z.object({ key: z.string(), size: z.int(), version: z.string(), modifiedAtMs: z.number() })),
-        /** The last key, if there are more. */
+        /** The last key, to pass as `after`; absent on the last page. */
         next: z.string().optional(),
       }),
       access: { operation: 'read', on: ({ bucket, prefix }, cluster) => prefixResource(cluster, bucket, prefix) },

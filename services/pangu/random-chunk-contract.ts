@@ -22,7 +22,7 @@ export const stampSchema = z.int().min(0).optional();
 
 const replicaFields = { node: nodeSchema, chunk: idSchema, version: versionSchema, stampMin: stampSchema };
 
-/** The state of a replica: replicas with the same digest have the same bytes. `end`: end of the last written byte. */
+/** The state of a replica. Replicas with the same digest have the same bytes; `end` is the offset after the last written byte. */
 const replicaState = z.object({ stamp: stampSchema, end: offsetSchema, digest: crcSchema });
 const changedSchema = z.object({ boot: z.string(), stampBefore: stampSchema });
 
@@ -43,8 +43,8 @@ export const randomChunkMethods = {
   }),
   /**
    * Writes the attachment to the chunk at `offset`, and syncs it if `durable`. Kuafu never repeats this call: a delayed copy could undo a later write
-   * (see client/random-chunk.ts). `boot`: boot id of the host; if it changes, writes that were not durable are lost. Errors: Copying (nothing was
-   * written yet; send it again).
+   * (see client/random-chunk.ts). The reply has the replica's previous stamp and the host's boot id; if that id changes, writes that were not durable
+   * are lost. Errors: Copying (nothing was written yet; send the write again).
    */
   randomWrite: method({
     request: z.object({

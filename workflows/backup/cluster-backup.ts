@@ -1,6 +1,7 @@
 /**
  * Saves a running cluster to a backup store, part by part (the order matters: see services/backup/contract.ts). `set` is the backup's id. `LongWork`
- * handles pause, rate limit and progress. If a worker dies, its activity is retried and skips the parts that are already saved.
+ * handles pause, rate limit and progress. If a worker dies, its activity is retried and skips the parts that are already saved. The failure type
+ * RESTORED means that this workflow runs in a cluster that was restored from the very backup that it was writing.
  */
 import {
   ActivityCancellationType,
@@ -21,7 +22,7 @@ import { LongWork } from '../long-work.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import { retryUntilFixed } from './retry-until-fixed.ts';
 
-/** Temporal retries activities whose worker has died. The workflow handles other failures: see `retryUntilFixed`. */
+/** Attempts per activity: Temporal retries those whose worker has died. The workflow handles other failures: see `retryUntilFixed`. */
 const TRIES = 20;
 /** During a pause, Pangu's deletion of chunks is held off for this long, and the hold is renewed every half hour. */
 const HOLD_MS = 3_600_000;
@@ -43,7 +44,7 @@ export async function clusterBackup(document: unknown): Promise<BackupResult> {
   const hold = (forMs: number): Promise<void> =>
     holdDeletions.executeWithOptions({ summary: forMs > 0 ? 'hold deletions of chunks' : 'allow deletions of chunks' }, [{ set, forMs }]);
 
-  /** Records the result for alerts. If even this fails, other alerts of the cluster fire. */
+  /** Records the result for the backup alerts. Errors are ignored, because other alerts of the cluster then fire. */
   const report = (problem: string): Promise<void> =>
     CancellationScope.nonCancellable(() =>
       reportBackup.executeWithOptions({ summary: 'record the result' }, [{ to, set, problem }]).catch(() => {}),

@@ -16,7 +16,7 @@ import { runSteps, STEP_OPTIONS } from '../run-steps.ts';
 
 const { ossStep } = proxyActivities<Activities>(STEP_OPTIONS);
 
-/** Runs that began before this patch apply a pause or a new rate only at the end of a step. */
+/** Patch id: runs that began before it apply a pause or a new rate only at the end of a step. `carried` is the state across continue-as-new. */
 const STEPS_END_EARLY = 'oss-steps-end-early';
 
 const TITLES: Readonly<Record<OssWorkKind, string>> = {

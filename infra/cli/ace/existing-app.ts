@@ -12,7 +12,7 @@ export function appUrl({ router }: ClusterInfo, app: string): string {
   return `http://${app}.localhost:${router.http.slice(router.http.lastIndexOf(':') + 1)}`;
 }
 
-/** Undefined for a service that is not an app. */
+/** The app's runtime; undefined for a service that is not an app. */
 export function runtimeOf({ releases }: Application): string | undefined {
   return releases[0]?.descriptor.roles[APP_ROLE]?.environment[RUNTIME_VARIABLE];
 }

@@ -16,11 +16,11 @@ export interface AppSchedule {
   paused?: true;
   /** Id of the job of the last run. */
   last?: string;
-  /** Set for an older schedule whose expression Temporal parsed itself, if Temporal runs it at other times than cron would. */
+  /** Set if the schedule fires at other times than cron would. Only possible for older schedules, whose expression Temporal parsed itself. */
   differs?: true;
 }
 
-/** Kept in the memo, because a schedule listing lacks the workflow's arguments. `isRead`: Feitian parsed the cron text and gave Temporal calendars. */
+/** Kept in the memo, because a schedule listing lacks the workflow's arguments. `isRead`: Feitian, not Temporal, parsed the cron expression. */
 type Memo = Pick<AppSchedule, 'app' | 'cron' | 'command'> & { isRead?: true };
 
 /** A missed run (for example during downtime) starts at most this late. A later run would surprise users. */

@@ -23,7 +23,7 @@ export interface LogFilter {
 
 const READ_BYTES = 1_048_576;
 
-/** Standard error of all attempts of one run, collected from every registered Tubo. `silent` lists the nodes that did not answer. */
+/** Standard error of all attempts of one run, collected from every registered Tubo. `silent`: the nodes that did not answer, with the errors. */
 export async function attemptLogs(member: ClusterConnection, filter: LogFilter): Promise<{ logs: AttemptLog[]; silent: string[] }> {
   const { children } = await member.nuwa.list(`${SERVICES_PATH}/${TUBO_SERVICE}`);
   const nodes = children.map((child) => child.path.slice(child.path.lastIndexOf('/') + 1));

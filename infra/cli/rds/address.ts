@@ -21,7 +21,7 @@ export function routerHost({ router }: ClusterInfo): string {
   return router.http.slice(0, router.http.lastIndexOf(':'));
 }
 
-/** Looks up the address and password for a database. @param user defaults to the owner, who has the database's name */
+/** Looks up the host and password for a database. @param user defaults to the owner, who has the database's name */
 export async function databaseLogin({ cluster, nuwa }: ClusterConnection, name: string, user = name): Promise<Login> {
   const database = await new DatabaseRecords(nuwa).get(name);
   if (user !== ADMIN && !Object.hasOwn(database.users, user))
@@ -40,7 +40,6 @@ export interface Address {
   passwordFile: string;
 }
 
-/** `dir` is the cluster's directory. */
 export const passwordsDirectory = (dir: string, database: string): string => resolve(dir, 'keys', 'databases', database);
 export const passwordPath = (dir: string, database: string, user: string): string =>
   join(passwordsDirectory(dir, database), `${user}.password`);

@@ -10,15 +10,15 @@ export interface TableFile {
 }
 
 export interface Sample {
-  /** Bytes to read from the beginning. */
+  /** Bytes to read from the beginning of the file. */
   bytes: number;
-  /** Offsets of the other ranges, each `partBytes` long. */
+  /** Offsets of the later ranges to read, each `partBytes` long. */
   parts: number[];
   partBytes: number;
   isWhole: boolean;
 }
 
-/** One CPU samples this many bytes in under a second. */
+/** The sampling budget for all files together. One CPU samples this many bytes in under a second. */
 export const SAMPLED_BYTES = 64 << 20;
 const FILE_BYTES_MIN = 64 << 10;
 const PARTS = 8;

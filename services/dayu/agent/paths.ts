@@ -5,7 +5,7 @@ export interface ApplicationPaths {
   readonly stateFile: string;
   readonly releases: string;
   readonly logs: string;
-  /** Directory of the pid files. */
+  /** Directory of the pid files. In the methods below, `role` may also be an instance's name, such as `web.2`. */
   readonly run: string;
   /** Parent directory of each instance's TMPDIR. */
   readonly temporary: string;

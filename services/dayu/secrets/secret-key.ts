@@ -10,7 +10,7 @@ import type { NuwaClient } from '../../nuwa/contract.ts';
 import { DayuError, type Deployment } from '../contract.ts';
 import { unseal } from './seal.ts';
 
-/** The value is base64url. */
+/** Path of the key in Nuwa. The value is base64url. */
 export const SECRET_KEY_PATH = '/dayu/secret-key';
 
 type Nuwa = Pick<NuwaClient, 'get' | 'create'>;

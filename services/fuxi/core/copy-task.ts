@@ -9,7 +9,7 @@ export function parseCopy(options: object | undefined, at: string, refuse: Repor
   return { operator: 'copy', to: '', overwrite: false };
 }
 
-/** Completes a copy task once its pipes are connected. Its files appear one by one, so the job has no output to publish for it. */
+/** Completes a parsed copy task once its pipes are known. Copied files appear one by one, so the job has no output to publish for this task. */
 export function completeCopy(task: Task, program: CopyProgram, refuse: ReportProblem): Task {
   const { name, input, output } = task;
   if (input.kind !== 'files' || output.kind !== 'files') {

@@ -1,6 +1,6 @@
 /**
- * The state of a JobMaster, as plain data that the job's workflow updates: progress, each instance's winning attempt, and checks of users' requests.
- * A shard is the part of a task that one TaskMaster runs. A repair reruns instances whose shuffle output was lost.
+ * The state of a JobMaster, which the job's workflow updates: progress, each instance's winning attempt, and checks of users' requests. A shard is
+ * the part of a task that one TaskMaster runs. A repair reruns instances whose shuffle output was lost; a task's generation counts its repairs.
  */
 import {
   type Decision,
@@ -34,7 +34,7 @@ export class JobState {
   paused = false;
   priority: number;
   plan: JobPlan | undefined;
-  /** The earlier runs that the job waited for. */
+  /** The runs of other jobs that this job waited for (`after` in its document). */
   cameAfter: EarlierRun[] = [];
   /** Notes for the user about how the job was started. */
   startNotes: string[] = [];
@@ -47,9 +47,9 @@ export class JobState {
   /** The job with its SQL tasks expanded into stages, once it is planned. */
   #job: Job;
   readonly #startedAtMs: number;
-  /** When planning began. */
+  /** When planning began, after any wait for other jobs. */
   #begunAtMs: number;
-  /** The latest progress of each TaskMaster, by task and shard. */
+  /** The latest progress of each TaskMaster, by task and shard. Shard -1 is a placeholder with the counts of the plan. */
   readonly #reports = new Map<string, Map<number, TaskProgress>>();
   readonly #winners = new Map<string, Winners>();
   /** By task: the number of repairs so far (`last`), and the number of the repair that last reran each instance (`madeIn`). */
@@ -67,7 +67,7 @@ export class JobState {
     this.priority = job.priority;
   }
 
-  // ---- phases of the job ----
+  // ---- events that the workflow records ----
 
   waited(runs: EarlierRun[], nowMs: number): void {
     this.cameAfter = runs;
@@ -107,7 +107,7 @@ export class JobState {
     if ([...this.#job.order].every((name) => this.#winners.has(name))) this.#publishingAtMs = nowMs;
   }
 
-  /** Takes over the finished tasks of `from`, a failed run of the same job. */
+  /** Records that this run retries the failed run `from`, and takes over its finished tasks. */
   retries(from: string, done: FinishedTasks['done'], nowMs: number): void {
     const names = Object.keys(done);
     for (const [task, { winners, progress }] of Object.entries(done)) {
@@ -127,7 +127,7 @@ export class JobState {
 
   /** The finished tasks that a retry can take over if this run fails. */
   done(): FinishedTasks['done'] {
-    // Stages are excluded, because a retry plans the query again and may get different ones.
+    // SQL stages are excluded, because a retry plans the query again and may get different stages.
     const written = [...this.#winners].filter(([task]) => this.#declared.order.includes(task));
     return Object.fromEntries(written.map(([task, winners]) => [task, { winners, progress: this.#taskProgress(task) }]));
   }
@@ -144,7 +144,7 @@ export class JobState {
       for (const [shard, report] of reports) reports.set(shard, { ...report, running: 0, containers: 0 });
   }
 
-  /** @param task if given, only this task is paused or resumed */
+  /** Pauses or resumes the job, or only `task`. `steered` and `steer` save and restore pauses and priority across continue-as-new. */
   pause(paused: boolean, task?: string): void {
     if (task === undefined) this.paused = paused;
     else if (paused) this.#pausedTasks.add(task);
@@ -189,7 +189,7 @@ export class JobState {
     this.#winners.set(task, winners);
   }
 
-  // ---- answers to queries ----
+  // ---- answers to queries; `after` lists a task's predecessors ----
 
   after(task: string): string[] {
     const { input } = this.#job.tasks[task]!;

@@ -22,7 +22,6 @@ export function writeFooter(view: DataView, at: number, { indexOffset, entries }
   new Uint8Array(view.buffer, view.byteOffset).set(MAGIC, at + 16);
 }
 
-/** Reads the footer from the last bytes of a file. */
 export function readFooter(tail: Uint8Array, version: number): Footer {
   const at = tail.length - FOOTER_BYTES;
   if (at < 0) throw corruptShuffleFile('it is too short');

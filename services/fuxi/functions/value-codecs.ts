@@ -24,7 +24,7 @@ const mapDefined = <From, To>(value: From | undefined, change: (value: From) => 
   value === undefined ? undefined : change(value);
 const same = (value: DuckDBValue): unknown => value;
 
-/** Returns the codec lookup. Async because it loads DuckDB's value classes. */
+/** Returns a function that finds the codec for a SQL type. Async because it loads DuckDB's value classes. */
 export async function loadValueCodecs(): Promise<CodecOf> {
   const { DuckDBDateValue, DuckDBDecimalValue, DuckDBTimestampValue } = await import('@duckdb/node-api');
   const codecs: Readonly<Record<ValueKind, CodecOf>> = {

@@ -1,6 +1,6 @@
 /**
  * Tracks the asynchronous work that a user's module has started (timers, sockets, processes, file operations, native addons), so that its attempt can
- * wait for it. Work is *pending* if it would keep a Node process from exiting. The async context tells it from the runner's own I/O.
+ * wait for it. Work is *pending* if it would keep Node from exiting. AsyncLocalStorage distinguishes it from the runner's own I/O.
  */
 import * as asyncHooks from 'node:async_hooks';
 

@@ -6,7 +6,7 @@ import type { EventRing } from '../core/tree/event-ring.ts';
 import type { TreeState } from '../core/tree/state.ts';
 
 /**
- * What a Nuwa server's Raft group offers to code that serves clients: the Kuafu operations (ops/) and the ZooKeeper protocol (zookeeper/). It uses
+ * The interface of a Nuwa server's Raft group for the code that serves clients: the Kuafu operations (ops/) and the ZooKeeper protocol. It uses
  * callbacks, because at tens of thousands of changes per second, promises would take a tenth of the time. Callbacks run in log order. All those of a
  * batch (one log entry) run in one turn of the event loop, after the whole batch was applied and after `onEvents`.
  */
@@ -17,11 +17,11 @@ export interface NuwaGroup {
   /** The applied state. Read only, and only within the turn in which you got it. */
   readonly state: TreeState;
   readonly events: EventRing;
-  /** `answered(undefined)`: the result is unknown, because the leader changed or there is none. */
+  /** Submits a change. `answered` gets undefined if the result is unknown, because the leader changed or there is none. */
   submit(command: Command, answered: (reply: Reply | undefined) => void): void;
   /** `ready(true)`: the tree can be read within this turn, and the result is linearizable. `ready(false)`: the group cannot be reached. */
   read(ready: (ok: boolean) => void): void;
-  /** Renews the session for its full TTL. `undefined`: the group cannot be reached. */
+  /** Renews the session for its full TTL. `answered` gets whether the session exists, or undefined if the group cannot be reached. */
   keepAlive(session: string, answered: (lives: boolean | undefined) => void): void;
   /** Renews the session without a reply. The leader is told within 100 ms. */
   touch(session: string): void;

@@ -1,16 +1,14 @@
 import { REST_TICKS, RESTED_TICKS_MAX, TICK_MS } from '../core/member/settings.ts';
 
-/** After activity, ticks come singly for one and a half election timeouts. */
+/** After activity, ticks are not batched for this long: one and a half election timeouts. */
 const AWAKE_MS = 1_500;
 
 /**
  * Schedules the ticks of a Nuwa server's Raft clock. Waking up costs far more than a tick, so a server of an idle group gets ticks in batches:
- *
  * - A leader sleeps for REST_TICKS, and then sends one round of heartbeats.
- * - A follower takes its ticks when the heartbeats arrive, and sleeps a little longer (RESTED_TICKS_MAX). If they are late, it gets single ticks. So
- *   it campaigns as early as it would without batching, and not at the same time as the other followers.
- *
- * A batch never has more ticks than the planned sleep: if this process was suspended, its peers were not silent.
+ * - A follower takes its ticks when the heartbeats arrive, and sleeps a little longer (RESTED_TICKS_MAX). If the heartbeats are late, it gets single
+ *   ticks. So it campaigns as early as it would without batching, and not at the same time as the other followers.
+ * A batch never has more ticks than the planned sleep, so a process that was suspended does not conclude that its peers were silent.
  */
 export class Ticker {
   readonly #onDue: () => void;

@@ -47,7 +47,7 @@ export async function lock(context: RecipeContext, path: string, options: LockOp
 
 export type LockMode = 'exclusive' | 'shared';
 
-/** Our node in the queue. */
+/** This client's node in the lock's queue. `token` is its fencing token. */
 export interface QueueNode {
   path: string;
   token: number;
@@ -146,7 +146,7 @@ export class GrantedLock implements HeldLock {
     return this.#lost.signal;
   }
 
-  /** Checks the clock too, because a process that was suspended may ask before it is notified. */
+  /** Also checks the session's state, which reads the clock, because a process that was suspended may ask before it is notified. */
   get held(): boolean {
     return this.#isOurs && this.context.session.state === 'live';
   }

@@ -2,8 +2,8 @@ import type { Fragment } from './fragment.ts';
 import type { Stages } from './stages.ts';
 
 /**
- * Prepares a fragment (a part of a query within one stage) for several readers: recomputed if that is cheap and deterministic, as for a quick scan or
- * replicated (`whole`) rows, and stored as a stage otherwise.
+ * Prepares a fragment (a part of a query within one stage) for several readers. It is recomputed if that is cheap and deterministic, as for a quick
+ * scan or replicated (`whole`) rows that every instance may compute (not `once`). Otherwise it is stored as a stage.
  */
 export function makeReusable(rows: Fragment, stages: Stages): Fragment {
   const isQuick = rows.isQuickScan || (rows.spread.kind === 'whole' && !rows.spread.once);

@@ -16,7 +16,7 @@ import { readSchemas, readTables } from './read-tables.ts';
 
 /** Lower oids are reserved for Postgres' built-in objects. */
 const OID_MIN = 16_384;
-/** The base tables, filled from the engine. All catalogue views about tables derive from them. */
+/** Matches the base tables, which are filled with the SQL engine's metadata. All catalogue views about tables derive from them. */
 const BASE_TABLE = /^own_(tables|columns|schemas)$/;
 
 type FixedInfo = Omit<ConnectionInfo, 'settings'>;
@@ -32,7 +32,7 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
   readonly #created = new Map<string, boolean>();
   #opening: Promise<{ instance: DuckDBInstance; connection: DuckDBConnection }> | undefined;
   #listed: unknown;
-  /** Incremented whenever the DuckDB's contents change. */
+  /** Incremented whenever the contents of this catalogue's DuckDB change. */
   #version = 0;
 
   constructor(engine: SqlSession, facts: FixedInfo, settings: () => ConnectionInfo['settings']) {

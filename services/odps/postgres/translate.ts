@@ -36,7 +36,7 @@ export async function translate(session: Pick<SqlSession, 'prepare'>, text: Stat
 
 const overlap = (a: Edit, b: Edit): boolean => a.start < b.end && b.start < a.end;
 
-/** The strings in `comment` and `create function` are not values, so parameters can't replace them. */
+/** Whether literals can be replaced by parameters. In `comment` and `create function` they can't, because those strings are not values. */
 const takesParameters = (tokens: readonly Token[]): boolean =>
   !is(tokens[0], 'comment') && !(is(tokens[0], 'create') && (is(tokens[1], 'function') || is(tokens[3], 'function')));
 

@@ -38,7 +38,7 @@ export function authorize(request: Request, cluster: string, action: string, buc
   if (!isGranted(grants, caller?.accessKeyId, exactAction)) throw new S3Error('AccessDenied');
 }
 
-/** Only a capability can allow this, because the bucket has no owner or policy yet. */
+/** Authorizes creating a bucket. Only a capability can allow it, because the bucket has no owner or policy yet. */
 export function authorizeCreation(request: Request, cluster: string, bucket: string): void {
   if (!hasCapability(request, cluster, 's3:CreateBucket', bucket)) throw new S3Error('AccessDenied');
 }

@@ -4,7 +4,7 @@ import type { Content, Extent } from '../store-contract.ts';
 import { pathOfFile } from './files.ts';
 import type { RecentBytes } from './recent-bytes.ts';
 
-/** Larger reads return a stream. */
+/** Reads up to this size return a buffer, and larger ones a stream. */
 const BUFFER_BYTES_MAX = 1024 * 1024;
 const OPEN_MAX = 256;
 

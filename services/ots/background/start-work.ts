@@ -4,7 +4,10 @@ import { findExpired } from '../store/expire.ts';
 import { listOpenTasks } from '../store/tasks.ts';
 import type { OtsWorkDocument, OtsWorkKind, OtsWorkPort } from '../work-contract.ts';
 
-/** Starts workflows for pending tasks, index backfills and TTL expiry. All OTS servers repeat this, in case one dies or Temporal is down. */
+/**
+ * Starts workflows for unfinished exports, imports and restores ("tasks"), index backfills and TTL expiry. All OTS servers repeat this, in case one
+ * dies or Temporal is down.
+ */
 export async function startPendingWork({ store: { db }, nowMs }: Frontend, workflows: () => Promise<OtsWorkPort>): Promise<void> {
   const start = async (kind: OtsWorkKind, subject: OtsWorkDocument): Promise<void> =>
     (await workflows()).startOtsWork(kind, { user: 'ots', ...subject });

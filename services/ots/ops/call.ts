@@ -27,7 +27,7 @@ export type Operation = (call: Call, fields: Fields) => Promise<object>;
 /** Any right on a table allows the caller to see its existence and definition. */
 export const ANY_RIGHT: readonly Right[] = ['read', 'write', 'admin'];
 
-/** Whether the caller has one of these rights. The empty name means all tables. */
+/** Whether the caller has one of these rights on the table. An empty name means all tables. */
 export const may = ({ caller, cluster }: Pick<Call, 'caller' | 'cluster'>, rights: readonly Right[], tableName: string): boolean =>
   rights.some((right) => caller.may(right, `ots://${cluster}/${tableName}`));
 
@@ -57,7 +57,7 @@ export async function tableForItemCall(call: Call, right: 'read' | 'write', name
   return table;
 }
 
-/** Like `tableForItemCall`, for calls on many items. @returns the table of each */
+/** Like `tableForItemCall`, for calls on many items. @returns the table for each entry of `uses` */
 export async function tablesForItemCall(call: Call, uses: readonly { tableName: string; right: 'read' | 'write' }[]): Promise<Table[]> {
   const found = new Map<string, Promise<Table>>();
   const tableOf = ({ tableName, right }: (typeof uses)[number]): Promise<Table> => {

@@ -1,4 +1,7 @@
-/** The workflow steps of a point-in-time restore: replays the WAL archive in a temporary Postgres, and copies the table from there. */
+/**
+ * The workflow steps of a table's point-in-time restore, which replay the WAL archive up to `moment` in a temporary Postgres (`past`), and copy the
+ * table from there. `replays` manages this server's temporary Postgres instances, by the id of the restore (`task`).
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 import { ArchiveError } from '../../archive/contract.ts';
 import { BackupError } from '../../backup/client.ts';
@@ -11,7 +14,7 @@ import { changeTable } from '../store/catalogue.ts';
 import { findTask, updateTask } from '../store/tasks.ts';
 import type { Work } from './work.ts';
 
-/** The frontend (OTS server) that replays holds a lease on the task. If it dies, another one takes over after this time. */
+/** The frontend (OTS server) that replays holds a lease on the restore (`holder`). If it dies, another one takes over after this time. */
 const LEASE_MS = 10_000;
 const WAIT_MS = 100;
 

@@ -5,7 +5,7 @@ import type { FsckPage, FsckProblem } from '../healing-contract.ts';
 import { connectMasters } from './masters.ts';
 
 export interface FsckOptions {
-  /** @default '/' */
+  /** The file or directory to check. @default '/' */
   path?: string;
   /** Chunk servers read all data of every replica, not only its header. @default false */
   verify?: boolean;
@@ -28,7 +28,7 @@ const PAGE = 2_000;
 /** The time limit for a page of chunks. It is enough to read 256 MiB of replicas. */
 const PAGE_TIMEOUT_MS = 10 * 60_000;
 
-/** Checks the tables and the chunk servers' replicas for all files at and below a path; at the root, quota usage too. Changes nothing. */
+/** Checks the metadata in Postgres and the chunk servers' replicas for all files at and below a path; at the root, quota usage too. Read-only. */
 export async function fsck(kuafu: KuafuClient, cluster: string, options: FsckOptions = {}): Promise<FsckReport> {
   const { path = '/', verify = false, onProgress } = options;
   const masters = connectMasters(kuafu, cluster);

@@ -1,7 +1,7 @@
 /**
- * Removed files are moved to `/.trash/<user>/<time>/<old path>`, and deleted permanently after the cluster's retention time. `rename` restores
- * them. `<time>` is the start of the ten minutes in which a file was removed, so files that were removed together share a directory, and the
- * trash of ten minutes is deleted as one directory. If the path already exists there, a directory with a more precise time is used.
+ * Removed files are moved to `/.trash/<user>/<time>/<old path>`, and deleted permanently after the cluster's retention time. `rename` restores them.
+ * `<time>` is the start of the ten-minute interval ("bucket") of the removal, so files that were removed together share a directory, which is later
+ * deleted as a whole. If the path already exists there, a directory with a more precise time is used.
  */
 import { PanguError } from '../contract.ts';
 import { formatPath, PATH_BYTES_MAX } from './path.ts';
@@ -36,7 +36,7 @@ export function isInTrash(names: readonly string[]): boolean {
   return names[0] === TRASH_NAME;
 }
 
-/** `/.trash` and `/.trash/<user>`: a file with such a name would prevent all users, or one user, from removing files. */
+/** Matches `/.trash` and `/.trash/<user>`. A file with such a name would prevent all users, or one user, from removing files. */
 export function isDirectoryOfTrash(names: readonly string[]): boolean {
   return isInTrash(names) && names.length <= 2;
 }

@@ -1,9 +1,9 @@
 /**
  * Detects a primary that is partitioned from all its standbys, but still reaches Nuwa. It keeps its leader lock yet confirms no commit, so Patroni
- * does not fail over. The keeper must then kill it while Patroni still names a synchronous standby: before `wal_sender_timeout`.
+ * does not fail over. The keeper must kill it before `wal_sender_timeout` expires, while Patroni still names a synchronous standby.
  */
 
-/** Standbys reply every 2 s. `Replies.text` has their last reply times, and `sinceMs` is when that last changed. */
+/** Time without replies after which the primary is isolated. Standbys reply every 2 s. `Replies`: their last reply times, and when those changed. */
 const SILENT_MS = 7_000;
 
 export interface Replies {

@@ -8,7 +8,7 @@ import type { RunningInstance } from './running.ts';
 
 const FILE = 'trial.conf';
 
-/** Has Postgres validate the settings without starting. @returns whether any of `changed` needs a restart. Errors: InvalidParameter. */
+/** Lets Postgres validate the settings without starting a server. @returns whether any of `changed` needs a restart. Errors: InvalidParameter. */
 export async function checkParameters(
   context: ChildContext,
   { bin, socket }: Pick<RunningInstance, 'bin' | 'socket'>,

@@ -1,4 +1,4 @@
-/** Collation (by database) and Unicode versions, compared across pg_upgrade. The new catalog has the new versions, which would hide a change. */
+/** Compares the collation and Unicode versions ("text rules") across pg_upgrade, whose new catalog has the new versions and so hides a change. */
 import { adoptCollations, type Collation, collationsInUse, invalidateCollations, rebuildForUnicode } from '../../archive/client.ts';
 import { inDatabaseAt, inEachDatabase, type PostgresSocket, withSql } from './connect.ts';
 
@@ -17,7 +17,7 @@ export async function readTextRules(socket: PostgresSocket): Promise<TextRules> 
   return { collations, unicode };
 }
 
-/** Run after pg_upgrade: rebuilds the indexes whose collation or Unicode version differs from `before`. @returns how many */
+/** Run after pg_upgrade: rebuilds the indexes whose collation or Unicode version differs from `before`. @returns the number of rebuilt indexes */
 export async function adoptTextRules(socket: PostgresSocket, before: TextRules): Promise<number> {
   const now = await readTextRules(socket);
   const counts = await inEachDatabase(socket, async (sql, database) => {

@@ -24,7 +24,7 @@ export interface SpanQuery {
   scheduled?: Parameters | undefined;
 }
 
-/** Either a successful run, or the reason why the span has not succeeded. */
+/** Either a successful run, or why the span has not succeeded; `why` is absent if no run counts. */
 export type SpanVerdict = { run: Pick<LedgerRun, 'workflowId' | 'runId'> } | { why?: string };
 
 const MONTH = 'yyyy-MM'.length;
@@ -34,7 +34,7 @@ const EVERY_DAY = new Timetable('UTC', parseCron('@daily'));
 const hasEnded = ({ outcome }: LedgerRun): boolean => outcome !== 'running' && outcome !== 'queued';
 const agree = (a: Parameters, b: Parameters): boolean => Object.keys(a).every((name) => !Object.hasOwn(b, name) || a[name] === b[name]);
 
-/** @param all the runs of one job of one group whose date is on the days of the span */
+/** @param all the runs of one job in one quota group whose date falls on a day of the span */
 export function evaluateSpan(all: readonly LedgerRun[], { span, parameters, schedule, scheduled }: SpanQuery): SpanVerdict {
   const runs = all.filter((run) => agree(run.parameters, parameters)).sort((a, b) => b.atMs - a.atMs);
   const ended = runs.filter(hasEnded);
@@ -95,7 +95,10 @@ function datesIn(span: string, timetable: Timetable): string[] {
   return timetable.dates(first.slice(0, DAY), last.slice(0, DAY)).filter((date) => date.startsWith(span));
 }
 
-/** Runs for different times of a day may have different outputs, so the latest time counts, or a newer run for the whole day. @param runs the newest first */
+/**
+ * The run that counts for an unscheduled period: the one for the latest time of day, or a newer one for the whole day. Runs for different times may
+ * have different outputs. @param runs the newest first
+ */
 function latestOf(runs: readonly LedgerRun[]): LedgerRun {
   const latest = runs.reduce((date, run) => (run.date > date ? run.date : date), '');
   return runs.find(({ date, period = date }) => latest.startsWith(period) || date === latest)!;

@@ -27,7 +27,6 @@ export function canonicalAddress(text: string): string | undefined {
   return new SocketAddress({ address: text, family: version === 6 ? 'ipv6' : 'ipv4' }).address;
 }
 
-/** Splits a PEM text into its certificates. */
 export function certificatesIn(pem: string): string[] {
   return [...pem.matchAll(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g)].map(([block]) => `${block}\n`);
 }

@@ -4,7 +4,7 @@ import { basename, dirname } from 'node:path';
 
 /** Interval for polling the file, because change events can be lost, and some file systems do not send any. */
 const POLL_MS = 5_000;
-/** A file that seems unchanged is still reported once in this many polls, in case the last read failed. */
+/** `onChange` is called once in this many polls even if the file seems unchanged, in case the caller's last read of it failed. */
 const REREAD_EVERY_POLLS = 12;
 /** Debounce time for change events, because one change usually causes several. */
 const DEBOUNCE_MS = 20;

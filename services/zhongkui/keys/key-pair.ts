@@ -23,7 +23,7 @@ export function createKeyPair(): KeyPair {
   }
 }
 
-/** PKCS#8, which OpenSSL can read too. */
+/** Formats the key as PKCS#8 in PEM, which OpenSSL can read too. */
 export function formatPrivateKey({ privateKey }: KeyPair): string {
   return privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
 }

@@ -23,7 +23,7 @@ export async function localFingerprint(path: string): Promise<string | undefined
   }
 }
 
-/** CRC32C of the first `length` bytes, or of the whole file if it is shorter. */
+/** CRC32C of the file's first `length` bytes, or of the whole file if it is shorter. */
 export async function localChecksum(handle: FileHandle, length: number): Promise<number> {
   const buffer = Buffer.allocUnsafe(Math.max(1, Math.min(READ_BUFFER_BYTES, length)));
   let sum = 0;

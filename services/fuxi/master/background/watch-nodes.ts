@@ -17,7 +17,7 @@ export interface WatchNodesOptions {
  * `incarnation`. Resolves when all present nodes are in the pool, and continues until `signal` aborts.
  */
 export function watchNodes({ master, nuwa, log, signal }: WatchNodesOptions): Promise<{ ended: Promise<void> }> {
-  /** The nodes in the pool, by the instance that registered them. */
+  /** The ids of the nodes in the pool, by the name under which their Tubo is registered. */
   const nodes = new Map<string, string>();
   return followService(nuwa, TUBO_SERVICE, {
     signal,

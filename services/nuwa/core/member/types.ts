@@ -28,7 +28,7 @@ export type MemberEvent =
   | { readonly kind: 'submit'; readonly firstId: WaitId; readonly commands: readonly Command[] }
   /** Linearizable reads, collected in one turn. `readable` reports when the tree may be read for them. */
   | { readonly kind: 'read'; readonly ids: readonly WaitId[] }
-  /** Renews a session. The answer is in `alive`, after the leader has recorded it while it was certainly the leader. */
+  /** Renews a session. The effect `alive` answers, once the leader has recorded the renewal and confirmed that it was still the leader. */
   | { readonly kind: 'keepAlive'; readonly id: WaitId; readonly session: string }
   /** Renews sessions whose clients were active. Needs no answer. */
   | { readonly kind: 'touch'; readonly sessions: readonly string[] }
@@ -36,7 +36,7 @@ export type MemberEvent =
   | { readonly kind: 'compacted'; readonly index: number }
   /** The requested snapshot, with the latest events before it for watchers. */
   | { readonly kind: 'snapshotLoaded'; readonly mark: SnapshotMetadata; readonly state: TreeState; readonly events: readonly NuwaEvent[] }
-  /** The snapshot could not be fetched. Each started fetch must end with one of these two events. */
+  /** The snapshot could not be fetched. Each started fetch must end with `snapshotLoaded` or `snapshotFailed`. */
   | { readonly kind: 'snapshotFailed' }
   | { readonly kind: 'peerLost'; readonly peer: ServerId }
   | { readonly kind: 'changeMembers'; readonly id: WaitId; readonly change: MemberChange }
@@ -62,9 +62,9 @@ export interface MemberEffects {
   messages: { to: ServerId; message: PeerMessage }[];
   /** Must be sent only after all writes up to this step are on disk. */
   afterWrite: { to: ServerId; message: PeerMessage }[];
-  /** The replies to clients, in log order. */
+  /** The replies to clients' changes, in log order. */
   replies: { id: WaitId; reply: Reply }[];
-  /** Reads that may now access the tree. */
+  /** Reads that may now access the tree. `alive` answers keep-alives: whether each session still exists. */
   readable: WaitId[];
   alive: { id: WaitId; lives: boolean }[];
   /** The result is unknown, or there is no leader: the client must try again, here or on another server. */

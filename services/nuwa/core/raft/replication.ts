@@ -6,7 +6,7 @@ import type { Server } from './server.ts';
 import { maybeHandOver } from './transfer.ts';
 import type { RaftMessage, ServerId } from './types.ts';
 
-/** How a Raft leader handles the replies to its appends, and when an entry is committed (Ongaro's dissertation, sections 3.5 and 3.6.2). */
+/** How a Raft leader handles the replies to its appends, and when it commits an entry. Section numbers refer to Ongaro's Raft dissertation. */
 
 export function handleAppendReply(server: Server, from: ServerId, reply: RaftMessage & { kind: 'appendReply' }): void {
   const { leading } = server;

@@ -36,7 +36,7 @@ export function newNodeResource({ path, sequential }: { path: string; sequential
 
 type Operation = { kind: string; path: string; sequential?: boolean | undefined };
 
-/** A `check` also needs write access, because its result reveals something about the node. */
+/** The resources of a transaction's operations. Even a `check` needs write access, because its result reveals something about the node. */
 export function operationResources(operations: readonly Operation[], cluster: string): string[] {
   return operations.map((operation) => newNodeResource(operation, cluster));
 }

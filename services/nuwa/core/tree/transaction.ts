@@ -8,10 +8,9 @@ import { nodeAt, type Session, type TreeState } from './state.ts';
 import { versionMismatch } from './version-condition.ts';
 
 /**
- * Applies several operations as one atomic step. Nobody can see only some of them, because nothing else is applied in between.
- * The operations are done in place, one after the other, so each sees the effects of those before it. If one fails, the earlier ones are undone
- * in reverse order, which restores the whole state, including revisions and counters. That is cheaper than trying them on a copy: a successful
- * transaction only pays for the undo functions.
+ * Applies several operations as one atomic step: nothing else is applied in between. They change the tree in place, one after the other, so each sees
+ * the effects of those before it. If one fails, the earlier ones are undone in reverse order, which restores the whole state, including revisions and
+ * counters. That is cheaper than trying them on a copy: a successful transaction only pays for the undo functions.
  */
 export function applyTransaction(edit: TreeEdit, session: Session, request: RequestId, { operations }: Transaction): Done | Refused {
   const { state } = edit;

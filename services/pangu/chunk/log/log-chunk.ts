@@ -26,7 +26,7 @@ export class LogChunk {
     return this.file.length;
   }
 
-  /** Each writer's mark: the sequence number and offset of its last started call. A refused call can only be the last one in the chunk. */
+  /** Each writer's mark: the sequence number and offset of its last started append call. Only the chunk's last call can have been refused. */
   get marks(): ReadonlyMap<string, { sequence: number; offset: number }> {
     return this.#marks;
   }

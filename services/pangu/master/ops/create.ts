@@ -10,9 +10,9 @@ import { inheritedChunkBytes, inodeAtPath, parentOf, walkPaths } from '../tree/i
 import { makeDirectories } from '../tree/tree.ts';
 
 /**
- * Mode `wx` creates the file at its path; the unique key of (parent, name) decides which of several callers succeeds. Mode `w` creates a hidden file,
- * which `commit` moves to its path. The caller chose the id, so that a repeated call finds the existing file. One statement checks the path, and one
- * inserts file, chunk and replicas. Concurrent requests are combined (batch-operations.ts).
+ * Creates a file. Mode `wx` creates it at its path; the unique key (parent, name) decides which of several callers succeeds. Mode `w` creates a
+ * hidden file, which `commit` moves to its path. The caller chooses the id, so that a repeated call finds the existing file. One statement checks the
+ * path, and one inserts file, chunk and replicas. Concurrent requests are combined (batch-operations.ts).
  */
 export async function create(context: MasterContext, request: Request<'create'>, owner = ''): Promise<CreateReply> {
   const { path } = request;

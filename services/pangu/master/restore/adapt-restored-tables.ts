@@ -1,11 +1,10 @@
 /**
- * Tables that were just loaded from a backup still have the writers and chunk files of the old cluster. This corrects them, for the chunks that
- * `restoreChunks` writes, before any master starts:
- * - Closed files are unchanged.
- * - Open files are closed at the last sync; a log ends with the last record in the backup.
+ * Adapts Pangu's tables, just loaded from a backup, to the chunks that `restoreChunks` writes. They still record the old cluster's writers and chunk
+ * files, so this must run before any master starts. Running it twice has the same effect as once.
+ * - Closed files are unchanged. Open files are closed at the last sync; a log ends with the last record in the backup.
  * - Hidden files (mode `w`, not yet at their path) are removed, because they were never visible.
  * - Old disks and pending work on them are forgotten, as is which generation of the database the disks, Nuwa and Temporal had seen (`parts`).
- * Executed requests stay recorded, so that repeated work has the same result. Running this twice has the same effect as once.
+ * - Executed requests stay recorded, so that repeated work has the same result.
  */
 import { type SQL, sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../../base/database.ts';
