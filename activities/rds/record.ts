@@ -32,7 +32,7 @@ export function createRecordActivities(services: RdsServices) {
     /** Failures: DatabaseExists, NoRoom. */
     async addDatabase({ draft, id, nodes }: { draft: Draft; id: string; nodes: string[] }): Promise<Database> {
       const found = await records.find(draft.name);
-      if (found) return found; // created by an earlier attempt
+      if (found) return found; // An earlier attempt of this activity created it.
       await assertNoOtherService(services, applicationOf(draft.name), (why) => new RdsError('DatabaseExists', `the database ${why}`));
       const port = await choosePort(services, draft, id);
       if (draft.origin && replacesSource(draft.name, draft.origin)) {
@@ -60,7 +60,10 @@ export function createRecordActivities(services: RdsServices) {
   };
 }
 
-/** The ports of removed databases stay reserved for a restore. Routers on other hosts report later if they can't open a port. */
+/**
+ * Chooses two adjacent router ports: `port` and `readPort`. The ports of removed databases stay reserved for a restore. Only this host's ports are
+ * probed; routers on other hosts report later if they can't open one.
+ */
 async function choosePort(services: RdsServices, { port: wanted }: Draft, id: string): Promise<number> {
   const records = new DatabaseRecords(services.nuwa);
   const portsOf = (databases: Database[]) =>

@@ -60,8 +60,7 @@ export const nodeAlerts: AlertGroup = {
     },
     {
       name: 'DiskFilling',
-      // Extrapolates from the last hour, and needs at least 30 minutes of samples. A disk that is less than half full may receive a large file
-      // without an alert.
+      // Extrapolates from the last hour, given 30 minutes of samples. A disk that is under half full may receive a large file without an alert.
       expression: `predict_linear(${FREE}[1h], 4 * 3600) < 0 and ignoring (kind) ${FREE_SHARE} < 0.5 and ${FREE} offset 30m`,
       for: '10m',
       severity: 'warning',

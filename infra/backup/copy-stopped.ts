@@ -19,8 +19,8 @@ const POLL_MS = 1;
 const CALLBACK_MS_MAX = 5_000;
 
 /**
- * Runs `whileSuspended`, which may take a few seconds, before the copy. @returns how long the process was suspended. Throws if the process exited,
- * resumed or did not stop; the copies are then useless.
+ * Suspends `target`, runs `whileSuspended`, which may take a few seconds, and copies `files` into `directory`. Throws if the process exited, resumed
+ * or did not stop; the copies are then useless. @returns how long the process was suspended
  */
 export async function copyWhileSuspended(
   target: ProcessIdentity,
@@ -55,12 +55,12 @@ async function withCallbackTimeout(work: Promise<void>): Promise<void> {
   const timeout = delay(CALLBACK_MS_MAX, undefined, { signal: cancelTimeout.signal }).then(() => {
     throw new Error(`the work during the suspension took more than ${CALLBACK_MS_MAX} ms`);
   });
-  timeout.catch(() => {}); // it rejects when the timer is cancelled
+  timeout.catch(() => {}); // Cancelling the timer rejects this promise.
   await Promise.race([work, timeout]).finally(() => cancelTimeout.abort());
 }
 
 function startGuard(pid: number): ChildProcess {
-  // In its own session and without our environment, by which a cluster's cleanup finds processes. So it survives a kill of either kind.
+  // The shell must survive a kill of our process group, and a cluster's cleanup, which finds processes by their environment variables.
   const guard = spawn('/bin/sh', ['-c', GUARD, 'sh', String(pid)], {
     stdio: ['pipe', 'ignore', 'ignore'],
     detached: true,
@@ -84,7 +84,7 @@ async function isStopped(pid: number): Promise<boolean> {
   const states = await Promise.all(
     threads.map(async (thread) => {
       const stat = await readFile(`/proc/${pid}/task/${thread}/stat`, 'utf8').catch(() => undefined);
-      // A thread that has ended does not write.
+      // A thread that is gone counts as dead (X). Stopped (T), dead and zombie (Z) threads do not write.
       return stat === undefined ? 'X' : statFields(stat)[0]!;
     }),
   );

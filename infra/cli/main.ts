@@ -37,7 +37,7 @@ async function isCommandLineUtf8(): Promise<boolean> {
   return !typed || isUtf8(typed);
 }
 
-/** By default commander exits with 1 on wrong usage. */
+/** Makes commander throw on wrong usage, where it would exit with 1, so that `main` can exit with EXIT_USAGE. */
 function throwInsteadOfExit(command: Command): void {
   command.exitOverride().showHelpAfterError('(see --help)');
   for (const child of command.commands) throwInsteadOfExit(child);

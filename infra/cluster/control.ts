@@ -59,7 +59,7 @@ type Reply = { ok: true; result: unknown } | { ok: false; code: ClusterCode; mes
 export type ControlHandler = (request: ControlRequest, signal: AbortSignal) => Promise<unknown>;
 
 export async function serveControl(path: string, handle: ControlHandler): Promise<Server> {
-  await rm(path, { force: true }); // we have the lock of the directory, so the socket file is a leftover
+  await rm(path, { force: true }); // We hold the directory's lock, so an existing socket file is stale.
   const server = createServer((socket) => {
     const disconnected = new AbortController();
     socket.once('close', () => disconnected.abort());
@@ -88,7 +88,7 @@ async function answer(line: string, handle: (request: ControlRequest) => Promise
 
 /** A launcher answers `status` from memory, so this is ample even on a busy host. */
 const STATUS_MS_MAX = 10_000;
-/** Longer than STATUS_MS_MAX, because a failed health check aborts other work, such as a start. */
+/** Longer than STATUS_MS_MAX, because a failed health check of the launcher aborts other work, such as a start. */
 const HEALTH_CHECK_MS_MAX = 30_000;
 const HEALTH_CHECK_EVERY_MS = 5_000;
 

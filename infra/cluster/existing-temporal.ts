@@ -16,8 +16,8 @@ const POLL_AGE_MS_MAX = 90_000;
  * At a start with an external Temporal server, refuses a namespace that another cluster uses. Otherwise the two clusters would take each other's
  * jobs, without having the data for them. This usually happens when TEMPORAL_ADDRESS was exported for another command.
  *
- * Workers are identified as `<pid>@<host>`, so local ones can be checked for liveness. Workers on other hosts count only when a cluster uses this
- * server for the first time: later, they can be its own, from before its container got a new host name. Errors: BadConfig, also if nothing answers.
+ * Workers are identified as `<pid>@<host>`, so local ones can be checked for liveness. Workers on other hosts count only at a cluster's first use of
+ * this server: later, they may be this cluster's own, under a container's former host name. Errors: BadConfig, also if nothing answers.
  */
 export async function checkExistingTemporal(config: TemporalConfig, { isFirstUse = false } = {}): Promise<void> {
   const { address, namespace } = config;

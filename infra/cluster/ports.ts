@@ -38,7 +38,7 @@ export async function freePort(): Promise<number> {
   }
 }
 
-/** Reserves a port and its block for the server that used it before. @returns false if another Feitian process has the block */
+/** Reserves a known port and its block, for a server that had this port before. @returns false if another Feitian process has the block */
 export async function reservePort(port: number): Promise<boolean> {
   allocated.add(port);
   const first = firstOfBlock(port);
@@ -118,7 +118,7 @@ export async function isReservedElsewhere(port: number): Promise<boolean> {
   return first !== undefined && !held.has(first) && !(await isPortFree(first));
 }
 
-/** Reserves the port of an earlier start, if it is usable and no other Feitian process has reserved it for a server that is about to start. */
+/** Reserves a port that a server had at an earlier start. @returns false if it is in use, or reserved for a server that is about to start */
 export async function reusePort(port: number): Promise<boolean> {
   return takenOver.has(port) || (!allocated.has(port) && (await isPortFree(port)) && (await reservePort(port)));
 }

@@ -19,7 +19,6 @@ export function dayuMasterOf({ cluster, kuafu }: ClusterConnection): ServiceClie
   return kuafu.service(dayuMasterService, `nuwa://${cluster.name}/${DAYU_MASTER_SERVICE}/`);
 }
 
-/** Wraps the handler of a `feitian` command, so that it is called with a client of Dayu's master. */
 export const onDayu = answerOn<ServiceClient<typeof dayuMasterService>>(({ dir }, use) =>
   withClusterConnection(dir, (connection) => use(dayuMasterOf(connection))),
 );
@@ -28,7 +27,7 @@ export function dayuAgentOf({ cluster, kuafu }: ClusterConnection, node: string)
   return kuafu.service(dayuAgentService, `nuwa://${cluster.name}/${DAYU_AGENT_SERVICE}/${node}`);
 }
 
-/** Timeout of a call to Dayu's agent, which runs the service instances on a node. Limits how long a node that is down delays the command. */
+/** Timeout of a call to a node's agent. Limits how long a node that is down delays the command. */
 export const AGENT_TIMEOUT_MS = 3_000;
 
 /** Instances of an application (or of all), as reported by the registered agents. `silent` lists the nodes that did not answer. */

@@ -8,7 +8,6 @@ export type Oss = ServiceClient<typeof ossService>;
 export const ossOf = ({ cluster, kuafu }: Pick<ClusterConnection, 'kuafu'> & { cluster: { name: string } }): Oss =>
   kuafu.service(ossService, `nuwa://${cluster.name}/${OSS_SERVICE}/`);
 
-/** Runs `use` with a client of the OSS admin service. */
 export const withOss = <T>(dir: string, use: (oss: Oss, cluster: string) => Promise<T>): Promise<T> =>
   withClusterConnection(dir, (connection) => use(ossOf(connection), connection.cluster.name));
 

@@ -10,8 +10,8 @@ import type { PanguClient } from '../../services/pangu/contract.ts';
 const EXAMPLE = fileURLToPath(new URL('../examples/hello-service', import.meta.url));
 
 /**
- * For the demo and tests: makes a release of the example service, from a copy of its directory with another version, with environment variables that
- * make it work or fail, and with other settings of its role `web`.
+ * For the demo and tests: registers a release of the example service with the given version. `environment` can make the service work or fail, and
+ * `role` overrides settings of its role `web`.
  */
 export async function releaseHello(
   to: { pangu: PanguClient; dayuMaster: ServiceClient<typeof dayuMasterService> },

@@ -5,10 +5,10 @@ import { ROLES } from '../roles/all.ts';
 import { ALL_SETTINGS, spellingsOf } from '../settings.ts';
 import type { RoleFacts, Setting } from './settings.ts';
 
-/** The `feitian` command with all its subcommands. Like the rest of this file, it is input for the generated parts of the manual. */
+/** Builds the `feitian` command with all its subcommands. Like the rest of this file, it is input for the generated parts of the manual. */
 export async function loadProgram(): Promise<Command> {
   const modules = await Promise.all([...COMMANDS.values()].map(({ load }) => load()));
-  // The default of --user is the name of whoever runs the command.
+  // The default of --user is the current user's name, which the manual should show as `$USER`.
   const { USER } = process.env;
   process.env.USER = '$USER';
   try {

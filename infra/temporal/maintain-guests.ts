@@ -20,10 +20,10 @@ const IDLE_POLL_MS = 15_000;
 export function startGuestMaintenance(services: MaintenanceServices & { dayuMaster: ServiceClient<typeof dayuMasterService> }): Loop {
   const { nuwa, dayuMaster, client, log } = services;
   const report = createMetricsReporter();
-  /** Pending action (`care`) of each guest, by guest id. `dueMs` is when its workflow is started next. */
+  /** The maintenance action (`care`) that each guest needs, by guest id. `dueMs` is when its workflow is started next. */
   let pending = new Map<string, { care: Maintenance; dueMs: number }>();
 
-  /** No boots during an upgrade, which restarts every node, or while the guests of a restored cluster wait for its operator. */
+  /** No boots during an upgrade, which restarts every node, or while the guest is `held`: restored from a backup and not started since. */
   const mayBoot = async (name: string): Promise<boolean> => {
     if (await isUpgrading(nuwa)) return false;
     const service = await dayuMaster.application({ application: applicationOf(name) }).catch(ignoreCodes('UnknownApplication'));

@@ -36,7 +36,6 @@ export class LongWorkState<Phase extends string> {
     this.#finishedAtMs = nowMs;
   }
 
-  /** Start and end times, as the query `progress` reports them. */
   get times(): { startedAtMs: number; finishedAtMs?: number } {
     return { startedAtMs: this.#startedAtMs, ...(this.#finishedAtMs === undefined ? {} : { finishedAtMs: this.#finishedAtMs }) };
   }

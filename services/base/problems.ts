@@ -12,7 +12,6 @@ export type ReportProblem = (path: string, message: string) => void;
 
 export const describeProblem = ({ path, message }: Problem): string => `${path || 'document'}: ${message}`;
 
-/** Describes all problems in a single line. */
 export function describeProblems(problems: readonly Problem[]): string {
   const lines = problems.map(describeProblem);
   return lines.length === 1 ? lines[0]! : `${lines.length} problems: ${lines.join('; ')}`;

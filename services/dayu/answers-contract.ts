@@ -19,7 +19,7 @@ export const instanceAnswersSchema = z.object({
   port: z.int(),
   pid: z.int().optional(),
   cameAgoMs: z.number(),
-  /** Time since the instance left the service registry; 0 while it still gets requests. `cameAgoMs`: time since it appeared there. */
+  /** Time since the instance left the service registry; 0 while it still gets requests. `cameAgoMs`: time since it registered. */
   leftAgoMs: z.number(),
   requests: z.int(),
   /** Responses with status 500 to 599. */

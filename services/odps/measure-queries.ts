@@ -14,7 +14,7 @@ export type MeasureQuery = <Query extends Runnable>(prepare: () => Promise<Query
 const INTERNAL = 'Internal';
 
 export function measureQueries({ queries, running, querySeconds }: Metrics<typeof ODPS_METRICS>): MeasureQuery {
-  // Initialise the series, so that the first failure shows as an increase.
+  // Create this counter at 0, so that Prometheus sees the first failure as an increase.
   queries.inc({ result: INTERNAL }, 0);
   const ended = (result: string, startedMs: number): void => {
     queries.inc({ result });

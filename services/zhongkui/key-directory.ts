@@ -106,9 +106,9 @@ export interface EnsuredIdentity {
 }
 
 /**
- * Makes sure that a key file exists and has exactly these permissions. It creates a missing file. It issues a new token if there is none, or if the present
- * one has another issuer, another name or other permissions, was revoked, is not valid yet, or has less than half of its lifetime left. A revoked key gets no new
- * token, so it is replaced by a new key. Call it before each start of a process.
+ * Makes sure that a key file exists and has a token with exactly the wanted capabilities. Issues a new token if there is none, or if the present one
+ * has another issuer, name or capabilities, was revoked, is not valid yet, or has less than half of its lifetime left. A revoked key gets no new
+ * token, so it is replaced by a new key. Call this before each start of a process.
  */
 export async function ensureIdentity(
   issuer: Issuer,
@@ -150,9 +150,8 @@ async function hasWantedToken(
 const rightsOf = (capabilities: readonly Capability[]): string => capabilities.map(formatCapability).join(' ');
 
 /**
- * Replaces the issuer's key. The old key stays trusted for `overlapMs`, until everybody has a new token; then the tokens that it signed become invalid. The
- * new key is added to the trusted keys before it is used. So if this is interrupted, there may be an unused trusted key, but never a token that nobody
- * accepts.
+ * Replaces the issuer's key. The old key and its tokens stay trusted for `overlapMs`, so that everybody can get a new token. The new key is added to
+ * the trusted keys before it is used, so an interruption may leave an unused trusted key, but never a token that nobody accepts.
  */
 export async function rotateIssuer(keys: KeyDirectory, overlapMs: number, nowMs: number): Promise<{ previous: PublicKey; issuer: Issuer }> {
   const { keyPair: previous } = await openIssuer(keys);

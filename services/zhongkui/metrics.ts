@@ -1,7 +1,7 @@
 import { counter, gauge } from '../base/declare-metric.ts';
 import type { MetricSpecs } from '../base/metrics.ts';
 
-/** Authentication and authorization metrics. `outcome` is `admitted` or the error code. Kuafu's own count refused calls by method and code. */
+/** Authentication and authorization metrics. `outcome` is `admitted` or the error code. For refused calls by method, see Kuafu's metrics. */
 export const ZHONGKUI_METRICS = {
   admissions: counter('feitian_zhongkui_admissions_total', 'Checked credentials, by outcome', 'outcome'),
   refusals: counter(

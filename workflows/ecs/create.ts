@@ -65,7 +65,7 @@ function notesOnSharedRacks(probed: readonly ProbedNode[], nodes: readonly strin
   return racks < nodes.length ? [`Some share a rack, because only ${racks === 1 ? '1 rack has' : `${racks} racks have`} capacity`] : [];
 }
 
-/** Clones the disk and boots the guest. Its keeper starts during the clone, and waits for it. @returns notes for the user */
+/** Clones the disk and boots the guest. The guest's keeper starts in parallel, and waits for the disk. @returns notes for the user */
 async function cloneAndBoot(steps: GuestSteps, { name, source }: Origin): Promise<string[]> {
   const { guest } = steps;
   const options = steps.step(`clone the disk of ${guest.name} from ${name}`);

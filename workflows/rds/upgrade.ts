@@ -63,7 +63,7 @@ async function upgradeMinor(run: DatabaseRun, facts: ObservedDatabase): Promise<
   return `${name} runs ${describe(await run.readFacts())}`;
 }
 
-/** Whether an instance's build (its Postgres binaries) does not match its data. It then chooses a build again, even of the same version. */
+/** Whether an instance's build (its Postgres binaries) does not match its data. Then an upgrade is needed even if the version stays the same. */
 const hasBuildMismatch = (inspections: Inspections): boolean => Object.values(inspections).some((each) => !servesReads(each?.inventory));
 
 const describe = ({ versions }: ObservedDatabase): string => `Postgres ${[...new Set(Object.values(versions))].sort().join(' and ')}`;

@@ -1,4 +1,4 @@
-/** `feitian app bind`: puts the address of a database or service into a variable of an app. It is the router's, so it survives instance moves. */
+/** `feitian app bind`: puts the URL of a database or service into a variable of an app. The URL points to the router, so instances may move. */
 import { hasCode, ignoreCodes, messageOf } from '../../../services/base/errors.ts';
 import { DatabaseRecords } from '../../../services/rds/client.ts';
 import { type ClusterConnection, withClusterConnection } from '../../connect/cluster.ts';

@@ -3,7 +3,10 @@ import { BACKUP_SCHEDULE_ID, BACKUP_WORKFLOW, type BackupDocument } from '../../
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
 import { isPausedByRestore } from '../../temporal/paused-work.ts';
 
-/** Creates or changes the Temporal Schedule for backups. A new schedule starts with a backup at once, and one that a restore has paused is resumed. @returns the time of the next backup */
+/**
+ * Creates or changes the Temporal Schedule for backups, and resumes it if a restore has paused it. A new schedule starts a backup at once. @returns
+ * the time of the next backup
+ */
 export async function scheduleBackups(client: Client, document: BackupDocument, everyMs: number): Promise<Date | undefined> {
   const options: ScheduleOptions = {
     scheduleId: BACKUP_SCHEDULE_ID,

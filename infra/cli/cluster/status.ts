@@ -22,7 +22,7 @@ import { type VerbOptions, verb } from '../shared/verb.ts';
 import { describeMissingProcesses, describeUnregistered, unregisteredProcesses } from './missing-processes.ts';
 import { shownAddresses } from './shown-addresses.ts';
 
-/** `feitian status`: asks the launcher, which supervises a local cluster, for its processes. A multi-host cluster has none, so Nuwa is asked. */
+/** `feitian status`: asks a local cluster's launcher for its processes. A multi-host cluster has no launcher, so Nuwa is asked instead. */
 export function register(program: Command): void {
   verb(
     program,
@@ -94,7 +94,7 @@ async function findMissing(
   return await withClusterConnection(dir, ask).catch((error) => ({ missing: unknown('the processes')(error) }));
 }
 
-/** Status of a cluster that `feitian up` did not start. It has no launcher, so only its services can be queried. */
+/** The status (`elsewhere`) of a cluster that `feitian up` did not start. It has no launcher, so only its services can be queried. */
 const EXTERNAL_STATUS: Pick<ClusterStatus, 'state' | 'processes'> = { state: 'elsewhere', processes: [] };
 
 async function askLauncher(cluster: ClusterHandle): Promise<Pick<ClusterStatus, 'state' | 'processes'>> {
@@ -124,7 +124,7 @@ async function nuwaGroup(info: ClusterInfo): Promise<GroupView> {
   );
 }
 
-/** The cluster keeps working when its launcher is dead, but processes that crash are not restarted. */
+/** Reads the status from the record file of a dead or hanging launcher. The cluster keeps working, but crashed processes are not restarted. */
 async function withoutLauncher(dir: string, info: ClusterInfo): Promise<Pick<ClusterStatus, 'state' | 'processes'>> {
   const started = (await readLauncherRecord(clusterLayoutOf(dir).recordFile))?.processes ?? [];
   const processes = info.processes.map(async ({ role, node, instance, pid, log }) => {

@@ -31,7 +31,10 @@ export function routerAddress({ router }: ClusterInfo, port: number | undefined)
   return router && port !== undefined ? `${router.http.slice(0, router.http.lastIndexOf(':'))}:${port}` : null;
 }
 
-/** Combines a guest's record with the state of its keeper and router ports. A `phase` (creating, removing) without a workflow was abandoned. */
+/**
+ * Combines a guest's record with the state of its keeper and router ports. A `phase` (creating, removing) with no running workflow is reported as
+ * unfinished.
+ */
 export async function guestStatus(member: ClusterConnection, record: Guest, dir: string): Promise<GuestStatus> {
   const { name, engine, node = null, address } = record;
   const [keeper, closedPorts] = await Promise.all([

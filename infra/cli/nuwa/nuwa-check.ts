@@ -1,6 +1,6 @@
 /**
  * For `feitian nuwa check`: reads the snapshots and log segments of one Nuwa server as the server does at its start, but changes nothing, so it works
- * while the server runs. It also reads older snapshots, and reports all problems. `sound` means intact; `reached` is the highest segment number.
+ * while the server runs. It also reads older snapshots, and reports all problems. `sound`: intact; `reached`: the highest segment number.
  */
 
 import { readFile, stat } from 'node:fs/promises';
@@ -34,7 +34,7 @@ export interface CheckedFiles {
   term: number;
 }
 
-/** A running server creates and deletes files. When a file disappears during the check, start again, at most this often. */
+/** A running server creates and deletes files. If a file disappears during the check, the check starts again, up to this many tries. */
 const TRIES = 5;
 
 /** Errors: the directory has no files of a Nuwa server. */

@@ -23,7 +23,7 @@ export interface SqlSession {
 /** The prefix for `--explain`. It has an option list, so that a statement starting with `analyze` cannot make the query run. */
 const EXPLAIN = { start: 0, end: 0, text: 'explain (analyze false) ' };
 
-/** Runs one statement for `feitian sql`, after uploading (`lend`) local files that it names. @returns the row count; undefined if stdout closed */
+/** Runs one statement for `feitian sql`. `files.lend` uploads the local files that it names. @returns the row count; undefined if stdout closed */
 export async function runStatement(
   { odps, files, format, isExplained, quotaGroup }: SqlSession,
   sql: string,

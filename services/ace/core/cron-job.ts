@@ -7,7 +7,7 @@ export interface CronFacts {
   variables: Readonly<Record<string, string>>;
 }
 
-/** The job that runs a command of an app once, in the files of its release. */
+/** The job document that runs an app's command once, in the unpacked package of the app's release. */
 export function cronJob({ application, command, cluster, user }: Cron, { package: archive, variables }: CronFacts): object {
   const run = commandTask(['/bin/sh', `${APP_DIRECTORY}/run.sh`, ...command], `pangu://${cluster}${archive}`, variables);
   return { name: `cron-${application}`, user, tasks: { run } };

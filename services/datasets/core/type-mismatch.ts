@@ -3,7 +3,7 @@
  * document should set. The job parses that message, sets the types itself, and starts again.
  */
 
-/** Builds the failure message. `what`: the value and its location. `input`: the table's name, which is `input` or that of a side input. */
+/** Builds the failure message. `what`: the value and its location. `input`: the table's name, either "input" or the name of a side input. */
 export const typeMismatchMessage = (what: string, types: Readonly<Record<string, string>>, input: string): string =>
   `${what}, unlike the samples of the files. What helps is "table": ${JSON.stringify({ types })} beside the "format" of ${input}`;
 

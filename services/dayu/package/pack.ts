@@ -30,7 +30,7 @@ export async function packDirectory(directory: string): Promise<Packed> {
   return { archive, digest, bytes: archive.length, descriptor };
 }
 
-/** The package of a service that needs no files. */
+/** Creates a package that contains only a descriptor, for a service that needs no files. */
 export async function packDescriptor(descriptor: object): Promise<Omit<Packed, 'descriptor'>> {
   const json = Buffer.from(JSON.stringify(descriptor));
   const entry = { path: DESCRIPTOR_FILE, kind: 'file', bytes: json.length, executable: false } as const;

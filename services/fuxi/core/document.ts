@@ -1,8 +1,7 @@
 /**
- * Parses job documents. The input is any JSON value. The result is a `Job` with all defaults filled in and every pipe turned into the input or
- * output of a task, or else a list of all problems, each with its path in the document.
- * The steps: fill in placeholders, check the schema (document-schema.ts), build the tasks and their DAG (build-job.ts).
- * It runs in the workflow, and also in `feitian job submit` before anything is sent.
+ * Parses a job document, which may be any JSON value. The result is a `Job` with all defaults filled in and every pipe turned into the input or
+ * output of a task, or else a list of all problems. The steps: fill in the placeholders of a "dated" document, such as `{date}`, check the schema
+ * (document-schema.ts), build the tasks and their DAG (build-job.ts). Both the workflow and `feitian job submit` run this.
  */
 
 import type { Problem } from '../../base/problems.ts';
@@ -21,7 +20,7 @@ export function parseJob(document: unknown): ParsedJob {
   return parsed.ok ? parsed : { ok: false, problems: limitProblems(parsed.problems) };
 }
 
-/** Placeholder date for validation only. The workflow sets the real date before it parses a document. */
+/** Stands in for a missing date during validation. The workflow sets the real date before it parses a document. */
 const ANY_DATE = '2000-01-01';
 
 function readDatedJob(document: Readonly<Record<string, unknown>>): ParsedJob {

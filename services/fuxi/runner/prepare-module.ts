@@ -15,12 +15,12 @@ import { runMap, runMapOfFiles, runReduce, runSource } from './run-module.ts';
 import type { PreparedProgram, RunnerServices } from './runner-services.ts';
 import { becomeUser } from './sandbox.ts';
 
-/** The largest file that a module gets, as a share of the container's memory. Concatenating its blocks takes twice its size. */
+/** The largest file that a module may get whole, as a share of the container's memory. Concatenating a file's blocks takes twice its size. */
 const FILE_SHARE = 0.25;
 
 export async function prepareModule(module: string, assignment: AttemptAssignment, services: RunnerServices): Promise<PreparedProgram> {
   if (services.fence) {
-    // Connect first, because the host's certificate is unreadable once privileges are dropped.
+    // In a sandbox (`fence`), connect to Pangu first, because the host's certificate is unreadable once privileges are dropped.
     await services.pangu();
     becomeUser(services.fence);
   }
@@ -54,7 +54,7 @@ export async function prepareModule(module: string, assignment: AttemptAssignmen
   };
 }
 
-/** Copies blocks of input into fresh memory: a module can see a record's whole buffer, which may hold data of an earlier task. */
+/** Copies input into fresh memory if the runner has run another task: a module can see a record's whole buffer, including that task's data. */
 async function* inOwnMemory(pieces: AsyncIterable<InputSlice>): AsyncGenerator<InputSlice> {
   for await (const piece of pieces) {
     const length = piece.end - piece.start;

@@ -2,8 +2,8 @@ import type { Acl, NuwaCode } from '../contract.ts';
 import type { Change, Check, Command } from '../core/tree/command.ts';
 
 /**
- * Limit for the size of a client's command to Nuwa. A Raft log entry that does not fit into one message could not be replicated, and the group would
- * get stuck. Only thousands of paths and ACLs in one transaction can exceed it.
+ * Maximum size of a client's command to Nuwa. A Raft log entry that does not fit into one message could not be replicated, and the group would get
+ * stuck. Only a transaction with thousands of paths and ACLs can exceed the limit.
  */
 export const COMMAND_BYTES_MAX = 5 * 1024 * 1024;
 
@@ -30,7 +30,7 @@ function commandBytes(command: Command): number {
   }
 }
 
-/** A text takes at most two bytes per UTF-16 unit. */
+/** Estimates the encoded size, counting two bytes per UTF-16 unit of a string, which is the maximum. */
 function operationBytes(operation: Change | Check): number {
   let bytes = operation.path.length * 2;
   if ('value' in operation) bytes += operation.value.length;

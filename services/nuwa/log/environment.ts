@@ -11,7 +11,7 @@ export interface StorageEnvironment {
   files: FileSystem;
   /** Locks the directory for this process. @returns a function that releases it */
   lock(dir: string): Promise<() => Promise<void>>;
-  /** Makes the requested snapshot file. If it rejects, nothing is left of the file. */
+  /** Writes the requested snapshot file. A failure leaves no partial file. */
   makeSnapshot(request: SnapshotRequest & { log: Logger; signal: AbortSignal }): Promise<SnapshotMetadata>;
 }
 

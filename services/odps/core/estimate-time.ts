@@ -6,7 +6,7 @@ const BYTES_PER_SECOND = { parquet: 60e6, csv: 50e6, json: 50e6, lines: 50e6 };
 /** Startup time of a stage. */
 const STAGE_SECONDS = 1;
 
-/** @param job set if the query runs as a job; `partitions` is the number of instances per stage */
+/** Returns the estimate as a sentence. `job` is set if the query runs as a job; its `partitions` is the number of instances per stage. */
 export function estimateTime(
   read: readonly { format: keyof typeof BYTES_PER_SECOND; bytes: number }[],
   job?: { partitions: number; stages: readonly unknown[] },

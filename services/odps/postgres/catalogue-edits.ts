@@ -15,14 +15,15 @@ const TYPES: Readonly<Record<string, string>> = {
 };
 /** Postgres' object identifier types, which convert between a name and its oid. */
 export const REG_TYPE = /^reg(class|type|namespace|proc|procedure|role|operator|config|dictionary)$/;
+/** The object identifier types that have a `to_reg…` function, which looks up an oid by name. */
 const LOOKUPS: readonly string[] = ['regclass', 'regtype', 'regnamespace'];
-/** Functions are identified by name here, not by oid. */
+/** The DuckDB type that represents an object identifier type. The emulated catalogue identifies functions by name, and all else by oid. */
 const plainType = (reference: string): string => (reference.startsWith('regproc') ? 'varchar' : 'bigint');
 
 /** Postgres functions that have a different name in DuckDB, or whose name means something else there. */
 const RENAMED_FUNCTIONS: Readonly<Record<string, string>> = { format: 'pg_format', json_build_object: 'json_object' };
 
-/** Functions that clients use in `from`. */
+/** Set-returning functions that clients use in `from`. */
 const ROW_FUNCTIONS: readonly string[] = ['generate_series', 'string_to_array', 'unnest'];
 /** Keywords that can follow a table and are not its alias. */
 const CLAUSES: readonly string[] = [
@@ -45,7 +46,7 @@ const CLAUSES: readonly string[] = [
 
 const USER_WORDS: readonly string[] = ['current_user', 'session_user', 'current_role'];
 
-/** Replaces `current_user` and the like, for which DuckDB would return its own user. After a dot or `as`, they are column names. */
+/** The edits that replace `current_user` and the like, for which DuckDB would return its own user. After a dot or `as`, they are column names. */
 export function withUser(tokens: readonly Token[], user: string): Edit[] {
   const named = tokens.filter(
     (token, at) => USER_WORDS.some((word) => isWord(token, word)) && !isWord(tokens[at - 1], '.') && !isWord(tokens[at - 1], 'as'),
@@ -54,8 +55,8 @@ export function withUser(tokens: readonly Token[], user: string): Edit[] {
 }
 
 /**
- * Rewrites Postgres syntax that DuckDB lacks, in clients' queries on the emulated `pg_catalog`: that prefix, `operator(…)`, `collate`, and types such
- * as `regclass`. `isDefined` tells which `information_schema` views exist.
+ * The edits that rewrite Postgres syntax which DuckDB lacks, in queries on the emulated `pg_catalog`: the prefix `pg_catalog.`, `operator(…)`,
+ * `collate`, and types such as `regclass`. `isDefined` tells which `information_schema` views exist. `at` is always the index of a token.
  */
 export function catalogueEdits(tokens: readonly Token[], isDefined: (name: string) => boolean): Edit[] {
   const edits: Edit[] = [];
@@ -107,7 +108,7 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
   }
   return edits;
 
-  /** Rewrites `x = any(list)` to `is_item(x, list)`, since DuckDB lacks it for a list column. `x` is a value or a name such as `a.b`. */
+  /** Rewrites `x = any(list)` to `is_item(x, list)`, since DuckDB has no `any` over a list column. `x` is a value or a name such as `a.b`. */
   function searchList(at: number): number {
     let first = at - 1;
     while (is(first - 1, '.')) first -= 2;
@@ -129,7 +130,6 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
     return at;
   }
 
-  /** Whether the token is in a `from` clause rather than a select list. */
   function isTable(at: number): boolean {
     for (let depth = 0, before = at - 1; before >= 0 && depth <= 0; before--) {
       if (is(before, ')')) depth--;
@@ -174,7 +174,7 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
     edits.push({ start, end: start, text: `to_${type}(` }, { start: end, end, text: ') ' });
   }
 
-  /** Resolves `'t'::regclass` by name. Any other operand keeps its numeric value. */
+  /** Rewrites a `::` cast to an object identifier type. `'t'::regclass` is looked up by name; any other operand keeps its numeric value. */
   function castReference(at: number, typeAt: number, type: string): number {
     const before = tokens[at - 1];
     if (before?.kind === 'string' && type === 'regproc')

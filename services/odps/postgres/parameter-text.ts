@@ -6,7 +6,7 @@ import { PostgresError } from './postgres-error.ts';
 import { type PostgresType, typeByOid } from './postgres-types.ts';
 import { DAYS_MAX, EPOCH_DAYS, EPOCH_MICROS, formatDate, formatInterval, formatTimestamp, parseTime } from './time-text.ts';
 
-/** Converts a Postgres client's parameter to the SQL engine's (DuckDB's) text format. Binary values too, so that only the engine interprets them. */
+/** Converts a Postgres client's text or binary parameter to text in the format of the SQL engine, DuckDB, which alone interprets the value. */
 export function parameterText(bytes: Buffer, type: PostgresType, binary: boolean): string {
   if (!binary) {
     const text = bytes.toString('utf8');

@@ -20,7 +20,7 @@ import { storeFiles } from './store-files.ts';
 import type { StoredTable, TableFile, VersionChoice } from './stored-table.ts';
 import { Transaction } from './transaction.ts';
 
-/** Table definitions and file lists. Each transaction has its own view of them. */
+/** Table definitions and file lists. Each transaction sees its own version of the catalogue. */
 export interface Catalogue {
   list(): Promise<TableSummary[]>;
   /** Reads the current versions. Unknown names are skipped. */
@@ -40,7 +40,7 @@ export interface Catalogue {
   alter(id: string, alter: Alteration): Promise<void>;
   /** Errors: UnknownTable, TableExists. */
   rename(id: string, to: string): Promise<void>;
-  /** @param column selects the column to comment on, instead of the table. Errors: UnknownTable. */
+  /** Sets the comment of a table, or of the column that `column` selects. Errors: UnknownTable. */
   comment(id: string, text: string | null, column?: (columns: readonly TableColumn[]) => TableColumn): Promise<void>;
   /** @returns whether it existed */
   drop(name: string): Promise<boolean>;

@@ -89,7 +89,7 @@ const GENERAL_KEYS = ['sourceip', 'currenttime', 'epochtime', 'securetransport',
 const LISTINGS = ['s3:ListBucket', 's3:ListBucketVersions'];
 const WITH_ACL = ['s3:PutObject', 's3:PutObjectAcl', 's3:PutBucketAcl'];
 
-/** For each condition key, the actions whose requests have it. */
+/** For each condition key, tests whether the key applies to an action. */
 const APPLIES: ReadonlyMap<string, (action: string) => boolean> = new Map([
   ...GENERAL_KEYS.map((key): [string, () => boolean] => [`aws:${key}`, () => true]),
   ...['prefix', 'delimiter', 'max-keys'].map((key): [string, (action: string) => boolean] => [

@@ -22,8 +22,8 @@ const BAD_REPLICA_CODES = ['BadChecksum', 'DiskFailed'];
 
 /**
  * Reads a random-access file, and never from a stale replica. Two counters of each chunk ensure that:
- * - Its version, which a master raises when it drops a replica that missed a write. Locations are cached briefly (random-locations.ts), and bytes are
- *   accepted only if a location that names their replica is valid when they arrive (master/random/random-replicas.ts).
+ * - Its version, which a master raises when it drops a replica that missed a write. A chunk's location (version and replicas) is cached briefly
+ *   (random-locations.ts), and bytes count only if the location is still valid when they arrive (master/random/random-replicas.ts).
  * - Its stamp, which the writer raises with each write. A replica refuses a read that names a higher stamp, so a rolled-back disk is never read.
  * While the file is open for writing, all readers of a chunk use the same replica as long as it answers. A write in progress reaches the replicas at
  * different times, so otherwise readers could see it appear and disappear.
@@ -46,7 +46,7 @@ export class RandomReader implements PanguFile {
   #open: boolean;
   #closed = false;
 
-  /** `patienceMs`: the total time for which a read is retried. `stampOf`: for the file's writer, the stamp of its last acknowledged write to a chunk. */
+  /** `patienceMs`: how long a read is retried. `stampOf`: set if the file's writer reads; gives the stamp of its last acknowledged write to a chunk. */
   constructor(
     context: ClientContext,
     file: string,
@@ -70,7 +70,6 @@ export class RandomReader implements PanguFile {
     return this.#size;
   }
 
-  /** Gets the current length from a master. */
   async refreshLength(): Promise<void> {
     await this.#locate([]);
   }
@@ -83,7 +82,7 @@ export class RandomReader implements PanguFile {
     return this.readUpTo(position, length, this.#size);
   }
 
-  /** Reads for a writer, which knows the size of the file. */
+  /** Reads with a given file size, without asking a master for it. The file's writer calls this directly. */
   async readUpTo(position: number, length: number, size: number): Promise<Buffer> {
     const bytes = Buffer.alloc(Math.max(0, Math.min(position + length, size) - position));
     const ranges = splitByChunkIndex(position, bytes.length, this.#chunkBytes, RANDOM_TRANSFER_BYTES_MAX);
@@ -189,7 +188,7 @@ export class RandomReader implements PanguFile {
             this.#reported.add(located.location);
             continue;
           }
-          // The cached version or the ticket (the master's signed permission to read) is outdated: get new ones from the master.
+          // The cached version or ticket is outdated: get new ones from a master.
           if (hasCode(failure, 'StaleVersion', 'NoTicket')) break;
           failures.note(node, clock.monotonicMs());
           if (hasCode(failure, ...BAD_REPLICA_CODES)) reportBadReplica(this.#context, chunk, node, failure);
@@ -212,7 +211,7 @@ export class RandomReader implements PanguFile {
   #order({ replicas }: RandomLocation): RandomLocation['replicas'] {
     const { clock, failures, random, node: own } = this.#context;
     const failed = (node: string): boolean => failures.isRecent(node, clock.monotonicMs());
-    // The writer reads no range while it writes to it, so any replica will do.
+    // Any replica will do for a closed file, and for the writer, which never reads a range while writing it. Other readers keep a fixed order.
     if (!this.#open || this.#stampOf) return orderReplicas(replicas, { own, failed, random });
     return [...replicas].sort((a, b) => Number(failed(a.node)) - Number(failed(b.node)));
   }

@@ -2,9 +2,9 @@ import { z } from 'zod';
 import { tryOr } from '../../base/errors.ts';
 
 /**
- * State of one disk of a chunk server. `healthy`: it accepts chunks; `retiring`: it is no longer configured, or too slow, so it accepts none and its chunks
- * are moved to the others; `failed`: it returned errors and is not used until the server restarts; `missing`: it was there before and is not now;
- * `refused`: it belongs to another node or cluster.
+ * State of one disk of a chunk server. `healthy`: accepts chunks; `retiring`: no longer configured, or too slow, so its chunks are moved to other
+ * disks and it accepts none; `failed`: returned errors, unused until the server restarts; `missing`: has disappeared; `refused`: belongs to another
+ * node or cluster.
  */
 export const DISK_STATES = ['healthy', 'retiring', 'failed', 'missing', 'refused'] as const;
 export type DiskState = (typeof DISK_STATES)[number];
@@ -51,7 +51,7 @@ export function totalSpaceOf(disks: readonly MeasuredDisk[]): ServerSpace {
   };
 }
 
-/** Attributes of a registration must be simple values, so the disks are encoded as one string. */
+/** Encodes the disks as one string for the server's registration in Nuwa, whose attributes must be simple values. */
 export function disksToText(disks: readonly MeasuredDisk[]): string {
   return JSON.stringify(disks.map(({ device: _, busy: __, ...reported }) => reported));
 }

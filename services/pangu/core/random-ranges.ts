@@ -1,4 +1,4 @@
-/** Compares two replicas' block checksums, and returns where they differ, as ranges of up to `blocksMax` adjacent blocks. */
+/** Compares the block checksums of two replicas of a random-access chunk. Returns where they differ, as ranges of up to `blocksMax` blocks. */
 export function differingRanges(ours: Uint32Array, theirs: Uint32Array, blocksMax: number): { block: number; count: number }[] {
   const ranges: { block: number; count: number }[] = [];
   for (let block = 0; block < theirs.length; block++) {
@@ -10,16 +10,20 @@ export function differingRanges(ours: Uint32Array, theirs: Uint32Array, blocksMa
   return ranges;
 }
 
-/** The part of a byte range that is in one chunk of a random-access file. Its chunks are adjacent and each has `chunkBytes`, even if not created. */
+/** A piece of a byte range of a random-access file. It lies within the chunk number `index`. */
 export interface IndexedRange {
   index: number;
   /** Offset in the chunk. */
   offset: number;
   length: number;
-  /** Offset in the range. */
+  /** Offset in the whole byte range. */
   start: number;
 }
 
+/**
+ * Splits a byte range at chunk boundaries, and within a chunk at multiples of `pieceBytes`, the most that one request may carry. Chunk n of a
+ * random-access file always starts at n × `chunkBytes`, even if earlier chunks were never written.
+ */
 export function splitByChunkIndex(position: number, length: number, chunkBytes: number, pieceBytes: number): IndexedRange[] {
   const ranges: IndexedRange[] = [];
   for (let start = 0; start < length; ) {

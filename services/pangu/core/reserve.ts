@@ -1,8 +1,8 @@
 /**
- * Quota reservations. Writers of logs and random-access files extend them without asking a master each time. So below a quota, a master returns a
- * size up to which the file may grow before the next request, and this size counts against the quota. A large step means few requests, but no other
- * file can use the reserved space. So a file may double, but never gets more than a quarter of the remaining quota: a directory can be filled to the
- * last byte, in steps that become smaller.
+ * Quota reservations. Writers of logs and random-access files extend them without asking a master each time. So in a directory with a quota, a master
+ * reserves a size up to which the file may grow before the next request, and this size counts against the quota. A large step means few requests, but
+ * no other file can use the reserved space. So a step may double the file, but takes at most a quarter of the remaining quota: a directory can be
+ * filled to the last byte, in steps that become smaller.
  */
 const FIRST_BYTES = 64 * 1024;
 /** Smaller steps are not worth a request. */

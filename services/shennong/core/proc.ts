@@ -1,8 +1,6 @@
 /** Parses Linux's /proc files. The functions return undefined if the text is empty or has another format. */
 
-/**
- * Parses `/proc/meminfo`. Returns the memory that programs can use without swapping. It is more than the free memory, because the file cache can be reduced.
- */
+/** Parses `/proc/meminfo`. Returns the memory that programs can use without swapping, which includes reclaimable file cache. */
 export function memAvailableBytes(meminfo: string): number | undefined {
   const [, kib] = /^MemAvailable:\s+(\d+) kB$/m.exec(meminfo) ?? [];
   return kib === undefined ? undefined : Number(kib) * 1024;

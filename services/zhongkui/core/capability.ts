@@ -16,7 +16,7 @@ export function coveringCapability(capabilities: readonly Capability[], operatio
   return undefined;
 }
 
-/** Whether each operation of the child is allowed by one of the parents, for the whole prefix and with at least the same limits. */
+/** Whether each operation of the child is allowed by one of the parents, for the child's whole prefix and with limits that are no stricter. */
 export function isNarrower(child: Capability, parents: readonly Capability[]): boolean {
   return child.operations.every((operation) =>
     parents.some(

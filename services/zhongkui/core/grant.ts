@@ -14,7 +14,10 @@ export interface ChainLink extends Link {
   readonly digest: string;
 }
 
-/** Checks that each link names the previous holder as its signer, refers to the previous link, and allows no more. Signatures are not checked. */
+/**
+ * Checks that each link is signed by the previous holder according to its header, refers to the previous link, and allows no more than that link. The
+ * signatures themselves are not verified here.
+ */
 export function grantOf(links: readonly ChainLink[]): Grant {
   const first = links[0];
   if (!first) throw new ZhongkuiError('TokenMalformed', 'a token must have a link');

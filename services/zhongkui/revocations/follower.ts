@@ -1,9 +1,9 @@
 /**
  * Keeps a local copy of the revocations in Nuwa, and knows how old it is.
  *
- * Changes are pushed by Nuwa, but revocations are rare. So if no change arrives, there may be none, or the connection may be broken. To tell these apart, the
- * follower sends a small linearizable read every few seconds, which asks for the revision at which the directory was last changed. `revoke` changes the
- * directory together with each entry (see revoke.ts). When the local copy has reached that revision, it was complete at the time of the request.
+ * Nuwa pushes changes, but revocations are rare, so silence may also mean a broken connection. To tell, the follower confirms its copy every few
+ * seconds: a small linearizable read asks for the revision at which the directory last changed (revoke.ts changes the directory with each entry).
+ * Once the local copy has reached that revision, it is known to have been complete at the time of the read.
  */
 import { type Clock, systemClock } from '../../base/clock.ts';
 import { hasCode, messageOf } from '../../base/errors.ts';

@@ -2,8 +2,8 @@ import type { ServerId } from '../raft/types.ts';
 import type { MemberEffects, WaitId } from './types.ts';
 
 /**
- * Tracks the operator's pending requests to a Nuwa server: a membership change waits for its commit, a leadership transfer for the new leader.
- * `WaitId` identifies a request; its result goes into `effects.done`, or into `effects.lost` if it is unknown.
+ * Tracks an administrator's pending requests to a Nuwa server: a membership change waits for its commit, a leadership transfer for the new leader.
+ * `WaitId` identifies a request. Its result goes into `effects.done`; if the result cannot be known, its id goes into `effects.lost`.
  */
 export class AdminRequests {
   #changes: { id: WaitId; index: number }[] = [];

@@ -1,8 +1,8 @@
 import { isOneByte, type PackedBytes } from '../tree/bytes.ts';
 
 /**
- * Writes small fields one after the other into a growing buffer. Integers are varints (seven bits per byte, lowest first). Text is written as UTF-16
- * units, with one byte each if they all fit. So any text can be restored exactly, even invalid Unicode, which UTF-8 cannot represent.
+ * Writes small fields into a growing buffer. Integers are varints (seven bits per byte, lowest first). Text is written as UTF-16 units, with one byte
+ * each if they all fit. So any text can be restored exactly, even invalid Unicode, which UTF-8 cannot represent.
  */
 export class BytesWriter {
   #bytes = Buffer.alloc(FIRST_BYTES);

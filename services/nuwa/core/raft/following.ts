@@ -7,11 +7,10 @@ import type { Entry, RaftMessage, ServerId, SnapshotMetadata } from './types.ts'
  * The follower's side of Raft's replication (Ongaro's dissertation, sections 3.5, 5.1 and 5.3): receives entries, or a snapshot if the leader no
  * longer has the entries. `round` numbers the leader's heartbeats; replies repeat it.
  *
- * Snapshots: the leader says which entry its snapshot ends with. If this log has that entry, it also has all before it (log matching), and nothing
- * needs to be fetched. If not, the entries from that index on contradict a committed one and are useless. So a snapshot may replace the whole log:
- * everything that was acknowledged is at lower indexes, and in the snapshot. That only holds if no entries are accepted while the snapshot is being
- * fetched, because they would be acknowledged and then discarded. Hence `wantedSnapshot`: until the snapshot is loaded or has failed, appends are
- * answered, but their entries are ignored.
+ * Snapshots: the leader says which entry its snapshot ends with. If this log has that entry, it also has all earlier ones (log matching), so no fetch
+ * is needed. If not, this log's entries from that index on contradict a committed one and are useless, and the snapshot includes all earlier entries,
+ * so it may replace the whole log. Entries accepted during the fetch would be acknowledged and then discarded. So while `wantedSnapshot` is set
+ * (until the snapshot is loaded or has failed), appends are answered, but their entries are ignored.
  */
 export function handleAppend(server: Server, from: ServerId, message: RaftMessage & { kind: 'append' }): void {
   noteLeaderContact(server, from);
@@ -55,8 +54,8 @@ function appendNew(server: Server, entries: readonly Entry[], committedCount: nu
 }
 
 /**
- * If there is nothing new to write, the answer need not wait for the disk and confirms what is already there. The exception is a term that is not
- * on disk yet: if a crash made this server forget it, an older leader could overwrite what was acknowledged.
+ * Confirms the entries that are already on disk, without waiting for a write. It does wait if the current term is not on disk yet: if a crash made
+ * this server forget the term, an older leader could overwrite what was acknowledged.
  */
 function accept(server: Server, to: ServerId, round: number, index: number): void {
   if (!server.hardStateWritten) {
@@ -89,7 +88,7 @@ export function handleSnapshot(server: Server, from: ServerId, message: RaftMess
   const hasLastEntry = index <= log.lastIndex && log.termAt(index) === message.indexTerm;
   if (hasLastEntry) server.commitIndex = Math.max(server.commitIndex, index);
   if (index > server.commitIndex) {
-    // Another leader may offer an older snapshot, which is fine, because this log does not even have that entry.
+    // A new leader may offer an older snapshot. That one is enough, because this log lacks its last entry too.
     server.wantedSnapshot = Math.min(server.wantedSnapshot ?? index, index);
     server.out.fetchSnapshot = { from, index };
   }

@@ -45,6 +45,7 @@ export function keyTestsOf(condition: Condition): KeyTest[] {
   return [{ name: subject.path[0], operator: (mirrored ?? written) as KeyTest['operator'], values }];
 }
 
+/** Matches the tests to the key attributes of a table or an index, and checks them against that schema. */
 export function bindKeyTests(tests: readonly KeyTest[], schema: KeySchema): KeyCondition {
   const attributes = keyAttributes(schema);
   if (tests.length > attributes.length)

@@ -5,8 +5,8 @@ import { closeFile, fileBytes, openFile, pread } from '../disk.ts';
 import type { Expected } from './random-chunk.ts';
 
 /**
- * Quickly checks the file of a random-access chunk: its size and its two alternating state headers, without their checksum tables. True means valid.
- * False is inconclusive: blocks of zeros are not written, so a valid file may be shorter. Errors: NoChunk, DiskFailed.
+ * Checks the file of a random-access chunk without reading data or checksum tables: only its size, and its two state headers, which are written in
+ * turn. True means valid. False is inconclusive: blocks of zeros are not written, so a valid file may be shorter. Errors: NoChunk, DiskFailed.
  */
 export async function quickCheckFile(path: string, chunk: string, capacityBytes: number, expected: Partial<Expected>): Promise<boolean> {
   const fd = await openFile(path, constants.O_RDONLY);

@@ -1,6 +1,6 @@
 /**
  * Checks the replicas of a chunk server that has registered again. Its disk may be empty or rolled back to a snapshot, and chunks of random-access
- * files may have changed meanwhile. Readers refuse such replicas by themselves, but until they are read, they would count as redundancy.
+ * files may have changed meanwhile. Readers reject such replicas, but until one tries, they would count as good copies.
  */
 import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
@@ -14,20 +14,20 @@ import type { ControlContext } from './context.ts';
 import type { StorageMismatches } from './mark-storage.ts';
 
 const PAGE = 2_000;
-/** A page costs its server up to 0.6 s of processor time. */
+/** Pause between pages, because checking a page of chunks costs the chunk server up to 0.6 s of CPU time. */
 const PAGE_PAUSE_MS = 1_000;
 const AT_ONCE = 4;
 
 /**
- * The last check of a server. `servers`: the registrations of all servers, set if it found problems. A repair may need a server that was down, so the
- * check is repeated when they change.
+ * The last check of a server. `registration` identifies the server's registration in Nuwa at that time. `servers`: those of all servers, set if the
+ * check found problems. A repair may need a server that was down, so the check is then repeated whenever a server comes or goes.
  */
 interface Check {
   registration: number | undefined;
   servers?: string;
 }
 
-/** There can be millions of sealed chunks, so they are checked apart from those of random-access files. */
+/** Which chunks a checker covers. There can be millions of sealed chunks, so they are checked separately from those of random-access files. */
 type Chunks = 'random' | 'sealed';
 
 export class ReturnedServerChecker {

@@ -1,9 +1,9 @@
 import type { HealingSettings } from '../../core/healing.ts';
 import type { MasterContext } from '../context.ts';
 
-/** Shared by the tasks of the control loop (repair, cleanup), which one elected master runs. `healing` reads their settings. */
+/** Shared by the tasks of the control loop (repair, cleanup), which one elected master runs. `healing` reads the current repair settings. */
 export interface ControlContext extends MasterContext {
-  /** This master's name in the fencing row (fence.ts). */
+  /** The name under which this master holds the leadership in the database, for fencing (fence.ts). */
   readonly holder: string;
   /** Aborts when this master loses control or stops. */
   readonly ending: AbortSignal;

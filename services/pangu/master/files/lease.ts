@@ -3,9 +3,9 @@
  *
  * A writing client has an ephemeral entry in Nuwa, which exists as long as its session. The file's row has the id of this entry (`writer`) and a
  * fencing token that increases with each new writer and each recovery (`epoch`). A writer sends its epoch with every request to a master, which
- * checks it in the transaction of the request; another epoch in the row means ESTALE. So clocks do not matter: a writer that was suspended for an
- * hour can continue if its lease was not taken over, and one whose file was just taken cannot. Its late writes to chunk servers are refused, because
- * the chunks were sealed before another writer could start (recover-file.ts).
+ * answers ESTALE if the row has another epoch in the request's transaction. So clocks do not matter: a writer that was suspended for an hour can
+ * continue unless its lease was taken over. After a takeover, chunk servers refuse the old writer's late writes too, because the chunks were sealed
+ * before another writer could start (recover-file.ts).
  */
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
@@ -18,8 +18,8 @@ export interface Writers {
 }
 
 /**
- * The writer in a file's row once its recovery has started. A client that lost its session soon has an entry in Nuwa again, under its old id, but
- * it no longer writes the file. If the row still had that id, an incomplete recovery would never be repeated.
+ * Replaces `writer` in a file's row when its recovery starts. A client that lost its session soon reappears in Nuwa under its old id, but no longer
+ * writes the file. If the row kept that id, the writer would seem alive, and an incomplete recovery would never be repeated.
  */
 export const NO_WRITER = 'nobody';
 

@@ -1,14 +1,14 @@
 /**
  * A log is a file with many concurrent writers. It has sealed chunks, and at most one open chunk to which they append records. One of that chunk's
- * nodes, the primary, orders the records (chunk/log/). When the chunk is full, one of its nodes fails, or its primary is restarted, the chunk is
- * ended with the same steps as a file of a failed writer (recover-file.ts):
- * 1. Claim: the file's `epoch` increases, so that if several masters end the same chunk, only the last one records its result.
+ * nodes, the primary, orders the records (chunk/log/). When the chunk is full, one of its nodes fails, or its primary is restarted, a master ends the
+ * chunk, with the steps that also recover the file of a failed writer (recover-file.ts):
+ * 1. Claim: the file's `epoch` increases, so that if several masters end the same chunk, only the last one commits its result.
  * 2. Freeze: seal the chunk on every replica that answers. A record needs all replicas, so no more are acknowledged.
- * 3. Seal: truncate the replicas to the length of the acknowledged records, possibly with one more batch (core/log-end.ts). If the servers with these
- *    records are down, the chunk cannot be ended, and nothing can be appended.
- * 4. Record, in one transaction: the chunk, its valid replicas, each writer's mark (the number and offset of its last call), and the next chunk.
- * A writer that got no reply for its last call gets its mark together with the next chunk. If the mark is for that call, its records are in the log,
- * and it does not send them again. Otherwise they are not in the log and can no longer get into it, because the old chunk is sealed.
+ * 3. Truncate the replicas to the length of the acknowledged records, possibly with one more batch (core/log-end.ts). If the servers with these
+ *    records are down (`silent`), the chunk cannot be ended, and nothing can be appended.
+ * 4. Commit, in one transaction: the chunk, its valid replicas, each writer's mark (the number and offset of its last append call), and the next
+ *    chunk. A writer that got no reply for its last call gets its mark together with the next chunk. If the mark is for that call, the call's records
+ *    are in the log and are not sent again. Otherwise they are not in the log and cannot get in late, because the old chunk is sealed.
  */
 import { sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../../base/database.ts';
@@ -117,7 +117,7 @@ export async function endLogChunk(context: MasterContext, request: EndRequest): 
     await unclaim();
     return 'missing';
   }
-  // All servers that could have the bytes have answered. Waiting would not help, and readers get an error for the lost range.
+  // `lost`: no server that could have them has the acknowledged bytes. Waiting would not help, so readers get an error for that range.
   const lost = unsure === 'lost';
   const longer = frozen.replicas.filter((replica) => replica.length > length).map(({ node }) => node);
   const notTruncated = await truncateReplicas(context, chunk.id, length, longer);
@@ -127,7 +127,7 @@ export async function endLogChunk(context: MasterContext, request: EndRequest): 
       ? await recopyShortReplicas(context, { chunk: chunk.id, chunkBytes: file.chunkBytes, length, from: complete[0]!, to: short })
       : [];
   const kept = frozen.replicas.filter(({ node }) => lost || complete.includes(node) || recopied.includes(node));
-  // Without space or a server for the next chunk, nothing is recorded. A repeated call finds the same state.
+  // Without space or a server for the next chunk, nothing is committed. A repeated call finds the same state.
   const outcome = await record(context, claimed, { kept, length, frozen, wish: request }).catch(async (error) => {
     await unclaim();
     throw error;
@@ -141,7 +141,10 @@ export async function endLogChunk(context: MasterContext, request: EndRequest): 
   return outcome;
 }
 
-/** Whether to wait for unresponsive servers. Dead servers are not awaited for a last batch that may never have been acknowledged. */
+/**
+ * Whether to wait for unresponsive servers, which may have bytes that the others lack. `unsure` says which: acknowledged bytes (`lost`), or only the
+ * last batch, which may never have been acknowledged and so is not worth waiting for dead servers.
+ */
 async function mustAwaitSilent(db: Database, silent: readonly string[], unsure: 'lost' | 'lastBatch'): Promise<boolean> {
   const dead = unsure === 'lost' || silent.length === 0 ? [] : await deadNodes(db);
   return silent.some((node) => !dead.includes(node));
@@ -211,7 +214,7 @@ function marksUpTo(kept: SealedReplicas['replicas'], length: number): LogMark[] 
   return [...last.values()];
 }
 
-/** Tells the chunk servers that the marks are in the tables now. If a server does not get this, it only keeps some additional bytes. */
+/** Tells the chunk servers to forget the writers' marks, which are in the database now. A server that misses this only wastes a few bytes. */
 async function dropServerMarks(
   { chunkServers, chunkServerAt, log }: MasterContext,
   chunk: string,
