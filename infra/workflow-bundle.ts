@@ -15,10 +15,7 @@ const ROOT = fileURLToPath(new URL('..', import.meta.url));
 /** All our sources that a workflow may import; see the import rules in test/house.test.ts. */
 const SOURCES = ['workflows', 'services', 'infra/workflow-bundle.ts'];
 
-/**
- * The workflows as one script for Temporal's sandbox. Building it takes webpack some seconds of CPU time, so it is stored in the user's cache
- * under the hash of all its sources, and the next worker starts at once.
- */
+/** The workflows as one script for Temporal's sandbox. Webpack needs seconds, so the script is cached under the hash of all its sources. */
 export async function workflowBundle(log: Logger): Promise<WorkflowBundleOption & { code: string }> {
   const path = await cachePath();
   const cached = await readFile(path, 'utf8').catch(() => undefined);

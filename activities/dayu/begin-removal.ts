@@ -4,10 +4,8 @@ import { explainDayu } from './failures.ts';
 import type { DayuServices } from './services.ts';
 
 /**
- * First step of removing an application: takes the lock of its rollouts, so that none can start meanwhile. Idempotent for the same run.
- *
- * @returns the application's placements (which version each node runs). If there are none, the application is not locked. Failures:
- * UnknownApplication, UnknownNode, RolloutInProgress.
+ * First step of removing an application: takes its rollout lock, so that no rollout can start meanwhile. Idempotent for the same run. Returns its
+ * placements (which version each node runs); if there are none, it is not locked. Failures: UnknownApplication, UnknownNode, RolloutInProgress.
  */
 export function createBeginRemoval({ dayuMaster }: Pick<DayuServices, 'dayuMaster'>) {
   return async function beginRemoval({ removal, ...self }: { workflowId: string; runId: string; removal: Removal }): Promise<Placement[]> {

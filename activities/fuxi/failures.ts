@@ -13,7 +13,7 @@ export function refuse(code: FuxiCode, message: string, options: { cause?: unkno
   });
 }
 
-/** Turns Pangu's errors into job failures. Other errors, such as an unreachable server, are returned unchanged and are retried. */
+/** Turns Pangu's errors, except EIO, into job failures. Others, such as an unreachable server, are returned unchanged, so Temporal retries. */
 export function asJobFailure(error: unknown, doing: string): unknown {
   if (!(error instanceof PanguError)) return error;
   if (error.code === 'EIO') return error;

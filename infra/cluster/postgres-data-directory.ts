@@ -1,10 +1,10 @@
 /**
- * Decides where a local cluster's Postgres stores its data: normally in `postgres` of the cluster's directory. If the launcher runs as root, Postgres
- * runs as another user (`runAs`), because it refuses to be root. If that user can't reach the directory, for example below /root, the data lives in a
- * public directory (one that other users can enter) while the cluster runs, behind a symbolic link. When the cluster stops, the data is moved back,
- * so the directory of a stopped cluster can be moved or copied as a whole.
+ * Decides where a local cluster's Postgres stores its data: normally in `postgres` of the cluster's directory, which is `path` below. If the launcher
+ * runs as root, Postgres runs as another user (`runAs`), because it refuses to be root. If that user can't reach the directory, for example below
+ * /root, the data lives in a public directory (one that other users can enter) while the cluster runs, and `path` is a symbolic link to that
+ * `target`. When the cluster stops, the data is moved back, so the directory of a stopped cluster can be moved or copied as a whole.
  *
- * The link remains after a crash, or if the public directory is on another file system. Then a file next to the data records its owner: the path and
+ * The link remains after a crash, or if the public directory is on another file system. So a file next to the data records its owner: the path and
  * the inode number of the cluster's directory. A moved directory keeps its inode number, a copy gets a new one. A copy of the directory gets a copy
  * of the data. If the cluster's directory was deleted by hand, its data is removed when the next cluster creates data in the public directory, but
  * only after a week without a start.
@@ -186,10 +186,7 @@ export async function removeLinkedPostgresData(path: string): Promise<void> {
   if (target && (await isOwnerOf(target, path))) await remove(target);
 }
 
-/**
- * Renames the data at `from` within its directory. If `from` is a link, the data stays where it is and gets a new link. At all times one of the two
- * links points to it.
- */
+/** Renames the data at `from`. If `from` is a link, the data stays where it is and gets a new link. At all times one of the two links exists. */
 export async function movePostgresData(from: string, to: string): Promise<void> {
   const target = await readlink(from).catch(() => undefined);
   if (target === undefined) return await rename(from, to);
@@ -201,7 +198,7 @@ export async function movePostgresData(from: string, to: string): Promise<void> 
 /** A completely restored database. It becomes `postgres` when the old one has been moved away; see backup/archive/restore.ts. */
 export const RESTORED_DATABASE_DIR = 'postgres.restored';
 
-/** The directory in which a restored database is made: on the disk of the old one. */
+/** The directory in which a restored database is made: on the disk of the old database. */
 export async function restoreWorkDirectory(directory: string): Promise<string> {
   const path = join(directory, 'postgres');
   return (await isMountPoint(path)) ? path : directory;

@@ -12,10 +12,10 @@ export interface StartContext {
   identities: Identities;
   /** Host certificate, in a cluster with TLS. */
   tls?: HostFiles;
-  /** All ports that are used, to check after the stop that they are free again. */
+  /** All TCP ports that the cluster uses, to check after the stop that they are free again. */
   ports: Set<number>;
   step<T>(name: string, work: () => Promise<T>, detail?: (result: T) => string | undefined): Promise<T>;
-  /** Reports that something optional is missing, and how to get it. */
+  /** Reports a step that was skipped because something optional is missing; `detail` says how to get it. */
   note(name: string, detail: string): void;
   /** The cluster is running already, so its database, Nuwa, Temporal and disks are known to belong together. */
   isRunning: boolean;

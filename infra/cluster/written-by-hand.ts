@@ -4,10 +4,8 @@ import { clusterLayoutOf } from './layout.ts';
 
 /**
  * Whether the `cluster.json` in a directory was written by hand, to use a cluster whose processes run elsewhere. No command may replace or delete
- * such a file.
- *
- * A launcher writes `launcher.json` before `cluster.json`, and deletes them in the opposite order. Also, its `cluster.json` lists processes, while
- * that of a multi-host cluster lists none.
+ * such a file. A launcher's own `cluster.json` always has a `launcher.json` (`recordFile`) beside it, which is written first and deleted last. It
+ * also lists processes, while that of a multi-host cluster lists none.
  */
 export function hasHandWrittenClusterFile(directory: string): boolean {
   const { clusterFile, recordFile } = clusterLayoutOf(directory);
@@ -16,6 +14,6 @@ export function hasHandWrittenClusterFile(directory: string): boolean {
 }
 
 function namesNoProcess(clusterFile: string): boolean {
-  // A damaged file next to a launcher's record is the launcher's.
+  // A damaged `cluster.json` next to a `launcher.json` counts as the launcher's.
   return tryOr(() => JSON.parse(readFileSync(clusterFile, 'utf8')).processes.length === 0, false);
 }

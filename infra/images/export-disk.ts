@@ -10,13 +10,13 @@ import { inWorkspace, withProgress } from './workspace.ts';
 export interface ExportedDisk {
   file: string;
   format: 'raw' | 'qcow2';
-  /** The size of the disk. The file needs less space. */
+  /** The virtual size of the disk. The file is sparse, and needs less space. */
   bytes: number;
 }
 
 /**
- * For ECS: exports a guest's disk or an image, a closed Pangu file, from `offset` on to a new local file: as qcow2 if the name ends with .qcow2, else
- * raw and sparse. The file appears only when it is complete, and only its owner can read it. Errors: ProgramMissing, EBUSY.
+ * For ECS: exports the closed Pangu file at `path` (a guest's disk or an image), from `offset` on, to the new local `file`: as qcow2 if its name ends
+ * with .qcow2, else raw and sparse. The file appears only when it is complete, and only its owner can read it. Errors: ProgramMissing, EBUSY.
  */
 export async function exportDisk(pangu: PanguClient, path: string, file: string, { offset = 0 } = {}): Promise<ExportedDisk> {
   const format = file.endsWith('.qcow2') ? 'qcow2' : 'raw';

@@ -23,7 +23,7 @@ import { prepareRuntime } from '../temporal/runtime.ts';
 import { traceActivities } from '../temporal/trace.ts';
 import { createWorkflowPort } from '../temporal/workflow-port.ts';
 
-/** Limit of concurrent activities, each a batch of attempts. More than a node ever has containers: FuxiMaster limits what runs here. */
+/** Limit of concurrent activities, each a batch of attempts. Set above any node's number of containers, since FuxiMaster limits what runs here. */
 const BATCHES_MAX = 2_000;
 
 /**
@@ -66,7 +66,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     identity: `tubo@${node.id}`,
     maxConcurrentActivityTaskExecutions: BATCHES_MAX,
     maxConcurrentActivityTaskPolls: 5,
-    // A cancelled batch is reported in the reply to a heartbeat, so heartbeats are not throttled.
+    // Temporal reports a batch's cancellation in the reply to a heartbeat, so heartbeats must be sent often.
     maxHeartbeatThrottleInterval: '1 second',
     defaultHeartbeatThrottleInterval: '1 second',
     // When Tubo stops, it kills its containers at once. Then the activities only need to report that.

@@ -9,13 +9,13 @@ import { BUILDS_VARIABLE, extensionsMissingIn, findBuild, installBuild, suitable
 import { postgresUser } from './postgres-user.ts';
 import { findPython, pipInstall } from './python.ts';
 
-/** The Patroni version. RDS's keeper (the controller of a database instance) relies on its details. */
+/** The version of Patroni. Pinned, because RDS's keeper (the controller of a database instance) relies on details of its behaviour. */
 const PATRONI = '4.1.5';
 /** Dependencies of Patroni's server. Its other requirements are only for `patronictl`. */
 const PATRONI_NEEDS = ['kazoo==2.11.0', 'psycopg[binary]>=3.1,<4', 'psutil', 'PyYAML', 'urllib3', 'python-dateutil'];
-/** The first version that supports prepared statements with transaction pooling. Most drivers use them. */
+/** PgBouncer 1.21 is the first that supports prepared statements, which most drivers use, with transaction pooling. */
 const PGBOUNCER_FOR_POOL = { minorMin: 21, purpose: '--pool' };
-/** The first version that proxies replication connections. */
+/** PgBouncer 1.23 is the first that proxies replication connections. */
 const PGBOUNCER_FOR_REPLICATION = { minorMin: 23, purpose: '--pool together with a user who has --access replication' };
 
 /** `host` names this host in error messages. */

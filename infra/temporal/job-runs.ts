@@ -1,6 +1,6 @@
 /**
  * Finds the job runs that Shennong's job history lacks, because only Temporal knows them: open runs, and runs that Temporal ended before they could
- * report to Shennong. A run's identity includes its job's name, date and parameters; a `LedgerRun` adds its workflow and outcome.
+ * report to Shennong. A `RunIdentity` includes the job's name, date and parameters; a `LedgerRun` adds the run's workflow and outcome.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Client, WorkflowExecutionInfo } from '@temporalio/client';
@@ -50,7 +50,7 @@ export function createJobRuns(client: Client): JobRunsPort {
   };
 }
 
-/** The dates of a job's runs that started since `sinceMs`, whatever their outcome. @param withScheduled include runs that a schedule started */
+/** The dates of a job's runs that started since `sinceMs`, whatever their outcome. `withScheduled` includes runs that a schedule started. */
 export async function startedDates(
   client: Client,
   document: Fields,
@@ -94,7 +94,7 @@ function identityOfRun({ searchAttributes, startTime, parentExecution, memo }: W
   return identityOf(document, { plannedMs: planned.getTime(), hasParent: parentExecution !== undefined, memo });
 }
 
-/** The runs of the job `name` that an open report, job or backfill workflow represents. */
+/** The runs of the job `name` that one open workflow stands for: a job, a backfill, or the delayed report of a job's outcome. */
 function runsOf(run: WorkflowExecutionInfo, input: unknown, name: string): LedgerRun[] {
   const { type, workflowId, runId, startTime } = run;
   const atMs = startTime.getTime();

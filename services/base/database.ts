@@ -39,8 +39,8 @@ export function openDatabase(url: string, options: { connectionsMax?: number; se
 }
 
 /**
- * Returns `settings` if the server accepts them as startup parameters. A connection pooler such as PgBouncer may reject unknown settings; then the
- * result is empty. They can't be set later either, because a pooler shares connections between clients.
+ * Returns `settings` if the server accepts them as startup parameters, else `{}`: a connection pooler such as PgBouncer may reject unknown settings.
+ * They can't be set later either, because a pooler shares connections between clients.
  */
 export async function acceptedSettings(url: string, settings: Record<string, string>): Promise<Record<string, string>> {
   const client = postgres(url, { max: 1, connection: settings, connect_timeout: 5, onnotice: () => {} });
@@ -82,7 +82,7 @@ export class TransactionConflict extends Error {
 }
 
 const CONFLICT_STATES = ['40001', '40P01', '23505', '23503'];
-/** Each failed attempt means that another transaction has committed. This many failures in a row indicate another problem. */
+/** Each failed attempt means that another transaction has committed, so this many failures in a row point to a problem other than contention. */
 const TRIES_MAX = 12;
 
 /**

@@ -5,7 +5,7 @@ import { resourceOf, wholeOf } from '../kuafu/resource-contract.ts';
 import { sealedSecretsSchema, variable, volumesSchema } from './data-contract.ts';
 import { INSTANCES_MAX, scalingRuleSchema, scalingSchema } from './scaling-contract.ts';
 
-// The interface of the agent has its own file, because this one is long. Import it from here.
+// The agent's interface has its own file, to keep this one shorter. Import it from here.
 export type * from './agent-contract.ts';
 
 /**
@@ -62,8 +62,8 @@ export const rolloutWorkflowId = (application: string, suffix: string): string =
 export const DAYU_SEARCH_ATTRIBUTES = { FeitianApplication: 'KEYWORD', FeitianVersion: 'KEYWORD' } as const;
 
 /**
- * Routing settings as JSON, below `/dayu/routes/<application>/`: `shares` has `Shares`, `scaled` the names of the roles that are scaled by their
- * requests, and `ports` has `RouterPorts`.
+ * Nuwa keeps routing settings as JSON below `/dayu/routes/<application>/`: `shares` has `Shares`, `ports` has `RouterPorts`, and `scaled` has the
+ * names of the roles that are autoscaled by their requests.
  */
 export const ROUTES_PATH = '/dayu/routes';
 
@@ -99,7 +99,7 @@ export const healthSchema = z.strictObject({
   failuresMax: z.int().min(1).max(100).default(2),
   /** A process that has been healthy, and then passes no check for this long, is killed and started again. @default never */
   killAfterMs: z.int().min(1).max(3_600_000).optional(),
-  /** Rollout gates neither request the page `/` nor evaluate the role's responses to the routers. */
+  /** Rollout gates neither send a health check to `/` nor evaluate the role's HTTP responses to the routers. */
   ignoreAnswers: z.literal(true).optional(),
 });
 
@@ -163,9 +163,7 @@ export const releaseSchema = z.object({
 });
 export type Release = z.output<typeof releaseSchema>;
 
-/**
- * Configuration of an application: environment variables for all its instances, which override those of the descriptor. Each change creates a new version.
- */
+/** Environment variables for all instances of an application. They override those of the descriptor. Each change creates a new version. */
 export const configurationSchema = z.object({
   version: z.int().min(0),
   values: z.record(variable, z.string()),
@@ -191,9 +189,7 @@ export const placementSchema = z.object({
   sinceMs: z.number(),
   /** The reason of the change, such as `rollout-hello-1a2b3c, canary` or `rolled back: StartFailed: …`. */
   why: z.string(),
-  /**
-   * False until the instances have been healthy once. It stays false if a rollout stops halfway; a rollout to the same version then deploys the node again.
-   */
+  /** False until the instances have been healthy once. Stays false if a rollout stops halfway, so that the next one deploys the node again. */
   settled: z.boolean().optional(),
   /** How many instances of each role the node runs. @default one of each */
   instances: instancesSchema.optional(),
@@ -221,7 +217,7 @@ export const rolloutRecordSchema = z.object({
 });
 export type RolloutRecord = z.output<typeof rolloutRecordSchema>;
 
-/** Percentages of the requests, by version. The other versions share the rest. */
+/** Traffic split: percentages of the requests, by version. Versions that are not listed share the rest. */
 export const sharesSchema = z
   .record(versionName, z.number().min(0).max(100))
   .refine((shares) => Object.values(shares).reduce((sum, share) => sum + share, 0) <= 100, 'must not be more than 100% in all');
@@ -297,10 +293,7 @@ export const rolloutSchema = z.strictObject({
   /** A registered version. */
   version: versionName,
   user: z.string().min(1).max(100).default('default'),
-  /**
-   * The nodes that should run this version. Default: the nodes that run the application now, or all nodes if there are none. Other nodes that run
-   * the application are not changed.
-   */
+  /** The nodes that should run this version; others are not changed. Default: those that run the application now, or all nodes if none does. */
   targets: z
     .strictObject({ nodes: z.array(z.string().min(1)).min(1).optional(), racks: z.array(z.string().min(1)).min(1).optional() })
     .optional(),
@@ -318,7 +311,7 @@ export const rolloutSchema = z.strictObject({
   canary: z.int().min(0).default(1),
   /** Number of nodes in each later wave, or a percentage of all targets. All nodes of a wave are in one rack. */
   waveSize: count.default('50%'),
-  /** This many targets may be without a healthy instance at the same time. */
+  /** At most this many target nodes may be without a healthy instance at the same time. */
   maxUnavailable: count.default(1),
   gate: z
     .strictObject({
@@ -326,14 +319,11 @@ export const rolloutSchema = z.strictObject({
       healthyWithinMs: milliseconds(30_000),
       /** After each wave, all its instances must stay healthy for this long. */
       bakeMs: z.int().min(0).max(86_400_000).default(10_000),
-      /** A path that new instances must answer with 200 to 299. `none`: responses are not evaluated. Default: `/` must not answer 5xx. */
+      /** Health-check path, which new instances must answer with 200 to 299. `none`: responses are not evaluated. Default: `/` must not answer 5xx. */
       health: healthPath.optional(),
     })
     .prefault({}),
-  /**
-   * Traffic shares that the canary gets in turn, each for `gate.bakeMs`. Then requests go to all instances again. Default: the canary gets as much as
-   * any other instance.
-   */
+  /** Percentages of traffic that the canary gets in turn, each for `gate.bakeMs`; afterwards, and by default, it gets as much as any instance. */
   traffic: z.array(z.string().regex(PERCENTAGE, 'must be "1%" to "100%"')).min(1).max(100).optional(),
   /** TCP ports that the routers forward to a role; they persist across rollouts. Null closes one. Default: unchanged. */
   routerPorts: z.record(z.string(), z.int().min(1).max(65_535).nullable()).optional(),
@@ -547,17 +537,14 @@ export const instanceSchema = z.object({
   restarts: z.int(),
   /** CPU time that the instance's processes have used. */
   processorSeconds: z.number().optional(),
-  /** The problem, if any, with the end of the log. */
+  /** The instance's problem, if any, with the last lines of its log. */
   message: z.string().optional(),
   /** Set after a gate: a summary of the instance's responses to the routers. */
   answers: z.string().optional(),
 });
 export type Instance = z.output<typeof instanceSchema>;
 
-/**
- * A checkpoint in a log: the bytes from the previous mark up to `end` were written by `versions`, the last byte at `atMs`. Without `atMs`, time and
- * versions are unknown.
- */
+/** A mark in a log: the bytes from the previous mark up to `end` were written by `versions`, the last at `atMs`. Without `atMs`, both are unknown. */
 export const logMarkSchema = z.object({ end: z.int(), atMs: z.number().optional(), versions: z.array(z.string()) });
 export type LogMark = z.output<typeof logMarkSchema>;
 
@@ -572,7 +559,7 @@ export const dayuAgentService = defineService(DAYU_AGENT_SERVICE, {
     }),
     /** Runs a command in the directory and with the environment of an instance. Errors: UnknownApplication, StartFailed. */
     exec: streamMethod({
-      /** `instance`: the role, or `web.2` for the second one. */
+      /** `instance`: the role, such as `web`, or `web.2` for its second instance. */
       request: z.object({ application: applicationName, instance: z.string(), command: z.array(z.string().min(1)).min(1) }),
       /** Standard input, as attachments. */
       up: z.object({}),

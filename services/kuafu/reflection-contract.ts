@@ -16,7 +16,7 @@ export const methodDescriptionSchema = z.object({
   access: z.string().optional(),
   request: schema,
   response: schema,
-  /** Schemas of the messages of a stream: `up` from the caller, `down` to it. */
+  /** Schemas of the messages of a stream: `up` from the caller to the server, `down` in the other direction. */
   up: schema.optional(),
   down: schema.optional(),
 });
@@ -38,7 +38,7 @@ export const reflectionService = defineService(REFLECTION_SERVICE, {
       response: z.object({ services: z.array(serviceDescriptionSchema) }),
       access: 'identified',
     }),
-    /** Open, because load balancers and supervisors need it before they have an identity. It reveals no data. */
+    /** Needs no credentials, because load balancers and supervisors call it before they have an identity. It reveals no data. */
     health: idempotentMethod({ response: z.object({ services: z.record(z.string(), z.enum(HEALTH_STATES)) }), access: 'open' }),
   },
 });

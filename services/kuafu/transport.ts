@@ -35,7 +35,7 @@ export interface OutgoingFrame {
 
 export interface ChannelEvents {
   frame(frame: Frame): void;
-  /** The peer sent an invalid frame. No more frames will arrive; the owner reports the reason and closes. */
+  /** The peer sent an invalid frame. No more frames will arrive; the channel's owner reports the problem and closes the channel. */
   violated(problem: string): void;
   /** Called with the header of a frame that was received but discarded because of a memory budget or a size limit. */
   dropped?(header: FrameHeader, cause: DropCause): void;
@@ -71,7 +71,7 @@ export interface Channel {
   readonly mayDuplicate?: boolean;
   /** Queued bytes that the peer, or the proxy to it, has not read yet. */
   readonly unsentBytes: number;
-  /** The number of the incomplete frame, starting at 1; 0 between frames, and while this side does not read. */
+  /** Sequence number, from 1, of the frame that is partly received; 0 between frames, and while this side does not read. */
   readonly partialFrameNumber?: number;
   /** Starts to deliver frames; earlier ones are kept until then. Call it once. */
   start(events: ChannelEvents, accounts?: ChannelAccounts): void;
@@ -82,7 +82,7 @@ export interface Channel {
    * wait, and frames of other calls overtake them. Waiting frames are sent in order of priority.
    */
   send(frame: OutgoingFrame): void;
-  /** Removes the waiting frames of this call. Returns true if its request or reply was among them, so that the peer knows nothing about it. */
+  /** Removes the waiting frames of the call `id`. Returns true if its request or reply was among them, so the peer never receives that. */
   withdraw(id: number): boolean;
   /** Sends what is queued, then closes. Frames waiting for a slow peer are sent too, unless `reason` is set: the channel is then unusable. */
   close(reason?: string): void;

@@ -20,8 +20,9 @@ const summarySchema = z.object({
 export type OtsTableSummary = z.output<typeof summarySchema>;
 
 /**
- * Callers must be able to read the key from which all access keys' secrets derive, which reaches every table anyway. SQL already has this right, so
- * its token needs no new kind of resource, which older processes would reject during an upgrade. A right in Pangu would not do: users have those too.
+ * Callers need the right to read the cluster key from which all access keys' secrets derive; that key gives access to every table anyway. ODPS
+ * already has this right, so its token needs no new kind of resource, which older processes would reject during an upgrade. A right in Pangu would
+ * not do, because users have those too.
  */
 const SERVICE_ACCESS = { operation: 'read', on: (_request: unknown, cluster: string) => resourceOf('zhongkui', cluster, 's3-key') };
 

@@ -7,7 +7,7 @@ export interface TicketKey {
   readonly secret: Uint8Array;
 }
 
-/** Valid tickets are cached, up to this number. */
+/** Maximum number of verified tickets in the cache. */
 const CACHED_MAX = 10_000;
 
 /** Issues and verifies tickets, a master's signed permissions to access a chunk (core/ticket.ts). Signs with the current key, verifies with any. */
@@ -17,7 +17,7 @@ export class Tickets {
   /** Cache of verified tickets: expiry time by ticket and claim. */
   readonly #verified = new Map<string, number>();
 
-  /** `current`: id of the key to make tickets with. */
+  /** `current`: the id of the key that signs new tickets. */
   setKeys(keys: readonly TicketKey[], current?: string): void {
     this.#keys = new Map(keys.map(({ id, secret }) => [id, secret]));
     this.#current = current;

@@ -30,7 +30,7 @@ export const openedSchema = z.object({
 export type Opened = z.infer<typeof openedSchema>;
 
 export const writeMethods = {
-  /** Takes an existing file's lease, first closing it at once if the last writer failed. Errors: ENOENT, EISDIR, EBUSY (details.holder). */
+  /** Takes the lease of an existing file. If its last writer failed, the file is closed first. Errors: ENOENT, EISDIR, EBUSY (details.holder). */
   openForWrite: idempotentMethod({
     request: z.object({ requestId: requestIdSchema, path: pathSchema, writer: leaseFields.writer }),
     response: openedSchema,

@@ -1,7 +1,7 @@
 /**
  * Detects requests that wait for a frozen instance or a dead host, whose connections never close. Such an instance is deregistered within seconds.
- * But so is a healthy one whose agent cannot reach Nuwa, and that one still finishes its requests, however long they take. So a deregistered instance
- * with waiting requests gets a liveness probe, unless its agent is stopping it: then it may have no time to respond.
+ * But so is a healthy one whose agent cannot reach Nuwa, and that one still finishes its requests. So the router probes a deregistered instance that
+ * has waiting requests, unless its agent is stopping it (`isLeaving`), when it may be too busy to respond.
  */
 import { request } from 'node:http';
 import type { Instance } from './core/services.ts';

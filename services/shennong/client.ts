@@ -4,7 +4,7 @@ import { collectOnScrape, createMetrics } from '../base/metrics.ts';
 import { memAvailableBytes, networkBytes } from './core/proc.ts';
 import { NODE_METRICS } from './metrics.ts';
 
-/** Adds the host's metrics to those of this process. Only one process per node should do this. @returns a function that stops it. */
+/** Adds the host's metrics to those of this process. Only one process per node should do this. @returns a function that removes them again */
 export function reportNodeMetrics({ dataDir }: { dataDir: string }): () => void {
   const metrics = createMetrics(NODE_METRICS);
   const stops = [

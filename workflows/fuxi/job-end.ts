@@ -12,21 +12,21 @@ import { runStep } from './short-steps.ts';
 import { failedTaskOf } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
 
-/** Fails the job with the root cause, which tells a person what to do. The chain of causes is kept. */
+/** The failure with which the job ends. It shows the root cause, which tells a person what to do, and keeps the chain of causes. */
 export function jobFailureOf(run: JobRun, error: unknown): unknown {
   const reset = `this run was reset in Temporal to a point after its planning, but the private files of the previous run are deleted; reset it to event ${run.plannedAtEvent} instead. The failure was: `;
   const cause = error instanceof ChildWorkflowFailure ? error : undefined;
   return rootFailureOf(error, { defaultType: 'JobFailed', prefix: run.inheritsPlan ? reset : '', cause });
 }
 
-/** Returns the document with corrected column types, if sampling inferred wrong ones. Not for signed jobs: it would void the signature. */
+/** Returns the document with corrected column types, if sampling inferred wrong ones. Signed jobs are not corrected: their signature would break. */
 export function correctedDocument(run: JobRun, error: unknown): unknown {
   if (isCancellation(error) || run.job.submitter) return undefined;
   const task = failedTaskOf(error)?.task;
   return task === undefined ? undefined : withTypesOf(run.document, task, rootCauseOf(error).message);
 }
 
-/** Records the outcome and deletes the job's private files. @param willRestart the job restarts itself, so it does not count as failed */
+/** Records the outcome and deletes the job's private files. With `willRestart`, the job restarts itself, so it does not count as failed. */
 export async function cleanUp(run: JobRun, masters: TaskMasters, failure: unknown, willRestart: boolean): Promise<void> {
   const outcome = failure === undefined ? 'done' : isCancellation(failure) ? 'cancelled' : 'failed';
   if (!willRestart) countMetric('jobs', 1, { outcome });

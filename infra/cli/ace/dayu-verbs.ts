@@ -26,7 +26,7 @@ export function forceWatch(command: Command): void {
   command.hook('preAction', () => void command.setOptionValue('watch', true));
 }
 
-/** For `app scale`: a count or autoscaling rule without a role applies to `web` only. Other processes, such as a clock, may have to stay single. */
+/** For `app scale`: a count or autoscaling rule without a role applies to `web` only. Other processes, such as a scheduler, may have to stay single. */
 export function defaultToWebRole(command: Command): void {
   command.hook('preAction', () => {
     const [application, counts] = command.processedArgs as [string, string[]];

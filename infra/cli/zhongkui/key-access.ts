@@ -10,7 +10,7 @@ import { type VerbOptions, verb } from '../shared/verb.ts';
 /** Whether the key has rights only on OSS and OTS, which is all that S3 and DynamoDB clients can use. */
 export const isForAwsClients = ({ capabilities }: AccessKey): boolean => capabilities.every(({ resource }) => /^(oss|ots):/.test(resource));
 
-/** `group` is the parent command, such as `feitian key s3`; `things` names its keys in help texts; `isShown` selects its keys. */
+/** `group` is the parent command, such as `feitian key s3`; `keysName` names its keys in help texts; `isShown` selects its keys. */
 export function registerList(parent: Command, group: string, things: string, isShown: (key: AccessKey) => boolean): void {
   verb(parent, 'list', `list the ${things} that you may manage, and their rights`, `${group} list`, `${group} list --all`)
     .option('--all', 'also those that were revoked')
@@ -22,7 +22,7 @@ export function registerList(parent: Command, group: string, things: string, isS
     );
 }
 
-/** @param thing what is revoked, with its article, for the help text: "an access key" */
+/** `keyName` says what is revoked, with its article, for the help text: "an access key". */
 export function registerRevoke(parent: Command, group: string, thing: string): void {
   const about = `end ${thing}; takes effect everywhere within 5 seconds`;
   verb(parent, 'revoke <accessKeyId>', about, `${group} revoke FTABCDEFGHIJKLMNOPQR`).run(

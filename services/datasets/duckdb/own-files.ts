@@ -9,8 +9,8 @@ import { storeFiles } from './store-input.ts';
 const BLOCK_BYTES = 2 << 20;
 
 /**
- * Infers the schema from this instance's own input files, which it first stores in `directory`. Needed for plans made by an older version, which have
- * no schema. `named` has the columns that the query references. The returned `rows` replays the input blocks (`pieces`) from the stored files.
+ * Infers the schema from this instance's own input files, which it first stores in `directory`. Needed for plans of an older Feitian, which have no
+ * schema. `queryColumns` are the columns that the query references. The returned `rows` replays the input (`pieces`) from the stored files.
  */
 export async function inferFromOwnFiles(
   pieces: AsyncIterable<InputSlice>,

@@ -23,7 +23,7 @@ export interface SourceTable {
   fill(counts: InputCounts): Promise<void>;
 }
 
-/** @param plan the task's input ranges, with the inferred schema unless an older version made it @returns undefined if no file has a column */
+/** `plan` has the task's input ranges and, unless an older Feitian planned the job, the inferred schema. Undefined if no file has a column. */
 export async function openTable(
   connection: DuckDBConnection,
   name: string,

@@ -1,4 +1,4 @@
-/** SQL fragments for reading files on the local disk with DuckDB. */
+/** SQL fragments with which DuckDB reads input files that were copied to the local disk. A file's `source` is its original path. */
 
 import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { DatasetError, type TableColumn } from '../contract.ts';
@@ -26,7 +26,7 @@ export function groupFiles<File>(files: readonly File[], kindOf: (file: File) =>
 
 export const pathListSql = (files: readonly StoredFile[]): string => `[${files.map(({ path }) => quoted(path)).join(', ')}]`;
 
-/** SQL for a per-file constant. @param values in the order of `pathListSql` */
+/** SQL for a value that depends on the file that a row comes from. `values` has one per file, in the order of `pathListSql`. */
 export const perFileSql = (values: readonly (string | number | null)[]): string =>
   `[${values.map((value) => (typeof value === 'string' ? quoted(value) : value)).join(', ')}][file_index::bigint + 1]`;
 

@@ -1,4 +1,4 @@
-/** A loop of Dayu's agent that deletes this node's directories of removed volumes. Their records stay in Nuwa for this, without a `node`. */
+/** A loop of Dayu's agent that deletes this node's directories of removed volumes. A removed volume keeps its record in Nuwa, without a `node`. */
 import { readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { systemClock } from '../../base/clock.ts';

@@ -5,19 +5,16 @@ import type { Logger } from '../../base/log.ts';
 import type { Channel, Detour } from '../transport.ts';
 
 /**
- * Monitors this host's RPC proxy, which relays connections to other hosts. If it is not running, connections are refused at once. If it hangs, the
- * kernel still accepts connections for it, and the only sign is that nothing is received.
+ * Monitors this host's RPC proxy, which relays connections to other hosts. If the proxy is not running, connections to it are refused at once. If it
+ * hangs, the kernel still accepts connections for it, and the only sign is that nothing is received.
  *
- * The proxy is bypassed when it stays silent while a direct connection works, or when it does not answer a ping. It is used again once it answers a
- * ping. While it is bypassed, connections are made directly, and from time to time one also starts a ping in the background.
+ * The proxy is bypassed when it stays silent while a direct connection works, or when it does not answer a ping. Connections are then direct, and now
+ * and then one of them triggers a background ping. Once the proxy answers a ping, it is used again.
  *
  * Channels through the proxy have a direct fallback (`detour`): if their peer is silent, the client connects directly, and the proxy is pinged to
  * find out whether it is the cause.
  */
-/**
- * How long to wait for the proxy before also connecting directly. The local proxy itself gives a remote one a second; the rest of a connection's 3 s
- * timeout is for the direct attempt.
- */
+/** How long to wait for the proxy before also connecting directly. The local proxy waits 1 s for a remote proxy; a whole connect may take 3 s. */
 export const PROXY_WAIT_MS = 1_500;
 /** How often a proxy that was hanging is pinged. */
 const PING_INTERVAL_MS = 5_000;
@@ -49,7 +46,7 @@ export class ProxyWatch {
     this.#log = log;
   }
 
-  /** Connects through the proxy, or directly if it is down, hangs, or did so recently. */
+  /** Connects through the proxy, or directly if the proxy is down, hangs, or hung recently. */
   async connect({ through, direct: connectDirect }: Routes, signal: AbortSignal): Promise<Channel> {
     if (this.#bypassed) {
       this.#maybePing();
@@ -153,7 +150,7 @@ export class ProxyWatch {
 
 function discard(controller: AbortController, attempt: Promise<Channel>): void {
   controller.abort(new Error('another way was there first'));
-  // If both connections succeeded, close this one.
+  // If the losing attempt has connected too, close its channel.
   attempt.then(
     (channel) => channel.close('another way was there first'),
     () => {},

@@ -12,11 +12,11 @@ import type { Watches } from './watches.ts';
  * Yields a snapshot of a directory and then its changes, so that a simple loop can keep a copy of it up to date. If changes were missed, a new
  * snapshot follows. While no server answers, nothing is yielded and the copy stays as it is.
  *
- * A snapshot is read in several calls, so it may already contain a change that happened meanwhile. The event of that change comes later, and
- * would briefly set the copy back. So it is skipped if the node's `modifyRevision` shows that it was already seen.
+ * A snapshot is read in several calls, so it may already contain a change that happened meanwhile. The event of that change comes later, and would
+ * briefly set the copy back. So an event is skipped if the node's `modifyRevision` shows that the snapshot contains the change.
  *
- * If the caller has no permission, the first snapshot fails with an error, because waiting would look like an outage. Once there was a snapshot,
- * permission errors are retried, since the process may just be replacing an old token. Errors: BadPath; PermissionDenied, Unauthenticated.
+ * If the caller has no permission, the first snapshot fails with an error, because waiting would look like an outage. After the first snapshot,
+ * permission errors are retried, since the process may just be replacing an old token. Errors: BadPath, PermissionDenied, Unauthenticated.
  */
 export async function* followNodes(options: {
   watches: Watches;

@@ -17,8 +17,8 @@ export interface RetryingListener {
 const RETRY_BACKOFF = { firstMs: 200, maxMs: 10_000 };
 
 /**
- * Starts the ZooKeeper port, and retries if the port is in use. Without it, the server is still useful for its group and for Nuwa's own clients,
- * so it reports the problem and continues. Resolves after the first attempt. Errors: `listen` is not a valid host and port.
+ * Opens the ZooKeeper port, and keeps retrying if it is in use. Meanwhile the server still serves its Raft group and Nuwa's own clients, so this only
+ * reports the problem. Resolves after the first attempt. Throws if `listen` is not a valid host and port.
  */
 export async function listenWithRetry(options: ListenerOptions & { clock: Clock }): Promise<RetryingListener> {
   const { clock, listen, log } = options;

@@ -4,9 +4,8 @@ export type PartitionPattern = Readonly<Record<number, string | null>>;
 type Partition = readonly (string | null)[];
 
 /**
- * The partitions that `insert overwrite … partition (…)` replaces. Only the named columns select them, so `partition (day = …)` replaces all regions of that day.
- * @param named the ids of the columns in the clause
- * @param fixed the values that the clause gives, by column id. The other named columns take the values of the new rows
+ * The partitions that `insert overwrite … partition (…)` replaces. Only the clause's columns (`named`, by id) select them, so `partition (day = …)`
+ * replaces all regions of that day. `fixed` has the clause's values by column id; its other columns take the values of the `added` partitions.
  */
 export function replacedPartitions(
   partitionedBy: readonly number[],

@@ -106,7 +106,7 @@ function definitionOf({ name, columns, partitionedBy, comment, query }: StoredTa
   return [create, ...comments].join(';\n');
 }
 
-/** @param columns column types by name */
+/** A query that returns `rows`. `columns` has the SQL type of each column, by name. */
 function literalRowsQuery(columns: Readonly<Record<string, string>>, rows: readonly Cell[][]): string {
   const [names, types] = [Object.keys(columns).map(quotedName), Object.values(columns)];
   const cellText = (cell: Cell, i: number): string => `cast(${cell === null ? 'null' : quoted(String(cell))} as ${types[i]})`;

@@ -10,7 +10,10 @@ const JOINS: Readonly<Record<string, string>> = { INNER: 'join', LEFT: 'left joi
 const leftColumn = (index: number): string => `l.c${index}`;
 const rightColumn = (index: number): string => `r.c${index}`;
 
-/** Writes a join of DuckDB's plan back as SQL. Column 3 of the left side is `l.c3`. @param needed the result columns that are used */
+/**
+ * Writes a join of DuckDB's plan back as SQL. Column 3 of the left side is `l.c3`, and `width` is that side's number of columns. `needed` has the
+ * indexes of the result columns that are used.
+ */
 export function joinRows(join: Join, left: Rows, right: Rows, needed: ReadonlySet<number>): Rows {
   const { type, join_type: kind = 'INNER' } = join;
   const width = widthOf(join.children[0]!);

@@ -12,7 +12,7 @@ import { rankLimit, topRanks } from './top-ranks.ts';
 
 type Of<Type> = Extract<UnaryOperator, { type: Type }>;
 
-/** Plans operators that process each row independently. @param needed the result columns that are used */
+/** Plans operators that process each row independently. In this file, `needed` has the indexes of the result columns that are used. */
 export function splitRowByRow(
   operator: Of<'LOGICAL_PROJECTION' | 'LOGICAL_FILTER' | 'LOGICAL_UNNEST'>,
   input: Fragment,
@@ -98,7 +98,7 @@ export function splitDistinct(
   return applyLocally(isPartitionedBy(input.spread, indexes) ? fragment : stages.colocate(fragment, indexes));
 }
 
-/** Plans a window, which needs all rows with equal `partition by` keys in one instance. @param conditions of a filter directly above it */
+/** Plans a window, which needs all rows with equal `partition by` keys in one instance. `conditions` are those of a filter directly above it. */
 export function splitWindow(
   operator: Of<'LOGICAL_WINDOW'>,
   input: Fragment,

@@ -7,8 +7,8 @@ import type { OutputColumn } from './result-values.ts';
 const TEXT = postgresTypeOf(VARCHAR);
 
 /**
- * Clients decode rows by the columns described at prepare time, but tables and files may have changed since.
- * @returns the answer with the described columns. Errors: PostgresError if the client would misread it.
+ * Converts a result to the columns that were described to the client at prepare time. The client decodes rows by those, but tables and files may have
+ * changed since. Errors: PostgresError if the client would misread the result.
  */
 export async function asDescribed(answer: Answer, described: readonly OutputColumn[]): Promise<Answer> {
   const { columns, rows, copy } = answer;

@@ -1,6 +1,6 @@
 /**
- * Access control lists of buckets. They apply to all objects of a bucket, and only if its ownership setting allows them. The owner always has full control, so
- * no list contains it. Bucket policies can do the same and more.
+ * Access control lists (ACLs) of buckets. An ACL covers all objects of its bucket, and counts only if the bucket's ownership setting enables ACLs.
+ * The owner always has full control, so no ACL lists the owner. Bucket policies can do the same and more.
  */
 export type Permission = 'FULL_CONTROL' | 'READ' | 'WRITE' | 'READ_ACP' | 'WRITE_ACP';
 
@@ -10,7 +10,7 @@ export interface Grant {
   readonly permission: Permission;
 }
 
-/** Includes anonymous requests. */
+/** The grantee that matches all requests, including anonymous ones. */
 export const EVERYONE = 'all-users';
 /** The grantee URI that S3 clients use for everyone. */
 export const EVERYONE_URI = 'http://acs.amazonaws.com/groups/global/AllUsers';

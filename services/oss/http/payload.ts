@@ -83,7 +83,7 @@ const hasChecksum = ({ method, query }: Incoming): boolean =>
 const contentLength = (headers: IncomingHttpHeaders): number | undefined =>
   headers['transfer-encoding'] === undefined ? Number(headers['content-length'] ?? 0) : undefined;
 
-/** Errors: MissingContentLength, EntityTooLarge. */
+/** The declared size of an object upload. Errors: MissingContentLength, EntityTooLarge. */
 export function uploadSize(headers: IncomingHttpHeaders): number {
   const size = contentLength(headers);
   if (size === undefined) throw new S3Error('MissingContentLength');

@@ -1,4 +1,4 @@
-/** Stores OTS's tasks (exports, imports and restores of tables) in Postgres. A task is open until it ends, and a workflow drives it. */
+/** Stores OTS's tasks (exports, imports and restores of tables) in Postgres. A workflow drives each task, which is "open" until it ends. */
 import { and, desc, eq, isNull, sql } from 'drizzle-orm';
 import type { Queryable } from '../../base/database.ts';
 import { tasks } from '../tables.ts';

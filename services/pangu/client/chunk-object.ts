@@ -5,7 +5,7 @@ import { crc } from '../crc.ts';
 
 /** Storage for the objects of a backup. */
 export interface ObjectStore {
-  /** Atomic: the object appears under its name only when it is complete. Errors of `content` are passed on. */
+  /** Atomic: the object appears under its name only when it is complete. Errors thrown by `content` are rethrown. */
   put(name: string, content: AsyncIterable<Uint8Array>): Promise<void>;
   /** Returns the object's bytes from `start` on. Errors: NotStored. @default start 0 */
   get(name: string, start?: number): AsyncIterable<Uint8Array>;
@@ -16,7 +16,7 @@ export interface StoredChunk extends SavedChunk {
   object: string;
 }
 
-/** Returns undefined if the object does not exist or is incomplete. */
+/** Reads the footer that follows the `length` bytes of a chunk's object. Returns undefined if the object does not exist or is incomplete. */
 export async function findChunkObject(store: ObjectStore, object: string, length: number): Promise<StoredChunk | undefined> {
   const pieces: Uint8Array[] = [];
   try {
@@ -50,7 +50,7 @@ export async function writeChunkObject(
   return { object, ...saved };
 }
 
-/** Reads the chunk's bytes from a backup. Errors: EIO (they do not match their checksum), after the last piece at the latest. */
+/** Reads the chunk's bytes from a backup. Errors: EIO (bytes are missing or damaged), which may be thrown only after all bytes were yielded. */
 export async function* readChunkObject(store: ObjectStore, { object, length, crc32c }: StoredChunk): AsyncGenerator<Uint8Array> {
   let left = length;
   let sum = 0;

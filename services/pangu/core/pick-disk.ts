@@ -2,7 +2,7 @@ import type { Random } from '../../base/random.ts';
 
 export interface CandidateDisk {
   freeBytes: number;
-  /** Running operations. */
+  /** Number of running operations. */
   busy: number;
 }
 

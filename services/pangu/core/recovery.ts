@@ -1,11 +1,11 @@
 /**
- * Determines the end of a file whose writer has failed. Its chunks are sealed now on every replica that answered. This decides which chunks
- * belong to the file, how long each is, and which replicas are valid.
+ * Determines the end of a file whose writer has failed: which chunks belong to the file, how long each is, and which replicas are valid. The caller
+ * has already sealed the chunks on every replica that answered.
  *
- * What is known: everything that was reported to the writer as safe (`sync`, `flush`) was first recorded by a master, so replicas shorter than
- * the record are invalid. A writer never sends different bytes for the same offset, so if replicas differ, the shorter one is a prefix of the
- * longer one. Every acknowledged byte of a chunk is on all replicas except those that the writer has dropped, so the shortest of the others is
- * long enough. A replica whose server was restarted may lack bytes that were not synced, so it only counts if there is no other.
+ * Everything that was reported to the writer as safe (`sync`, `flush`) was first recorded by a master, so replicas shorter than the recorded length
+ * are invalid. A writer never sends different bytes for the same offset, so if replicas differ, the shorter one is a prefix of the longer one. Every
+ * acknowledged byte of a chunk is on all replicas that the writer has not dropped, so the shortest of these is long enough. A replica whose server
+ * was restarted may lack bytes that were not synced, so it only counts if there is no other.
  *
  * Bytes that were not acknowledged yet are kept if they follow without a gap, like a file system that keeps what a killed program has written.
  */
@@ -46,7 +46,7 @@ export function planRecovery(chunks: readonly FoundChunk[]): Recovery {
       end = offset + length;
       continue;
     }
-    // If several chunks start at the same offset, the recorded one counts. Otherwise the longest, because all have the same bytes.
+    // Of several chunks at the same offset, the one with a recorded length counts, or else the longest, because all have the same bytes.
     if (
       length === 0 &&
       atSameOffset.some((other) => other.state === 'sealed' || other.length > 0 || longest(other) > longest({ replicas }))
@@ -71,8 +71,8 @@ export function planRecovery(chunks: readonly FoundChunk[]): Recovery {
 }
 
 /**
- * Works like `planRecovery`, for when all servers that could have the bytes have answered. Missing bytes are `lost`, and waiting would not help. They
- * remain part of the file, which keeps the length reported to its writer; reading them fails.
+ * Like `planRecovery`, for when all servers that could have the bytes have answered, so waiting would not help. Chunks with missing bytes are `lost`.
+ * They remain part of the file, which keeps the length reported to its writer; reading them fails.
  */
 export function planWithLosses(chunks: readonly FoundChunk[]): { plan: Recovery; lost: string[] } {
   const lost: string[] = [];

@@ -8,8 +8,8 @@ export interface Piece {
 }
 
 /**
- * Pieces of a file that were sent but are not acknowledged yet, in order and without gaps. Acknowledgements can arrive in any order. Only the
- * contiguous part from the start counts: if a chunk fails, it is sealed there, and everything after it is sent again, acknowledged or not.
+ * The pieces (byte ranges) of a file that a writer has sent, in order and without gaps. Acknowledgements can arrive in any order, and only the
+ * contiguous acknowledged prefix counts: if a chunk fails, it is sealed at the end of that prefix, and all later pieces are sent again.
  */
 export class SendWindow<P extends Piece> {
   #pieces: P[] = [];

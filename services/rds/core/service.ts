@@ -1,4 +1,4 @@
-/** Describes a database's keepers as a Dayu service, with their timeouts, and the routes by which the routers reach them. */
+/** Describes a database's keepers (the controllers of its instances) as a Dayu service, with their timeouts and their routes at the routers. */
 import { applicationOf, type Database } from '../contract.ts';
 
 export const KEEPER_ROLE = 'postgres';
@@ -6,13 +6,13 @@ export const KEEPER_ROLE = 'postgres';
 export const ROUTES = { port: 'primary', readPort: 'reader' } as const;
 
 /**
- * With several instances, an instance is killed if Postgres, Patroni, the disk or the keeper hangs for this long. It is less than the 20 s of
- * Patroni's leader lock, so the old primary is dead before a new one starts.
+ * The keeper's watchdog treats Postgres, Patroni or the disk as hung after this long without a response; Dayu does so with the keeper itself. If the
+ * database has standbys, the instance is then killed. Below the 20 s of Patroni's leader lock, so the old primary dies before a new one starts.
  */
 export const SILENT_MS_MAX = 15_000;
-/** A single instance is killed only after this much more silence without being busy: no standby can take over, and a restart is costly. */
+/** Without standbys, a restart is costly: the watchdog kills a hung instance only after it has also been idle for this much longer. */
 export const STALLED_MS_MAX = 45_000;
-/** Health check timeout for the keeper of a single instance. Even on an overloaded node it answers sooner, and a hung keeper loses its routes. */
+/** Without standbys, Dayu kills a keeper that passes no health check for this long. Even on an overloaded node, a live keeper answers sooner. */
 export const LONE_KEEPER_SILENT_MS_MAX = 120_000;
 /** Time for the shutdown checkpoint. After that Postgres is killed, and does crash recovery at its next start. */
 export const STOP_MS_MAX = 60_000;

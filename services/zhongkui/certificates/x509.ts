@@ -1,9 +1,9 @@
 /**
- * The certificate library, set up with Node's cryptography, and functions that are shared by its users. The library's dependency injection needs
+ * Sets up the X.509 library with Node's cryptography, and has helpers for the code that uses it. The library's dependency injection needs
  * `reflect-metadata` to be loaded first.
  *
- * All keys are P-256 with SHA-256. Every implementation of TLS 1.3 must support this signature (RFC 8446, section 9.1), so the certificates also work with
- * other programs, such as Temporal and browsers. In Node 20's Web Crypto, which the library uses, Ed25519 is still experimental.
+ * All keys are P-256 with SHA-256. Every implementation of TLS 1.3 must support this signature (RFC 8446, section 9.1), so the certificates also work
+ * with other programs, such as Temporal and browsers. In Node 20's Web Crypto, which the library uses, Ed25519 is still experimental.
  */
 import 'reflect-metadata';
 import { createPrivateKey, webcrypto } from 'node:crypto';

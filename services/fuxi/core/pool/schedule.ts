@@ -1,8 +1,9 @@
 /**
  * FuxiMaster's scheduler: grants free resources to requesters (TaskMasters that wait for containers), in the order of their quota groups (groups.ts)
- * and of their line, or queue (lines.ts). A request that fits on no node is skipped, so that small requests can backfill the gaps. To avoid
- * starvation, after `PASSED_OVER_MAX` containers have gone to requests behind it, a node is *kept* for it (closed to others) until it fits there.
- * Likewise, a group *saves* for a request that needs most of its maximum: it stops granting to others.
+ * and of their `Line`, a queue (lines.ts). A request that fits on no node is skipped, so that small requests can backfill the gaps. Against
+ * starvation, once `PASSED_OVER_MAX` containers have gone to requests behind it, a node is *kept* (reserved) for it until it fits there; other nodes
+ * are *open*. Likewise, a group *saves* for a request that needs most of the group's maximum, by granting nothing to others. A *gang* is a task that
+ * needs all its containers at once. A *shape* is a container size, with an index of the nodes on which it fits.
  */
 import type { Container } from '../../contract.ts';
 import { containerId } from './container-id.ts';
@@ -32,18 +33,18 @@ const NODES_COMPARED_MAX = 64;
 const PREFERRED_MAX = 256;
 
 /**
- * Delay scheduling: how long a request waits for a node that has its input, while other requests may take the other nodes. No node stays idle for
- * longer. In simulations, 100 ms gave up to 7 % more local reads, and longer waits hardly any more.
+ * Delay scheduling: how long a request waits for a node that has its input, and so the longest that another node stays idle because of it. Other
+ * requests may take the other nodes meanwhile. In simulations, 100 ms gave up to 7 % more local reads, and longer waits hardly any more.
  */
 export const LOCALITY_WAIT_MS = 100;
-/** Maximum number of requests that wait for locality at once. The rest take any node, so a decision doesn't scan a long line. */
+/** Maximum number of requests that wait for locality at once. The rest take any node, so a decision doesn't scan a long queue. */
 const WAITING_MAX = 16;
 
 type Granted = Map<Requester, Container[]>;
 /** Requests that could get a node but wait for one with their input, each with the time at which it accepts any node. */
 type LocalityWaits = Map<Requester, number>;
 
-/** Changes `pool` in place. All containers that a requester gets are sent in one grant. `wakeAtMs`: when to call it again at the latest. */
+/** Changes `pool` in place. All containers that a requester gets are sent in one grant. `wakeAtMs` is the latest time for the next call. */
 export function schedule(pool: Pool, nowMs: number): { effects: PoolEffect[]; wakeAtMs: number | undefined } {
   if (pool.recovering) return { effects: [], wakeAtMs: undefined };
   const isIndexing = pool.shapes.readNodes();
@@ -90,8 +91,7 @@ function useKeptNodes(pool: Pool, granted: Granted): void {
       mayHaveMore(requester) &&
       grantTo(pool, requester, granted, (other) => keptNode(other) ?? (other.gang ? openNode(pool, other) : undefined))
     );
-    // Kept nodes stay closed until all preempted containers are back. Otherwise other requests would take the first ones that are freed, and a gang
-    // (a task that needs all its containers at once) would never start.
+    // Kept nodes stay reserved until all preempted containers are back. Otherwise other requests would take the first ones, and starve a gang.
     const isKept = mayHaveMore(requester) && (requester.passedOver >= PASSED_OVER_MAX || awaitsPreemption(pool, requester));
     for (const node of requester.kept) if (!isKept || !isSchedulable(node) || requester.avoid.includes(node.id)) stopKeeping(pool, node);
   }
@@ -99,7 +99,7 @@ function useKeptNodes(pool: Pool, granted: Granted): void {
 
 const keptNode = ({ kept, resources }: Requester): NodeAllocations | undefined => kept.find(({ free }) => fits(resources, free));
 
-/** Releases kept nodes that have capacity for a stuck request within its group's minimum. @returns whether there were any */
+/** Releases kept nodes on which a stuck request fits, if it is within its group's guaranteed minimum. @returns whether there were any */
 function releaseKeptNodesFor(pool: Pool, stuck: Iterable<Requester>): boolean {
   let opened = false;
   if (pool.keeping.size === 0) return opened;
@@ -131,7 +131,7 @@ function maybeKeepNode(pool: Pool, requester: Requester): void {
 
 // ---- groups that save for a request ----
 
-/** If the head of a line is blocked by a group's maximum and was passed over too often, that group stops granting to later requests. */
+/** If the head of a queue is blocked by a group's maximum and was passed over too often, that group stops granting to later requests. */
 function maybeSave({ group, load, requesters }: Line, granted: Granted): void {
   const requester = requesters[0]!;
   const grantSize = grantSizeOf(requester);
@@ -187,7 +187,7 @@ function maybeWait(pool: Pool, requester: Requester, localityWaits: LocalityWait
   return node;
 }
 
-/** Whether some of the request's instances prefer a node on which it has no container for them. A single instance never waits. */
+/** Whether some node is preferred by more of the request's instances than it has containers there. Gangs and single instances never wait. */
 function mayWait({ nodes }: Pool, requester: Requester): boolean {
   const { preferred, prefer, want, gang } = requester;
   if (want === 1 || gang) return false;
@@ -293,7 +293,7 @@ function grantTo(
   return true;
 }
 
-/** Returns up to two requests per group: the first that is blocked only by a lack of capacity, and the first within the minimum. */
+/** Up to two stuck requests per group: the first that is blocked only by a lack of capacity, and the first within the group's minimum. */
 function firstOfGroups(pool: Pool): Set<Requester> {
   const firsts = new Set<Requester>();
   for (const { lines } of pool.groups.groups) {

@@ -14,9 +14,8 @@ import type { Entry, ServerId } from './types.ts';
 const NO_DATA = new Uint8Array(0);
 
 /**
- * Appends an empty entry of its term at once (section 6.4, step 1, and 3.6.2), because a leader knows what is committed only after an entry of
- * its own term is committed. Entries are sent before they are on the leader's own disk (section 10.2.1). The leader's copy counts like any other,
- * when it is on disk.
+ * Appends an empty entry at once (sections 3.6.2 and 6.4, step 1), because a leader knows what is committed only after an entry of its own term is.
+ * Entries are sent before they reach the leader's own disk (section 10.2.1); its copy counts towards a majority only once it is on disk.
  */
 export function becomeLeader(server: Server): void {
   const { log } = server;

@@ -38,7 +38,7 @@ function applySet(edit: TreeEdit, request: RequestId, command: SetValue): Done |
   return { kind: 'done', revision: state.revision, version: node.version, stat: request.wantStat ? statOf(node) : undefined };
 }
 
-/** Does not change value, version or revision, so watchers are not notified. */
+/** Does not change the node's value, version or revision, so watchers are not notified. */
 function applySetAcl(edit: TreeEdit, request: RequestId, command: SetAcl): Done | Refused {
   const { state } = edit;
   const { path, acl, aclVersion } = command;

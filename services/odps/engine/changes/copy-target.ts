@@ -14,7 +14,7 @@ type Services = Pick<QueryServices, 'cluster' | 'storage' | 'files' | 'store'>;
 
 interface Destination {
   isFree(): Promise<boolean>;
-  /** @param local the local file to upload. Errors: InvalidSql if the destination was created meanwhile. */
+  /** Uploads the file at the path `local`. Errors: InvalidSql if the destination was created meanwhile. */
   write(local: string, signal: AbortSignal): Promise<void>;
 }
 

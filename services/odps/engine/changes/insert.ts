@@ -18,7 +18,7 @@ import { type ChangeContext, countRows, findWritableTable, type PreparedChange }
 
 type Insert = ChangeOf<'insert'>;
 
-/** Prepares `insert into` and `insert overwrite`. A run uploads new files (`store.store`), then publishes them as the table's next version. */
+/** Prepares `insert into` and `insert overwrite`. Each execution uploads new files (`store.store`) and publishes them as the table's next version. */
 export async function prepareInsert(context: ChangeContext, change: Insert): Promise<PreparedChange> {
   const { sql, services } = context;
   const { rows } = change;
@@ -33,14 +33,14 @@ export async function prepareInsert(context: ChangeContext, change: Insert): Pro
   return { ...prepared, parameters: await withColumnTypes(services.database.connection, prepared.parameters, wanted) };
 }
 
-/** @param source the prepared query that produces the rows. It is closed if their columns don't match the table */
+/** Prepares an insert of the rows of `source`, a prepared query. Closes `source` if its columns don't match the table. */
 export async function insertRows(
   context: ChangeContext,
   change: Omit<Insert, 'query' | 'kind'>,
   source: PreparedQuery,
 ): Promise<PreparedChange> {
   const { store } = context.services;
-  // A later run may have different columns than the first.
+  // A later execution of the query may have other columns than the one at prepare time (`source.first`).
   const targetsOf = (table: StoredTable, { columns } = source.first) =>
     targetColumns(
       table,
@@ -75,7 +75,9 @@ export async function insertRows(
   };
 }
 
-/** Refuses to cast a text column of locale-formatted numbers (`alsoWritten`, not yet `isNeeded` as numbers) to a number: `1.000` would become 1. */
+/**
+ * Refuses to cast text to a number if it has locale-formatted numbers (`alsoWritten`) that the query has not parsed (`isNeeded`): `1.000` would be 1.
+ */
 function refuseRegionalText({ columns, tables }: OpenQuery, targets: readonly TableColumn[]): void {
   const texts = tables.flatMap((table) => table.columns).filter(({ alsoWritten, isNeeded }) => alsoWritten && !isNeeded);
   for (const [i, { name }] of columns.entries()) {

@@ -24,7 +24,7 @@ interface Rewritten {
 
 /**
  * The second step of `update` and `delete`. The query's result has each matching row's file index and row number; this rewrites those files one at a
- * time, so a change of any size needs little disk space. @param given the result columns with the new values; empty to delete the rows
+ * time, so a change of any size needs little disk space. `assigned` has the result columns with the new values, and is empty for a delete.
  */
 export async function rewriteFiles(
   { storage, store }: Pick<QueryServices, 'storage' | 'store'>,
@@ -50,7 +50,7 @@ export async function rewriteFiles(
     add.push(...(await store.store(table.id, written, signal)));
     for (const { path } of written) await rm(path);
   }
-  // Unpublished files are garbage-collected after a day.
+  // Unpublished files are garbage-collected after a day, so the first new files of a very slow change could be lost.
   if (Date.now() - beginMs > UNPUBLISHED_MS_MAX)
     throw new SqlError('TooLarge', 'the change has taken too long', { details: { hint: 'Change the rows of fewer files at a time.' } });
   return {

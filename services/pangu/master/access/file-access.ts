@@ -29,7 +29,7 @@ export async function assertPermitted(context: MasterContext, caller: Caller, op
   throw new KuafuError('PermissionDenied', `this caller may not ${operation} that file`, { details, cause: new Error(reason) });
 }
 
-/** A file's current path, or its future one (`target`) while it is written invisibly. Undefined if it does not exist or is not in the tree. */
+/** A file's current path, or its future one (`target`) while it is still invisible. Undefined if the file does not exist or is not in the tree. */
 export async function pathOf({ db }: MasterContext, ref: FileRef): Promise<string | undefined> {
   const file = 'file' in ref ? sql`${ref.file}` : sql`(select file from pangu.chunks where id = ${ref.chunk})`;
   // The rows lead from the file up to the root. If the last row is the root, the file is in the tree.

@@ -7,10 +7,7 @@ import { copyAtPace } from './copy-at-pace.ts';
 
 const MOVES_AT_ONCE = 2;
 
-/**
- * Moves replicas that share a rack to other racks that have space now. They share one if they were re-created while a rack was down.
- * @returns the number of moved replicas
- */
+/** Moves replicas that share a rack, as after a repair during a rack outage, to other racks that have space. @returns how many were moved */
 export async function spreadOverRacks(
   control: ControlContext,
   crowded: readonly UnderReplicatedChunk[],

@@ -5,7 +5,7 @@ import { MANAGED_BY_MASTERS, REPLICA_NODES } from '../chunks/chunks.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { lacksReplicas } from '../replicas/lacks-replicas.ts';
 
-/** Lists the replicas on a node, for drain and balance. `lacking`: under-replicated. Chunks that no writer manages count as sealed. */
+/** Lists the replicas on a node, for drain and balance. `lacking`: under-replicated. Chunks that no writer is writing count as sealed. */
 export async function heldReplicas(
   context: MasterContext,
   { node, after = '', limit }: Request<'heldReplicas'>,
