@@ -30,7 +30,7 @@ interface Contents {
   panels: (Builder<Panel> | RowBuilder)[];
 }
 
-/** Creates a Grafana dashboard with what all of ours share: time range, Temporal variables, and links to the other dashboards. */
+/** Creates a Grafana dashboard with the shared time range, Temporal variables and links. `contents.choices` are its drop-down variables. */
 export function createDashboard(
   uid: string,
   title: string,

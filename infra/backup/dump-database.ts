@@ -26,7 +26,7 @@ export interface DumpProgress {
   rows: number;
 }
 
-/** `prefix` starts the file names in the store, and ends with a slash. `snapshot` is an id from `pg_export_snapshot`, as of which to dump. */
+/** `prefix` starts the file names in the store, and ends with a slash. `snapshot`: dump this snapshot, an id from `pg_export_snapshot`. */
 export async function dumpDatabase(
   url: string,
   store: BackupStore,
@@ -36,7 +36,7 @@ export async function dumpDatabase(
   const client = connectForBackup(url);
   try {
     return await client.begin('isolation level repeatable read read only', async (sql) => {
-      // Must be the first statement. The id comes from Postgres, and this statement accepts no parameters.
+      // Must be the first statement. It accepts no parameters, so the id, which comes from Postgres, is inlined.
       if (options.snapshot !== undefined) await sql.unsafe(`set transaction snapshot ${quoted(options.snapshot)}`);
       await prepareTransaction(sql);
       const [server] = await sql<{ at: Date; version: string }[]>`select now() as at, current_setting('server_version') as version`;

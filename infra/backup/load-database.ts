@@ -42,7 +42,7 @@ export async function loadDatabase(
       await withoutForeignKeysAndTriggers(sql, migrations.schemas, async () => {
         for (const table of dump.tables) {
           await createIfUnknown(sql, table);
-          // Migrations may have inserted rows, such as the root directory. The dump has them too.
+          // Migrations may have inserted rows, such as the root directory, that the dump also has.
           await sql.unsafe(`truncate ${qualifiedName(table)}`);
           await loadTable(sql, store, table, qualifiedName(table));
           if (options.checkTables) await checkTable(sql, table);

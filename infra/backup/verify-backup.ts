@@ -41,7 +41,7 @@ export interface VerificationReport {
 
 const DIFFERENCES_MAX = 100;
 
-/** Servers in the environment belong to the original cluster and must not be used. */
+/** Unsets the variables that name external servers, because those belong to the original cluster. */
 const NO_EXTERNAL_SERVERS = { FEITIAN_DATABASE_URL: undefined, TEMPORAL_ADDRESS: undefined, TEMPORAL_NAMESPACE: undefined };
 
 export async function verifyBackup(options: {
@@ -116,9 +116,8 @@ export async function verifyBackup(options: {
 const PREFIX = 'feitian-verify-';
 
 /**
- * Creates the temporary cluster's directory. It will contain the cluster's keys, so it is also removed on interrupt, and directories left by killed
- * processes are removed first. `abortStart` stops a cluster that is still starting, which would recreate the directory, and resolves when it has
- * stopped.
+ * Creates the temporary cluster's directory. It will hold the cluster's keys, so it is removed on interrupt, and leftovers of killed processes are
+ * removed first. `abortStart` stops a cluster that is still starting, which would recreate the directory, and resolves when it has stopped.
  */
 async function createTemporaryDirectory(abortStart: () => Promise<unknown>): Promise<string> {
   for (const name of await readdir(tmpdir())) {
@@ -206,7 +205,7 @@ async function compareFiles({
       found.bytes += length;
       if (expected?.length !== length || expected.crc32c !== crc32c) found.differences.push(`chunk ${chunk} differs from what was saved`);
     }
-    // The chunks of removed directories are deleted gradually, here too, so a chunk without a row is not a difference.
+    // The restored cluster also deletes the chunks of removed directories gradually, so a chunk without a row is not a difference.
     for (const { chunk, reason } of failed)
       if ((await client`select from pangu.chunks where id = ${chunk}`).length > 0) found.differences.push(reason);
   } finally {

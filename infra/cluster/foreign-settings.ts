@@ -1,7 +1,4 @@
-/**
- * Keeps a user's proxy and Postgres variables, which libraries read from the environment, from affecting connections to the cluster. They stay in the
- * environment where the user's own programs may need them.
- */
+/** Keeps a user's proxy and Postgres variables from affecting connections to the cluster. They stay set where the user's programs may need them. */
 type Variables = Record<string, string | undefined>;
 
 const PROXY = /^(all|http|https|grpc)_proxy$/i;

@@ -1,13 +1,13 @@
 /**
- * The launcher's start of a local cluster: what has to wait for what, and what can run in parallel.
+ * Starts the processes of a local cluster, for the launcher. The arrows show what waits for what; the rest starts in parallel.
  *
  *     postgres ──► tables ──► pangu-master, dayu-master, shennong, oss, ots   all roles except nuwa wait for nuwa;
  *     temporal ─────────────► fuxi-master, worker, ots                        these, dayu-master, shennong and tubo wait for temporal
  *     nuwa ─────────────────► tubo, pangu-chunk, zhongkui
  *     workflows compiled ───► worker
  *
- * Prometheus, Alertmanager and Grafana wait for nothing; they only need the addresses. Before other roles start, the "parts" (database, Nuwa,
- * Temporal, disks) must prove to belong together, by their storage marks: the id and generation of the storage, which each part keeps.
+ * Prometheus, Alertmanager and Grafana wait for nothing; they only need the addresses. Other roles start only after a check that the "parts"
+ * (database, Nuwa, Temporal, disks) belong together, which compares the storage mark (an id and a generation) that each part keeps.
  */
 
 import { existsSync } from 'node:fs';
@@ -89,7 +89,7 @@ export interface StartedCluster {
   portsOf(node: string): number[];
   /** Writes the current storage mark into Temporal. Call this every minute. */
   markTemporal(): Promise<void>;
-  /** Starts the archiver if the cluster's directory says that archiving is on. Absent if the cluster uses an external database. */
+  /** Starts the WAL archiver if the settings in the cluster's directory enable archiving. Absent if the cluster uses an external database. */
   startArchiver?: () => Promise<void>;
 }
 
@@ -139,7 +139,7 @@ export async function startEverything(context: StartContext): Promise<StartedClu
   );
 
   const check = async (): Promise<void> => {
-    // A new cluster has no parts that could differ, unless it uses an external database.
+    // A new cluster has no parts that could mismatch, unless it uses an external database.
     if (isRunning || (!wasStartedBefore && !process.env.FEITIAN_DATABASE_URL)) return;
     const [url, { readMark }] = await Promise.all([databaseReady, temporalReady, tablesReady, nuwaReady]);
     const nuwa = nuwaAddresses(nuwaServers, tls !== undefined);
@@ -216,7 +216,7 @@ async function oneByOne<T>(items: readonly T[], work: (item: T) => Promise<void>
 const nuwaAddresses = (servers: readonly NuwaServer[], tls: boolean): string[] =>
   servers.map(({ port }) => `${tls ? 'tls://' : ''}127.0.0.1:${port}`);
 
-/** The Nuwa servers of this directory. Chooses and stores them at the first start. */
+/** The Nuwa servers of this cluster. Their number and ports are chosen and stored at the first start. */
 async function ownNuwaServers({ layout, shape, ports, note }: StartContext): Promise<NuwaServer[]> {
   const { nuwaServers: count, ports: given } = shape;
   const wanted: WantedServers = {
@@ -257,7 +257,7 @@ async function startMonitoringIfEnabled(
   return await startMonitoring(context, { shennong: `127.0.0.1:${ports.get(endpointPortKey('shennong'))}`, prometheus, temporal, env });
 }
 
-/** @returns the URL of the database */
+/** Starts the cluster's own Postgres, or checks the external one. @returns the URL of the database */
 async function startDatabase({ layout, shape, ports, step, start, isRunning }: StartContext, env: Environment): Promise<string> {
   const given = process.env.FEITIAN_DATABASE_URL;
   if (given) {
@@ -387,9 +387,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 const INHERITED_VARIABLES = ['FEITIAN_BUILD', 'FEITIAN_LOG_LEVEL', 'GF_PATHS_HOME'];
 
-/**
- * Our environment without variables that are meant for other processes: settings of a role, a Temporal client, another Grafana or a test runner.
- */
+/** This process's environment, without the variables meant for others: for a role, a Temporal client, another Grafana or a test runner. */
 function ownEnvironment(launchId: string): Environment {
   const kept = Object.entries(process.env).filter(
     ([name]) => INHERITED_VARIABLES.includes(name) || !/^(FEITIAN|TEMPORAL|VITEST|GF_)/.test(name),
@@ -397,7 +395,7 @@ function ownEnvironment(launchId: string): Environment {
   return { ...Object.fromEntries(kept), [LAUNCH_ID_VARIABLE]: launchId };
 }
 
-/** Other users may have to pass through the cluster's directory to reach Postgres's data. These directories stay closed to them. */
+/** Creates the data directories as owner-only, because other users may have to traverse the cluster's directory to reach Postgres's data. */
 async function makePrivateDirectories(
   layout: ClusterLayout,
   plannedProcesses: readonly PlannedProcess[],
@@ -405,7 +403,7 @@ async function makePrivateDirectories(
 ): Promise<void> {
   const { dir, dataOf } = layout;
   const roleDirectories = plannedProcesses.flatMap(({ roles, node }) => roles.map((role) => dataOf(role, node?.id)));
-  // Data on the disks of a new node is as private as that in the cluster's directory.
+  // A new node's disks may be outside the cluster's directory, and must be just as private.
   const newNodes = plannedProcesses.flatMap(({ node }) => (node && !existsSync(layout.nodeDirectory(node.id)) ? [node.id] : []));
   const diskDirectories = typeof disks === 'object' ? newNodes.flatMap((node) => layout.disksOf(node, disks)) : [];
   for (const disk of diskDirectories) await mkdir(dirname(disk), { recursive: true });
@@ -414,7 +412,7 @@ async function makePrivateDirectories(
   if (fence) for (const { node } of plannedProcesses) if (node) await allowTraversalToContainers(layout, node.id);
 }
 
-/** An existing empty directory can be a mounted disk, whose new file system is open to everybody. */
+/** Also restricts an existing empty directory, which may be a mounted disk whose new file system is open to everybody. */
 async function makePrivateDirectory(path: string): Promise<void> {
   const made = await mkdir(path, { recursive: true, mode: 0o700 });
   if (made === undefined && !(await hasFiles(path))) await chmod(path, 0o700);
@@ -436,7 +434,7 @@ async function ensureIdentities(
 
 const nameAndRoles = ({ name, roles, node }: PlannedProcess) => [processName(name, node?.id), roles] as const;
 
-/** Ports for processes with a single role. The roles in shared processes use any free port, because clients find them through Nuwa. */
+/** Chooses ports for endpoints and for single-role processes. Roles in shared processes use any free port, as clients find them through Nuwa. */
 async function rolePorts(
   { layout, shape, ports }: StartContext,
   plannedProcesses: readonly PlannedProcess[],

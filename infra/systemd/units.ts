@@ -23,7 +23,7 @@ export interface UnitOptions {
 /** The unit of a process with these roles. A role runs once per host, so the unit is named after one of them. */
 export function roleUnit(roles: readonly RoleName[], unitOptions: UnitOptions): Unit {
   const main = roles.includes('tubo') ? 'tubo' : ROLE_NAMES.find((role) => roles.includes(role))!;
-  // Units stop in the opposite order. Tubo's services need the others until they have ended.
+  // Units stop in reverse order, so Tubo starts last: the services that it runs need the other roles until they have ended.
   const startsAfter =
     main === 'tubo'
       ? ROLE_NAMES.filter((role) => role !== main)
@@ -48,7 +48,7 @@ export function roleUnit(roles: readonly RoleName[], unitOptions: UnitOptions): 
   });
 }
 
-/** Runs in the child group `.control`, where systemd puts the commands of a unit with `Delegate`. */
+/** A shell script that disables the controllers of the unit's cgroup. With `Delegate`, systemd runs it in the child cgroup `.control`. */
 const DISABLE_CONTROLLERS = [
   'group=/sys/fs/cgroup$(sed -n s/^0:://p /proc/self/cgroup)',
   `file=\${group%/.control}/cgroup.subtree_control`,

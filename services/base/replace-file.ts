@@ -2,15 +2,12 @@ import { randomBytes } from 'node:crypto';
 import { link, open, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
-/**
- * Replaces a file atomically: readers see either the old or the new contents, also after a power failure. The new contents are written to a temporary file,
- * which is synced and renamed; then the directory is synced.
- */
+/** Replaces a file atomically, through a synced temporary file: readers see the old or the new contents, even after a power failure. */
 export async function replaceFile(path: string, content: string, { mode = 0o600 }: { mode?: number } = {}): Promise<void> {
   await writeViaTemporary(path, content, mode, (temporary) => rename(temporary, path));
 }
 
-/** Like `replaceFile`, but only creates a new file. If several processes call it at the same time, it returns true for only one of them. */
+/** Like `replaceFile`, but returns false if the file exists. Of several concurrent callers, only one gets true. */
 export async function createFile(path: string, content: string, { mode = 0o600 }: { mode?: number } = {}): Promise<boolean> {
   try {
     await writeViaTemporary(path, content, mode, (temporary) => link(temporary, path));

@@ -1,4 +1,4 @@
-/** Creates ECS images, the disks that guests are cloned from. An image is published by a Pangu clone, which is atomic and replaces no file. */
+/** Creates ECS images, the disks that guests are cloned from. An image is published as a Pangu clone, which is atomic and never overwrites. */
 import { open } from 'node:fs/promises';
 import { hasCode, ignoreCodes } from '../base/errors.ts';
 import { newId } from '../base/ids.ts';

@@ -36,13 +36,13 @@ export class ZhongkuiError extends FeitianError<ZhongkuiCode> {
 }
 
 /**
- * Protected resources have names of the form `<scheme>://<cluster>/<segment>/…`. Each service chooses its scheme (`guards` in its `role.ts`). Only the canonical
- * form is accepted (see core/resource.ts): an ambiguous name is rejected, never corrected.
- *
- * The operations on resources. `admin` is for managing the service itself, not somebody's data. No operation includes another.
+ * The operations on resources. No operation includes another. `admin` is for managing the service itself, not somebody's data.
  *
  *   read   view, list                          write  create, change, delete
  *   run    start and stop programs             admin  members, drains, snapshots, keys      peer  take part in the service as one of its servers
+ *
+ * Resource names have the form `<scheme>://<cluster>/<segment>/…`. Each service chooses its scheme (`guards` in its `role.ts`). Only the canonical
+ * form is accepted (see core/resource.ts): an ambiguous name is rejected, never corrected.
  */
 export const OPERATIONS = ['read', 'write', 'run', 'admin', 'peer'] as const;
 export type Operation = (typeof OPERATIONS)[number];
@@ -71,7 +71,7 @@ export interface CapabilityLimits {
 
 /** A link with limits. A token is a chain of signed links: one from the issuer, and one per delegation. */
 export interface LimitedLink {
-  /** Identifies the link. Its id is not used, because the signer chose it and could reuse the id of another link. */
+  /** Identifies the link. The link's id would not do, because the signer chooses it and could reuse the id of another link. */
   readonly digest: string;
   readonly capabilities: readonly Capability[];
 }
@@ -96,7 +96,7 @@ export interface Grant {
 
 /** Maximum clock skew between hosts. Tokens are accepted from this long before their start until this long after their end. */
 export const CLOCK_SKEW_MS_MAX = 60_000;
-/** A revocation takes effect everywhere within this time. A server that has had no update from Nuwa for this long rejects all callers, new and known. */
+/** A revocation takes effect everywhere within this time: a server without an update from Nuwa for this long rejects even known callers. */
 export const REVOCATION_FRESH_MS = 30_000;
 /** Maximum number of links in a token, including the issuer's. */
 export const CHAIN_LINKS_MAX = 8;
@@ -122,7 +122,7 @@ export interface ProcessIdentity extends Identity {
 
 /** The identity of a process and the keys that it trusts. Part of every role's configuration. */
 export interface SecurityConfig {
-  /** Key pair and token of this process: see keys/identity-file.ts. Only its owner may be able to read it. */
+  /** File with this process's key pair and token: see keys/identity-file.ts. It must be readable only by its owner. */
   identityFile: string;
   /** Public keys of the issuers and, if the cluster has a certificate authority, its certificates. */
   trustFile: string;

@@ -1,6 +1,6 @@
 /**
- * Adds nodes to a running cluster. Their roles are started, by the launcher of a local cluster or by a person. Once they are registered, they get data and
- * work like all others. Then Pangu balances the cluster. An abort needs no rollback, because started nodes stay in the cluster.
+ * Adds nodes to a running cluster. The launcher of a local cluster, or a person, starts their roles. Once the nodes are registered, they receive data
+ * and work, and Pangu rebalances the cluster. An abort needs no rollback, because started nodes stay in the cluster.
  */
 import { patched } from '@temporalio/workflow';
 import { longStepMs } from '../../services/base/long-state.ts';
@@ -75,7 +75,7 @@ class ExpandRun {
     this.#run.show(id, { state: 'joined' });
   }
 
-  /** Only for runs that began before the workflow patch PANGU_MOVES_PATCH, since which a child workflow moves the replicas. */
+  /** Only for runs that began before the workflow patch PANGU_MOVES_PATCH. In newer runs, a child workflow moves the replicas. */
   async #balance({ id }: Node): Promise<void> {
     this.#run.show(id, { state: 'balancing' });
     for (let step = 0, done = false; !done; step++) {

@@ -6,7 +6,7 @@ export const FORCE_OPTION = ['--force', 'overwrite the file of --out if it exist
 
 export const isStdout = (out: string): boolean => out === '-';
 
-/** Writes a key or token to `--out`. By default it overwrites no file, which could be a key's only copy. Errors: KeyExists, KeyUnsafe (not a file). */
+/** Writes a key or token to `--out`. Overwrites only with `force`, as a file may be a key's only copy. Errors: KeyExists, KeyUnsafe (not a file). */
 export async function writeKeyOutput(out: string, content: string, force = false): Promise<void> {
   if (isStdout(out)) return void process.stdout.write(content);
   await writePrivateFile(out, content, { fresh: !force }).catch((error: unknown) => {

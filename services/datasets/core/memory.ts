@@ -1,7 +1,4 @@
-/**
- * Allocates memory for bytes. All of it is of the class Buffer, even where a plain Uint8Array would do: V8 optimises a loop poorly if it sees both
- * classes, which made a word count half as fast.
- */
+/** Allocates byte arrays. All are Buffers, because V8 optimises a loop poorly if it also sees plain Uint8Arrays: a word count ran half as fast. */
 export const NO_BYTES: Uint8Array = Buffer.from(new ArrayBuffer(0));
 
 /** Zeroed memory with its own ArrayBuffer. */
@@ -13,8 +10,8 @@ const pool: Uint8Array[] = [];
 const POOLED_MAX = 4;
 
 /**
- * Takes a large buffer from a pool, with stale contents. Return it with `giveBack` when nothing refers to it any more. Allocating one per attempt
- * triggers a garbage collection each time, which takes half of the time of a small attempt.
+ * Takes a large buffer, with stale contents, from a pool. Return it with `giveBack` when nothing refers to it any more. A new buffer for each attempt
+ * would trigger a garbage collection, which takes half the time of a small attempt.
  */
 export function borrow(bytes: number): Uint8Array {
   const i = pool.findIndex((buffer) => buffer.length === bytes);
@@ -31,6 +28,7 @@ export function grown(bytes: Uint8Array, needed: number, bytesMax: number): Uint
   return copied(allocate(Math.max(needed, Math.min(bytes.length * 2, bytesMax))), bytes);
 }
 
+/** Copies `from` to the start of `to`, and returns `to`. */
 export function copied<A extends Uint8Array | Uint16Array | Uint32Array | Float64Array>(to: A, from: A): A {
   to.set(from as never);
   return to;

@@ -1,4 +1,4 @@
-/** Hive-style partitioning: directories give column values for all rows in them, as in `logs/year=2026/month=1/a.csv`. */
+/** Hive-style partitioning: directory names give column values for all rows below them, as in `logs/year=2026/month=1/a.csv`. */
 
 import { tryOr } from '../../base/errors.ts';
 import type { TableColumn } from '../contract.ts';
@@ -8,7 +8,7 @@ import { kindsOf } from './value-kinds.ts';
 /** The directory value for null in Hive, Spark and DuckDB. */
 const NULL = '__HIVE_DEFAULT_PARTITION__';
 
-/** The columns that all paths have. A column is typed only if every value round-trips, so `01` stays text. */
+/** The columns that all paths have. A column gets a type other than text only if every value converts back unchanged, so `01` stays text. */
 export function pathColumns(paths: readonly string[]): TableColumn[] {
   const found = paths.map(valuesIn);
   const [first = new Map<string, string | null>()] = found;
@@ -34,5 +34,5 @@ function valuesIn(path: string): Map<string, string | null> {
   return new Map(pairs);
 }
 
-/** Text that can't be percent-decoded has a literal percent sign, and is kept as it is. */
+/** Percent-decodes the text. If that fails, its percent signs are literal, and it is kept as it is. */
 const decoded = (text: string): string => tryOr(() => decodeURIComponent(text), text);

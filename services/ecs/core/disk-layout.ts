@@ -18,7 +18,7 @@ export interface DiskLayout {
 type DiskReader<Result> = Generator<Range, Result, Uint8Array>;
 
 export const SECTOR_BYTES = 512;
-/** The first sector has boot code up to here, then the id of the disk, the partition table and a signature. */
+/** Length of the boot code in the first sector. The disk's id, the partition table and a signature follow it. */
 export const BOOT_CODE_BYTES = 440;
 export const MBR = { tableAt: 446, signatureAt: 510, signature: 0xaa55 };
 const [EXTENDED_TYPES, GPT_TYPE] = [[0x05, 0x0f, 0x85], 0xee];
@@ -38,7 +38,7 @@ export const HEAD_BYTES = SUPERBLOCK.offset + SUPERBLOCK.bytes;
 export const beginsLikeDisk = (head: Uint8Array): boolean =>
   head.length >= HEAD_BYTES && (mbrEntries(viewOf(head)).length > 0 || ext4Bytes(viewOf(head.subarray(SUPERBLOCK.offset))) !== undefined);
 
-/** `size`: of the disk, in bytes. Errors: BadImage. */
+/** Finds the layout of a disk of `size` bytes. Errors: BadImage. */
 export function* inspectDisk(size: number): DiskReader<DiskLayout> {
   if (size < HEAD_BYTES) throw new EcsError('BadImage', `it is no disk: it has only ${size} bytes`);
   const first = yield* read({ offset: 0, bytes: SECTOR_BYTES }, size);
@@ -66,8 +66,8 @@ export function* inspectDisk(size: number): DiskReader<DiskLayout> {
 }
 
 /**
- * Finds the first ext4 file system that has /etc, or that a container has grown. One with other files is /boot, /home or the like. One that is empty
- * or unreadable is chosen only if no other volume could hold the root.
+ * Finds the first ext4 file system that has /etc, or that a container has grown. A file system with only other files is /boot, /home or the like. An
+ * empty or unreadable one is chosen only if no other volume could hold the root.
  */
 function* findRoot(partitions: Range[], size: number): DiskReader<{ root: Range; hasGrown: boolean } | undefined> {
   let guess: Range | undefined;

@@ -27,11 +27,7 @@ export interface RunExtent {
   records: number;
 }
 
-/**
- * Yields the file's bytes block by block. A block is reused when the next one is requested. With a `sampler`, the only partition is written as a sampled
- * file (sampled-file.ts).
- * @returns the runs, with their record counts.
- */
+/** Yields the file's bytes in blocks, each valid until the next is requested, and returns the runs. For `sampler`, see sampled-file.ts. */
 export function* encodeShuffle(
   partitions: number,
   partition: (number: number) => Cursor,
@@ -93,10 +89,7 @@ export function entryPosition(fileBytes: number, partitions: number, partition: 
   return fileBytes - FOOTER_BYTES - (partitions - partition) * ENTRY_BYTES;
 }
 
-/**
- * Reads a partition's index entry from `tail`, the last bytes of a file (any number of them).
- * @returns `'short'` if the entry lies before the tail; `partitions` then gives its position.
- */
+/** Reads a partition's index entry from `tail`, the file's last bytes. Returns `'short'` if the entry is before them: see `entryPosition`. */
 export function decodeTail(
   tail: Uint8Array,
   fileBytes: number,

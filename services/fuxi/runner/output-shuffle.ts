@@ -25,7 +25,7 @@ export interface ShuffleOutputOptions {
   partitions: number;
   /** Memory for records that wait to be sorted. */
   memoryBytes: number;
-  /** Use pooled buffers. Not for modules, whose `combine` may keep references to the values that it gets. */
+  /** Use pooled buffers. Not for a user's module, whose `combine` may keep references to the values that it gets. */
   reuseMemory?: boolean;
   /** Directory for spills. */
   scratch: string;
@@ -152,7 +152,7 @@ export class ShuffleOutput implements AttemptOutput {
 
 const digits = allocate(DECIMAL_BYTES_MAX);
 
-/** `combine: 'sum'` for keys that occur in several spills. */
+/** Implements `combine: 'sum'` for keys that occur in several spills. */
 function sumOf(group: KeyGroups): Uint8Array {
   const sum = group.sum();
   if (!Number.isSafeInteger(sum)) refuseSum(sum);

@@ -1,4 +1,4 @@
-/** Writes each side input (extra files that every instance reads in full) to a file of its name in the program's working directory. */
+/** Writes each side input (extra files that every instance reads in full) to the program's working directory, as one file named after it. */
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasCode } from '../../base/errors.ts';

@@ -1,4 +1,4 @@
-/** Reads an attempt's log as one text. Of a long log only the beginning and the end are stored, in several files; a line marks the gap. */
+/** Reads an attempt's log as one text. For a long log, only the beginning and the end are stored, in several files; a line marks the gap. */
 import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { endPartsDirectory, LOG_BEGINNING_BYTES } from '../runner/attempt-log.ts';

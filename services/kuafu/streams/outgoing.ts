@@ -9,7 +9,7 @@ import type { OutgoingFrame } from '../transport.ts';
 import { byteLength } from '../transports/outbox.ts';
 import type { SendThrottle, Waiter } from './send-throttle.ts';
 
-/** Maximum size of messages that are queued by sends without `await`: two of the largest. Callers that await each send queue nothing. */
+/** Maximum total size of the messages that sends without `await` may queue. Callers that await each send queue nothing. */
 export const QUEUED_BYTES_MAX = 2 * MESSAGE_BYTES_MAX;
 const NOTHING = Buffer.alloc(0);
 const DONE = Promise.resolve();
@@ -17,7 +17,7 @@ const DONE = Promise.resolve();
 /** The connection on which an open stream sends its frames. */
 export interface FrameSink {
   send(frame: OutgoingFrame): void;
-  /** Backpressure of the connection: a message needs capacity here in addition to credit. */
+  /** The connection's backpressure. A message needs both capacity here and credit (the reader's flow-control grant) on its stream. */
   readonly throttle: SendThrottle;
 }
 
@@ -27,7 +27,7 @@ interface Message {
   costBytes: number;
 }
 
-/** A pending `send`. It holds its message until that is sent, then waits for credit (the reader's flow-control grant) and capacity for the next. */
+/** A pending `send`. It holds its message until that is transmitted, and resolves once there is credit and capacity for the next message. */
 interface PendingSend {
   message: Message | undefined;
   sinceMs: number;
@@ -40,8 +40,8 @@ interface PendingSend {
  *
  *   unopened --open--> open --end--> ending --last message is sent--> ended
  *
- * A failure in any state is final. A call whose opening was refused may be opened again, so sent messages are kept for replay until the peer shows
- * that it has accepted the call (`markAccepted`). That is at most the first window.
+ * A failure in any state is final. A call that the peer refused may be opened again, so sent messages are kept for replay until the peer has accepted
+ * the call (`markAccepted`). They fill at most the first flow-control window.
  */
 export class OutgoingMessages implements Waiter {
   readonly #what: string;
@@ -67,7 +67,7 @@ export class OutgoingMessages implements Waiter {
     if (options.mayReopen) this.#replayBuffer = [];
   }
 
-  /** Number of sent messages, as in the end frame of the stream. */
+  /** Number of sent messages, wrapped around to fit the frames' `number` field. */
   get number(): number {
     return this.#count % NUMBERS;
   }
@@ -89,7 +89,7 @@ export class OutgoingMessages implements Waiter {
     this.#flush();
   }
 
-  /** The call is closed, but may be opened again. */
+  /** Detaches the stream from its connection when the call is closed but may be opened again. */
   detach(): void {
     this.#wire?.throttle.leave(this);
     this.#wire = undefined;
@@ -104,7 +104,7 @@ export class OutgoingMessages implements Waiter {
     return this.#replayBuffer !== undefined;
   }
 
-  /** Resolves when there is credit and capacity for the next message. */
+  /** Sends or queues a message. Resolves when there is credit and capacity for the next one. */
   send(body: unknown, attachment?: Attachment): Promise<void> {
     if (this.#failure !== undefined) return handledRejection(this.#failure);
     if (this.#ending !== 'no') return Promise.reject(new KuafuError('InvalidRequest', `${this.#what}: a message after the end`));
@@ -139,7 +139,6 @@ export class OutgoingMessages implements Waiter {
     return problem;
   }
 
-  /** Called when the connection has capacity again. */
   onCapacity(): void {
     this.#flush();
   }

@@ -8,7 +8,7 @@ import type { GroupConfig, ServerId } from '../core/raft/types.ts';
 import { nuwaPeerService } from '../peer-contract.ts';
 import { Link } from './link.ts';
 
-/** A client for another server, and the fields that each call to it must have. */
+/** An RPC client for another Nuwa server. `between` has the fields that each call to that server must include. */
 export interface Peer {
   service: ServiceClient<typeof nuwaPeerService>;
   between: { cluster: string; from: ServerId; to: ServerId };
@@ -24,12 +24,12 @@ interface LinksOptions {
   onLost: (peer: ServerId) => void;
 }
 
-/** Far more than a group has members. Limits the memory that invented names can use. */
+/** Far more than a group has members. Limits the memory that a peer can use up by announcing made-up server ids. */
 const LINKS_MAX = 32;
 
 /**
- * A Nuwa server's connections (links) to its Raft peers. A peer's address is the one that it last sent, because it may have moved and the
- * configuration may be outdated, or this server may not have a configuration yet. Without such a message, the address comes from the configuration.
+ * A Nuwa server's connections (links) to its Raft peers. The address that a peer last announced takes precedence over the one in the Raft
+ * configuration, because the peer may have moved, or this server may have no configuration yet.
  */
 export class Links {
   readonly #options: LinksOptions;
@@ -72,7 +72,7 @@ export class Links {
       link.close();
       this.#links.delete(id);
     }
-    // Keep a removed server until the next change, so that it can still be told about its removal.
+    // A removed server keeps its link until the next change, so that it can still be told about its removal.
     for (const id of before.keys()) if (!this.#configured.has(id)) this.#announced.delete(id);
   }
 

@@ -7,13 +7,10 @@ import type { OpenQuery } from './open-query.ts';
 import { takeTurn } from './turns.ts';
 import { typesOfValues } from './types-of-values.ts';
 
-/** The temporary table that holds a query's result. Users don't give their tables such a name. */
+/** The temporary table that holds a query's result. Its name is unlikely to clash with a user's table. */
 export const RESULT_TABLE = quotedName('result of the query');
 
-/**
- * Runs a query to completion and materialises its result, spilling to disk if needed. DuckDB's streams end without an error when a query fails
- * midway, so a partial result would look complete.
- */
+/** Runs a query to completion into RESULT_TABLE. Streaming it would be unsafe: if a query fails midway, DuckDB's stream ends without an error. */
 export async function runQuery(query: OpenQuery, values: readonly DuckDBValue[], signal: AbortSignal): Promise<void> {
   await interruptibly(query, signal, async () => {
     await query.fill();

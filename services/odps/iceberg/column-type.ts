@@ -1,3 +1,4 @@
+/** Converts the types of ODPS columns to the JSON types of Apache Iceberg's table metadata. */
 import { fieldNumbers } from '../core/field-numbers.ts';
 import { sqlTokens } from '../core/sql-tokens.ts';
 import type { TableColumn } from '../core/table-columns.ts';
@@ -60,7 +61,7 @@ export function columnType({ id, name, type: whole }: Pick<TableColumn, 'id' | '
     );
   };
 
-  /** Calls `read` for each comma-separated item, with a function that parses the item's type. */
+  /** Calls `read` for each comma-separated item, and passes it a function that parses the item's type. */
   function parseItems<Part>(list: string, read: (reader: TokenReader, type: () => IcebergType) => Part): Part[] {
     const reader = new TokenReader(sqlTokens(list), refuse);
     const parts: Part[] = [];

@@ -11,7 +11,7 @@ export const where =
     if (!isKnown(value)) throw new CannotSplit(`its plan has an unknown value in ${field}`);
   };
 
-/** Accepts anything. Use for fields that don't affect the rows, such as names and executor hints. */
+/** Accepts anything. Use it for fields that don't affect the rows, such as names and executor hints. */
 export const ignored: Check = () => {};
 /** Accepts any number, string or boolean. The code that reads the field must handle or refuse every value. */
 export const scalar: Check = where((value) => value !== undefined && typeof value !== 'object');
@@ -42,7 +42,7 @@ export const object =
     for (const [name, check] of Object.entries(fields)) check(given[name], `${field}.${name}`);
   };
 
-/** A tagged union: the field `tag` selects the other fields. @param noun names the object in the error message */
+/** A tagged union: the value of the field `tag` selects the other fields from `kinds`. `noun` names the object in the error message. */
 export function union(noun: string, tag: string, kinds: Readonly<Record<string, Fields>>, common: Fields = {}): Check {
   const checks = new Map(Object.entries(kinds).map(([kind, fields]) => [kind, object({ [tag]: ignored, ...common, ...fields })]));
   return (value) => {

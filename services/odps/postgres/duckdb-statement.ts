@@ -13,10 +13,7 @@ const COMMANDS: Partial<Record<StatementType, string>> = {
   [StatementType.CREATE]: 'CREATE TABLE',
 };
 
-/**
- * Prepares a query on the emulated `pg_catalog` directly in its DuckDB. Set `errors_as_json` on the connection, or errors have no position. A
- * parameter whose type can't be inferred is ANY.
- */
+/** Prepares a query on the DuckDB that emulates `pg_catalog`. Errors have a position only if the connection has `errors_as_json` set. */
 export async function prepareInDuckDb(connection: DuckDBConnection, sql: string): Promise<PreparedSql> {
   const statement = await connection.prepare(sql).catch((error) => Promise.reject(toSqlError(error, sql)));
   const parameters = Array.from({ length: statement.parameterCount }, (_, i) => tryOr(() => statement.parameterType(i + 1), ANY));
@@ -68,7 +65,7 @@ function columnsOf(statement: DuckDBPreparedStatement): PreparedSql['columns'] {
   return isCount && statement.statementType !== StatementType.SELECT ? [] : columns;
 }
 
-/** DuckDB's position is a 0-based byte offset. */
+/** Converts a DuckDB error. Its position is a 0-based byte offset, while Postgres counts characters from 1. */
 function toSqlError(error: unknown, sql: string): unknown {
   const { message } = error as Error;
   const json = message.indexOf('{"exception_type"');

@@ -31,5 +31,5 @@ export function answerPreflight({ headers, key }: Incoming, bucket: Bucket | und
   );
 }
 
-/** Node reads headers as Latin-1. */
+/** Decodes a header as UTF-8, because Node reads headers as Latin-1. */
 const utf8 = (text: string | undefined): string | undefined => text && Buffer.from(text, 'latin1').toString('utf8');

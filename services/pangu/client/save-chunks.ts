@@ -22,7 +22,7 @@ import { connectMasters } from './masters.ts';
 export interface SaveChunksOptions {
   kuafu: KuafuClient;
   cluster: string;
-  /** The result of `CHUNKS_TO_SAVE`. */
+  /** The rows of the SQL query `CHUNKS_TO_SAVE`. */
   chunks: AsyncIterable<ChunkToSave> | Iterable<ChunkToSave>;
   store: ObjectStore;
   signal?: AbortSignal;
@@ -43,18 +43,18 @@ export type SavedOutcome =
   | { outcome: 'failed'; chunk: string; reason: string };
 
 const PARALLEL_DEFAULT = 8;
-/** How often a chunk is read again if it changes during the read. */
+/** Maximum number of reads of a chunk that keeps changing. The last read is accepted even if the chunk changed. */
 const CHANGES_MAX = 3;
 
 /**
- * Copies chunks to a backup, several in parallel, and yields the result of each as soon as it is complete. An interrupted run can be repeated: it
- * skips what is in the store. Deletions must be suspended (`holdDeletions`) from before Pangu's tables are read until this has finished. A chunk that
- * cannot be read does not stop the others. Errors of the store or of masters do.
+ * Copies chunks to a backup in parallel, and yields each result as soon as it is complete. A repeated run skips what the store already has. Deletions
+ * must be suspended (`holdDeletions`) from before Pangu's tables are read until this has finished. The run continues after an unreadable chunk, but
+ * not after an error of the store or of the masters.
  */
 export async function* saveChunks(options: SaveChunksOptions): AsyncGenerator<SavedOutcome> {
   const stopController = new AbortController();
   const signal = options.signal ? AbortSignal.any([options.signal, stopController.signal]) : stopController.signal;
-  // Each running call listens to this signal.
+  // Every running call listens to this signal, so lift Node's listener limit.
   setMaxListeners(0, signal);
   const saver = new ChunkSaver(options, signal);
   yield* asCompleted(options.chunks, { width: options.parallel ?? PARALLEL_DEFAULT, ending: stopController }, (chunk) => saver.save(chunk));

@@ -31,7 +31,7 @@ export class WorkState extends LongWorkState<WorkPhase> {
     this.#left.set('all', { replicas: plan.replicas, bytes: plan.bytes, waiting: '' });
     for (const { id, replicas, bytes, target } of plan.nodes) {
       if (this.kind === 'drain') this.#nodes.set(id, { ...NOTHING, replicasLeft: replicas, bytesLeft: bytes });
-      // Cap at the planned bytes: a repair may fill the rest of the node's target.
+      // Cap at the plan's total bytes, because a repair may supply the rest of the bytes that the node should hold (`target`).
       else if (target > bytes) this.#nodes.set(id, { ...NOTHING, bytesLeft: Math.min(target - bytes, plan.bytes) });
     }
   }

@@ -31,5 +31,5 @@ export async function followRoutes(
 }
 
 function parsed<T>(schema: z.ZodType<T>, value: Uint8Array | undefined): T | undefined {
-  return tryOr(() => value && schema.parse(JSON.parse(Buffer.from(value).toString())), undefined); // undefined unless it is a routing setting
+  return tryOr(() => value && schema.parse(JSON.parse(Buffer.from(value).toString())), undefined);
 }

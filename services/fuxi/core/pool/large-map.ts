@@ -1,9 +1,6 @@
 const SHARDS = 256;
 
-/**
- * A sharded map for hundreds of thousands of entries. A `Map` pauses to rehash as it grows, which takes 20 ms for 100,000 entries. This class
- * consists of many small maps, so that each rehash is short.
- */
+/** A map for very many entries, sharded into small maps so that each rehash is short. One `Map` of 100,000 entries takes 20 ms to rehash. */
 export class LargeMap<V> {
   readonly #parts = Array.from({ length: SHARDS }, () => new Map<string, V>());
 
@@ -35,7 +32,7 @@ export class LargeMap<V> {
     for (const part of this.#parts) yield* part.values();
   }
 
-  /** Keys that end with a number spread evenly over the parts. */
+  /** Hashes the last four characters, so keys that end with a number spread evenly over the shards. */
   #partOf(key: string): Map<string, V> {
     let part = 0;
     for (let i = Math.max(0, key.length - 4); i < key.length; i++) part = part * 10 + key.charCodeAt(i);

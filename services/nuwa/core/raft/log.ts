@@ -2,8 +2,8 @@ import { assertInvariant } from '../../../base/assert.ts';
 import type { Entry, GroupConfig, SnapshotMetadata } from './types.ts';
 
 /**
- * Raft's log in memory (Ongaro's dissertation, sections 3.5 and 5.1). Its beginning is replaced by a snapshot, whose last entry is `mark`. Some
- * entries before that are kept for followers that lag behind, so memory has all entries after `base`.
+ * Raft's log in memory (Ongaro's dissertation, sections 3.5 and 5.1). A snapshot replaces its beginning, and `mark` is the snapshot's last entry.
+ * Some entries before `mark` are kept for followers that lag behind, so memory has all entries after `base`.
  *
  *     … discarded …  base │ kept for followers … mark │ … lastIndex
  *
@@ -95,7 +95,7 @@ export class RaftLog {
     while (this.configIndex >= index) this.#configs.pop();
   }
 
-  /** A snapshot covers all entries up to `index`. Of these, the newest with up to `keptBytesMax` of data are kept. */
+  /** Call after a snapshot has covered the entries up to `index`. Discards them, except for the newest `keptBytesMax` of data. */
   compact(index: number, keptBytesMax: number): void {
     if (index <= this.#mark.index) return;
     const term = this.termAt(index);
@@ -121,7 +121,7 @@ export class RaftLog {
     this.#configs = [{ index: mark.index, config: mark.config }];
   }
 
-  /** The first entry of the term of the entry at `index`, as far as it is in memory. Terms are ascending, so this is a binary search. */
+  /** The first index in memory with the same term as the entry at `index`. Terms are ascending, so this is a binary search. */
   firstIndexOfTermAt(index: number): number {
     const term = this.termAt(index)!;
     return this.#firstAbove(term - 1);

@@ -1,6 +1,6 @@
 import { PATH_BYTES_MAX } from './path.ts';
 
-/** The value of nodes without a value. One shared object, since most directories have it. */
+/** The empty value. One shared object, since most directories have it. */
 export const NO_BYTES = new Uint8Array(0);
 
 /**
@@ -17,7 +17,7 @@ export type PackedValue = PackedBytes | null;
 /** Above this size, the overhead of an array is small, and a string would have to be converted at each read. */
 const TEXT_BYTES_MAX = 4_096;
 
-/** Buffer's own method, which accepts any byte array. Its type definitions do not include it. */
+/** Buffer's undocumented method for decoding Latin-1, which accepts any byte array. Node's type definitions do not include it. */
 const latin1Slice = (Buffer.prototype as unknown as { latin1Slice(this: Uint8Array, start: number, end: number): string }).latin1Slice;
 
 export function packBytes(bytes: Uint8Array): PackedBytes {
@@ -37,9 +37,8 @@ export function unpackBytes(packed: PackedValue): Uint8Array {
 }
 
 /**
- * Returns a copy of the string with its own memory. In V8, a substring of 13 or more characters is a slice that keeps the whole string in memory: a
- * name that was cut out of a path would keep the path, and a path from a decoded batch would keep the batch. So everything that the tree keeps is
- * copied first.
+ * Returns a copy of the string with its own memory. In V8, a substring of VIEW_LENGTH_MIN or more characters keeps its whole parent in memory: a name
+ * would keep its path, and a path its decoded batch. So the tree copies every string that it keeps.
  */
 export function copyString(text: string): string {
   if (text.length < VIEW_LENGTH_MIN) return text;

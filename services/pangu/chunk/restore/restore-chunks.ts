@@ -32,7 +32,7 @@ export interface ChunkToRestore {
   origin?: ChunkOrigin;
 }
 
-/** `there`: the chunk already existed. `failed`: the backup's data is damaged; see `reason`. */
+/** `there`: the chunk already existed on the disks. `failed`: the backup's data is damaged; see `reason`. */
 export interface PutOutcome {
   outcome: 'written' | 'there' | 'failed';
   chunk: string;
@@ -42,8 +42,8 @@ export interface PutOutcome {
 const PARALLEL_DEFAULT = 8;
 
 /**
- * Writes chunks of a backup to the disks of stopped chunk servers, as the servers would: verified, sealed and synced. Existing chunks are
- * verified and kept, so an interrupted run can be repeated. A damaged object does not stop the others; a full or failed disk does.
+ * Writes chunks of a backup to the disks of stopped chunk servers, as the servers would: verified, sealed and synced. Existing chunks are verified
+ * and kept, so an interrupted run can be repeated. The run continues after a damaged backup object, but not after a disk error.
  */
 export async function* restoreChunks(options: PutChunksOptions): AsyncGenerator<PutOutcome> {
   const { cluster, store, chunks, parallel: width = PARALLEL_DEFAULT, log = silentLogger } = options;
@@ -113,7 +113,7 @@ async function putSealed(
     }
     await Promise.all(files.map((file) => file.seal(length, true)));
   };
-  /** Opens all files at the same time, so that the content is read only once. */
+  /** Recursively opens the chunk's file on every node, then writes to all of them, so that the content is read only once. */
   const openNext = ([node, ...left]: readonly NodeStores[], files: readonly ChunkFile[]): Promise<void> =>
     node ? node.chunks.useForCopy(chunk, capacityBytes, (file) => openNext(left, [...files, file])) : writeAll(files);
   try {

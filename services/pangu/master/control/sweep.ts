@@ -1,12 +1,13 @@
 /**
- * The sweep compares the chunk files on the disks with the tables, server by server.
+ * The sweep compares the chunk files on the disks with the tables, server by server. A replica that is sealed, or belongs to a log with records, is
+ * lost if it has no file; its server is asked once more before its row is dropped.
+ *
  * Rows are written before chunk files are created, and deleted after them (tables.ts, invariant 7). So a file without a row in `replicas`, `copies`
- * or `garbage` is unknown: either a delayed request created it, or the tables do not belong to the disk. Such files are not deleted:
+ * or `garbage` is unknown: a delayed request created it, or the tables do not belong to the disk. Such files are not deleted:
  * - If the disk does not belong to this database, its files are not checked at all (mark-storage.ts).
  * - If many files are unknown, all are left alone and an alert fires; `feitian fs adopt` restores them.
  * - If the file's chunk is in the tables, the file becomes a spare: it is kept until another replica is verified (background/spares.ts).
- * - Otherwise, after the grace time, the file is moved to the quarantine of its disk for some days.
- * A replica that is sealed, or belongs to a log with records, is lost if it has no file. Its server is asked once more before it is dropped.
+ * - Otherwise, after a grace period, the file is moved to the quarantine of its disk for some days.
  */
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
@@ -24,14 +25,14 @@ import { repairMetrics } from './repair-metrics.ts';
 
 const PAGE = 2_000;
 const LIST_TIMEOUT_MS = 60_000;
-/** Enough to rename this many files on a busy disk. */
+/** Long enough to rename one call's batch of files on a busy disk. */
 const QUARANTINE_TIMEOUT_MS = 60_000;
 const CHUNK_ID = /^[0-9a-z-]{1,64}$/;
 
 /** When a file was first seen as unknown, by `<node>/<chunk>`, in monotonic ms. */
 export type UnknownFileTimes = Map<string, number>;
 
-/** `mismatches`: parts of the storage that do not belong to this database, which are skipped. */
+/** Sweeps all servers except `mismatches`, whose storage does not belong to this database. `control.ending` is the signal to stop. */
 export async function sweepDisks(
   control: ControlContext,
   suspects: UnknownFileTimes,
@@ -79,7 +80,7 @@ async function compare(
       if (named.has(chunk)) continue;
       const suspect = `${node}/${chunk}`;
       seen.add(suspect);
-      // A file that is just being deleted had its row when it was listed, so only count it the second time.
+      // A file that is being deleted can lose its row just after it was listed, so count a file only the second time.
       if (suspects.has(suspect)) unknown.push(chunk);
       else suspects.set(suspect, performance.now());
     }
@@ -111,7 +112,7 @@ async function handleUnknown(
     if (!server) break;
     const chunks = await inTransaction(control.db, (tx) => noteUnknown(tx, control.holder, node, old.slice(at, at + DELETE_MAX)));
     if (chunks.length > 0) faultPoint('sweep.noted');
-    // Also call it without chunks, because it deletes those whose time in quarantine is over.
+    // Call this even without chunks, because it also deletes the files whose quarantine is over.
     await control.chunkServerAt(server.address).quarantine({ node, chunks, keepMs }, { timeoutMs: QUARANTINE_TIMEOUT_MS });
   }
   return old.length;
@@ -142,8 +143,8 @@ async function readRows(
 }
 
 /**
- * Turns chunk files whose chunk is in the tables into spares. @returns the others: their chunk has no row, or its file was removed or is a
- * random-access file, for which it is unknown which replica is newer
+ * Makes spares of the unknown files whose chunk is in the tables. @returns the files to quarantine: their chunk has no row, or belongs to a removed
+ * file, or to a random-access file (where it is unknown which replica is newer)
  */
 async function noteUnknown(
   tx: Parameters<typeof noteInLedger>[0],
