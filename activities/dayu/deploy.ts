@@ -2,8 +2,8 @@ import type { DayuAgent, Deployment, DeployOptions, Instance } from '../../servi
 import { runAgentRequest } from './run-agent-request.ts';
 
 /**
- * Has this node's agent run a deployment (a release with its configuration). Does nothing if it is already running and healthy. Task queue
- * `tubo:<node>`. Failures: BadPackage, StorageFailed, StartFailed, Unhealthy, Superseded.
+ * Has this node's agent run a deployment (a release with its configuration), unless it is already running and healthy. Task queue `tubo:<node>`.
+ * Failures: BadPackage, StorageFailed, StartFailed, Unhealthy, Superseded.
  */
 export function createDeploy(agent: DayuAgent) {
   return async function deploy({ deployment, ...options }: DeployOptions & { deployment: Deployment }): Promise<Instance[]> {

@@ -30,7 +30,7 @@ export function createRecordActivities(services: EcsServices) {
   const withoutNulls = (change: RecordChange<Guest>): Partial<Guest> =>
     Object.fromEntries(Object.entries(change).map(([field, value]) => [field, value ?? undefined]));
   return {
-    /** @returns the records of the named guests that exist. Failures: MachineBusy. */
+    /** Locks the guests for a workflow. @returns the records of those that exist. Failures: MachineBusy. */
     async lockMachines({ names, holder }: { names: string[]; holder: Holder }): Promise<Guest[]> {
       for (const name of names) {
         const other = await takeRunLock(services, lockPath(name), holder);

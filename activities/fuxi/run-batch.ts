@@ -49,7 +49,7 @@ function whyAborted(cancelled: CancelledFailure): FuxiError {
   return new FuxiError('Killed', 'it was cancelled');
 }
 
-/** Messages include the end of standard error. If many attempts failed, only the first messages are kept in full. */
+/** Cuts failure messages, which include the end of stderr, to their first line once their total exceeds `MESSAGES_BYTES_MAX`. */
 function shorten(results: AttemptResult[]): AttemptResult[] {
   let bytes = 0;
   return results.map((result) => {

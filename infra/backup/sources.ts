@@ -59,7 +59,7 @@ async function storageId(url: string): Promise<string> {
   }
 }
 
-/** Saves Postgres first, because the snapshot that was taken while Temporal was suspended is only kept for a short time. */
+/** Saves Postgres first: it is dumped from a snapshot taken during the copy of Temporal, and that snapshot is only kept briefly. */
 async function saveDatabases(
   layout: ClusterLayout | undefined,
   url: string,

@@ -71,7 +71,7 @@ export class SupervisedProcess {
       await (await this.#next).waiting;
     }
     this.spec = spec;
-    // A second signal would make the process exit at once.
+    // Don't signal a run that is already stopping: a second signal would make it exit at once.
     if (run !== this.#leaving) run?.signal(before.restartSignal ?? before.stopSignal);
     this.#leaving = run;
     const late = setTimeout(() => run?.signal('SIGKILL'), graceMs);
@@ -98,7 +98,7 @@ export class SupervisedProcess {
     await this.until(() => (this.state === 'ready' && this.run !== run) || this.state === 'stopped');
   }
 
-  /** Simulates the loss of its host: kills the whole process group, which stays down. */
+  /** Simulates the loss of its host: kills the whole process group, which stays down until `release`. */
   async hold(): Promise<void> {
     if (!this.#wants('up')) return;
     this.#want('held');

@@ -6,8 +6,8 @@ import { openDatabase } from '../../services/base/database.ts';
 type Rights = AccessKey['capabilities'];
 
 /**
- * Gives an access key more rights and keeps its id and secret, which clients already use. No service offers this, so it is done in the database. A
- * key that does not have exactly the rights `before` was narrowed on purpose, and is left unchanged.
+ * Changes an access key's rights from `before` to `after`, keeping the id and secret that clients already use. No service offers this, so it is done
+ * in the database. A key whose rights differ from `before` was narrowed on purpose, and is left unchanged.
  */
 export async function widenAccessKey(databaseUrl: string, accessKeyId: string, before: Rights, after: Rights): Promise<void> {
   const { db, close } = openDatabase(databaseUrl, { connectionsMax: 1 });

@@ -4,10 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { acquireLock } from '../../services/base/file-lock.ts';
 import { ClusterError } from '../errors.ts';
 
-/**
- * The lock file for changing a directory of keys and tokens. A change reads the existing files and then writes whole files, so two changes at the
- * same time could overwrite each other. Readers need no lock, because files are replaced atomically.
- */
+/** The lock file that serializes changes to a directory of keys and tokens. Readers need no lock: files are replaced atomically. */
 const LOCK = 'changes.lock';
 /** A change writes a few files. The longest, making the keys of a large deployment, takes seconds. */
 const WAIT_MS_MAX = 60_000;

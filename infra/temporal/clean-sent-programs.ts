@@ -1,7 +1,7 @@
 /**
- * A loop of each worker that removes old program archives. `feitian job submit` uploads them to Pangu, and many jobs may use the same one. It is
- * removed when no job was submitted with it for 60 days and every job that still runs began after that. Temporal's retention is shorter, so a job
- * that can be reset still finds its programs. Archives that a schedule refers to are kept.
+ * A loop of each worker that removes old program archives, which `feitian job submit` uploads to Pangu and many jobs may share. An archive is removed
+ * when no job was submitted with it for 60 days, no running job is older than that, and no schedule refers to it. Temporal keeps histories for less
+ * than 60 days, so a job that can still be reset finds its programs.
  */
 import { basename } from 'node:path/posix';
 import type { Client } from '@temporalio/client';

@@ -1,4 +1,4 @@
-/** Converts the times of a schedule that another Temporal client created to a job's `schedule` and `timezone` fields, where cron can express them. */
+/** Converts a Temporal schedule that another client created to a job's `schedule` and `timezone` fields, if cron can express it. */
 import type { Client } from '@temporalio/client';
 import { tsToMs } from '@temporalio/common';
 import type { temporal } from '@temporalio/proto';

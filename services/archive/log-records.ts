@@ -15,14 +15,14 @@ export type LogRecord =
 
 const PAGE = { continues: 0x1, isLong: 0x2, headerBytes: 24, longHeaderBytes: 40 };
 const RECORD_HEADER_BYTES = 24;
-/** Enough for the headers and the first fields of the records above. */
+/** Bytes kept of each record: enough for the headers and the first fields of the kinds in `LogRecord`. */
 const HEAD_BYTES = 64;
 const RESOURCE_MANAGER = { log: 0, transaction: 1 };
 const LOG = { switch: 0x40, backupEnd: 0x50 };
 const PREPARE = 0x10;
 /** Commit, prepare, abort, commit prepared, abort prepared. */
 const TRANSACTION_ENDS = [0x00, PREPARE, 0x20, 0x30, 0x40];
-/** Sizes of the headers that can precede the data of a record without blocks, by their first byte. The main data header comes last. */
+/** Sizes of the headers that can precede the data of a record without block references, by their first byte. The data's own comes last. */
 const HEADER_BYTES: Readonly<Record<number, number>> = { 252: 5, 253: 3, 254: 5, 255: 2 };
 const DATA_HEADER_MIN = 254;
 const POSTGRES_EPOCH_US = 946_684_800_000_000n;

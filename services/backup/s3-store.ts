@@ -1,6 +1,6 @@
 /**
  * A backup store in S3-compatible object storage. An object becomes visible only when it is complete, and is listed at once. Settings that the
- * address omits come from the standard AWS sources: the environment, `~/.aws`, or the host's IAM role.
+ * store's URL omits come from the standard AWS sources: the environment, `~/.aws`, or the host's IAM role.
  */
 import { Readable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -13,8 +13,8 @@ import { partsOfName } from './file-name.ts';
 import type { S3Address } from './s3-address.ts';
 
 /**
- * An object can have at most 10,000 parts, and some services require equal lengths. This limits a file to 78 GiB. Eight chunks are sent at a time, so larger
- * parts would need more memory.
+ * An object has at most 10,000 parts, which some services require to be equally long, so this size limits a file to 78 GiB. A backup uploads eight
+ * chunks at a time, so larger parts would need more memory.
  */
 const PART_BYTES = 8 * 1024 * 1024;
 const PARTS_AT_ONCE = 2;

@@ -1,9 +1,6 @@
 import type { Duplex } from 'node:stream';
 
-/**
- * Pipes two sockets into each other, with backpressure and half-close. If one side closes before both of its directions have finished, `cut` is
- * called to abort the other side. Socket errors are ignored.
- */
+/** Pipes two sockets into each other, with backpressure and half-close, ignoring errors. If one closes early, `cut` must abort the other. */
 export function joinSockets<Side extends Duplex>(first: Side, second: Side, cut: (side: Side) => void): void {
   first.pipe(second).pipe(first);
   for (const [side, other] of [

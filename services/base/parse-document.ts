@@ -1,18 +1,12 @@
 import type { Alias, Document, LineCounter, Scalar } from 'yaml';
 import { assertUniqueKeys } from './unique-keys.ts';
 
-/**
- * Matches JSON strings, comments, and the non-ASCII lookalikes that word processors, web pages and input methods insert. Strings are matched first,
- * because they may contain all the others.
- */
+/** Matches JSON strings, comments, and non-ASCII lookalikes of punctuation and spaces. Strings come first: they may contain the others. */
 const TOKENS = /"(?:\\.|[^"\\\n])*"|'[^'\n]*'|\/\/.*|\/\*[\s\S]*?\*\/|[\u00a0\u2000-\u200b\u3000]|[“”„‟‘’：，｛｝［］]/g;
 const ASCII: Readonly<Record<string, string>> = { '：': ':', '，': ',', '｛': '{', '｝': '}', '［': '[', '］': ']' };
 const LOOKALIKE = /[“”„‟‘’：，｛｝［］]/;
 
-/**
- * Parses a user's document, as JSON or YAML. JSON may have comments and trailing commas. If `JSON.parse` fails, the YAML parser is used: it accepts
- * JSON, and reports the line of a syntax error.
- */
+/** Parses a user's JSON (with comments and trailing commas) or YAML. The YAML parser is the fallback for both, as it reports error lines. */
 export async function parseDocument(input: string): Promise<unknown> {
   let value: unknown;
   try {

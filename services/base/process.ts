@@ -61,10 +61,8 @@ export async function isSameProcess(pid: number, startTime: string): Promise<boo
 }
 
 /**
- * Sends `signal` to the process group of leader `pid`, if that is still the process that started at `startTime`.
- * If the leader has ended, other members may still be running. The system does not reuse the pid while they exist, so they belong to the same group.
- *
- * @returns whether there was a process to signal.
+ * Sends `signal` to the process group of leader `pid`, unless that pid now belongs to a process with another `startTime`. If the leader has ended,
+ * the system does not reuse its pid while the group has members, so those are still signalled. @returns whether there was a process to signal.
  */
 export async function killProcessGroup(pid: number, startTime: string, signal: NodeJS.Signals = 'SIGKILL'): Promise<boolean> {
   const found = await processStartTime(pid);
@@ -72,10 +70,7 @@ export async function killProcessGroup(pid: number, startTime: string, signal: N
   return sendSignal(-pid, signal);
 }
 
-/**
- * Finds processes with `envEntry` in their environment, such as `NAME=value`, even if they have left their process group or session. It only works on Linux, and
- * for processes of the same user.
- */
+/** Finds the user's processes with `envEntry` (`NAME=value`) in their environment, even outside their process group. Linux only. */
 async function processesWithEnv(envEntry: string): Promise<ProcessIdentity[]> {
   if (process.platform !== 'linux') return [];
   const found: ProcessIdentity[] = [];

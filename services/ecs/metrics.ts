@@ -1,7 +1,7 @@
 import { counter, gauge } from '../base/declare-metric.ts';
 import type { MetricSpecs } from '../base/metrics.ts';
 
-/** Exported by each keeper, and measured from outside the guest. The label `machine` is the guest's name; the node is a label of the scrape target. */
+/** Exported by each keeper, and measured from outside the guest. The label `machine` is the guest's name; the scrape target adds the node. */
 export const GUEST_METRICS = {
   running: gauge('feitian_ecs_running', '1 if the guest runs and has accepted a login, 0 if not', 'machine'),
   boots: counter('feitian_ecs_boots_total', 'Times that this keeper has booted the guest', 'machine'),

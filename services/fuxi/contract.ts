@@ -100,7 +100,7 @@ export const SIGNALS = {
 
 // ---- the input of an attempt ----
 
-/** The number of each instance's winning attempt, the one whose output is used. It is `first`, unless `exceptions` has the instance. */
+/** The number of each instance's winning attempt, whose output is used: `exceptions[instance]` if present, otherwise `first`. */
 export interface Winners {
   instances: number;
   first: number;
@@ -125,10 +125,7 @@ export interface ShuffleSource {
 export type TaskInput =
   | { kind: 'none' }
   | { kind: 'files'; splits: Splits; format: InputFormat }
-  /**
-   * The output of every source task, taken from the winning attempts and merged by key. With a range shuffle, `ranges` is the number of instances, and the
-   * directory in which they agree on their ranges.
-   */
+  /** The source tasks' output, merged by key. `ranges` (range shuffles): the number of readers, and where they agree on boundaries. */
   | { kind: 'shuffle'; from: ShuffleSource[]; ranges?: { directory: string; count: number } };
 
 /** Inputs that each instance reads in full, by name. Their splits are planned as for a single instance. */
@@ -213,7 +210,7 @@ export interface BatchRequest {
   program: Program;
   /** Pangu path of a `.tgz`, unpacked in the attempts' working directory. */
   package?: string;
-  /** Like `package`, for a task without one: the files uploaded with the job. The files of the program directories are added. */
+  /** Like `package`, for a task without one: the files uploaded with the job. The node adds the files of its program directories. */
   programs?: string;
   /** Pangu path of a tar with the root file system that the command runs in. */
   image?: string;
@@ -258,7 +255,7 @@ export interface BatchResult {
   results: AttemptResult[];
 }
 
-/** Signal `partial`: the results so far, and the instances that were not started. `BatchResult` does not repeat results that were delivered here. */
+/** Signal `partial`: the results so far, which `BatchResult` does not repeat, and the instances that were not started (`released`). */
 export interface PartialSignal {
   container: string;
   batch: number;
@@ -266,7 +263,7 @@ export interface PartialSignal {
   released: number[];
 }
 
-/** The activity's heartbeat details. */
+/** The activity's heartbeat details: `done` attempts out of a total `of`. */
 export interface BatchHeartbeat {
   done: number;
   of: number;
@@ -324,7 +321,7 @@ export const tuboService = defineService(TUBO_SERVICE, {
 export interface WorkflowPort {
   /** `gone`: the run does not exist or has ended. */
   signal(workflowId: string, runId: string | undefined, name: string, payload: unknown): Promise<'sent' | 'gone'>;
-  /** Running executions of one workflow type; of jobs, those in one phase. */
+  /** Lists the running executions of one workflow type. For jobs, `phase` limits the list to that phase. */
   listRunning(workflowType: string, phase?: JobPhase): Promise<{ workflowId: string; runId: string }[]>;
 }
 
@@ -354,7 +351,7 @@ export interface TaskProgress {
   lostMs?: number;
   startedAtMs?: number;
   finishedAtMs?: number;
-  /** Describes what the task needs, while no node of the cluster is large enough for it. */
+  /** Set while the task waits because no node is large enough for it: describes what it needs. */
   waits?: string;
   /** Set if this task is paused individually. */
   paused?: true;

@@ -15,7 +15,7 @@ const grantSchema = z.object({
   epoch: z.string(),
   number: z.number().int(),
   containers: z.array(containerSchema),
-  /** The `task` of the exchange. */
+  /** The TaskMaster that gets the grant: the `task` that it named in its exchange. */
   task: z.string().optional(),
 });
 
@@ -23,11 +23,11 @@ const grantSchema = z.object({
 export const exchangeSchema = z.object({
   taskWorkflowId: z.string(),
   taskRunId: z.string(),
-  /** The name of the TaskMaster, if the workflow is a job, which can have several. */
+  /** The name of the TaskMaster, if it runs inside a job's workflow, which can have several. */
   task: z.string().optional(),
   /** The names of the job's other TaskMasters. */
   siblings: z.array(z.string()).default([]),
-  /** TaskMasters of the job that have ended. Their containers are released first, so that this one can get them. */
+  /** The job's TaskMasters that have ended. Their containers are released first, so that the sender can get them. */
   ended: z.array(z.string()).default([]),
   /** Increases with each exchange of one TaskMaster. FuxiMaster ignores an older one that arrives late. */
   sequence: z.number().int(),
@@ -98,7 +98,7 @@ export const fuxiMasterService = defineService(FUXI_MASTER_SERVICE, {
         held: z.number().int(),
         waiting: z.number().int(),
         grant: grantSchema.optional(),
-        /** Why the request can never be met by the present cluster: it wants more than any node has. */
+        /** Set if the cluster can never grant the request, because it wants more than any node has: the explanation. */
         never: z.string().optional(),
       }),
       access: { operation: 'run', on: ({ quotaGroup }, cluster) => quotaResource(quotaGroup, cluster) },

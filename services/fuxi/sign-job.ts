@@ -7,7 +7,7 @@ import { submissionText } from './core/submission.ts';
 
 /**
  * A job is signed as if it were an authentication challenge, so that the same code makes and checks both. A server can't obtain a job signature by
- * sending such a challenge: callers take the channel binding from their own end of the connection, and it never has this value.
+ * sending such a challenge: a caller takes the channel binding from its own end of the connection, and that never equals this constant.
  */
 const BINDING = createHash('sha256').update('feitian job 1').digest();
 

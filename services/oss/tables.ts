@@ -40,7 +40,7 @@ export const usage = oss.table(
   (table) => [primaryKey({ name: 'usage_pkey', columns: [table.bucket, table.shard] })],
 );
 
-/** Files in Pangu. A pack is a log with many small objects. */
+/** The data files in Pangu that hold the objects' bytes. A pack is a `log` file with many small objects. */
 export const files = oss.table(
   'files',
   {

@@ -6,8 +6,8 @@ import { wholeOf } from '../kuafu/resource-contract.ts';
 import { carriedSchema, workStepSchema } from '../roles/steps-contract.ts';
 
 /**
- * Long-running work on OTS tables, as workflows that can be watched, throttled and paused. A frontend (OTS server) starts one after a call, or when
- * items expire. Frontends also execute each *step*, which takes about a second and is never rolled back.
+ * Long-running work on OTS tables, as workflows that can be watched, throttled and paused. A frontend (OTS server) starts one after a client's call,
+ * or when items expire. Frontends also execute each *step*, which takes about a second and is never rolled back.
  */
 export const OTS_WORKFLOWS = {
   addIndex: 'otsAddIndex',

@@ -15,7 +15,7 @@ const attributeNameSchema = z.string().max(4096);
 /** The end of year 9999. */
 const TIME_MS_MAX = 253_402_300_799_999;
 
-/** A chunk server: what masters know of it, and its replicas according to the tables. */
+/** A chunk server: what the masters know of it, and its replicas according to their database. */
 export const serverSchema = z.object({
   node: nodeSchema,
   rack: z.string(),
@@ -99,7 +99,7 @@ export const namespaceMethods = {
   }),
   /** The used and free space of each chunk server. */
   space: idempotentMethod({ response: z.object({ servers: z.array(serverSchema) }), access: { operation: 'read', on: wholeOf('pangu') } }),
-  /** Sets or removes a quota; it is removed if both limits are null. Existing files stay even if they exceed the limit; usage can then only decrease. */
+  /** Sets a quota, or removes it if both limits are null. Existing files stay even if they exceed it; usage can then only decrease. */
   setQuota: idempotentMethod({
     request: z.object({ path: pathSchema, filesMax: bytesSchema.nullable(), bytesMax: bytesSchema.nullable() }),
     access: ADMIN_PATH,
@@ -110,7 +110,7 @@ export const namespaceMethods = {
     response: z.object({ quotas: z.array(quotaSchema) }),
     access: READ_PATH,
   }),
-  /** Recounts the usage of directories with a quota; `drifted` is empty unless there is a fault. */
+  /** Recounts the usage of directories with a quota. `drifted` lists those whose stored count (`kept`) differs from the recount (`found`). */
   checkQuotas: idempotentMethod({
     request: z.object({ repair: z.boolean() }),
     response: z.object({ checked: z.int(), drifted: z.array(z.object({ path: z.string(), kept: countSchema, found: countSchema })) }),

@@ -1,6 +1,6 @@
 /**
- * The declaration of a role: a service that a process can run. Each module has a `role.ts`, and `infra/roles/all.ts` lists them. They generate the
- * flags and variables of `feitian run`, the keys, ports and start order of a local cluster, its `cluster.json`, and the tables in the manual.
+ * The declaration of a role: a service that a process can run. Each module has a `role.ts`, and `infra/roles/all.ts` lists them. From these
+ * declarations come the flags and variables of `feitian run`; a local cluster's keys, ports, start order and `cluster.json`; and the manual's tables.
  */
 import type { z } from 'zod';
 import type { Capability } from '../zhongkui/contract.ts';
@@ -11,10 +11,7 @@ export interface Role {
   /** Short description for help texts and the manual. */
   about: string;
   needs: RoleNeeds;
-  /**
-   * Shutdown group. A cluster stops `work` first, since it uses all other roles, then `storage`, then `coordination`. Within a group, roles stop in
-   * reverse order of their start.
-   */
+  /** Shutdown group: `work` stops first, as it uses the others, then `storage`, then `coordination`; each in reverse start order. */
   stops: 'work' | 'storage' | 'coordination';
   /** A cluster runs this role only on request. */
   isOptional?: true;

@@ -12,7 +12,7 @@ const NAME_LENGTH_MAX = 200;
 /** Removes NUL and replaces unpaired surrogates, which Postgres cannot store. */
 const storable = (text: string): string => String(Buffer.from(text.replaceAll('\0', '')));
 
-/** @returns whether there are new messages to send */
+/** Stores the record. A failed or late job queues messages to its team, unless it is a step of other work. @returns whether it did */
 export function recordJob(db: Database, given: JobRecord): Promise<boolean> {
   const record = {
     ...given,
@@ -45,7 +45,7 @@ export function recordJob(db: Database, given: JobRecord): Promise<boolean> {
   });
 }
 
-/** The last run of each workflow id, for each group, date and set of parameters. @param days a prefix of the runs' dates */
+/** The last run of each workflow id, for each group, date and set of parameters. @param days a prefix of the runs' dates, such as `2026-01` */
 export async function endedRuns(db: Database, name: string, days: string): Promise<LedgerRun[]> {
   const found = await rows<Omit<LedgerRun, 'period' | 'schedule'> & { period: string | null; schedule: string | null }>(
     db,

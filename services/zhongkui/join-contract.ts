@@ -1,7 +1,6 @@
 /**
- * The RPC service from which a host gets its certificate. Both methods need no authentication, since the caller may have no certificate yet. Instead,
- * each request is signed, and each answer is signed by a root certificate that the caller already knows. So neither relies on the connection's
- * security.
+ * The RPC service from which a host gets its certificate. Neither method needs authentication, since the caller may have no certificate yet. Instead,
+ * each request is signed, and each answer is signed by a root certificate that the caller already knows. So the connection need not be secure.
  */
 import { z } from 'zod';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
@@ -28,7 +27,7 @@ export type CertificateAnswer = z.infer<typeof certificateAnswerSchema>;
 export const joinService = defineService('zhongkui-join', {
   errors: ZhongkuiError,
   methods: {
-    /** Errors: JoinRefused, CertificateRefused. The same key may repeat the request with the same token. */
+    /** Issues a first certificate for a join token (not a capability token); the same key may repeat this. Errors: JoinRefused, CertificateRefused. */
     join: idempotentMethod({
       request: z.object({
         token: text(64),

@@ -1,8 +1,8 @@
 import type { Clock } from '../base/clock.ts';
 
 /**
- * A clock that is read at most once per event loop callback. A busy server checks dozens of calls from one socket read, each needs the time twice,
- * and reading the system clock would take as long as the rest of the check.
+ * A clock that is read at most once per event loop callback, because reading the system clock takes as long as the rest of authorizing a call. A busy
+ * server authorizes dozens of calls from one socket read, and each needs the time twice.
  */
 export function perTurnClock(clock: Clock): Pick<Clock, 'nowMs' | 'monotonicMs'> {
   let cachedMs: number | undefined;

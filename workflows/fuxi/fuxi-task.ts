@@ -57,7 +57,7 @@ async function withInstanceInputs(input: TaskMasterRunnerInput, path: string): P
   return { ...input, instances: { indexes, ...facts } };
 }
 
-/** Sends signals to the parent job. Progress signals are throttled, because Temporal accepts 10,000 signals per workflow. */
+/** Sends signals to the parent job. `report` throttles them (Temporal accepts 10,000 per workflow) and returns when the next is due. */
 class ParentJob implements TaskOwner {
   readonly turns: StepQueue | undefined;
   readonly #input: TaskMasterRunnerInput;
@@ -67,7 +67,7 @@ class ParentJob implements TaskOwner {
   constructor(input: TaskMasterRunnerInput) {
     this.#input = input;
     this.turns = input.stepsTakeTurns ? new StepQueue() : undefined;
-    // A task that ends within the first interval sends no report before its result.
+    // With `shortSteps` (local activities, set by all new jobs), a task that ends within the first interval sends only its result.
     this.#reportedAtMs = input.shortSteps ? Date.now() : Number.NEGATIVE_INFINITY;
   }
 

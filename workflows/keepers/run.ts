@@ -16,16 +16,16 @@ import { invalidDocument } from '../invalid-document.ts';
 import { progressQuery } from '../long-work.ts';
 import { rootFailureOf } from '../root-cause.ts';
 
-/** How the workflows of databases (RDS) differ from those of guests (ECS). Both are *resources*. */
+/** What differs between the workflows of the two kinds of *resource*: databases (RDS) and guests (ECS). */
 export interface ResourceKind {
   /** Heading in the Web UI. */
   title: string;
-  /** The field of the progress that has the resource's name. */
+  /** The key under which the query `progress` returns the resource's name. */
   field: string;
   applicationOf(name: string): string;
   /** Errors of this class fail the workflow, with their code as the failure's type. */
   error: ErrorClass;
-  /** Whether the final phase is recorded before or after the lock is released. Stored workflow histories replay only in their own order. */
+  /** Whether the final phase is recorded before the lock is released. Each kind keeps its order, so that stored histories replay. */
   endsBeforeUnlock: boolean;
 }
 
@@ -61,7 +61,7 @@ export class KeeperRun {
     return { summary };
   };
 
-  /** Runs `work`, which takes the lock first. However it ends, records the last phase and calls `unlock`. */
+  /** Runs `work`, which must take the resource's lock first. Whatever the outcome, records the final phase and calls `unlock`. */
   async main<Result>(work: () => Promise<Result>, unlock: (options: { summary: string }) => Promise<void>): Promise<Result> {
     let phase: KeeperProgress['phase'] = 'done';
     try {

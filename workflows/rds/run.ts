@@ -18,7 +18,7 @@ const DATABASE: ResourceKind = { title: 'Database', field: 'database', applicati
 export type ObservedDatabase = Awaited<ReturnType<Activities['lookAtDatabase']>>;
 export type Inspections = Awaited<ReturnType<Activities['inspectDatabase']>>;
 
-/** Whether this run checks the Postgres binaries and warns of losses before the data moves. False when replaying runs from before the patch. */
+/** Whether this run checks the Postgres binaries, and warns of data loss, before it moves a database. False when replaying older runs. */
 export const checksBeforeMoves = (): boolean => patched('rds-guards-moves');
 
 export const failure = (type: RdsError['code'], message: string): ApplicationFailure =>

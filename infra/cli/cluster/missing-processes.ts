@@ -43,7 +43,7 @@ export async function describeMissingProcesses(
 /** Grace period for a process to register after it has become ready. */
 const REGISTRATION_GRACE_MS = 15_000;
 
-/** Processes that the launcher considers ready but that are not registered in Nuwa. Postgres, Temporal and monitoring never register. */
+/** Ready processes that are not registered in Nuwa. `masters` and `node` run several roles. Postgres, Temporal and monitoring never register. */
 export function unregisteredProcesses(started: readonly ProcessStatus[], registered: readonly RegisteredProcess[]): ProcessStatus[] {
   const registers = (role: string): boolean => isRoleName(role) || role === 'masters' || role === 'node';
   return started.filter(

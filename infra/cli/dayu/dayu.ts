@@ -118,7 +118,7 @@ async function pack(directory: string, options: VerbOptions & { out?: string }) 
   return { application, version, digest, bytes, created, out: options.out };
 }
 
-/** Lists all services, or returns the full status of the named one. */
+/** Lists all services, or returns the full status of the named one. `silent`: the nodes that did not answer. */
 function status(name: string | undefined, { dir, json }: VerbOptions): Promise<ListedApplication[] | ApplicationStatus> {
   return withClusterConnection(dir, async (member) => {
     const master = dayuMasterOf(member);

@@ -14,10 +14,7 @@ const COMPUTED_NAME = /["'`]\$?\{[^{},]*\}(\.\w{1,8})["'`]/g;
 
 export const hasWildcard = (name: string): boolean => /[*?[{]/.test(name);
 
-/**
- * @param isShell whether any word can be a path. In other languages, a word without quotes or a slash is a variable.
- * @returns relative patterns, and names that could be directories
- */
+/** Finds relative glob patterns and possible directory names. `isShell`: any word can be a path; otherwise it needs quotes or a slash. */
 export function mentionedPatterns(text: string, isShell: boolean): string[] {
   const lines = text.split('\n');
   const created = new Set(lines.filter((line) => CREATES_DIRECTORY.test(line)).flatMap((line) => patternsOf(line, isShell)));

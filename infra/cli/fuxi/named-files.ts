@@ -28,7 +28,7 @@ export interface ProgramTexts {
   sideInputs: string[];
 }
 
-/** @returns files below `directory`, sorted by path, and a warning for each mention whose files are not among them */
+/** @returns the named files below `directory`, sorted by path, and warnings about files that a program may need but that are left out */
 export async function findNamedFiles(
   { commands, queries, sideInputs }: ProgramTexts,
   directory: string,
@@ -37,7 +37,7 @@ export async function findNamedFiles(
   /** Files whose text can name other files. */
   const sources = new Set<string>();
   const patterns = new Set<string>();
-  /** Patterns of computed names, which are too broad to send, each with the program that contains it. */
+  /** Maps patterns of names built at run time (`*.json`), which are too broad to upload, to the program that builds them. */
   const computed = new Map<string, string>();
   const warnings: string[] = [];
   const add = (path: string, { size, mode }: Stats, isSource: boolean): void => {

@@ -2,10 +2,9 @@ import { APP_DIRECTORY, APP_ROLE, RUNTIME_VARIABLE } from '../contract.ts';
 import type { AppPlan } from './detect-app.ts';
 
 /**
- * Generates the `dayu.json` of an app: the role `web`, and one role for each other process of its Procfile.
- *
- * The health check is a TCP connect, unless `health` is a path. Few apps finish their requests after SIGTERM, so the agent waits for those first.
- * `drainMs` is the time that routers get to notice that an instance is leaving.
+ * Generates the `dayu.json` of an app: the role `web`, and one role for each other process of its Procfile. `health` is a URL path to check,
+ * `default` (a TCP connect), or `none` (a TCP connect, and HTTP responses are ignored). Few apps finish their requests after SIGTERM, so the agent
+ * waits for the requests before it sends that. `drainMs` is the time that routers get to notice that an instance is leaving.
  */
 export function appDescriptor(
   name: string,

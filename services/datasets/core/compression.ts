@@ -14,7 +14,7 @@ export function compressionOf(path: string): Compression | undefined {
   return BY_EXTENSION[path.slice(path.lastIndexOf('.') + 1).toLowerCase()];
 }
 
-/** A detected compression or binary format. `other` is one that jobs can't read as text; `todo` is advice for the user. */
+/** A detected compression or binary format. Jobs can't read `other` as text: `what` describes it, and `todo` is advice for the user. */
 export type DetectedCompression = { kind: Compression } | { kind: 'other'; what: string; todo: string };
 
 const CONVERT = 'convert it to text or Parquet first';

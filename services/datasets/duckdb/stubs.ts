@@ -1,6 +1,6 @@
 /**
- * Stub files: empty files that replace a table's files during planning. A partitioned table gets one per partition, with the values in its path, as
- * in `year=2026`. DuckDB then prunes the partitions, even for conditions such as `day like '2026-01-%'`.
+ * Stub files: empty files that stand in for a table's files while a query is planned. A partitioned table gets one per partition, with the values in
+ * its path, as in `year=2026`. DuckDB then prunes the partitions, even for conditions such as `day like '2026-01-%'`.
  */
 import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ export interface PlannedTable {
   name: string;
   columns: readonly Pick<TableColumn, 'name' | 'type'>[];
   partitions?: Partitions;
-  /** Set for a view over the preceding tables. A view has no `columns`. */
+  /** Set for a view: its query, over the tables that precede it in the list. A view has no `columns`. */
   query?: string;
 }
 

@@ -9,8 +9,8 @@ export interface LastCopy {
 }
 
 /**
- * Reads from the Pangu directory `from` the copy (backup) of a volume with this name, or else the newest one: in a cluster restored from a backup,
- * the files may be a few seconds older or newer than the volume's record in Nuwa.
+ * Reads the named copy (backup) of a volume from the Pangu directory `from`, or the newest copy if that one is missing: in a cluster restored from a
+ * backup, the files may be a few seconds older or newer than the volume's record in Nuwa.
  */
 export async function readVolumeCopy(pangu: PanguClient, from: string, name: string): Promise<LastCopy | undefined> {
   try {

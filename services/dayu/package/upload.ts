@@ -3,10 +3,7 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import { packagePath } from '../contract.ts';
 import type { Packed } from './pack.ts';
 
-/**
- * Uploads a package to Pangu, where nodes fetch it. Its name is its checksum, so it is uploaded only once. It appears atomically.
- * @returns false if it already existed.
- */
+/** Uploads a package to Pangu, atomically, where nodes fetch it. It is named by its checksum. @returns false if it already existed */
 export async function uploadPackage(
   pangu: PanguClient,
   { archive, digest, bytes }: Pick<Packed, 'archive' | 'digest' | 'bytes'>,

@@ -15,7 +15,7 @@ export interface GuestKeys {
   login: KeyPair;
 }
 
-/** The ssh key comment of login keys. A first boot uses it to remove the login keys inherited from the disk's source. */
+/** The ssh key comment of login keys. The first boot uses it to remove the login keys inherited from the cloned disk. */
 export const LOGIN_KEY_COMMENT = 'feitian-machine';
 const REMOVE_LOGIN_KEYS = `[ ! -e /root/.ssh/authorized_keys ] || sed -i '/ ${LOGIN_KEY_COMMENT}$/d' /root/.ssh/authorized_keys`;
 
@@ -50,10 +50,7 @@ export const CONTAINER_BOOT_LINE = 'feitian: booting';
 /** Exit code of the init script if it cannot write its files. */
 export const SETUP_FAILED_CODE = 99;
 
-/**
- * The init script of a container. It replaces cloud-init, which takes seconds and is missing from most container images. It runs inside the
- * container, so symlinks on the disk cannot lead out of it.
- */
+/** The init script of a container: a fast substitute for cloud-init, which most images lack. It runs inside, so symlinks can't escape. */
 export function containerScriptOf({ name, id, keys }: GuestSettings, { host, login }: GuestKeys): string {
   const print = (...lines: string[]): string => shellWords(['printf', '%s\\n', ...lines]);
   return `set -e

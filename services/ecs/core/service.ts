@@ -6,7 +6,7 @@ export const KEEPER_ROLE = 'machine';
 export const OVERHEAD_MIB = 256;
 /** A guest that has not shut down after this time is powered off. systemd gives each service 90 s. */
 export const SHUTDOWN_MS_MAX = 120_000;
-/** Health check timeout. A hung keeper stalls the guest's disk, but killing the keeper kills the guest, so the timeout is long. */
+/** A keeper that fails its health check this long is killed. A hung one stalls the guest's disk, but killing it kills the guest too. */
 const SILENT_MS_MAX = 60_000;
 
 export function descriptorOf({ name, id, cpu, memoryMiB }: Guest) {

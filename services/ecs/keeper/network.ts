@@ -50,7 +50,7 @@ export class Network {
     this.#rules = rules;
   }
 
-  /** Connects the guest to its host's bridge (`bridge` is the pid of that one's sandbox), or disconnects it. Calls must not overlap. */
+  /** Connects the guest to its host's bridge, or disconnects it. `bridge` is the pid of the bridge's sandbox. Calls must not overlap. */
   async plug(address: string, bridge: number | undefined): Promise<void> {
     if (bridge === this.#plugged) return;
     this.#plugged = undefined;

@@ -1,4 +1,4 @@
-/** Algorithms on directed graphs, given as names and, for each name, the names that must come before it. */
+/** Algorithms on directed graphs. A graph is given as `names`, and `after(name)`: the names that `name` must come after. */
 
 /** Sorts names so that each comes after its dependencies, otherwise in the given order. Leaves out names in a cycle, and never throws. */
 export function topologicalOrder(names: readonly string[], after: (name: string) => readonly string[]): string[] {

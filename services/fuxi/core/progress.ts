@@ -38,7 +38,7 @@ export function sumProgress(parts: readonly TaskProgress[]): TaskProgress {
 
 /**
  * Interval between a TaskMaster's progress reports to its job: 2 s at first, then longer, so that an hour of work costs about 200 signals instead of
- * 1,800. With several TaskMasters the interval of each is longer, because Temporal accepts 10,000 signals for one workflow.
+ * 1,800. Temporal accepts 10,000 signals for one workflow, so the caller lengthens the interval if a task has several TaskMasters.
  */
 export function progressIntervalMs(elapsedMs: number): number {
   return Math.max(2_000, elapsedMs / 50);

@@ -81,7 +81,7 @@ export const runFieldsSchema = z.object(RUN_FIELDS);
 
 /** The jobs and files that a job waits for before it starts. */
 export interface JobPrerequisites {
-  /** Each job must have succeeded for the dates that begin with `date`, without conflicting values for these parameters. */
+  /** Each job must have succeeded for the dates that begin with `date`, in runs whose parameters don't contradict `parameters`. */
   jobs: { group?: string; name: string; date: string; parameters: Record<string, string> }[];
   files: string[];
   timeoutMs: number;

@@ -1,11 +1,11 @@
 /**
- * A large task is divided into shards, each with its own TaskMaster, so that no workflow history comes near Temporal's limits. An instance that runs
- * alone costs about seven events, and retries and backup attempts cost more. Histories become slow to replay at about 10,000 events.
+ * A large task is divided into shards, each with its own TaskMaster, so that no workflow history comes near Temporal's limits. An instance in a batch
+ * of its own costs about seven events, and retries and backup attempts cost more. Histories become slow to replay at about 10,000 events.
  */
 export const SHARD_INSTANCES_MAX = 1_000;
 /**
- * Up to this many instances run in the job's own workflow, at up to 7 history events each. With more, tasks run as child workflows. Only those read
- * the input sizes and preferred nodes of their instances from a file, so the plan of a smaller task has them inline.
+ * Up to this many instances run in the job's own workflow, at up to 7 history events each; with more, tasks run as child workflows. A child workflow
+ * reads its instances' input sizes and preferred nodes from a file. For a smaller task, they are inline in the plan.
  */
 export const INSTANCES_IN_JOB_MAX = 200;
 /** How many TaskMasters of a task run at once, with up to 200 containers each. More would mostly wait, and each would report to the job less often. */

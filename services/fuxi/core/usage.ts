@@ -2,7 +2,7 @@ import type { JobProgress } from '../contract.ts';
 import { type Job, publishedOutput } from './job.ts';
 
 /**
- * Computes the resource usage of a job's run, for accounting. CPU and memory count as reserved by each task, while its attempts ran.
+ * Computes the resource usage of a job's run, for accounting: the CPU and memory that each task reserved, for as long as its attempts ran.
  * @param takenOver tasks reused from an earlier, failed run, which was already charged for them
  * @param busyMs the busy container time of a task, used if the task has not finished
  */

@@ -9,10 +9,7 @@ export const STDERR_TAIL_BYTES = 4096;
 /** Operating-system errors that are caused by the host's disk or limits, not by the program. */
 const DISK_CODES = ['ENOSPC', 'EDQUOT', 'EROFS', 'EMFILE', 'ENFILE'];
 
-/**
- * Wraps errors of Pangu and Kuafu as `StorageFailed`, with the cause in the message. A FuxiError or DatasetError keeps its code.
- * `doing` says what failed, as the words after "could not".
- */
+/** Wraps an error as `StorageFailed`; a FuxiError or DatasetError keeps its code. `doing` completes the message "could not …". */
 export function storageFailure(error: unknown, doing: string): FuxiError {
   if (error instanceof FuxiError) return error;
   if (error instanceof DatasetError) return new FuxiError(error.code, error.reason, { cause: error, details: error.details });

@@ -2,7 +2,7 @@ import type { Challenge, Credentials, Identity } from '../../kuafu/guard-contrac
 import { identityOf, parsePrivateKey } from '../../zhongkui/client.ts';
 import type { AttemptIdentity } from './messages.ts';
 
-/** The key and token with which a runner calls Pangu: those of the running attempt. Open connections present a new one before their next call. */
+/** The key and token with which a runner calls Pangu: those of the running attempt. When `version` changes, connections authenticate again. */
 export class RunnerIdentity implements Identity {
   version = 0;
   #now: Identity | undefined;

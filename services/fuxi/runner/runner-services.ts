@@ -13,7 +13,7 @@ import type { Starter } from './starter.ts';
 /** What a runner (the process of a container) reuses for all its attempts. */
 export interface RunnerServices {
   history: RunnerHistory;
-  /** A faster way to start commands. @default Node spawns them directly */
+  /** A fork server, which starts commands faster than Node. @default Node spawns them directly */
   starter?: Starter;
   /** The program of the task, once it is loaded. */
   module?: LoadedProgram;

@@ -18,7 +18,8 @@ import { ownPids } from './guard.ts';
 
 /**
  * For each command the script prints three lines: the pipes' descriptors, the pid, and the wait status with the errno of a failed start. Before the
- * second line it reads the request's length, and then its NUL-separated words. 1031 is F_SETPIPE_SZ.
+ * second line it reads the request's length, and then its NUL-separated words. 1031 is F_SETPIPE_SZ. `feed`, `drain` and `listen` are the runner's
+ * ends of stdin, stdout and stderr; the child reports a failed start through the pipe from `tell` to `why`.
  */
 const PROGRAM = String.raw`$| = 1;
 for (my $ended = "";;) {

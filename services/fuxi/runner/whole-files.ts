@@ -3,11 +3,11 @@ import type { InputSlice } from '../../datasets/files/input-files.ts';
 export interface WholeFile {
   /** The path of the file, as the job names it. */
   path: string;
-  /** Can be iterated once. Pieces that the reader does not consume are skipped. */
+  /** The file's contents in slices. Can be iterated once; slices that the reader does not consume are skipped. */
   pieces: AsyncIterable<InputSlice>;
 }
 
-/** Groups the pieces (blocks of bytes) of an attempt's input by file, for programs that process one whole file at a time. */
+/** Groups the slices (blocks of bytes) of an attempt's input by file, for programs that process one whole file at a time. */
 export async function* wholeFiles(all: AsyncIterable<InputSlice>): AsyncGenerator<WholeFile> {
   const source = all[Symbol.asyncIterator]();
   let next = await source.next();

@@ -26,7 +26,7 @@ export function useProxy(address: string): void {
   proxyOfProcess = address;
 }
 
-/** The transports of one client: the given ones, and the others through `proxy` if one is set. */
+/** The transports of one client: those in `transports`, and for the remaining schemes ones that go through `proxy`, if it is set. */
 export function transportsThrough(
   proxy: string = proxyOfProcess,
   { tls, transports, log, clock }: { tls?: TlsMaterial; transports?: Transports; log?: Logger; clock?: Clock },
@@ -68,14 +68,14 @@ function proxiedTransports(proxy: string, options: { tls?: TlsMaterial; log?: Lo
   return { tcp: tcpViaProxy, tls: tlsViaProxy };
 }
 
-/** The first frame to a proxy. With an invalid address, the proxy answers at once that there is no such target. */
+/** The first frame to a proxy, which names the target. For an invalid address, the proxy answers at once that there is no such target. */
 function encodeOpeningFrame(address: string): Buffer {
   const outbox = new Outbox();
   outbox.push({ kind: FRAME_KINDS.hello, id: 0, body: encodeBody(openingOf(address)) });
   return Buffer.concat(outbox.take());
 }
 
-/** Resolves with the first received bytes, or when none can arrive any more; the owner then gets the reason. */
+/** Opens a channel without TLS through the proxy. Resolves when the first bytes arrive, or when it closes; its owner then gets the reason. */
 async function plainChannel(path: string, address: string, peer: string, signal: AbortSignal): Promise<Channel> {
   const socket = await openSocket(path, address, signal);
   const reader = new FrameReader();

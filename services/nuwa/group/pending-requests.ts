@@ -7,8 +7,9 @@ export type OnReadable = (ok: boolean) => void;
 export type OnAlive = (lives: boolean | undefined) => void;
 
 /**
- * The callbacks of a Nuwa server's pending client requests, by the ids under which its state machine reports their results. Each is called exactly
- * once: with the result, or with `undefined` or `false` if the request is "lost" (its result is unknown).
+ * The callbacks of a Nuwa server's pending client requests, by the ids under which its state machine reports their results. Each is called once: with
+ * the result, or with `undefined` or `false` if the request is "lost" (its result is unknown). `changes`, `reads`, `keepAlive` and `adminRequest`
+ * register callbacks; `answered`, `readable`, `alive` and `done`, respectively, call them.
  */
 export class PendingRequests {
   #nextId: WaitId = 1;
@@ -41,7 +42,7 @@ export class PendingRequests {
     return this.#nextId++;
   }
 
-  /** @returns when the request arrived, on the monotonic clock */
+  /** Passes a change's reply to its callback. @returns when the request arrived, on the monotonic clock */
   answered(id: WaitId, reply: Reply): number {
     const { answered, sinceMs } = this.#changes.get(id)!;
     this.#changes.delete(id);
@@ -80,7 +81,7 @@ export class PendingRequests {
     done?.(undefined, true);
   }
 
-  /** Passes the results of a step to the waiting clients. */
+  /** Passes the results of one step of the state machine to the waiting clients. */
   settle({ replies, readable, alive, done, lost }: MemberEffects, nowMs: number, counts: GroupCounts): void {
     for (const { id, reply } of replies) counts.commit.observe(nowMs - this.answered(id, reply));
     for (const id of readable) this.readable(id);

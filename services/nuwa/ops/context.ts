@@ -41,10 +41,10 @@ function assertNoSystemNode({ path, sequential }: Create): void {
 }
 
 /**
- * Checks that the session belongs to the caller's key, so that a client that learned its id, for example from an ephemeral node, cannot use it.
- * Sessions of ZooKeeper clients, which have a password, cannot be used here at all. The owner never changes, so the local state is enough to decide.
- * If the session is unknown here, a linearizable read looks it up. Errors: NoSession, as if it did not exist, so that a caller whose key was replaced
- * opens a new one.
+ * Checks that the session belongs to the caller's key, so that another client that learned its id, for example from an ephemeral node, cannot use it.
+ * Sessions of ZooKeeper clients, which have a password, are always refused. The owner never changes, so this server's state is enough to decide; only
+ * an unknown session needs a linearizable read. Errors: NoSession, even for a foreign session, so that a caller whose key was replaced opens a new
+ * one.
  */
 export function assertOwnSession(nuwa: NuwaContext, session: string, caller: Caller): Promise<void> | undefined {
   // Without authentication, sessions have no owner to check.
@@ -109,16 +109,13 @@ export function findNode(state: TreeState, path: string): TreeNode {
   throw new NuwaError('NoNode', `${path} does not exist`, { details: { revision: state.revision } });
 }
 
-/** The error when the group gives no result. A single server that cannot write will not recover, so its clients get Unwritable and do not retry. */
+/** The error when the group gives no result. A single server that cannot write will not recover, so its clients get Unwritable, and stop. */
 export function noResultError(group: Group): Error {
   if (!group.writable && group.alone) return new NuwaError('Unwritable', `${group.id} can no longer write its log`);
   return groupUnreachableError(group);
 }
 
-/**
- * The error when the group cannot be reached. The result of a change is then unknown. All calls can be repeated, and `notRun` makes clients do
- * so, here or on another server, until their deadline.
- */
+/** The error when the group is unreachable. A change may have been applied, but all calls are idempotent: `notRun` makes clients retry. */
 export function groupUnreachableError(group: Group): Error {
   const reason = group.writable ? `${group.id} cannot reach its group` : `${group.id} can no longer write its log`;
   return new KuafuError('Unavailable', reason, { details: { notRun: true, leader: group.leader } });

@@ -2,8 +2,8 @@ import { SqlError } from '../contract.ts';
 import { findColumn, nameInFiles, type TableColumn } from './table-columns.ts';
 
 /**
- * The effect of an `alter table` on a table's columns. Files are not rewritten: they keep a column's old name (`key`), and a missing column reads as
- * null. @param past all columns that the table ever had, whose ids and keys must not be reused
+ * The effect of an `alter table` on a table's columns. Files are not rewritten: they keep a column's old name (its `key`), and a column that they
+ * lack reads as null. `past` has all columns that the table ever had, whose ids and keys must not be reused.
  */
 export type Alteration = (columns: readonly TableColumn[], past: readonly TableColumn[]) => TableColumn[];
 

@@ -28,7 +28,7 @@ const BEFORE_NAMES: Readonly<Record<string, Listing['kind']>> = {
 /** Matches the token kinds of a qualified name. */
 const NAME = /^(word|quoted)( \. (word|quoted)){0,2}$/;
 
-/** Parses `show` and `describe` statements about tables and functions. @returns undefined for all others */
+/** Parses `show` and `describe` statements about tables and functions into a `Listing`. @returns undefined for all others */
 export function readListing(sql: string): Listing | undefined {
   // Avoids tokenising long statements that can't match.
   if (!/show|desc/i.test(sql)) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Copies OTS tables to the local disk in a single call, so that they come from one snapshot. Only the items reveal the columns, so unlike files they
- * are read before the query is checked.
+ * Copies the OTS tables of a query to the local disk, in a single call so that they come from one snapshot. Only a table's items reveal its columns,
+ * so, unlike files, the tables are read before the query is checked.
  */
 import { appendFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ import { Attributes, EXPORT_HINT } from './attributes.ts';
 import { columnsOf, fieldTypes } from './columns.ts';
 import { type OtsRows, type OtsSource, rethrowOtsError } from './find-tables.ts';
 
-/** Limit on the JSON size of items, as a multiple of the limit on their size in OTS. Typical items stay far below it. */
+/** The items' size as JSON may be this many times `bytesMax`, the limit on their size in OTS. Typical items stay far below that. */
 const STORED_FACTOR = 4;
 
 interface ReadOptions {

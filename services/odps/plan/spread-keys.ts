@@ -1,8 +1,6 @@
 import type { Spread } from './fragment.ts';
 
-/**
- * The keys by which rows are partitioned (`parts`) across instances. Each is a set of columns known to be equal. Replicated (`whole`) rows have none.
- */
+/** The keys by which rows are partitioned across instances. Each key is a set of column indexes whose values are known to be equal. */
 export type Keys = readonly ReadonlySet<number>[];
 
 export const partitionKeysOf = (spread: Spread): Keys | undefined => (spread.kind === 'parts' ? spread.keys : undefined);

@@ -48,7 +48,7 @@ export function typeSql({ id, type_info: info }: SqlType): string {
   throw new CannotSplit(`it has the type ${id}`);
 }
 
-/** Unnamed fields, as in `row(1, 2)`, can't be written in a type. */
+/** A struct's fields as DuckDB's pairs: `first` is the name, `second` the type. Throws for unnamed ones, as in `row(1, 2)`. */
 export function fieldsOf({ type_info: info }: SqlType): { first: string; second: SqlType }[] {
   const fields = info?.child_types ?? [];
   if (fields.length === 0 || fields.some(({ first }) => first === '')) throw new CannotSplit('it has a struct without names');

@@ -1,4 +1,4 @@
-/** Decides by what a client's query reads whether it targets the emulated Postgres catalogue (`pg_catalog`). Column names and aliases are ignored. */
+/** Decides from the tables, functions and types that a query uses whether it is for the emulated Postgres catalogue (`pg_catalog`). */
 import type { Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
 import { REG_TYPE } from './catalogue-edits.ts';

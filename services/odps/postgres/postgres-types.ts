@@ -86,7 +86,7 @@ const NAMES: Partial<Record<Id, ScalarName>> = {
   [Id.INTERVAL]: 'interval',
   [Id.BLOB]: 'bytea',
   [Id.UUID]: 'uuid',
-  // Postgres has no such types unless each is declared first, so they are sent as JSON.
+  // Postgres needs a declaration for each composite type, so these are sent as JSON.
   [Id.STRUCT]: 'json',
   [Id.MAP]: 'json',
   [Id.UNION]: 'json',

@@ -58,7 +58,7 @@ export function withEdit<Row>(
   return next;
 }
 
-/** Merges a statement's added and removed files into a table's pending changes. @param isExclusive it conflicts with any concurrent change */
+/** Merges a statement's added and removed files into a table's pending changes. `isExclusive`: any concurrent change is a conflict. */
 export function withPublication(
   earlier: FileChanges | undefined,
   { name, version, columnIds }: Pick<TableRow, 'name' | 'version'> & Pick<FileChanges, 'columnIds'>,
@@ -77,7 +77,7 @@ export function withPublication(
   };
 }
 
-/** `overwrite` must win, because concurrent overwrites look for it in the history. */
+/** The kind that the history records for two changes. `overwrite` must win, because concurrent overwrites look for it there. */
 function combined(first: Publication['change'], second: Publication['change']): Publication['change'] {
   if (first === second) return first;
   return [first, second].some((change) => change === 'overwrite' || change === 'truncate') ? 'overwrite' : 'update';

@@ -52,7 +52,7 @@ function parseRule(element: XmlElement, id: string): LifecycleRule {
   return rule;
 }
 
-/** Older clients put the prefix into the rule itself. */
+/** Reads the rule's `Filter` into `rule`. Older clients send no `Filter`, and put the prefix into the rule itself. */
 function readFilter(element: XmlElement, rule: Draft): void {
   const filter = childOf(element, 'Filter');
   const all = childOf(filter, 'And') ?? filter ?? element;

@@ -67,7 +67,7 @@ function isAddressIn(wanted: string, actual: string): boolean {
   return range !== undefined && address !== undefined && isInRange(range, address);
 }
 
-/** Evaluates a condition. The request's one value for the key must match one of its values, or none if the operator is negated. */
+/** Evaluates a condition. The request's value for the key must match one of `values`, or none of them if the operator is negated. */
 export function conditionHolds({ operator, ifExists, key, values }: Condition, facts: ConditionValues): boolean {
   const actual = facts(key);
   if (operator === 'Null') return values.some((value) => value.toLowerCase() === String(actual === undefined));

@@ -14,7 +14,7 @@ import { bodyOf } from './payload.ts';
 import type { Incoming } from './request.ts';
 import { schemeOf } from './scheme.ts';
 
-/** The stores that hold the tables. */
+/** The Iceberg handler, and the stores that hold the tables: Postgres (metadata) and Pangu (files). */
 export interface Tables {
   readonly iceberg: IcebergHandler;
   readonly db: Queryable;

@@ -31,5 +31,5 @@ export interface S3Response {
   readonly body?: string | Buffer | Readable;
 }
 
-/** Handles one S3 operation. Each file of this folder has one, or the few for one subresource. */
+/** Handles one S3 operation. Each file of this folder has one operation, or those of one subresource, such as `?cors`. */
 export type Operation<C extends ServiceCall> = (call: C) => Promise<S3Response>;

@@ -28,8 +28,8 @@ interface LockedKey {
 
 /**
  * Replaces the latest versions of several distinct keys. With versioning, the old versions stay and a delete adds a delete marker. Also updates the
- * data files' reference counts, and the buckets' usage counters in the row `shard`. Rows are locked in a fixed order. If another transaction creates
- * the same new key concurrently, this one fails with a conflict.
+ * data files' reference counts, and the buckets' object and byte counters, which are sharded: `shard` selects the row. Rows are locked in a fixed
+ * order. If another transaction creates the same new key concurrently, this one fails with a conflict.
  */
 export async function replaceLatest(
   tx: Queryable,
@@ -42,7 +42,7 @@ export async function replaceLatest(
   const accepted = await keepAllowed(tx, lockedKeys, replacements, outcomes);
 
   const old = accepted.filter(({ current }) => current !== undefined);
-  // A key without a latest version has no versions to remove. A null version is one written without versioning.
+  // Only a key with a latest version can have a null version (one written without versioning) to remove.
   const removed = await removeNullVersions(
     tx,
     old.filter(({ versioning }) => versioning !== 'enabled'),

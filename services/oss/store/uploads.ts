@@ -10,7 +10,10 @@ import { toVersion } from './version-row.ts';
 
 const FOREIGN_KEY_VIOLATION = '23503';
 
-/** Multipart uploads and their parts, as rows in Postgres. `FileReferences` counts their uses of data files; `shard` is a usage counter row. */
+/**
+ * Multipart uploads and their parts, as rows in Postgres. Parts hold references to data files, whose counts `FileReferences` updates. Each bucket's
+ * size is counted in several rows, to reduce lock contention; `shard` is the number of the row that this process updates.
+ */
 export class Uploads {
   readonly #db: Database;
   readonly #shard: number;

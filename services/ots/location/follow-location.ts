@@ -1,4 +1,4 @@
-/** Keeps a frontend (OTS server) connected to the database that Nuwa names for the tables. While that is down, calls get ServiceUnavailable. */
+/** Keeps a frontend (OTS server) connected to the database with the tables: the cluster's own, or an RDS one that a setting in Nuwa names. */
 import { systemClock } from '../../base/clock.ts';
 import { type Database, isDatabaseUnavailable } from '../../base/database.ts';
 import { hasCode, messageOf } from '../../base/errors.ts';
@@ -31,7 +31,7 @@ export interface LocationServices {
   pangu(): Promise<PanguClient>;
 }
 
-/** Everything tied to one database. A call uses the same instance from start to end. */
+/** Everything tied to one database. A call uses the same binding from start to end. */
 export interface DatabaseBinding {
   readonly store: Store;
   readonly limits: RequestLimits;
@@ -47,7 +47,7 @@ export interface LocationFollower {
 
 export const isTransientFailure = (error: unknown): boolean => isDatabaseUnavailable(error) || hasCode(error, 'ServiceUnavailable');
 
-/** Does not wait for an RDS database, which may start later than the frontend. */
+/** Does not wait for an RDS database, which may start later than the frontend. While it is down, calls get ServiceUnavailable. */
 export async function followLocation(
   { cluster, nuwa, host, own, log, pangu }: LocationServices,
   { countRefusal, onConnected }: { countRefusal(limit: Limit): void; onConnected(): void },
@@ -71,7 +71,7 @@ export async function followLocation(
     if (url === opened?.url) return false;
     if (opened || current === ownDatabase)
       await switchTo(unavailableBinding(`the frontend is connecting to ${describeTablesLocation(location)}`));
-    // A new database with the name of a removed one must not look as if the tables had been deleted.
+    // Don't create the schema: a new database with the name of a removed one would look as if the tables had been deleted.
     if (!(await host.migrate(url, { mayCreate: false })))
       throw new OtsError('ServiceUnavailable', `${describeTablesLocation(location)} is not the one that had them; see: feitian ots use`);
     const { db, close } = await openItemsDatabase(url);

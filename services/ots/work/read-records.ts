@@ -15,7 +15,7 @@ export type FileRecord =
   | { readonly note: string };
 
 const MIB = 2 ** 20;
-/** An item of 400 KB that is all numbers with 125 zeros has 18 MB as JSON. In CSV, only quotes make it longer. */
+/** Limits of a JSON line and a CSV row. The largest item, 400 KB of numbers with 125 zeros, is 18 MB as JSON; CSV only adds quotes. */
 const [LINE_BYTES_MAX, ROW_BYTES_MAX] = [32 * MIB, 4 * MIB];
 const NOT_UTF_8 = 'it is not UTF-8 text. Save the file as UTF-8, or convert it with iconv';
 const NEWLINE = 0x0a;
@@ -58,7 +58,7 @@ export async function* csvRecords(text: Blocks, table: Definition, { delimiter, 
   const sniff = (bytes: number) => sniffCsv(start.subarray(0, bytes), start.length < bytes, keyColumns, { delimiter });
   const short = sniff(CSV_START_BYTES);
   const { syntax, titles, skip } = short.rows.length > 1 ? short : sniff(MIB);
-  // If the request gives the column names, every row is an item.
+  // `titles` counts the lines above the table, and `skip` their bytes. If the request names the columns (`header`), every row is an item.
   let skipped = header && titles > 0 ? 0 : skip;
   if (titles > 0 && !header) yield { note: `${quantity(titles, 'line')} above the names of the columns left out` };
   if (delimiter === undefined && !['', ','].includes(syntax.delimiter))

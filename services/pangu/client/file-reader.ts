@@ -32,10 +32,7 @@ interface Failure {
   error: unknown;
 }
 
-/**
- * An append-only file or a log that is open for reading. It includes bytes that are appended later if the file is still being written. The locations
- * of its chunks are cached, and requested again if no replica answers.
- */
+/** Reads an append-only file or a log, even while it grows. Chunk locations are cached, and requested again if no replica answers. */
 export class FileReader implements PanguFile {
   readonly path: string;
   readonly stat: FileStat;
@@ -88,7 +85,7 @@ export class FileReader implements PanguFile {
     if (this.#chunks.at(-1)?.open) await this.#refreshOpenChunk();
   }
 
-  /** Updates the length of the last, open chunk. @returns whether a master has newer data. Errors: EIO (no server that knows a log's length answers). */
+  /** Updates the length of the last, open chunk. @returns whether to ask a master for newer chunks. Errors: EIO (a log's servers are down). */
   async #refreshOpenChunk(): Promise<boolean> {
     const { clock } = this.#context;
     const giveUpAtMs = clock.monotonicMs() + this.#patienceMs;

@@ -4,7 +4,7 @@ import { ReadTimes } from '../core/read-times.ts';
 /** Interval at which all running reads are checked for delays. A timer for each read would cost more than a small read itself. */
 const CHECK_MS = 5;
 
-/** The result of a read from one server. A failure has already been handled. */
+/** The result of a read from one server. `ask` has already handled a failure, so it is only passed on. */
 export type ReadResult<T, F> = { value: T } | { failure: F };
 
 /** A read that is this late means that the server hangs. Another server is then asked even if the hedging budget is spent. */
@@ -24,10 +24,7 @@ export interface HedgedRead<R, T, F> {
   onStall(replica: R): void;
 }
 
-/**
- * Hedged reads: if the first replica is late, a second one is asked too, within a budget (core/read-times.ts). Shared by all files of a client,
- * because the latency statistics are per node.
- */
+/** Hedged reads: if the first replica is late, a second one is asked too, within a budget (core/read-times.ts). Each client has one. */
 export class HedgedReads {
   readonly #clock: Clock;
   readonly #times = new ReadTimes();
@@ -38,10 +35,7 @@ export class HedgedReads {
     this.#clock = clock;
   }
 
-  /**
-   * Returns the first value from one of two servers, or both failures. `asked`: the number of replicas whose result is known. The slower request
-   * is cancelled.
-   */
+  /** Returns the first value from up to two replicas and cancels the slower request, or returns the failures. `asked`: replicas tried. */
   read<R extends { node: string }, T, F>({
     replicas,
     bytes,

@@ -5,7 +5,7 @@ import { RandomReader } from './random-reader.ts';
 
 /** A file of any kind that is open for reading. */
 export interface OpenedReader extends PanguFile {
-  /** The known length. */
+  /** The file's length in bytes, as last seen. */
   readonly length: number;
   refreshLength(): Promise<void>;
 }

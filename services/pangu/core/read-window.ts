@@ -1,7 +1,7 @@
 /**
  * The read-ahead window of a sequential reader. A slow consumer needs little data in memory. One that waits for data needs more parallel requests to
  * several servers, and larger ones, because each call has a fixed cost. So the window starts small and doubles each time the reader had to wait, up
- * to a limit. A piece is a quarter of the window.
+ * to a limit. A piece, the size of one request, is a quarter of the window.
  *
  * Invariant: BYTES_MIN <= bytes <= BYTES_MAX, PIECE_BYTES_MIN <= pieceBytes <= BYTES_MAX / 4.
  */

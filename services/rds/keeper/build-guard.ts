@@ -1,7 +1,8 @@
 /**
  * Keeps clients out of a running instance until its Postgres build (the installed binaries) is known to match the inventory of its data: the
- * collations and extensions in use. The build can change through an upgrade, a restore, a failover or an update of the node. On a mismatch, a primary
- * adopts the new collations by rebuilding its indexes. A standby can't, so it serves no reads.
+ * collations and extensions in use. The build can change through an upgrade, a restore, a failover or an update of the node. On a mismatch, the
+ * instance is "closed" to clients: a primary until it has adopted the new collations by rebuilding its indexes. A standby can't rebuild, so it serves
+ * no reads.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { adoptCollations, hasOtherVersions } from '../../archive/client.ts';
@@ -23,7 +24,7 @@ export type Role = 'primary' | 'standby';
 
 /** A standby checks more often: its files change when the primary starts to use a collation, or rebuilds indexes. */
 const CHECK_EVERY_MS: Readonly<Record<Role, number>> = { primary: 30_000, standby: 4_000 };
-/** Gives the standbys time to close before rebuilt indexes reach them. */
+/** Gives the standbys time to shut out their clients before rebuilt indexes reach them. */
 const STANDBYS_CLOSE_MS = CHECK_EVERY_MS.standby + 2_000;
 
 export interface GuardOptions {
@@ -42,7 +43,7 @@ export class BuildGuard {
   /** Why the last check or rebuild failed. */
   problem: string | undefined;
   rebuiltIndexes = 0;
-  /** Subscriptions that ran before a rebuild. After a failover, Postgres starts them before the keeper can pause them. */
+  /** Subscriptions that ran before the indexes were rebuilt. After a failover, Postgres starts them before the keeper can pause them. */
   doubtfulSubscriptions: string[] | undefined;
   readonly #options: GuardOptions;
   #inventory: Inventory | undefined;
@@ -113,7 +114,7 @@ export class BuildGuard {
       await this.check('primary');
     } catch (error) {
       context.log.error({ error: reasonOf(error) }, 'collations.not_adopted');
-      // The next check leads to another attempt.
+      // The next check tries the rebuild again.
       this.#checked = { role: 'primary', atMs: performance.now() };
       if (this.isClosed) this.problem = `it stays closed, because ${reasonOf(error)}`;
     }

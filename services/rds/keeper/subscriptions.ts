@@ -1,6 +1,6 @@
 /**
- * Logical replication subscriptions. A publisher discards each change once the subscriber has confirmed it. So no subscription may run in a copy, or
- * in a data directory that could be rolled back, as during an upgrade.
+ * Pauses, detaches and upgrades logical replication subscriptions. A publisher discards each change once the subscriber has confirmed it, so no
+ * subscription may run in a copy of a database, or in a data directory that could be rolled back, as during an upgrade.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { quotedName } from '../../base/sql-quote.ts';
@@ -33,7 +33,7 @@ export function pauseSubscriptions(socket: PostgresSocket): Promise<string[]> {
     if (enabled.length === 0) return [];
     await writeStoredValue(sql, 'paused subscriptions', JSON.stringify([...new Set([...(await pausedIn(sql)), ...enabled.map(keyOf)])]));
     for (const each of enabled) await alter(socket, each, 'disable');
-    // Terminates the workers, because one that is still connecting to its publisher would not notice.
+    // Terminate the workers, because one that is still connecting to its publisher would not notice that it is disabled.
     while ((await sql`select pg_terminate_backend(pid) from pg_stat_subscription where pid is not null`).length > 0)
       await delay(WORKERS_END_POLL_MS);
     return enabled.map(({ name }) => name);
@@ -74,7 +74,7 @@ export interface SubscriptionState {
   tables: { name: string; state: string; lsn: string | null }[];
 }
 
-/** Errors: PostgresFailed, while a subscription is still copying a table. */
+/** Reads the states, to restore them after an upgrade. Errors: PostgresFailed, while a subscription is still copying a table. */
 export async function readSubscriptionStates(socket: PostgresSocket): Promise<SubscriptionState[]> {
   const found = await inEachDatabase(socket, async (sql, database) => {
     const rows =

@@ -35,7 +35,7 @@ const PAUSE_FRACTION = 1 / 10;
 /** Bounds of the retry delay. The minimum prevents a flood of requests near the expiry; the maximum lets a recovered authority be noticed soon. */
 export const PAUSE_MS_MIN = 1_000;
 export const PAUSE_MS_MAX = 600_000;
-/** An expired certificate can't be renewed. New files are noticed at once, so this only limits the log messages. */
+/** The retry delay after the expiry, when renewal is impossible. New certificate files are noticed at once, so this only limits logging. */
 export const PAUSE_EXPIRED_MS = 60_000;
 
 export function renewalDueMs({ notBeforeMs, notAfterMs }: Validity, jitter: number): number {

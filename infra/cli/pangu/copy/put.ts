@@ -44,7 +44,7 @@ export async function put(
   await prepareTargets(plan, into, copyOptions.journal, (directory) => pangu.mkdir(directory, { recursive: true }));
   const copied = await copyAll('put', plan, putStrategy(pangu, options, copyOptions.signal), copyOptions);
   const isFile = !into && plan.directories.length === 0 && copied.failed.length === 0 && !copyOptions.signal.aborted;
-  // `put words.txt /books`: without an extension, a directory was probably meant.
+  // Warn after `put words.txt /books`: the destination has no extension, so the user probably meant a directory.
   if (isFile && !existing && extname(sources[0]!) !== '' && extname(destination) === '')
     process.stderr.write(
       `feitian: ${sanitizeLine(destination)} is now a file; to copy into a directory, write ${sanitizeLine(destination)}/\n`,

@@ -1,7 +1,7 @@
 /**
  * A container id contains its origin: `<node>.i<incarnation>.e<epoch>.<serial>`. The incarnation changes when the node's Tubo restarts, the epoch
- * when FuxiMaster does. If FuxiMaster does not know a container, it is lost if Tubo has restarted since, adopted if an earlier epoch granted it, and
- * lost (revoked) if this epoch did.
+ * when FuxiMaster does. FuxiMaster uses them to judge a container that it does not know: the container is lost if Tubo has restarted since; otherwise
+ * it is adopted if an earlier epoch granted it, and lost (revoked) if this epoch did.
  */
 export interface ContainerOrigin {
   node: string;

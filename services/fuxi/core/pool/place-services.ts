@@ -84,7 +84,7 @@ export function placeServices(
 
 const resourcesOf = ({ cpu, memoryMiB }: Pick<Resources, 'cpu' | 'memoryMiB'>): Resources => ({ cpu, memoryMiB, virtual: {} });
 
-/** The node's resources minus those that other services use. */
+/** The node's total resources (`services.whole`) minus those that other services use. */
 function leftFor({ capacity, services }: NodeAllocations, present: PresentInstances | undefined): Resources {
   if (!services) return capacity;
   const { cpu = 0, memoryMiB = 0 } = present ?? {};

@@ -19,12 +19,12 @@ export interface RecoverOptions {
 
 /** TaskMasters with a running worker answer within tens of milliseconds. Those that stay silent must not delay the rest for long. */
 export const RECOVERY_MS_MAX = 3_000;
-/** The wait if none answers: the worker is then starting too, as after a reboot, and their containers would be granted twice. */
+/** The wait if no TaskMaster answers: their worker is then starting too, as after a reboot. Granting early would grant containers twice. */
 const WORKER_START_MS_MAX = 20_000;
 
 /**
  * When FuxiMaster starts, it rebuilds its state by asking every running TaskMaster which containers it holds. Nothing is granted until all have
- * answered, or no other has for `RECOVERY_MS_MAX`. While Temporal is unreachable, this waits, because grants could not be delivered either.
+ * answered, or no new answer has come for `RECOVERY_MS_MAX`. While Temporal is unreachable, this waits, because grants could not be delivered either.
  */
 export async function recover({ master, workflows, clock, random, log, signal }: RecoverOptions): Promise<void> {
   const ask = async (): Promise<void> => {

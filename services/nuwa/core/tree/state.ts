@@ -91,10 +91,7 @@ export function walkPath(state: TreeState, segments: readonly string[]): { node:
   return { node, depth };
 }
 
-/**
- * Finds the node at a path without parsing or validating the path, which would cost more than the search. A string that leads to a node is a valid
- * path. If there is no node, `parsePath` tells whether the path is valid.
- */
+/** Finds the node at a path without validating the path, which costs more than the search. If there is none, `parsePath` can tell why. */
 export function nodeAt(state: TreeState, path: string): TreeNode | undefined {
   if (path === '/') return state.root;
   if (!path.startsWith('/')) return undefined;

@@ -12,7 +12,7 @@ export async function mark(context: ChunkServerContext, request: Request<'mark'>
   return { disks };
 }
 
-/** A disk takes the mark if it has one of the same database that is not newer, if it is empty, or if the master claims it explicitly. */
+/** Marks a disk if its old mark is of the same database and not newer, if it is unmarked and empty, or if the master claims it. */
 async function markDisk(disk: ChunkDisk, mark: StorageMark, isClaimed: boolean): Promise<DiskMark> {
   const { id, storage: before } = disk;
   const sample = before || isClaimed ? [] : (await disk.names()).slice(0, SAMPLE);

@@ -37,16 +37,16 @@ interface PendingRecord extends Commit {
 export interface JournalOptions {
   /** @default SEGMENT_BYTES_DEFAULT */
   segmentBytes?: number;
-  /** Called on rotation, when this generation is complete and no record is being added: its blocks can now be checkpointed to their chunk files. */
+  /** Called on rotation, when the current generation is complete and no record is being added: its blocks can now be copied to their chunk files. */
   onRotate: () => void;
-  /** Resolves when all blocks of the generation at the last `onRotate` are on disk in their chunk files. */
+  /** Resolves when all blocks of the generation that the last `onRotate` ended are on disk in their chunk files. */
   checkpointed: () => Promise<void>;
 }
 
 /**
- * The write-ahead journal for one server's chunks of random-access files, with group commit: records that arrive during a sync share the next one
- * (format: core/random-journal.ts). It rotates between two segment files; each use of a segment is a generation. A writer waits for space and adds
- * its record in the same event loop tick in which it gets it, so its change in memory and the record have the same generation.
+ * The write-ahead journal for one server's chunks of random-access files, with group commit: records that arrive during a sync share the next sync
+ * (format: core/random-journal.ts). It alternates between two segment files; each use of a segment is a generation. A writer must add its record in
+ * the same tick in which `waitForSpace` allows it, so that the record and the writer's change in memory belong to the same generation.
  */
 export class Journal {
   readonly #path: string;
@@ -166,7 +166,7 @@ export class Journal {
     });
   }
 
-  /** After a failure the state of the segment is unknown. No more records are added or acknowledged until the server restarts. */
+  /** Runs `work` and keeps its failure. The segment's state is then unknown, so no record is accepted until the server restarts. */
   async #guarded(work: () => Promise<void>): Promise<void> {
     try {
       await work();

@@ -4,7 +4,7 @@ import type { CopyOutcome } from '../../master-contract.ts';
 import { type CopyRequest, copyReplica } from '../replicas/copy-replica.ts';
 import type { ControlContext } from './context.ts';
 
-/** Starts copying a replica when the rate limit permits it, at its share of the rate. `atOnce`: number of parallel copies. */
+/** Copies a replica once the rate limiter `pace` permits its `length` bytes. The rate is divided among `atOnce` parallel copies. */
 export async function copyAtPace(
   control: ControlContext,
   { pace, atOnce, length }: { pace: RateLimiter; atOnce: number; length: number },

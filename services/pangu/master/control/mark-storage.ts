@@ -1,6 +1,6 @@
 /**
- * Increases the generation in the database's storage mark (core/storage-mark.ts) and sends the mark to Nuwa and all disks, the "parts". If one
- * belongs to another cluster or point in time, an alert fires. Until this is resolved, no chunks are deleted there, not even as leftovers.
+ * Increases the generation in the database's storage mark (core/storage-mark.ts) and sends the mark to Nuwa and all disks, the "parts". If a part
+ * belongs to another cluster or point in time, an alert fires, and no chunks are deleted on the affected nodes, not even as leftovers.
  */
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
@@ -14,7 +14,7 @@ import { repairMetrics } from './repair-metrics.ts';
 
 export const NUWA_MARK_PATH = '/pangu/storage';
 const MARK_TIMEOUT_MS = 10_000;
-/** The share of chunks that must be in the tables, so that a disk without a mark counts as a disk of this storage. */
+/** A disk without a mark is accepted as part of this cluster if the database knows at least this share of a sample of its chunks. */
 const KNOWN_SHARE_MIN = 0.5;
 
 /** Parts whose mark does not match the database. `nodes`: nodes with such a disk; `all`: Nuwa's mark does not match, which affects all nodes. */

@@ -56,8 +56,8 @@ export function statOf(inode: Inode) {
 }
 
 /**
- * Resolves all paths in one statement. Returns the inodes from the root to the end of each path, or to where it stops existing.
- * The lateral `limit 1`s make the planner use one lookup by key for each name, whatever its statistics say.
+ * Resolves all paths in one statement. Returns for each path its inodes, from the root to the last one that exists. The lateral `limit 1`s make the
+ * planner use one lookup by key for each name, whatever its statistics say.
  */
 export async function walkPaths(db: Queryable, paths: readonly (readonly string[])[]): Promise<Inode[][]> {
   const found = await rows<Inode & { path: number; depth: number }>(
@@ -84,7 +84,7 @@ function walkOf(paths: readonly (readonly string[])[]): SQL {
   )`;
 }
 
-/** The last existing inode of a path. */
+/** The deepest inode of a path that exists: the path's own, or that of an ancestor. */
 export interface LastInode<I> {
   inode: I;
   /** The number of names that were resolved. */
@@ -109,7 +109,7 @@ export async function resolveLastInodes<More extends object>(
   return ends;
 }
 
-/** Returns the inode if the whole path was resolved. Errors: ENOENT, ENOTDIR. */
+/** Returns the inode if it is that of the path itself, not of an ancestor. Errors: ENOENT, ENOTDIR. */
 export function requireWholePath<I extends Inode>({ inode, depth }: LastInode<I>, parsed: ParsedPath, path: string): I {
   const complete = depth === parsed.names.length;
   if (inode.type === 'file' && (!complete || parsed.directory)) throw new PanguError('ENOTDIR', `${path} is below a file, not a directory`);

@@ -5,7 +5,7 @@ import { nextReservedSize } from '../../core/reserve.ts';
 import { type Inode, walkPaths } from './inodes.ts';
 import { lockTightestQuota, overQuota } from './quotas.ts';
 
-/** The directory whose quotas apply to a file, and the size already counted. For a hidden file (not yet at its path), that of the file it replaces. */
+/** The directory whose quotas apply to a file, and the size already counted. A hidden file (not yet at its `target`) counts as the one it replaces. */
 export async function quotaPositionOf(
   db: Queryable,
   { parent, target, size }: Pick<Inode, 'parent' | 'target' | 'size'>,
