@@ -27,7 +27,10 @@ export interface RunExtent {
   records: number;
 }
 
-/** Yields the file's bytes in blocks, each valid until the next is requested, and returns the runs. For `sampler`, see sampled-file.ts. */
+/**
+ * Yields the file's bytes in blocks, each valid until the next is requested, and returns the runs. With a `sampler`, the only partition is written as
+ * a sampled file (sampled-file.ts).
+ */
 export function* encodeShuffle(
   partitions: number,
   partition: (number: number) => Cursor,

@@ -13,7 +13,10 @@ const COMMANDS: Partial<Record<StatementType, string>> = {
   [StatementType.CREATE]: 'CREATE TABLE',
 };
 
-/** Prepares a query on the DuckDB that emulates `pg_catalog`. Errors have a position only if the connection has `errors_as_json` set. */
+/**
+ * Prepares a query on the DuckDB that emulates `pg_catalog`. Errors have a position only if the connection has `errors_as_json` set. A parameter
+ * whose type can't be inferred is ANY.
+ */
 export async function prepareInDuckDb(connection: DuckDBConnection, sql: string): Promise<PreparedSql> {
   const statement = await connection.prepare(sql).catch((error) => Promise.reject(toSqlError(error, sql)));
   const parameters = Array.from({ length: statement.parameterCount }, (_, i) => tryOr(() => statement.parameterType(i + 1), ANY));
