@@ -45,7 +45,7 @@ export function recordJob(db: Database, given: JobRecord): Promise<boolean> {
   });
 }
 
-/** The last run of each workflow id, for each group, date and set of parameters. @param days a prefix of the runs' dates, such as `2026-01` */
+/** The last run of each workflow id, for each group, date and set of parameters. Only runs whose date begins with `datePrefix` count. */
 export async function endedRuns(db: Database, name: string, days: string): Promise<LedgerRun[]> {
   const found = await rows<Omit<LedgerRun, 'period' | 'schedule'> & { period: string | null; schedule: string | null }>(
     db,
