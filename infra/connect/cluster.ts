@@ -9,7 +9,7 @@ import { ClusterError } from '../errors.ts';
 import { answerOn } from '../terminal/answer.ts';
 import { commandIdentity } from './identity.ts';
 
-/** Reads `cluster.json` in a cluster's directory, with advice if it is damaged. */
+/** Reads `cluster.json` in a cluster's directory. If the file is damaged, the error says how to repair it. */
 export async function readClusterFile(dir: string): Promise<ClusterInfo> {
   try {
     return await readClusterInfo(dir);

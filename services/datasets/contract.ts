@@ -5,7 +5,7 @@ import { FeitianError } from '../base/errors.ts';
 /** Formats whose schema is inferred from the data. Parquet stores its own. */
 export type TextFormat = 'csv' | 'json';
 
-/** Each is also an error code of Fuxi, so a job fails with the same code. */
+/** Each of these is also an error code of Fuxi, so a job fails with the same code. */
 export const DATASET_CODES = ['InvalidJob', 'InputNotFound', 'InputCorrupt', 'ProgramNotFound', 'ProgramFailed', 'StorageFailed'] as const;
 export type DatasetCode = (typeof DATASET_CODES)[number];
 
@@ -22,7 +22,7 @@ export interface TableColumn {
   isOfPath?: true;
   /** Parquet: a virtual column that DuckDB computes, such as `file_row_number`. */
   isVirtual?: true;
-  /** The alternative type of a text column, for queries that calculate with it. Values then lose their formatting: 1.10 becomes 1.1. */
+  /** The alternative type of a text column, used by queries that calculate with the column. Values then lose their formatting: 1.10 becomes 1.1. */
   also?: string;
   /** The CSV file's number format when the column is read as its `also` type, if that format differs from SQL's. */
   alsoWritten?: NumberSpelling;
@@ -116,7 +116,7 @@ export type TableFormat = (typeof TABLE_FORMATS)[number];
 /** `file`: each record is a whole file. */
 export type InputFormat = RecordFormat | { kind: TableFormat | 'file' };
 
-/** The input ranges of a task's instances: the Pangu path of a JSON `SplitsFile`, or a short one inline, which saves a write and a read. */
+/** How a task's input is divided: the Pangu path of a JSON `SplitsFile`, or the `SplitsFile` itself if it is short, which saves a write and a read. */
 export type Splits = string | SplitsFile;
 
 /**

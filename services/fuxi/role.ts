@@ -1,6 +1,6 @@
 import type { Role } from '../roles/contract.ts';
 
-/** Declares the role `fuxi-master`, the cluster's resource scheduler, for `feitian run`: what it needs, may do, and loads. */
+/** The role `fuxi-master`, the resource scheduler, for `feitian run`. `stops` is its shutdown group, `guards` the URI scheme that it protects. */
 export const fuxiMasterRole = {
   name: 'fuxi-master',
   about: "shares out the nodes' resources",

@@ -1,7 +1,8 @@
 /**
- * Removes nodes from a running cluster. First Pangu drains them: they get no new data, and their replicas are copied to other nodes before the old ones are deleted.
- * Up to here it can be aborted. Then services and jobs end on the nodes, data written in the meantime is drained too, and the roles are stopped. When the
- * masters confirm that no data on the nodes is needed, their entries and data are deleted. This second part is always completed, even after a cancellation.
+ * Removes nodes from a running cluster, in two parts. First Pangu drains them: they get no new data, and their replicas are copied to other nodes
+ * before the old ones are deleted. This part can be aborted. Then services and jobs end on the nodes, data written in the meantime is drained too,
+ * and the roles are stopped. When the masters confirm that no data on the nodes is needed, the nodes' entries and data are deleted. This second part
+ * is always completed, even after a cancellation.
  */
 import { ActivityCancellationType, CancellationScope, patched, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { NodeActivities } from '../../activities/index.ts';
@@ -18,7 +19,7 @@ import { longActivities, NodesRun, PANGU_MOVES_PATCH, shortActivities } from './
 const OPEN_CHUNKS_MS = 15_000;
 /** Running batches have this long to end before they are restarted on other nodes. */
 const WORK_GRACE_MS = 60_000;
-/** Duration of the first re-replication steps; later ones are longer. */
+/** Duration of the first calls of the activity that creates missing replicas; later calls are longer. */
 const REPAIR_STEP_MS = 60_000;
 
 export async function dayuShrink(document: unknown): Promise<NodesResult> {
@@ -33,7 +34,7 @@ class ShrinkRun {
   readonly #state: NodesState;
   readonly #holder = { workflowId: workflowInfo().workflowId, runId: workflowInfo().runId };
   #facts: ShrinkFacts | undefined;
-  /** Whether a Pangu child workflow moves the replicas; see PANGU_MOVES_PATCH. */
+  /** Whether a Pangu child workflow moves the replicas. False only in runs that an older version started. */
   #byPangu = false;
 
   constructor(shrink: Shrink) {

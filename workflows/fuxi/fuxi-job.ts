@@ -1,8 +1,8 @@
 /**
- * The JobMaster runs one job document, from planning to publication. Each task runs in one or several TaskMasters (task-master-runner.ts), which start as soon as the
- * task's inputs are ready. Those of small jobs are part of this workflow; those of large jobs are child workflows (`fuxiTask`), because of Temporal's limits for
- * a history. When all tasks are done, their output is published in Pangu in one commit. No output is visible before that. Private files are deleted however the
- * job ends, except for the finished tasks of a job that failed: a retry takes them over.
+ * The JobMaster runs one job document, from planning to publication. Each task runs in one or several TaskMasters (task-master-runner.ts), which
+ * start as soon as the task's inputs are ready. A small job's TaskMasters are part of this workflow; a large job's are child workflows (`fuxiTask`),
+ * because Temporal limits the size of a history. When all tasks are done, their output is published in Pangu in one commit, and is not visible
+ * before. Private files are deleted however the job ends, except for the output of a failed job's finished tasks, which a retry reuses.
  */
 
 import { CancellationScope, continueAsNew, patched, upsertSearchAttributes, workflowInfo } from '@temporalio/workflow';
@@ -44,7 +44,7 @@ export async function fuxiJob(given: unknown, controls?: JobControls): Promise<J
   const masters = new TaskMasters(run);
   setJobHandlers(run, masters);
   if (repeats === undefined) return runJob(run, masters);
-  // The schedule started another run for the same local time, so this one ends without work and without a record in Shennong.
+  // `repeats` is the schedule's other run for the same local time (the clocks went back). This one ends without work or a record in Shennong.
   run.state.startNotes = [`the clocks have gone back, and ${repeats} is the run for this time, so this run does nothing`];
   run.enter('done');
   return { outputs: [], tasks: {} };
@@ -69,7 +69,8 @@ async function runJob(run: JobRun, masters: TaskMasters): Promise<JobResult> {
     { key: SEARCH_ATTRIBUTE_KEYS.priority, value: priority },
     { key: SEARCH_ATTRIBUTE_KEYS.phase, value: 'planning' },
   ]);
-  // Flags that let older histories replay (see `JobRun`). Each patch marker adds two events, so the newest patch implies the earlier ones.
+  // Flags that are unset when older histories replay: write fewer progress updates; run local activities one at a time; start no timer during one;
+  // use local activities at all (short-steps.ts). Each patch marker adds two events to the history, so the newest patch implies the earlier ones.
   run.reportsLess = patched('fewer-reports');
   run.turns = run.reportsLess || patched('steps-take-turns') ? new StepQueue() : undefined;
   run.timersWait = run.turns !== undefined || patched('tasks-in-job');
@@ -116,7 +117,7 @@ async function runPhases(run: JobRun, masters: TaskMasters): Promise<JobResult> 
   return run.state.result();
 }
 
-/** Plans the job, and plans again if a user has reset the workflow in Temporal. Its history can then contain the plans of several earlier runs. */
+/** Plans the job. If a user has reset the workflow in Temporal, its history has the plans of one or more earlier runs, so it plans again. */
 async function planForThisRun(run: JobRun): Promise<PlannedJob> {
   const { runId } = workflowInfo();
   for (let resets = 0; ; resets++) {
@@ -138,7 +139,7 @@ function plan(run: JobRun): Promise<PlannedJob> {
 function publish(run: JobRun, publications: ReturnType<JobState['publications']>): Promise<unknown> {
   const { runId } = workflowInfo();
   const summary = `publish ${publications.map(({ directory }) => directory).join(', ')}`;
-  // Never a local activity: if the job is cancelled meanwhile, Temporal may drop its result, and a published job would end as cancelled.
+  // New runs never use a local activity: if the job is cancelled meanwhile, Temporal may drop the result, and a published job would end as cancelled.
   const isShort = run.shortSteps && !run.reportsLess && !patched('publishing-is-recorded');
   // Publishing can't be cancelled, because the output may already be visible.
   return CancellationScope.nonCancellable(() =>

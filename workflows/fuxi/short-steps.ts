@@ -1,16 +1,13 @@
 /**
- * Steps that usually take a few milliseconds run as local activities, in the workflow's worker and without the server. A small job consists mostly of
- * such steps, so this saves most of its history. If a step takes long or has to be retried, it runs as a normal activity, which adds no events while
- * it waits.
- *
- * The result of a short step is recorded when its workflow task completes. If a signal or cancellation arrives before that, and the workflow ends in
- * this task, Temporal rejects the task, and the step runs again. So a short step must be idempotent, and its effects must never need undoing.
- *
- * Concurrent local activities can end in any order, but on replay they end in the order in which they started. So those of one workflow are
- * serialized (`StepQueue`). Otherwise the containers and results of one task could go to another.
- *
- * While a local activity runs, start no timer that its completion would cancel. On replay it can complete earlier, and the timer is then never
- * started, although the history has it.
+ * Runs a job's *short steps*, the activities that usually take a few milliseconds, as local activities: in the workflow's worker, without the
+ * Temporal server. A small job consists mostly of such steps, so this saves most of its history. If a step takes long or has to be retried, it runs
+ * as a normal activity, which adds no events while it waits. Three rules follow:
+ * - A short step must be idempotent, and its effects must never need undoing. Its result is recorded when its workflow task completes. If a signal or
+ *   cancellation arrives before that, and the workflow ends in this task, Temporal rejects the task, and the step runs again.
+ * - The short steps of one workflow are serialized (`StepQueue`). Concurrent local activities can end in any order, but on replay they end in the
+ *   order in which they started, so the containers and results of one task could go to another.
+ * - While a local activity runs, start no timer that its completion would cancel. On replay the activity can complete earlier, and the timer is then
+ *   never started, although the history has it.
  */
 import {
   ActivityFailure,
@@ -38,12 +35,12 @@ export class StepQueue {
   }
 }
 
-/** Called in the same way as normal activities; the only option of a single call is its summary. */
+/** Proxy for local activities, typed like normal ones. The only option that a single call may pass is its summary. */
 const local = proxyLocalActivities({ startToCloseTimeout: '3 seconds', retry: { maximumAttempts: 1 } }) as unknown as Steps;
 
 /**
- * Runs a step as a local activity, and falls back to a normal one with `options`, calling `onLong`. `isShort` is false for workflows of an older
- * version, whose histories have normal activities only.
+ * Runs a step as a local activity, queued in `turns`. After a timeout or retryable failure, calls `onLong` and runs it as a normal activity with
+ * `options`. `isShort` is false for workflows of an older version, whose histories have normal activities only.
  */
 export async function runStep<T>(
   isShort: boolean,

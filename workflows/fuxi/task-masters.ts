@@ -16,18 +16,20 @@ import {
   type TaskRunResult,
 } from './task-master-runner.ts';
 
-/** Handle on a running TaskMaster. */
+/** Handle on a running TaskMaster. `repaired` tells it that lost shuffle input has been produced again. */
 interface TaskMasterHandle {
   task: string;
   control(control: Control): Promise<void> | void;
   repaired(repaired: InputsRepaired): Promise<void> | void;
 }
 
-/** Starts the TaskMasters of a job, inside its workflow or as child workflows, and passes on messages from users and FuxiMaster. */
+/**
+ * Starts the TaskMasters of a job, inside its workflow or as child workflows, and passes on messages from users and FuxiMaster. `shortSteps`,
+ * `timersWait` and `turns` say how they use local activities, which depends on the version that started the job (short-steps.ts).
+ */
 export class TaskMasters {
   readonly #run: JobRun;
   readonly running = new Set<TaskMasterHandle>();
-  /** Number of TaskMasters that have not ended, including those that are being started. */
   count = 0;
   /** TaskMasters that are part of this workflow, by name. */
   readonly inJob = new Map<string, TaskMasterRunner>();
@@ -41,7 +43,10 @@ export class TaskMasters {
     this.#run = run;
   }
 
-  /** Runs some instances of a task in one TaskMaster. `shard` is the number of this part of the task, and `suffix` makes its name unique. */
+  /**
+   * Runs some instances of a task in one TaskMaster. `shard` numbers this part of the task, and `suffix` makes the TaskMaster's name unique.
+   * The plan of a large task has `facts`, the path of a file with the input size and preferred nodes of each instance, instead of those arrays.
+   */
   async runInstances(
     task: Task,
     indexes: number[],
@@ -180,13 +185,13 @@ export class TaskMasters {
 
   // ---- FuxiMaster ----
 
-  /** Releases the containers of ended tasks. A task that starts immediately does this in its first exchange instead, and gets them. */
+  /** Releases the containers of ended tasks. If another task starts immediately, its first exchange releases them instead, so that it can get them. */
   giveBack(): void {
     if (this.#ended.length > 0)
       this.givingBack.push(CancellationScope.nonCancellable(() => this.#sendEmptyExchange({ ended: [...this.#ended] })));
   }
 
-  /** FuxiMaster has restarted, and waits for every TaskMaster's containers. A job without TaskMasters sends an empty exchange. */
+  /** Reports all containers to a FuxiMaster that has restarted and waits for them. A job without in-job TaskMasters sends an empty exchange. */
   async resync(epoch: string): Promise<void> {
     for (const task of this.inJob.values()) task.resync(epoch);
     if (this.inJob.size === 0) await this.#sendEmptyExchange({ epoch });

@@ -15,7 +15,7 @@ export async function readArchive(clusterDir: string): Promise<ArchiveView | und
   return settings && { directory: settings.directory, ...(await readArchiveStatus(clusterDir)) };
 }
 
-/** One line with the restorable time ranges (`moments`), and the archiver's problem if it has one. */
+/** One line with the restorable time ranges (`moments`), and the archiver's problem if it has one (`isBase`: only base backups fail). */
 export function describeArchive({ directory, moments = [], problem, waitingBytes = 0 }: ArchiveView): string {
   const restorable = moments.length > 0 ? `can restore ${describeRanges(moments)}` : 'can restore nothing yet';
   if (!problem) return `${directory} ${restorable}`;

@@ -13,8 +13,8 @@ import { otsWorkLine } from './ots-work-view.ts';
 const [NOTICE_AFTER_MS, START_MS_MAX] = [5_000, 90_000];
 
 /**
- * Follows the workflow that an OTS frontend starts for a task such as an export. With `wait`, shows its progress until it ends; Ctrl-C leaves it
- * running. Throws if it fails or is cancelled. @returns its id and Web UI address, and with `wait` its last progress
+ * Follows the workflow that an OTS frontend starts for a task such as an export. With `wait`, shows the progress until the workflow ends, and throws
+ * if it fails or is cancelled; Ctrl-C leaves it running. @returns the workflow's id and Web UI URL, and with `wait` its last progress
  */
 export function followOtsWork(
   kind: OtsWorkKind,

@@ -11,7 +11,7 @@ const BYTES_MAX = 8 << 20;
 const parsed = new Map<string, ParsedFooter>();
 let bytes = 0;
 
-/** @param path an immutable local file with the Parquet footer; the cache key. Errors: RangeError if it can't be parsed. */
+/** Parses a Parquet footer, with a cache. `path`, the cache key, is an immutable local file. Errors: RangeError if the footer can't be parsed. */
 export async function parsedFooter(path: string, read: () => Promise<Buffer>): Promise<ParsedFooter> {
   const known = parsed.get(path);
   if (known) {

@@ -13,8 +13,8 @@ import type { Sample, TableFile } from './samples.ts';
 const EXAMPLE_LENGTH_MAX = 40;
 
 /**
- * Reads a sample of a CSV file, and infers its dialect and the types that each column's values fit (`kinds`). `named` has the columns that the query
- * references, which help to detect a header. @returns undefined if the file has no rows
+ * Reads a sample of a CSV file, and infers its dialect and the types that each column's values fit (`kinds`; `firstKinds` for the first row, which
+ * may be a header). `queriedColumns` help to detect a header. @returns undefined if the file has no rows
  */
 export async function inspectCsv(
   file: TableFile,
@@ -41,7 +41,7 @@ export async function inspectCsv(
       head = head.length === 0 ? part : Buffer.concat([head, part]);
       if (head.length < wanted) continue;
       const start = sniffCsv(head, false, named, options);
-      // A single row gives nothing to compare, and the next may be long, so read more.
+      // Detecting the dialect needs at least two rows to compare. The second may be long, so read more.
       if (start.rows.length > 1) (scan = new CsvScan(file.path, start)).push(head.subarray(start.skip));
       else wanted *= 4;
     }
@@ -110,7 +110,7 @@ function addKinds({ cells }: CsvRows, bytes: Uint8Array, kinds: readonly ColumnK
   }
 }
 
-/** Samples a range in the middle of the file. It may start inside a quoted value; then its rows don't fit, and it is ignored. */
+/** Adds a range in the middle of the file to `kinds`. A range that starts inside a quoted value has malformed rows, and is ignored. */
 async function samplePart(
   file: TableFile,
   position: number,

@@ -1,6 +1,4 @@
-/**
- * Keeps an instance registered in Nuwa, so that callers find it. The desired state may change while Nuwa is down; it is applied when Nuwa is back.
- */
+/** Keeps an instance registered in Nuwa, so that callers find it. If the wanted entry changes while Nuwa is down, it is written when Nuwa is back. */
 
 import { backoffMs } from '../../base/backoff.ts';
 import { hasCode } from '../../base/errors.ts';
@@ -49,12 +47,14 @@ export class ServiceEntry {
     return this.#work();
   }
 
-  /** Keeps the instance registered for a while after the agent has exited. Errors: those of Nuwa. */
+  /**
+   * Detaches the entry from the agent's session, so that the instance stays registered for a while after the agent has exited. Errors: those of Nuwa.
+   */
   async detach(): Promise<void> {
     if (!this.#held || !this.isRegistered) return;
     const { registration } = this.#held;
     await detachEntry(this.#options.nuwa, registration.path);
-    // This only drops the claim to the path: the registration's own entry has already been replaced.
+    // `detachEntry` has replaced the registration's own entry, so this deletes nothing: it only stops the registration from recreating it.
     await registration.unregister();
   }
 

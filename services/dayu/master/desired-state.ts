@@ -6,14 +6,14 @@ import { AUTOMATIC_ID, AUTOMATIC_USER } from '../core/automatic-rollouts.ts';
 import { isRemovalUnfinished } from '../core/instances.ts';
 import { rollouts } from '../tables.ts';
 
-/** SQL condition for rollouts that have deployed their release. */
+/** SQL condition for rollouts that have deployed their release, as opposed to those that failed or that stopped the application. */
 export const hasDeployed = and(inArray(rollouts.state, ['done', 'unchanged']), sql`${rollouts.document}->>'stop' is null`)!;
 const removal = or(eq(rollouts.state, 'removed'), and(eq(rollouts.state, 'failed'), like(rollouts.reason, `${NOT_REMOVED}%`)))!;
 const automatic = and(eq(rollouts.user, AUTOMATIC_USER), sql`${rollouts.workflowId} ~ ${AUTOMATIC_ID.source}`)!;
 
 /**
- * The release of the last rollout that succeeded. An automatic rollout counts even if it failed, because it only deploys what ran before. Undefined after a
- * removal, also one that could not reach every node.
+ * The release of the last rollout that succeeded. An automatic rollout counts even if it failed, because it only deploys what ran before. Undefined
+ * after the application was removed, even if the removal could not reach every node.
  */
 export async function desiredReleaseOf(db: Queryable, application: Application): Promise<Desired | undefined> {
   const { placements, releases, rollout } = application;
@@ -30,7 +30,7 @@ export async function desiredReleaseOf(db: Queryable, application: Application):
     .orderBy(desc(rollouts.startedAt))
     .limit(1);
   if (last && !last.isRemoval) return { version: last.version, configuration: last.configuration };
-  // A first rollout that was aborted leaves its instances running. A placement is `settled` once they have been healthy.
+  // A first rollout that was aborted leaves its instances running. A placement is `settled` once its instances have been healthy.
   const kept = placements.find(({ settled }) => settled !== false);
   return kept && !isRemovalUnfinished(rollout) ? { version: kept.version, configuration: kept.configuration } : undefined;
 }

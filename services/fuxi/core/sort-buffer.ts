@@ -14,7 +14,7 @@ const ENTRY_BYTES = 14 + 16;
 export class SortBuffer {
   count = 0;
   arena: Uint8Array;
-  /** Where the key starts. The value follows it. */
+  /** Where each record's key starts in `arena`. The value follows the key. */
   offsets: Uint32Array = new Uint32Array(ENTRIES_MIN);
   keyLengths: Uint32Array = new Uint32Array(ENTRIES_MIN);
   valueLengths: Uint32Array = new Uint32Array(ENTRIES_MIN);

@@ -3,7 +3,7 @@ import { type AnyMethod, type Implementation, KuafuError, type ServiceContract, 
 import { operationOf } from '../core/access.ts';
 import { type HealthState, type MethodDescription, reflectionService, type ServiceDescription } from '../reflection-contract.ts';
 
-/** Implements every server's built-in reflection and health service. It describes the contracts with the schemas that check their calls. */
+/** Implements every server's built-in reflection and health service. Methods are described by the same schemas that validate their calls. */
 export function reflectionOf(contracts: readonly ServiceContract[], health: () => HealthState): Implementation {
   const served = [...contracts, reflectionService as unknown as ServiceContract];
   let described: ServiceDescription[] | undefined;

@@ -1,9 +1,7 @@
 /**
- * Keys with deadlines, for cases where most deadlines are extended before they pass, such as those of sessions and of nodes with a TTL. Extending
- * a deadline costs nothing here: a key is in the bucket of a time at or before its deadline. When that time comes, the deadline is checked, and
- * if it was extended, the key moves to a later bucket. So each key is checked about once per lifetime of a deadline, however often it was
- * extended, and there is never a scan of all keys.
- *
+ * Tracks keys whose deadlines are usually extended before they pass, such as sessions and nodes with a TTL. Extending a deadline costs nothing here:
+ * a key is in the bucket of a time at or before its deadline. When that time comes, the deadline is checked, and an extended key moves to a later
+ * bucket. So a key is checked about once per TTL, however often it was extended, and there is never a scan of all keys.
  * Invariant: a key is in one bucket, that of `#bucketOf`, whose time is at or before the key's deadline. The heap has each bucket once.
  */
 export class Deadlines<Key> {

@@ -1,6 +1,6 @@
 /**
  * Generates SQL for the values of `insert … values` and `update … set`. DuckDB would first unify the types in each column, which corrupts
- * 9007199254740993 next to 1.5, or a time next to a date. Instead, each scalar is converted to text on its own, then checked and cast to its column.
+ * 9007199254740993 next to 1.5, or a time next to a date. So each scalar is converted to text on its own, then checked and cast to its column's type.
  */
 import { quoted } from '../../base/sql-quote.ts';
 import type { SqlSpan } from './change.ts';
@@ -71,7 +71,7 @@ function checkedCast(value: SqlSpan, { name, type }: TableColumn): SqlPieces {
   return ['list_transform([', value, `], lambda v: if(${changes}, error(v::varchar || ${reason}), cast(v as ${type})))[1]`];
 }
 
-/** Maps each parameter that is a whole value to its target column, by parameter index. */
+/** Maps each parameter that is a value by itself (`$1`, but not `$1 + 1`) to its target column, by parameter index. */
 export function columnsOfParameters(
   sql: string,
   rows: readonly (readonly SqlSpan[])[],

@@ -2,10 +2,9 @@ import type { Crc } from './blocks.ts';
 import type { FileKind } from './states.ts';
 
 /**
- * The file to which a chunk belongs, as stored in the chunk file. It is only needed if the tables are lost or older than the disks, to identify
- * chunk files that have no row. It is a hint, written once with the first bytes: a file that is renamed later keeps its old path here.
- *
- * It is in the header page (core/chunk-format.ts) after the records, where older servers neither read nor write.
+ * The file to which a chunk belongs, as stored in the chunk file. It identifies chunk files that have no database row, because Pangu's database was
+ * lost or is older than the disks. It is a hint, written once with the first bytes: a file that is renamed later keeps its old path here. It is in
+ * the header page (core/chunk-format.ts) after the records, where older servers neither read nor write. Layout, by byte offset:
  *
  *     0      magic                  24     offset of the chunk in the file, float64
  *     4      version                32     when the chunk was created, ms since 1970, float64
@@ -18,7 +17,7 @@ import type { FileKind } from './states.ts';
 export interface ChunkOrigin {
   readonly file: string;
   readonly kind: FileKind;
-  /** The current or future path of the file when the chunk was created. */
+  /** The file's path when the chunk was created, or the path that it was going to get. */
   readonly path: string;
   /** `path` is only the end of the path, because the rest did not fit. */
   readonly isPathCut?: boolean | undefined;

@@ -32,7 +32,7 @@ export class DiskSet {
   readonly #clock: Clock;
   readonly #random: Random;
   #disks: ChunkDisk[] = [];
-  /** Known disks that cannot be used. */
+  /** Known disks that are missing, or were refused, for example because they belong to another node. */
   #absent: FoundDisk[] = [];
   /** LRU cache of each chunk's disk. */
   readonly #diskByChunk = new Map<string, ChunkDisk>();

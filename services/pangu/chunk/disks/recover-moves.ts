@@ -5,11 +5,9 @@ import type { Logger } from '../../../base/log.ts';
 import { type ChunkDisk, removeStaged } from './chunk-disk.ts';
 
 /**
- * Completes or cancels moves between disks that a crash interrupted (see move-chunk.ts). Only `moving/` is read, which has one file for each such
- * move.
- *
- * If the file also has a name in `chunks/`, it was copied completely: it is kept, and the files on other disks are deleted. Otherwise it is
- * deleted. Disks are handled one after the other: if two have the same chunk, the first one keeps it.
+ * Completes or cancels moves between disks that a crash interrupted (see move-chunk.ts). Only `moving/` is read, which has one staging file per move.
+ * If that file is also hard-linked in `chunks/`, the copy is complete: it is kept, and the chunk is deleted from the other disks. Otherwise the copy
+ * is deleted. Disks are handled one after the other: if two have the same chunk, the first one keeps it.
  */
 export async function recoverMoves(disks: readonly ChunkDisk[], log: Logger): Promise<void> {
   for (const disk of disks.filter(({ failed }) => !failed)) {
