@@ -1,4 +1,4 @@
-/** Two activities turn the output of an app's build job into a Dayu release: one hashes the package, one registers it. Both can be retried. */
+/** Two activities turn the build output of an `app push` (`Push`) into a Dayu release: one hashes the package, one registers it. Both can be retried. */
 import { createHash } from 'node:crypto';
 import { ApplicationFailure } from '@temporalio/activity';
 import type { BuiltPackage, Push } from '../../services/ace/contract.ts';

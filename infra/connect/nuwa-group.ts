@@ -168,7 +168,7 @@ export type NuwaServerClient = ServiceClient<typeof nuwaService>;
 const LEADER_MS_MAX = 10_000;
 const LEADER_RETRY_MS = 200;
 
-/** Runs `call` on the leader, retrying while it changes. Errors: the call's; no server answers; NotLeader after 10 s without a leader. */
+/** Runs `call` on the leader, and retries while the leader changes. Errors: those of `call`; no server answers; NotLeader after 10 s without one. */
 export async function callNuwaLeader<T>(
   kuafu: KuafuClient,
   addresses: readonly string[],

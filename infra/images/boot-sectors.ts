@@ -8,8 +8,8 @@ export const PARTITION_OFFSET = MIB;
 const ENTRY_START = [0x80, 0xfe, 0xff, 0xff, 0x83, 0xfe, 0xff, 0xff];
 
 /**
- * For the bootable Debian image of ECS: the bytes of a disk before its only partition, an MBR with GRUB's boot.img, then GRUB's core.img. Unless it
- * is changed, boot.img loads core.img from the second sector, so grub-install is not needed.
+ * Builds the bytes before the only partition of ECS's bootable Debian image: an MBR with GRUB's boot.img, then GRUB's core.img. By default, boot.img
+ * loads core.img from the second sector, so grub-install is not needed.
  */
 export function bootSectors(boot: Buffer, core: Buffer, diskBytes: number): Buffer {
   assertInvariant(SECTOR_BYTES + core.length <= PARTITION_OFFSET, 'core.img fits before the partition');

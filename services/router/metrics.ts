@@ -1,7 +1,10 @@
 import { counter, gauge, histogram } from '../base/declare-metric.ts';
 import type { MetricSpecs } from '../base/metrics.ts';
 
-/** Metrics of the router. `application` and `service` (a role) are empty for requests to a name that no service has. Requests for tables have only the service `ots`. */
+/**
+ * Metrics of the router. The label `service` is a role of the `application`. Both are empty for requests to an unknown host name. Requests for OTS
+ * tables have the service `ots` and no application.
+ */
 export const ROUTER_METRICS = {
   requests: counter(
     'feitian_router_requests_total',

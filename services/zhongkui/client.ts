@@ -99,9 +99,9 @@ export interface OpenGuardOptions {
   cluster: string;
   /** The file with the public keys of the trusted issuers. */
   trustFile: string;
-  /** Source of the revocations. If the guard is needed before its process can reach Nuwa, pass it to `follow` later. */
+  /** Source of the revocations. If the guard is needed before its process can reach Nuwa, omit this, and pass the client to `follow` later. */
   nuwa?: Pick<NuwaClient, 'follow' | 'get'>;
-  /** Accept revocation data of any age. Only for Nuwa's own servers, which are its source. @default false */
+  /** Accept a revocation list of any age. Only for Nuwa's own servers, which are the source of that list. @default false */
   trustStale?: boolean;
   log: Logger;
   clock?: Clock;

@@ -34,13 +34,16 @@ const SETTINGS = {
   archive_mode: 'off',
   // A logical replication subscription in the copy would consume changes meant for the original.
   max_logical_replication_workers: '0',
-  // Forces paginated reads of OTS items to use the primary key index, whatever the statistics say.
+  // Disabling the other scans forces paginated reads of OTS items to use the primary key index, whatever the statistics say.
   enable_seqscan: 'off',
   enable_bitmapscan: 'off',
   jit: 'off',
 };
 
-/** Starts Postgres on a temporary copy of a database (open-past.ts) and waits for its WAL replay. Errors: RecoveryFailed, or the abort reason. */
+/**
+ * Starts Postgres on a temporary copy of a database (open-past.ts), and waits until it has replayed the WAL as the settings in `recovery` say.
+ * Errors: RecoveryFailed, or the abort reason.
+ */
 export async function startPostgresOnCopy(copy: PostgresOnCopyOptions, recovery: Readonly<Record<string, string>>): Promise<OpenDatabase> {
   const { bin, dataDir, sockets, runAs, user, database, signal } = copy;
   // The original's configuration may refer to files and libraries that this host lacks.

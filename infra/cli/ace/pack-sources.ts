@@ -20,7 +20,7 @@ const RUNTIME_FILES = [
   'add-missing.sh',
   'bin/python',
 ];
-/** Re-encoded as plain UTF-8, since their tools misread the UTF-16 or byte-order mark of Windows editors. pip reads requirements.txt in any encoding. */
+/** Files that are re-encoded as plain UTF-8, since their tools misread the UTF-16 or byte-order mark of Windows editors. pip has no such problem. */
 const UTF8_FILES = ['package.json', 'pnpm-lock.yaml', 'yarn.lock', 'pyproject.toml', 'Pipfile'];
 
 /** For `feitian app push`: packs an app's sources with its descriptor (Dayu's service definition), its build script and the runtime's helpers. */

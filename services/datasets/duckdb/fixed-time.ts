@@ -1,6 +1,6 @@
 /**
- * Pins `now()` and similar functions to one timestamp for both planning and execution. The plan, which decides what rows are fetched, has the time
- * folded into a constant. With a different time, execution could need other rows, such as the next day's.
+ * Pins `now()` and similar functions to one timestamp for both planning and execution. DuckDB folds the time into the plan as a constant, and the
+ * plan decides which rows are fetched. With a different time, execution could need other rows, such as the next day's.
  */
 import { quoted } from '../../base/sql-quote.ts';
 

@@ -1,11 +1,10 @@
 /**
- * The state of a running rollout: the state of each node, what may start now, and which requests are allowed. It is plain data that the workflow updates.
- *
- * Invariants:
- *  1. While the rollout goes forward, at most `maxUnavailable` nodes are *out of service* (deploying, failed or rollingBack). A failed node stays in this
- *     count, so retrying it takes no further node out of service.
- *  2. Steps only change state as in `MOVES`, and phases only as in `PHASES`.
- *  3. After `stop`, nothing goes forward any more.
+ * The state of a running rollout, as plain data that the workflow updates: which node may start now, and which requests are allowed. A *step* is the
+ * deployment to one node. Invariants:
+ * 1. While the rollout goes forward, at most `maxUnavailable` nodes are *out of service* (deploying, failed or rollingBack). A failed node stays in
+ *    this count, so retrying it takes no further node out of service.
+ * 2. Steps only change state as in `STEP_TRANSITIONS`, and phases only as in `PHASE_TRANSITIONS`.
+ * 3. After `stop`, nothing goes forward any more.
  */
 import { assertInvariant } from '../../base/assert.ts';
 import {
@@ -58,7 +57,7 @@ interface Step {
   /** Number of the wave, starting at 1. */
   wave: number;
   message?: string;
-  /** The step failed since the last start or resume, so nothing else may start. Resuming clears this, and the step is retried. */
+  /** The step's failure is newer than the last start or resume, so nothing else may start. Resuming clears this, and the step is retried. */
   fresh?: boolean;
 }
 
@@ -125,7 +124,7 @@ export class RolloutState {
     this.#move(node, 'healthy');
   }
 
-  /** Records the response statistics of a node that has passed its gate. */
+  /** Records the HTTP response statistics (`answers`) of a node that has passed its gate. */
   noteAnswers(node: string, instances: readonly Pick<Instance, 'role' | 'answers'>[]): void {
     const texts = new Set(instances.flatMap(({ role, answers }) => (answers === undefined ? [] : `${role}: ${answers}`)));
     if (texts.size > 0) this.#step(node).message = [...texts].join('. ');
@@ -144,7 +143,7 @@ export class RolloutState {
     this.#move(node, 'rolledBack', this.#step(node).message);
   }
 
-  /** A gate failed and a person must decide what to do. */
+  /** Pauses the rollout, because a gate failed and a person must decide what to do. */
   holdAt(reason: string): void {
     this.paused = true;
     this.#reason = reason;
@@ -160,7 +159,7 @@ export class RolloutState {
     this.paused = true;
   }
 
-  /** Failed steps will be retried. */
+  /** Continues the rollout. Failed steps will be retried. */
   resume(): void {
     this.paused = false;
     this.#reason = undefined;
@@ -183,7 +182,7 @@ export class RolloutState {
     return ofWave.find(([, { state }]) => state === 'pending')?.[0];
   }
 
-  /** Nothing of this wave is running, and nothing more will start by itself. */
+  /** Whether nothing of this wave is running, and nothing more will start by itself. */
   settled(wave: number): boolean {
     const ofWave = this.#ofWave(wave);
     if (ofWave.some(([, { state }]) => state === 'deploying')) return false;
@@ -219,7 +218,7 @@ export class RolloutState {
     return this.#rollout.approval && !this.approved && current?.kind === 'canary' && next?.kind === 'wave';
   }
 
-  /** The traffic shares that the new version gets in turn after this wave. Only the last canary wave goes beyond the first share. */
+  /** The canary traffic shares that the new version gets, one after the other, after this wave. Only the last canary wave goes beyond the first. */
   sharesAfter(wave: number): readonly string[] {
     const { traffic = [] } = this.#rollout;
     const [current, next] = [this.plan!.waves[wave - 1], this.plan!.waves[wave]];
@@ -256,7 +255,7 @@ export class RolloutState {
     };
   }
 
-  /** `nodes`: the version that each target should run now. Targets that should run nothing are left out. */
+  /** In the result, `nodes` has the version that each target node should run now. Nodes that should run nothing are left out. */
   result(): RolloutResult {
     const nodes: Record<string, string> = {};
     for (const node of this.plan?.unchanged ?? []) nodes[node] = this.#rollout.version;

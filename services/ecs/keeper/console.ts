@@ -7,7 +7,7 @@ const SCROLLBACK_BYTES = 4_096;
 const LINE_LENGTH_MAX = 2_000;
 /** A client that falls further behind is disconnected, because the guest must not wait for it. */
 const BACKLOG_BYTES_MAX = 1024 * 1024;
-/** Rate limit, so that a guest cannot fill its node's disk. A boot prints about 50 KiB. */
+/** Characters logged per minute, so that a guest cannot fill its node's disk. A boot prints about 50 KiB. */
 const LOGGED_PER_MINUTE_MAX = 1024 * 1024;
 
 export class GuestConsole {
@@ -36,7 +36,7 @@ export class GuestConsole {
     output.once('end', () => this.#log(line));
   }
 
-  /** `keyboard` returns the console input of the current boot. The returned stream ends when the client closes its input. */
+  /** Attaches a client. `keyboard` returns the console input of the current boot. The returned stream ends when the client closes its input. */
   attach(keyboard: () => Writable | undefined): Duplex {
     const viewer: Duplex = new Duplex({
       read: () => {},

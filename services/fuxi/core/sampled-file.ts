@@ -78,7 +78,7 @@ export function decodeSamples(tail: Uint8Array, fileBytes: number): SampledRun |
 
 /** The byte range between two samples in which to search for the first key >= `bound`. That key is in the range or right after it. */
 export function byteRangeAround({ length, samples }: SampledRun, bound: Uint8Array): { offset: number; length: number } {
-  // A sample may be a truncated key. A bound is itself a sample and no longer, so it compares the same with both.
+  // Samples may be truncated keys. `bound` is itself a sample, so it is no longer than they are, and truncation does not change the comparison.
   const after = samples.findIndex(({ key }) => compareKeys(key, bound) >= 0);
   const next = after < 0 ? samples.length : after;
   const offset = samples[next - 1]?.offset ?? 0;

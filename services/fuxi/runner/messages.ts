@@ -7,7 +7,7 @@ export interface AttemptAssignment
   extends Pick<BatchRequest, 'job' | 'task' | 'resources' | 'program' | 'input' | 'sideInputs' | 'output' | 'variables'> {
   instance: number;
   attempt: number;
-  /** What was unpacked in the working directory: the task's package, or the files that were uploaded with the job. */
+  /** What was unpacked in the working directory: the task's package, or (`sent`) the files that were uploaded with the job. */
   unpacked?: 'package' | 'sent';
   /** The image in which the command runs. */
   image?: ImageOfTask;
@@ -38,9 +38,9 @@ export type RunnerMessage =
   | { kind: 'ready' }
   /** Sent about every half second while an attempt runs. */
   | { kind: 'progress'; bytesIn: number; recordsIn: number }
-  /** `isTidy`: the working directory was restored for the next attempt. `isSpent`: the runner must not run another task. */
+  /** `isTidy`: the working directory was restored for the next attempt. `isSpent`: the runner must not be reused for another task. */
   | { kind: 'result'; result: AttemptResult; isTidy?: boolean; isSpent?: boolean }
-  /** Sent instead of a result if the attempt needs a runner that has run no other task. */
+  /** Sent instead of a result if the attempt needs a fresh runner, one that has run no other task. */
   | { kind: 'unfit' };
 
 /** An image that was unpacked on this node. */

@@ -24,7 +24,7 @@ export interface ScramChallenge {
   readonly binding: string;
 }
 
-/** `first`: the client's first message. */
+/** Builds the server's reply to the client's first message. */
 export function scramChallenge(first: string, serverNonce: string, salt: Buffer): ScramChallenge {
   const [, header, bare, clientNonce] = /^([ny],(?:a=[^,]*)?,)(n=[^,]*,r=([\x21-\x2b\x2d-\x7e]+)(?:,.*)?)$/s.exec(first) ?? [];
   if (!header || !bare || !clientNonce) throw malformed();

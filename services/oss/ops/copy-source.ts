@@ -8,13 +8,13 @@ import type { ObjectCall } from './operation.ts';
 export interface Source {
   readonly bucket: Bucket;
   readonly version: ObjectVersion;
-  /** Response headers that tell which version was copied. */
+  /** Response headers that say which version was copied. */
   readonly headers: Readonly<Record<string, string | undefined>>;
 }
 
 const PREFIX = 'x-amz-copy-source-';
 
-/** The object that the header `x-amz-copy-source` names, after checking the caller's read access and the preconditions. */
+/** Finds the source object of a copy, named in the header `x-amz-copy-source`, and checks the caller's read access and the preconditions. */
 export async function findSource({ request, store, allow }: ObjectCall): Promise<Source> {
   const { headers } = request;
   const named = parseCopySource(String(headers['x-amz-copy-source']));

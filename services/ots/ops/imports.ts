@@ -19,7 +19,7 @@ import { insertTask, updateTask } from '../store/tasks.ts';
 import { type Operation, requireRight } from './call.ts';
 import { findCopy, listCopies, requireObjectRight, startOnce, translateStorageError } from './copies.ts';
 
-/** As in DynamoDB. It limits how long the call takes. */
+/** Maximum number of source objects, as in DynamoDB. It limits how long the call takes to list them. */
 const OBJECTS_MAX = 50_000;
 const MANIFEST_BYTES_MAX = 2 ** 20;
 
@@ -35,7 +35,7 @@ const importTable: Operation = async (call, fields) => {
   const creation = fields.object('TableCreationParameters')!;
   const given = fields.raw('TableCreationParameters');
   const define = (parameters: Fields) => defineTable(parameters, { uuid: randomUUID(), nowMs: call.nowMs() });
-  // `own` is the table that the request defines. With `LikeExport`, a Feitian extension, the keys and indexes come from the export.
+  // With `LikeExport`, a Feitian extension, the keys and indexes come from the export's manifest instead of the request.
   const own = creation.boolean('LikeExport') ? undefined : define(creation);
   const name = own?.name ?? creation.need('TableName').name('TableName')!;
   creation.check();

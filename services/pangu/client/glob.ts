@@ -55,7 +55,7 @@ export async function glob<Entry extends GlobEntry>(
 
   const visitLiteral = async (path: string, index: number): Promise<void> => {
     if (index < segments.length - 1) return visit(path, index + 1);
-    // If a literal part of the pattern does not exist, nothing matches.
+    // A literal segment of the pattern that does not exist is no error: nothing matches.
     const stat = await source.stat(path).catch(ignoreCodes('ENOENT', 'ENOTDIR'));
     if (stat && (directories || stat.type === 'file')) found.set(path, stat);
   };

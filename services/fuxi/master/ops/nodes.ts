@@ -2,7 +2,7 @@ import { sumResources } from '../../core/pool/resources.ts';
 import { listWaitingRequests } from '../../core/pool/why.ts';
 import type { FuxiMaster } from '../master.ts';
 
-/** FuxiMaster's method `nodes`: lists the nodes with their used resources, and the TaskMasters that wait for containers, with the reasons. */
+/** FuxiMaster's method `nodes`: lists each node's total and used resources (of jobs and services), and the waiting TaskMasters with their reasons. */
 export function createNodes({ pool }: FuxiMaster) {
   return async () => {
     const nodes = [...pool.nodes.values()].map(({ id, rack, capacity, services, containers, problem, owners }) => {

@@ -1,14 +1,15 @@
 /**
- * Changes the replicas of a random-access file's chunk. A replica is *complete* if its stamp (write sequence number) shows that it has every
- * acknowledged write, and *current* if it also has the version in the chunk's database row (core/random-replicas.ts).
- * A write is acknowledged when all replicas in the rows have it, so any complete one is enough. A replica leaves the rows only if a write is about to
- * miss it, if it is damaged, or if there are enough others; never just because its server is down. The steps:
- * 1. Probe: enough of the remaining replicas must answer and be complete, or a good one could be given up for one that never comes back.
- * 2. Raise: one transaction increases the chunk's version and deletes the rows of the others.
- * 3. Align: the complete replicas with the highest version get the new one, and refuse delayed writes. The rest are made equal to them first.
+ * Changes the set of replicas of a random-access file's chunk. A replica is *complete* if its stamp (write sequence number) shows that it has every
+ * acknowledged write, and *current* if it also has the version in the chunk's database row (core/random-replicas.ts). A write is acknowledged when
+ * all listed replicas have it, so any complete one is enough. A replica is dropped only if a write is about to miss it, if it is damaged, or if there
+ * are enough others; never just because its server is down. The steps:
+ * 1. Probe: enough surviving replicas must answer and be complete. Otherwise a good replica could be dropped in favour of one that never comes back.
+ * 2. Raise: one transaction increases the chunk's version and deletes the rows of the dropped replicas.
+ * 3. Align: the complete replicas with the highest version get the new version, and so refuse delayed writes. The rest copy their data, then get it
+ *    too.
  * 4. Retire: the dropped replicas are made unreadable (retire.ts).
- * A replica may not get the new version, because this master fails or its server is down. It refuses requests until it is aligned: for the next
- * writer, for a copy, after a reader's report, or when its server is back (control/check-returned.ts).
+ * A replica can miss the new version, if this master fails or the replica's server is down. It then refuses requests until it is aligned, which
+ * happens for the next writer, for a copy, after a reader's report, or when its server is back (control/check-returned.ts).
  */
 import { sql } from 'drizzle-orm';
 import { inTransaction, type Queryable, rows } from '../../../base/database.ts';
@@ -35,13 +36,16 @@ export interface BumpRequest {
   stamp?: number | undefined;
   /** How many complete replicas must answer for another one to be dropped. @default the file's `minReplicas` */
   leastReplicas?: number;
-  /** Entry for the ledger, the log of replica losses. @default a writer continued without the others */
+  /** Entry for the ledger, the log of replica losses. @default the replica missed a write */
   why?: { kind: LedgerKind; cause: string };
 }
 
 export interface AlignedReplicas extends Pick<ProbeResults, 'broken' | 'silent'> {
   row: RandomChunkRow;
-  /** The replicas that are complete and have the row's version now. */
+  /**
+   * The replicas that are complete and now have the row's version. `broken` lists nodes whose replica is unusable, `silent` those that did not
+   * answer.
+   */
   current: ReplicaState[];
 }
 
@@ -66,7 +70,7 @@ export async function keepOnlyReplicas(context: MasterContext, request: BumpRequ
   );
 }
 
-/** Makes all replicas current whose servers answer, if one of them is complete. Drops none. Errors: ENOENT. */
+/** If any replica is complete, makes all reachable replicas current. Drops none. Errors: ENOENT. */
 export async function alignReplicas(context: MasterContext, chunk: string, stamp?: number): Promise<AlignedReplicas> {
   const row = withWriterStamp(await getRandomChunk(context.db, chunk), stamp);
   const probed = await probeReplicas(context, row);
@@ -93,7 +97,7 @@ async function getRandomChunk(db: Queryable, chunk: string): Promise<RandomChunk
   return row;
 }
 
-/** Completes a version change that another call began, possibly an earlier attempt of this one. Its remaining work must be done before returning. */
+/** Completes a version change that another call began, possibly an earlier attempt of this call: aligns the replicas, and retires the dropped ones. */
 async function completeEarlierChange(context: MasterContext, { chunk, stamp }: BumpRequest): Promise<AlignedReplicas> {
   const aligned = await alignReplicas(context, chunk, stamp);
   const garbage = await rows<{ node: string }>(context.db, sql`select node from pangu.garbage where chunk = ${chunk}`);
@@ -122,7 +126,7 @@ async function raiseAndAlign(
   return aligned;
 }
 
-/** @returns undefined if the version has changed */
+/** Step 2. @returns undefined if another call has changed the version */
 async function raise(tx: Queryable, request: BumpRequest): Promise<{ row: RandomChunkRow; dropped: string[] } | undefined> {
   await tx.execute(sql`select i.id from pangu.inodes i join pangu.chunks c on c.file = i.id where c.id = ${request.chunk} for share of i`);
   await tx.execute(sql`select id from pangu.chunks where id = ${request.chunk} for update`);
@@ -140,8 +144,8 @@ async function raise(tx: Queryable, request: BumpRequest): Promise<{ row: Random
 }
 
 /**
- * Brings the replicas to the row's version. `before`: the row at the time of the probe. The sources get the version first. From then on no write can
- * be acknowledged until all replicas have it, so none is overwritten by a pull.
+ * Step 3: brings the replicas to the row's version. The sources (the replicas that others copy from) get it first. From then on no write can be
+ * acknowledged until all replicas have that version, so copying (a "pull") can't overwrite an acknowledged write.
  */
 async function align(
   context: MasterContext,
@@ -162,7 +166,7 @@ async function align(
   return { row, current: [...current, ...updated], broken, silent: [...silent, ...notUpdated] };
 }
 
-/** @returns whether the replica may get the row's version */
+/** Copies the data of a current replica to this one, if they differ. @returns whether this replica may now get the row's version */
 async function makeEqual(
   context: MasterContext,
   row: RandomChunkRow,
@@ -170,7 +174,7 @@ async function makeEqual(
   { current, isStale }: { current: readonly ReplicaState[]; isStale: boolean },
 ): Promise<boolean> {
   if (!isStale && current.some(({ digest }) => digest === state.digest)) return true;
-  // A server without stamps would not stop its pull when writes begin.
+  // A server of an older version has no stamps, and would not stop its pull when writes begin.
   if (state.stamp === undefined) return false;
   const pulled = await pullReplica(
     context,
