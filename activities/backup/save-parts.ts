@@ -18,7 +18,7 @@ interface SaveRequest {
 
 type SavedParts = { [Part in keyof Parts]?: SavedPart };
 
-/** Saves and records one step's parts (Temporal, Postgres, Nuwa or configuration) of the backup `set`. Recorded parts are not saved again. */
+/** Saves the parts (Temporal, Postgres, Nuwa or configuration) that belong to one step of the backup `set`, in the store `to`. A retry skips them. */
 export function createSaveParts(services: BackupServices) {
   return async function saveParts({ to, set, step, files }: SaveRequest): Promise<SavedParts> {
     return await withHeartbeats(async () => {
@@ -30,7 +30,7 @@ export function createSaveParts(services: BackupServices) {
         const save = (): Promise<Partial<Parts>> => services.backupSources.save[step](target);
         const referencesChunks = step === 'databases' && files;
         if (referencesChunks) await services.flushDatabaseLogs();
-        // Hold deletions from before the tables are read until their chunks are copied.
+        // Suspend the deletion of chunks from before Pangu's tables are read until the chunks that they name are copied.
         const saved = await (referencesChunks ? withDeletionsHeld(services, set, () => services.withClonedDisks(set, save)) : save());
         for (const [part, each] of Object.entries(saved)) await writeJson(store, partFile(set, part), each);
         return summaries(saved);

@@ -1,4 +1,6 @@
-/** The workflows that create a database, empty or from a backup. A draft is its record before nodes are chosen. A failure rolls all back. */
+/**
+ * The workflows that create a database, empty or from a backup (`origin`). A draft is its record before nodes are chosen. A failure undoes all steps.
+ */
 import { CancellationScope, uuid4 } from '@temporalio/workflow';
 import { programsNeededBy } from '../../services/rds/core/change.ts';
 import { type Draft, emptyDraft } from '../../services/rds/core/new-database.ts';
@@ -26,7 +28,9 @@ function assertNew({ name, record }: DatabaseRun): void {
   if (record) throw failure('DatabaseExists', `there is a database ${name} already; choose another name`);
 }
 
-/** The parameters are the source's current ones, but the backup may have an older Postgres version that rejects some. */
+/**
+ * Drops the Postgres parameters that the backup's Postgres version rejects. They are the source database's current ones, and the backup may be older.
+ */
 async function withoutRejectedParameters(run: DatabaseRun, draft: Draft, node: string): Promise<Draft> {
   const { parameters, version } = draft;
   if (Object.keys(parameters).length === 0) return draft;

@@ -25,7 +25,7 @@ export function readArchiveSettings(clusterDir: string): ArchiveSettings | undef
   const settings = readFrom(clusterDir);
   if (!settings || settings.clusterDir === clusterDir) return settings;
   const isCopy = readFrom(settings.clusterDir)?.directory === settings.directory;
-  return isCopy ? undefined : settings; // not a copy: the directory was moved
+  return isCopy ? undefined : settings; // if the original is gone, the directory was moved
 }
 
 function readFrom(clusterDir: string): ArchiveSettings | undefined {

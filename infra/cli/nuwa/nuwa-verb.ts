@@ -92,7 +92,7 @@ export async function withNuwa<T>(
   }
 }
 
-/** With --nuwa the general hint, `feitian status`, would show the local cluster, which has nothing to do with this group. */
+/** Adds a hint for --nuwa: the usual one, `feitian status`, would show the local cluster, which has nothing to do with this group. */
 function withHint(error: unknown, { nuwa }: NuwaOptions): unknown {
   if (nuwa === undefined || !hasCode(error, 'Unavailable', 'DeadlineExceeded')) return error;
   return new Error(`${messageOf(error)} (see which of its servers answer with: feitian nuwa status --nuwa ${nuwa})`, { cause: error });

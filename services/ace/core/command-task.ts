@@ -1,4 +1,4 @@
-/** The task of a Fuxi job that runs an app's `command` (scheduled, or `release`) once, in the unpacked files of the package `archive`. */
+/** Builds the Fuxi task that runs an app's scheduled command or release command once, in the unpacked files of the package `archive`. */
 export function commandTask(command: readonly string[], archive: string, variables: Readonly<Record<string, string>>): object {
   const assignments = Object.entries(variables).map(([name, value]) => `${name}=${value}`);
   return {

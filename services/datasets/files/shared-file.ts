@@ -49,7 +49,7 @@ export class SharedFile {
   }
 }
 
-/** The mtime is rounded, because one that was set explicitly can read back slightly lower. */
+/** Converts the result of `stat`. The mtime is rounded, because an mtime that was set explicitly can read back slightly lower. */
 export function foundFile(path: string, found: Stats): FoundFile {
   const type = found.isFile() ? 'file' : 'directory';
   return { path, type, size: found.size, modifiedAtMs: Math.round(found.mtimeMs), changedAtMs: found.ctimeMs };
@@ -64,7 +64,6 @@ export function translateFsError(error: unknown, path: string): unknown {
     return new PanguError(code, `${path}: ${message}`, { cause: error });
   if (code === 'EACCES' || code === 'EPERM')
     return new PanguError('EINVAL', `the user who runs Feitian has no permission for ${path}`, { cause: error });
-  // A NUL in the path.
   if (code === 'ERR_INVALID_ARG_VALUE') return new PanguError('EINVAL', 'a name contains NUL', { cause: error });
   if (code === 'ELOOP') return new PanguError('EINVAL', `${path} is a link that leads in a circle`, { cause: error });
   return new PanguError('EIO', `${path}: ${message}`, { cause: error });

@@ -33,7 +33,7 @@ export function prepareCopy({ to, overwrite }: CopyProgram, assignment: AttemptA
         const isCopied = await copyFile(source, target, `${to}/${names[index]}`, overwrite, onRead);
         counts.recordsIn++;
         counts.bytesIn = before + source.found.size;
-        // The output only counts bytes and records, so report one record of the file's length.
+        // The task's output only counts bytes and records, so report one record of the file's length.
         if (isCopied) output.record(NO_BYTES, 0, 0, NO_BYTES, 0, source.found.size);
       }
     },
@@ -90,7 +90,7 @@ async function copyFile(
   try {
     const existing = await target.stat(path);
     if (existing?.type === 'file' && existing.size === found.size) {
-      // The modification time is set only on a complete copy, so an equal time makes the checksum unnecessary.
+      // A copy gets its source's modification time only when it is complete, so an equal time makes the checksum unnecessary.
       if (existing.modifiedAtMs === found.modifiedAtMs || (await digestOf(read())) === (await digestOf(target.read(existing))))
         return false;
     }

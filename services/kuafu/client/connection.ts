@@ -20,11 +20,11 @@ export interface PendingCall {
   /** The number (slot) under which the server knows the caller's credentials on this connection; see `slotOf`. */
   readonly slot: number;
   /**
-   * Called when the peer has not responded for a while, for a call that can be repeated elsewhere or over another connection. The peer may still
-   * answer, so calls that must not run twice do not have this.
+   * Called when the peer has been silent for a while, so that the call is repeated elsewhere or over another connection. The peer may still answer,
+   * so calls that must not run twice do not have this method.
    */
   silent?(reason: string): void;
-  /** Another instance could answer the call. */
+  /** Another instance of the service could answer the call. */
   readonly othersLeft?: boolean;
   /** A long poll or similar call, which needs only rare pings; see `CallOptions.patient`. */
   readonly patient?: boolean;
@@ -34,16 +34,12 @@ export interface PendingCall {
 
 /**
  * Keepalive. TCP alone needs minutes to notice that a host has lost power, so a connection with pending replies is checked periodically, and pinged
- * if nothing has arrived since the last check.
- *
- * - `silenceMs`: the interval between checks; configurable.
- * - CHECK_MS_QUICK: a shorter interval, used while there are calls that another instance could answer or that could bypass a proxy.
- * - SILENT_MS: after this long without data, such calls are retried elsewhere, and a direct connection is tried. Garbage collection or a busy CPU
- *   blocks an event loop for a few hundred milliseconds; after a longer stall such a call runs twice, which is allowed.
- * - 2 × `silenceMs`: after this long, the connection and all its calls count as broken.
- *
+ * if nothing has arrived since the last check. The peer is *silent* while nothing arrives.
+ * - `silenceMs`: the interval between checks; configurable. After twice this much silence, the connection and all its calls count as broken.
+ * - CHECK_MS_QUICK: a shorter interval, used while there are *movable* calls: those that another instance could answer or that could bypass a proxy.
+ * - FAILOVER_AFTER_MS: after this much silence, movable calls are retried elsewhere, and a direct connection is tried. Garbage collection or a busy
+ *   CPU blocks an event loop for a few hundred milliseconds; after a longer stall such a call runs twice, which is allowed.
  * While all pending calls are `patient` and the peer responded before the last check, the next check comes after SILENCE_MS_DEFAULT.
- *
  * A check adds at most one interval to the silent time, however late it runs: if this process was suspended, the peer was not silent.
  */
 export const SILENCE_MS_DEFAULT = 5_000;
@@ -52,11 +48,10 @@ const SILENT_MS = 3_000;
 const NOTHING = Buffer.alloc(0);
 
 /**
- * The client side of one connection, which all calls to an address share.
- *
+ * The client side of one connection, which all calls to an address share. Its states:
  *   greeting --hello--> open --go-away--> leaving --last reply--> closed
- *
  * `leaving` accepts no new calls. If the channel breaks in any state, the connection is closed and all pending calls fail.
+ * The channel calls `frame`, `violated` (a protocol error), `drained` and `closed`; the alarm, a shared timer, calls `due` at `atMs`.
  */
 export class ClientConnection implements ChannelEvents, AlarmItem {
   readonly #channel: Channel;
@@ -74,7 +69,7 @@ export class ClientConnection implements ChannelEvents, AlarmItem {
   /** Initial flow-control window of each stream, from the server's hello. */
   windowBytes = 0;
   #handshake!: { resolve: () => void; reject: (error: Error) => void };
-  /** Undefined if the server does not authenticate callers. */
+  /** The credentials that were sent on this connection. Undefined if the server does not authenticate callers. */
   #slots: Slots | undefined;
   #leavingReason: string | undefined;
   /**
@@ -124,7 +119,7 @@ export class ClientConnection implements ChannelEvents, AlarmItem {
     return this.#state === 'open';
   }
 
-  /** False once the peer has been silent for SILENT_MS, when calls are retried elsewhere. */
+  /** False once the peer has been silent for FAILOVER_AFTER_MS. */
   get responsive(): boolean {
     return this.#silentMs < SILENT_MS;
   }
@@ -185,7 +180,7 @@ export class ClientConnection implements ChannelEvents, AlarmItem {
     this.#channel.send(frame);
   }
 
-  /** The caller no longer waits. A late reply is dropped. */
+  /** Cancels a call whose caller no longer waits. A late reply is dropped. */
   cancel(id: number): void {
     const pending = this.#pending.get(id);
     if (!pending) return;

@@ -26,7 +26,7 @@ export interface ReadContext {
 /** Reads the tree and sets the requested watches. Returns an error code, or a function that writes the body of the reply. */
 export type ReadOperation = (context: ReadContext) => number | ((writer: Writer) => void);
 
-/** Decodes a request that changes nothing; undefined for other requests. It is decoded at once and executed when its turn comes. */
+/** Decodes a ZooKeeper request that changes nothing; undefined for other requests. The caller executes the returned read later, in request order. */
 export function decodeRead(op: number, reader: Reader): ReadOperation | undefined {
   switch (op) {
     case OPS.exists: {
@@ -165,8 +165,8 @@ function withNode<T>(state: TreeState, path: string, read: (node: TreeNode) => T
 }
 
 /**
- * A reconnected client, possibly from another server, sends the nodes that it watched and the last change that it saw (`setWatches`,
- * `setWatches2`). Changes since then are reported at once, and the remaining watches are set again.
+ * Decodes `setWatches` or `setWatches2`, in which a reconnected client, possibly from another server, sends the nodes that it watched and the last
+ * change that it saw. Changes since then are reported at once, and the remaining watches are set again.
  */
 export function readSetWatches(op: number, reader: Reader): ReadOperation {
   const seenZxid = reader.long();

@@ -29,8 +29,8 @@ export const xmlText = (name: string, text: string | number | boolean | undefine
 
 export const xmlGroup = (name: string, ...content: readonly string[]): string => `<${name}>${content.join('')}</${name}>`;
 
-// Characters to escape. A carriage return would be read as a line feed. Other control characters are illegal in XML 1.0 in any form; S3 writes them
-// as references too, and has `encoding-type=url` for clients whose parser refuses those.
+// Characters to escape. A carriage return would be read as a line feed. Other control characters are illegal in XML 1.0 even when escaped; S3 still
+// writes them as character references, and offers `encoding-type=url` to clients whose parser refuses those.
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it looks for
 const SPECIAL = /[&<>"\u0000-\u0008\u000b-\u001f\ufffe\uffff]/g;
 

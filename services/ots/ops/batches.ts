@@ -20,7 +20,7 @@ const [GETS_MAX, WRITES_MAX] = [100, 25];
 const ANSWER_BYTES_MAX = 16 * 2 ** 20;
 const DUPLICATES = 'Provided list of item keys contains duplicates';
 
-/** The entries of `RequestItems`, each with the table name or ARN as the client gave it. */
+/** The entries of `RequestItems`. `given` is the table's name or ARN as the client wrote it, which the response must repeat. */
 function requestsByTable(fields: Fields): [given: string, json: unknown][] {
   const parts = Object.entries(asObject(fields.raw('RequestItems') ?? {}));
   const wrong = parts.find(([given]) => !isName(tableNameIn(given)));

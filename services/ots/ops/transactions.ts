@@ -17,7 +17,7 @@ import { readItems } from '../store/read.ts';
 import { type Operation, tablesForItemCall } from './call.ts';
 import { collectionSizes } from './collection-sizes.ts';
 
-/** How long a `ClientRequestToken` makes retries idempotent, as in DynamoDB. Its receipt is stored as an item of a hidden table. */
+/** How long a `ClientRequestToken` makes retries idempotent, as in DynamoDB. A receipt (token and request digest) is stored in a hidden table. */
 const TOKEN_S = 600;
 
 function checkDistinct(addresses: readonly ItemAddress[]): void {

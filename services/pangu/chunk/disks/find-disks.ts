@@ -4,7 +4,7 @@
  * - Configured, without an identity: a new disk, unless a known disk had that path. Then that disk is `missing`: its mount may have failed, and
  *   chunks must not be written to the empty mount point. An empty file system that is mounted there counts as new.
  * - Configured, with another node's identity: `refused`, because its chunks belong to that node.
- * - Known but not configured: `retiring` if it is accessible, so its chunks move to the other disks. So is `dataDir` if it has chunks.
+ * - Known but not configured (or `dataDir`, if it has chunks): `retiring` if it is accessible, so its chunks move to the other disks.
  * If no disks are configured, the known ones are used, or else `dataDir`. An unusable disk is reported and does not stop the server.
  */
 import { mkdir, readdir, realpath, stat } from 'node:fs/promises';

@@ -8,9 +8,9 @@ import { verifyReplica } from '../replicas/verify-replica.ts';
 const SEAL_TIMEOUT_MS = 10_000;
 
 /**
- * Prepares a chunk that the database does not know for the recovery of its file (`feitian fs adopt`): seals it, and verifies it on one node after the
- * other until a replica is completely valid. The others must have the same length and are verified later by scrubbing. If each one has a damaged
- * block, the rest of the chunk is still readable.
+ * For `feitian fs adopt`, which recovers files whose chunks the database does not know: seals such a chunk, and verifies its replicas one by one
+ * until one is completely valid. The remaining replicas must be long enough, and are verified later by scrubbing. If every replica has a damaged
+ * block, all are returned as `damaged`, because the rest of the chunk is still readable.
  */
 export async function secureChunk(
   context: MasterContext,
@@ -35,7 +35,7 @@ export async function secureChunk(
   return { length, nodes: damaged, damaged: damaged.length > 0 };
 }
 
-/** @returns the length on this node; 0 if it cannot be used */
+/** Seals the replica on one node. @returns its length; 0 if it cannot be used */
 async function sealOnNode(context: MasterContext, chunk: string, node: string, length: number | undefined): Promise<number> {
   const { chunkServers, chunkServerAt, log } = context;
   const server = chunkServers.get(node);

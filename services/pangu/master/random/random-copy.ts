@@ -1,9 +1,11 @@
 /**
- * Adds or replaces a replica of a random-access file's chunk. Unlike a sealed chunk (copy-replica.ts), it may be written during the copy, so:
- * 1. Begin: a row in `copies` names the new replica. It fetches the current content (`randomPull`) with version 0, which clients never use.
- * 2. Commit: it fetches the changes since then, and must have the same digest as a valid replica. Then, in one transaction and only if neither the
- *    chunk's version nor its writer has changed, the version increases and the new replica becomes valid. No write may happen during this step: for
- *    an open file, only its writer requests it and suspends its writes; for a closed one, the transaction detects whether it was opened.
+ * Adds or replaces a replica of a random-access file's chunk. Unlike a sealed chunk (copy-replica.ts), the chunk may be written during the copy, so:
+ * 1. Begin: a row in `copies` reserves the target node. The target fetches the current content (`randomPull`) with version 0, which clients never
+ *    use.
+ * 2. Commit: the target fetches the changes since then, and must have the same digest as a valid replica. Then, in one transaction and only if
+ *    neither the chunk's version nor its writer has changed, the version increases and the new replica becomes valid. No write may happen during this
+ *    step: an open file's writer requests the commit itself and suspends its writes; for a closed file, the transaction detects whether it was
+ *    opened.
  */
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
@@ -27,7 +29,7 @@ const COPY_MS = 30_000;
 /** `row`: the chunk after its existing replicas were brought up to date. */
 type BeginOutcome = { outcome: 'begun'; node: string; row: RandomChunkRow } | CopyOutcome;
 
-/** `from`: this replica will be removed, so a new one is created even if there are enough. */
+/** Step 1. `from`: a node whose replica will be removed, so a new one is created even if there are enough. The outcome `gone`: no copy is needed. */
 export async function beginRandomCopy(
   context: MasterContext,
   row: RandomChunkRow,
@@ -46,7 +48,7 @@ export async function beginRandomCopy(
   return { outcome: 'failed', reason: pulled.failure };
 }
 
-/** @returns the updated row; undefined if something changed meanwhile, and the copy is garbage */
+/** Step 2. @returns the updated row; undefined if the chunk changed meanwhile, and the copy is discarded */
 export async function commitRandomCopy(
   context: MasterContext,
   row: RandomChunkRow,
@@ -74,7 +76,7 @@ export async function commitRandomCopy(
   return (await keepOnlyReplicas(context, request).catch(ignoreCodes('EIO')))?.row ?? made;
 }
 
-/** Nodes whose replicas count, because they are not dead. */
+/** The nodes of the chunk's replicas, without dead ones. */
 async function liveNodes(context: MasterContext, { nodes }: RandomChunkRow): Promise<string[]> {
   const dead = await stillDeadNodes(context);
   return nodes.filter((node) => !dead.includes(node));
@@ -129,7 +131,7 @@ export async function copyRandomReplica(
       const survivors = row.nodes.filter((node) => node !== from);
       const why = { kind: 'replicaLeft', cause: quantity(staying.length, 'other exists', 'others exist') } as const;
       const request = { chunk, version: row.version, survivors, epoch: row.epoch, leastReplicas: row.wanted, why };
-      // If one of the others is stale or does not answer, this replica is copied after all.
+      // If another replica is stale or does not answer, the one on `from` can't just be dropped, and is copied below.
       const kept = await keepOnlyReplicas(context, request).catch(ignoreCodes('EIO'));
       if (kept && !kept.row.nodes.includes(from)) return { outcome: 'done' };
     }
