@@ -4,7 +4,7 @@ export interface Alert {
   name: string;
   /** PromQL. The alert is active for each series in the result. */
   expression: string;
-  /** How long the condition must hold before the alert fires. Choose it longer than problems that resolve themselves. @default '0s' */
+  /** How long the condition must hold before the alert fires. It should be longer than problems that resolve themselves last. @default '0s' */
   for?: string;
   /** `critical`: something does not work now. `warning`: something will soon fail, has lost redundancy, or affects a single job. */
   severity: 'critical' | 'warning';

@@ -9,7 +9,6 @@ import type { LoadedSnapshot } from '../../services/nuwa/log/port.ts';
 import type { RestoreOptions } from '../../services/nuwa/log/restore.ts';
 import type { BytesBar } from '../terminal/bars.ts';
 
-/** The functions that write and read a Nuwa server's files. */
 export interface NuwaFiles {
   restoreFiles(restore: RestoreOptions, log: Logger): Promise<LoadedSnapshot>;
   /** Index and term of the last log entry that a snapshot file covers. */
@@ -31,7 +30,7 @@ export interface RestoredNuwaServer {
   sessions: number;
 }
 
-/** Errors: the directory is not empty, and is left unchanged; the snapshot is damaged, and the directory is emptied again. */
+/** Fails without a change if the directory is not empty. If the restore itself fails, as with a damaged snapshot, the directory is emptied again. */
 export async function restoreNuwaServer(
   files: NuwaFiles,
   request: NuwaRestoreRequest,

@@ -16,7 +16,6 @@ export interface ReceivedRequest {
   /** As sent, still encoded. `rawQuery` has no question mark. */
   readonly rawPath: string;
   readonly rawQuery: string;
-  /** Decoded query parameters. */
   readonly query: ReadonlyMap<string, string>;
 }
 

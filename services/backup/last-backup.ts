@@ -19,7 +19,6 @@ export type LastBackup = z.output<typeof lastBackupSchema>;
 
 type Nuwa = Pick<NuwaClient, 'get' | 'create' | 'set'>;
 
-/** Undefined if no backup has ended yet. */
 export async function readLastBackup(nuwa: Nuwa): Promise<LastBackup | undefined> {
   return (await read(nuwa))?.last;
 }

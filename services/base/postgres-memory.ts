@@ -4,6 +4,6 @@
  */
 export const SHARED_MEMORY_SETTINGS = {
   dynamic_shared_memory_type: 'mmap',
-  // Used before file-backed segments, which the kernel would write back to disk. It takes memory only when in use.
+  // Postgres uses this memory before file-backed segments, which the kernel would write back to disk. It takes memory only when in use.
   min_dynamic_shared_memory: '64MB',
 } as const;

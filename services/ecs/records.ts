@@ -1,4 +1,4 @@
-/** Stores the guests' records (their desired state) and the quotas in Nuwa. Workflows and keepers both write, so all use compare-and-set. */
+/** Stores the guests' records (their desired state) and the quotas in Nuwa. Both workflows and keepers write, so every write is a compare-and-set. */
 import { hasCode, ignoreCodes } from '../base/errors.ts';
 import { childrenOf } from '../dayu/client.ts';
 import { decodeRecord, encodeRecord, RecordStore } from '../keepers/client.ts';
@@ -70,7 +70,7 @@ export class Guests extends RecordStore<Guest> {
     });
   }
 
-  /** Reads the quotas. The operation from `write` fails if they have been written since. */
+  /** Reads the quotas. `write` builds a Nuwa operation that stores new quotas, and that fails if the quotas were written after this read. */
   async #quotas(): Promise<{ quotas: Quotas; write(quotas: Quotas): Operation }> {
     const path = QUOTAS_PATH;
     const node = await this.nuwa.get(path).catch(ignoreCodes('NoNode'));

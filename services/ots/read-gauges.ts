@@ -13,7 +13,7 @@ import { tasks } from './tables.ts';
 export const TABLE_GAUGES = ['contents', 'bytes', 'unfilled', 'expiredAt', 'openTasks'] as const;
 export type TableGauges = Record<(typeof TABLE_GAUGES)[number], Sample[]>;
 
-/** Runs three statements, and one more for each table with a TTL. */
+/** Reads these gauges with three SQL statements, and one more for each table with a TTL. */
 export async function readTableGauges(db: Queryable, nowMs: number): Promise<TableGauges> {
   const tables = await listTables(db);
   const usageOf = await sumUsage(db, sql`table_id`, sql`index_id = 0`);

@@ -21,7 +21,7 @@ export class RequestLimits {
     this.#onRefusal = onRefusal;
   }
 
-  /** Clients back off and retry after both errors. Errors: RequestLimitExceeded, ProvisionedThroughputExceededException. */
+  /** Counts `count` reads or writes. Errors: RequestLimitExceeded, ProvisionedThroughputExceededException; clients retry after both. */
   async admit(right: 'read' | 'write', count: number, tableName: string, accessKeyId: string | undefined): Promise<void> {
     const all = await this.#current();
     if (all.size === 0) return;
@@ -39,7 +39,6 @@ export class RequestLimits {
     }
   }
 
-  /** Invalidates the cached limits. */
   forget(): void {
     this.#cache = undefined;
   }

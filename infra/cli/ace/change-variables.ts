@@ -30,7 +30,7 @@ export async function changeVariables(app: string, changes: readonly string[], o
   }
 }
 
-/** Refuses to overwrite a secret with a plain variable: the secret could not be restored if the app then fails. */
+/** Refuses to overwrite or remove a secret like a plain variable, because the secret could not be restored if the app then fails. */
 function assertNoSecret({ application, configuration }: Application, changes: readonly string[]): void {
   const name = changes.map((change) => change.replace(/=.*|-$/s, '')).find((each) => Object.hasOwn(configuration.secrets ?? {}, each));
   if (name === undefined) return;
@@ -43,7 +43,7 @@ export async function restartWithVariables(app: Application, { dir, user }: Opti
   if (!isRemoved(app)) await withTemporal(dir, (client) => rollOutApp(client, app.application, currentVersion(app), { user }));
 }
 
-/** It is not enough that no node is assigned (`placements`): the same holds after a failed first start, and for an app that is scaled to zero. */
+/** Empty `placements` alone don't prove a removal: they are also empty after a failed first start, and for an app that is scaled to zero. */
 function isRemoved({ placements, desired, rollout }: Application): boolean {
   return !desired && placements.length === 0 && rollout?.state !== 'rolledBack' && rollout?.state !== 'failed';
 }

@@ -17,13 +17,11 @@ export interface AppJob {
   runId: string;
   /** The job's name in messages, such as `build`. */
   what: string;
-  /** Advice to print if the job fails. */
   advice: string;
 }
 
 export interface FollowContext {
   member: ClusterConnection;
-  /** Prints a line about the progress. */
   say(line: string): void;
   signal: AbortSignal;
 }
@@ -38,7 +36,7 @@ export async function followAppJob(job: AppJob, following: FollowContext): Promi
     const lines = logs.flatMap(({ text }) => text.trimEnd().split('\n'));
     if (lines.length > 0) process.stderr.write(`${sanitizeText(lines.slice(-FAILURE_LINES_MAX).join('\n'))}\n`);
     const { type, message } = explainFailure(error);
-    // The message of a failed program repeats the end of its log.
+    // The message of a failed program repeats the end of its log, which was just printed, so keep only its first line.
     const why = type === 'ProgramFailed' ? message.split('\n', 1)[0]! : describeFailure(explainFailure(error));
     throw new Error(`the ${what} failed: ${why}. ${advice}; the whole log: feitian job logs ${handle.workflowId}`);
   });

@@ -18,7 +18,6 @@ export interface InstanceFilter {
 
 export { instanceName };
 
-/** Identifies the log of one instance. */
 interface LogSource {
   node: string;
   instance: string;
@@ -116,7 +115,10 @@ async function newLines(followed: FollowedLog, isLast: boolean): Promise<string[
   }
 }
 
-/** With `marks` (the time and version up to each log offset), prefixes each line with these, or `?`. Two versions share a log while one drains. */
+/**
+ * Splits `bytes` into lines. With `marks` (the time and versions up to each log offset), each line starts with its time and versions, or `?`. Two
+ * versions share a log while the old one drains.
+ */
 function linesOf(bytes: Buffer, offset: number, marks: readonly LogMark[] | undefined): string[] {
   const lines: string[] = [];
   for (let from = 0, next = 0; from < bytes.length; ) {

@@ -1,5 +1,5 @@
 /**
- * Checks whether the servers of a running group have the same tree. Each server is asked for its own state (`stale` reads), directory by
+ * Checks whether the servers of a running Nuwa group have the same tree. Each server is asked for its own state (`stale` reads), directory by
  * directory. A difference may only mean that one server lags behind, so it is checked again a few times before it is reported.
  */
 import { setTimeout as delay } from 'node:timers/promises';

@@ -16,7 +16,7 @@ const UNDRAIN_HELP = `
 A drained node takes no new data, even after a restart, because it may be about to be switched off. Use this command for a node
 that stays. Data that was copied elsewhere stays there; feitian fs balance fills the node again.`;
 
-/** `feitian fs undrain`: reverts a drain, which moves all replicas off a node and blocks new ones. The drain may still run or have ended. */
+/** `feitian fs undrain`: reverts a drain, which moves all replicas off a node and blocks new ones. It works on running and finished drains. */
 export function registerUndrain(fs: Command): void {
   verb(
     fs,
@@ -34,7 +34,7 @@ export function registerUndrain(fs: Command): void {
         if (downNode !== undefined)
           throw new Error(`chunk server ${downNode} is not running; start it first, because it stores whether it is drained`);
         const ended = await withTemporal(dir, (client) => cancelDrains(client, nodes));
-        // Also needed after cancelling a drain, because the drain gives up resetting this flag when a node is slow to answer.
+        // Also needed after cancelling a drain, because a cancelled drain gives up resetting this flag if a node is slow to answer.
         for (const node of nodes) await master.setDraining({ node, draining: false });
         return { nodes, ended };
       },
@@ -43,7 +43,7 @@ export function registerUndrain(fs: Command): void {
     );
 }
 
-/** Cancels running drains of these nodes. Checks all of them first, and cancels none when one cannot be cancelled. */
+/** Cancels the running drains of these nodes, and returns their workflow ids. If one of them cannot be cancelled, throws before cancelling any. */
 async function cancelDrains(client: Client, nodes: readonly string[]): Promise<string[]> {
   const query = `${OPEN_WORKFLOWS_QUERY} AND WorkflowType IN ('${PANGU_WORKFLOWS.drain}', '${NODES_WORKFLOWS.shrink}')`;
   const toCancel: WorkflowHandle[] = [];

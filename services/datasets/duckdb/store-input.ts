@@ -1,6 +1,6 @@
 /**
- * Writes an instance's input to the local disk, where DuckDB can scan it in parallel and repeatedly. It arrives as `pieces`: consecutive slices of
- * the input files, of which one with `first` starts a new file or split.
+ * Writes an instance's input to the local disk, where DuckDB can scan it in parallel and repeatedly. The input arrives as `pieces`: consecutive
+ * slices of the input files. A piece with `first` starts a new file or split.
  */
 import { isUtf8 } from 'node:buffer';
 import { closeSync, openSync, writeSync } from 'node:fs';
@@ -23,8 +23,8 @@ const LINES_BYTES = 1 << 16;
 type Pieces = AsyncIterable<InputSlice>;
 
 /**
- * Stores a table with the column `lines`, with many lines per value, since DuckDB splits them five times as fast as JavaScript. As for other
- * programs, a line ends with `\n` or `\r\n`, which is optional at the end of a file.
+ * Stores text as a table with one column, `lines`. Each value holds many lines, since DuckDB splits them five times as fast as JavaScript. As for
+ * other programs, a line ends with `\n` or `\r\n`, which is optional at the end of a file.
  */
 export async function storeLines(pieces: Pieces, path: string, counts: InputCounts): Promise<void> {
   const table = new TextTable(path, ['lines']);
@@ -86,7 +86,7 @@ export interface StoredFile {
 
 export interface StoredFiles {
   files: StoredFile[];
-  /** Upper bound on the longest line, which matters if it spans blocks. */
+  /** Upper bound on the length of the longest line, including lines that span several pieces. */
   lineBytes: number;
 }
 

@@ -1,4 +1,4 @@
-/** Smoke test during a rollout: Dayu's agent requests a page from each new instance, and the deployment fails on a bad response. */
+/** Smoke test during a rollout: Dayu's agent sends an HTTP GET to each new instance, and the deployment fails on a bad response. */
 import { pause } from '../../base/pause.ts';
 import type { Instance } from '../contract.ts';
 import { rolesWithPage } from '../core/rollout.ts';
@@ -20,7 +20,7 @@ interface ProbeOptions {
   signal: AbortSignal;
 }
 
-/** A role with its own HTTP health check is probed only if a path was given explicitly. Errors: Unhealthy. */
+/** Probes all instances with an `http` port. One with its own HTTP health check is probed only if `path` is given. Errors: Unhealthy. */
 export async function probePages(instances: readonly RoleInstance[], options: ProbeOptions): Promise<void> {
   const probe = async (instance: RoleInstance): Promise<void> => {
     const path = rolesWithPage(instance.deployment.release.descriptor).includes(instance.role) ? options.path : undefined;
@@ -38,7 +38,7 @@ export async function probePages(instances: readonly RoleInstance[], options: Pr
  */
 async function probePage({ application, ports }: Instance, { path, withinMs, signal }: ProbeOptions): Promise<string | undefined> {
   const untilMs = performance.now() + withinMs;
-  // Frameworks reject unknown host names before the app's own code runs.
+  // Send a Host header with the app's name, because frameworks reject unknown host names before the app's own code runs.
   const request = { port: ports.http!, path: path ?? '/', headers: { host: `${application}.localhost` } };
   const isGood = (status: number): boolean =>
     path === undefined ? status < 500 || status === NOT_IMPLEMENTED : status >= 200 && status <= 299;

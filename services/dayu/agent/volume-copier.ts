@@ -15,7 +15,7 @@ export interface CopierOptions {
   held: HeldVolumeSet;
   volume: string;
   directory: string;
-  /** Directory in Pangu for its copies. */
+  /** The directory in Pangu that gets the volume's copies. */
   to: string;
   copyEveryMs: number;
   labels: { application: string; service: string; volume: string };
@@ -45,7 +45,7 @@ export class VolumeCopier {
     this.#metrics.volumeCopyFailed.remove(this.#options.labels);
   }
 
-  /** Makes a copy, after any running one. Errors: those of the disk, Pangu and Nuwa; StorageFailed if too large; why the volume was lost. */
+  /** Makes a copy, after any running one. Errors: those of the disk, Pangu and Nuwa; StorageFailed if too large; the reason of `held.lost`. */
   copy(signal: AbortSignal): Promise<void> {
     const copying = this.#turn.then(() => this.#copyOrReport(signal));
     this.#turn = copying.catch(() => {});
@@ -63,7 +63,7 @@ export class VolumeCopier {
       const problem = messageOf(error);
       if (!signal.aborted && problem !== this.#problem) {
         const recording = held.update((set) => ({ ...set, problems: { ...set.problems, [volume]: problem } }));
-        // If that fails too, the next round tries again.
+        // If recording the problem fails too, the next round tries again.
         await recording.then(
           () => (this.#problem = problem),
           () => {},

@@ -33,7 +33,7 @@ export const STARTING: InstanceHealth = { state: 'starting', failures: 0 };
 const HEALTHY: InstanceHealth = { state: 'healthy', failures: 0 };
 const STOPPING: InstanceHealth = { state: 'stopping', failures: 0 };
 
-/** Throws if the transition is not listed above, because then the caller has a bug. */
+/** Returns the health after an event. Throws for a transition that `InstanceHealth`'s diagram lacks, because then the caller has a bug. */
 export function stepInstance(now: InstanceHealth, event: InstanceEvent, failuresMax: number): InstanceHealth {
   const { state } = now;
   switch (event.kind) {

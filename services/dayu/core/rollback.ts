@@ -1,6 +1,6 @@
 /**
- * Decides which variables a rollback restores. Plain settings return to what the version ran with, since a new value may be the fault. Secrets and
- * URLs keep their current values: an earlier password may be revoked, and an earlier URL may lead to a database or service that was replaced.
+ * Decides which variables a rollback restores. Plain settings return to the values that the earlier version ran with, since a new value may be the
+ * fault. Secrets and URLs keep their current values: an earlier password may be revoked, and an earlier URL may lead to a replaced service.
  */
 import type { Configuration, Descriptor, Instances } from '../contract.ts';
 import { wantedInstances } from './instances.ts';
@@ -16,7 +16,7 @@ const isKeptIn = ({ values, secrets = {} }: Variables, name: string): boolean =>
 export const bindingsIn = (variables: Variables): string[] =>
   Object.keys({ ...variables.values, ...variables.secrets }).filter((name) => isKeptIn(variables, name));
 
-/** The variables for a rollback to a version that ran with `earlier`. URLs come from `running`, because the newest may have failed a rollout. */
+/** The variables for a rollback to a version that ran with `earlier`. URLs come from `running`, because `newest` may have failed a rollout. */
 export function rollbackVariables({ earlier, running, newest }: Record<'earlier' | 'running' | 'newest', Variables>): Variables {
   const { secrets } = newest;
   const isKept = (name: string): boolean => [earlier, running, newest].some((each) => isKeptIn(each, name));
@@ -30,7 +30,7 @@ export function rollbackVariables({ earlier, running, newest }: Record<'earlier'
   return { values: Object.fromEntries(values), ...(secrets ? { secrets } : {}) };
 }
 
-/** The names of the variables that differ. A secret that is set to the same text again keeps its encrypted form. */
+/** The names of the variables that differ. Secrets compare in encrypted form, which stays the same if a secret is set to the same text again. */
 export function changedVariables(a: Variables, b: Variables): string[] {
   const [left, right] = [a, b].map(({ values, secrets }) => ({ ...values, ...secrets }));
   return Object.keys({ ...left, ...right })

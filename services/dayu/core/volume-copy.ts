@@ -6,7 +6,7 @@
 import { z } from 'zod';
 
 export const BLOCK_BYTES = 1024 * 1024;
-/** With more packs, the smaller half is copied into a new one. */
+/** If a copy has more packs than this, the blocks of all but the largest `PACKS_MAX / 2` are copied into the new pack. */
 const PACKS_MAX = 32;
 /** Worst-case timestamp granularity. A file that changed this shortly before it was read may have changed again with the same timestamp. */
 const COARSE_MS = 1_000;
@@ -28,7 +28,7 @@ const entrySchema = z.discriminatedUnion('kind', [
     blocks: z.array(blockSchema),
   }),
 ]);
-/** Each directory comes before its content. */
+/** An entry of a manifest. Each directory is listed before its content. */
 export type CopiedEntry = z.output<typeof entrySchema>;
 export type CopiedFile = Extract<CopiedEntry, { kind: 'file' }>;
 /** An entry as it is on the disk, before its blocks are known. */
@@ -56,11 +56,10 @@ export const NO_COPY: Manifest = { beganAtMs: 0, packs: [], entries: [] };
 export interface ReusableBlocks {
   /** The blocks of a file that has not changed since. */
   blocksOf(found: FoundEntry): readonly Block[] | undefined;
-  /** A block with this content. */
   blockWith(hash: string): Block | undefined;
 }
 
-/** Compacts by not reusing packs that are mostly garbage, nor the smaller packs if there are too many. Their blocks are copied again. */
+/** Finds the reusable blocks. Blocks in packs that are mostly garbage, or in the smaller of too many packs, are copied again, which compacts them. */
 export function reusableBlocks({ beganAtMs, packs, entries }: Manifest): ReusableBlocks {
   const files = entries.filter((entry) => entry.kind === 'file');
   const byHash = new Map(files.flatMap(({ blocks }) => blocks.map((block) => [block.hash, block])));

@@ -31,7 +31,7 @@ export interface DayuMasterPorts {
   log?: Logger;
 }
 
-/** The master only gets a few requests per minute. */
+/** Size of the Postgres connection pool. The master only gets a few requests per minute. */
 const CONNECTIONS_MAX = 4;
 const AGENT_MS_MAX = 2_000;
 
@@ -77,7 +77,7 @@ export function startDayuMaster(config: RoleConfig, ports: DayuMasterPorts): Pro
 
 export const start: StartRole = async (config) => startDayuMaster(config, { workflows: await config.workflows!() });
 
-/** The nodes that are up, which means that their Tubo is registered in Nuwa. It runs in the same process as Dayu's agent. */
+/** The nodes that are up: those whose Tubo is registered in Nuwa. Dayu's agent runs in Tubo's process, so it is up too. */
 async function listNodes(nuwa: NuwaClient): Promise<PlanFacts['nodes']> {
   const path = `${SERVICES_PATH}/${TUBO_SERVICE}`;
   const { children } = (await nuwa.list(path).catch(ignoreCodes('NoNode'))) ?? { children: [] };

@@ -60,7 +60,7 @@ export async function prepareSql(sql: string, assignment: AttemptAssignment, ser
         for (const table of all) await table.fill(table === main ? counts : { bytesIn: 0, recordsIn: 0 });
         await deliverResult(connection, queryWithNumericSorting, outputs, join(directory, 'result'), output);
       }
-      // After a failure, the whole container is removed.
+      // No `finally` is needed: after a failure, the whole container is removed.
       database.close();
       await rm(directory, { recursive: true });
     },
@@ -77,7 +77,7 @@ function assertNoProblem(problem: string | undefined): void {
   if (problem !== undefined) throw new FuxiError('InvalidJob', `the SQL has a mistake: ${problem}`);
 }
 
-/** Throws if DuckDB rejects the query for these column types. If `cause` or `reasons` name input values, it blames the input, not the SQL. */
+/** Throws if DuckDB rejects the query for these column types. If `cause` or `reasons` name input values, the error blames the input, not the SQL. */
 function assertQueryFitsInput(mismatch: QueryMismatch | undefined): void {
   if (!mismatch) return;
   const { problem, cause, reasons } = mismatch;

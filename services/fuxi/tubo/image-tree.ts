@@ -1,6 +1,6 @@
 /**
- * Extracts the layers of an image into one directory, later ones over earlier ones. A root file system is full of absolute symlinks, so links can't
- * be rejected as in a package. Instead each path is resolved as if chrooted into that directory, so it never escapes.
+ * Extracts the layers of a container image into one directory, later ones over earlier ones. A root file system is full of absolute symlinks, so they
+ * can't be rejected as in Dayu's packages. Instead each path is resolved as if chrooted into that directory, so it never escapes.
  */
 import { createReadStream } from 'node:fs';
 import { chmod, lchown, link, lstat, mkdir, open, readdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
@@ -10,7 +10,7 @@ import { modeInImage, whiteoutOf } from '../core/image-layer.ts';
 
 /** Machine learning images have around 100,000 files and 10 GiB. Much larger ones are a mistake, or meant to fill the disk. */
 export const IMAGE_LIMITS = { entries: 1_000_000, bytes: 32 * 2 ** 30 };
-/** Extraction mostly waits for system calls, so small files are written concurrently. */
+/** Extraction mostly waits for system calls, so up to `SMALL_FILES` files of at most `SMALL_BYTES` are written concurrently. */
 const [SMALL_BYTES, SMALL_FILES] = [2 ** 20, 16];
 /** Maximum number of symlinks followed in one path, as in Linux. */
 const LINKS_MAX = 40;
@@ -28,7 +28,7 @@ export class ImageTree {
   #bytes = 0;
   /** Paths written by the current layer. All other files come from earlier layers. */
   #own = new Set<string>();
-  /** The resolved directory of the last entry, cached because consecutive entries usually share it. */
+  /** The last entry's directory, as `named` in the tar and as a `path` on the host. Cached, because consecutive entries usually share it. */
   #last: { named: string; path: string } | undefined;
 
   /** Small files that are being written, by path. */
@@ -40,7 +40,7 @@ export class ImageTree {
     this.#keepsOwners = keepsOwners;
   }
 
-  /** Adds a tar, which may be compressed with gzip. */
+  /** Extracts one layer: a tar file, which may be compressed with gzip. */
   async add(file: string): Promise<void> {
     this.#own = new Set();
     this.#last = undefined;
@@ -141,7 +141,7 @@ export class ImageTree {
     if (this.#writing.size === SMALL_FILES || this.#writing.has(path)) await this.#settle();
     if (entry.size > SMALL_BYTES) return this.#writeWhole(path, entry, entry as AsyncIterable<Buffer>);
     const written = this.#writeWhole(path, entry, await entry.concat());
-    written.catch(() => {}); // `#settle` reports it
+    written.catch(() => {}); // `#finishWrites` reports the error
     this.#writing.set(path, written);
   }
 

@@ -1,12 +1,12 @@
 import { CREDENTIALS_BYTES_MAX, type Credentials } from '../guard-contract.ts';
 
 /**
- * How callers authenticate. A server that requires it sends a nonce and its cluster in its hello. For each identity that it uses on the
- * connection, the caller sends an `identify` frame with a proof for this nonce, and gives it a number, the *slot*. Each request has the slot of
- * its identity; slot 0 means none.
+ * How callers authenticate. A server that requires it sends a nonce and its cluster's name in its hello (handshake). For each identity that it uses
+ * on the connection, the caller sends an `identify` frame with a proof for this nonce and a number, the *slot*. Each request names the slot of its
+ * identity; slot 0 means none.
  *
- * Only the caller assigns slots: `identify` replaces the previous identity. It does so only if no call with this slot is running, so both sides
- * always agree on its meaning.
+ * Only the caller assigns slots: `identify` replaces the slot's previous identity. The caller reuses a slot only if no call with it is running, so
+ * both sides always agree on its meaning.
  */
 export const NONCE_BYTES = 32;
 /** Caps a connection's memory on the server at a few megabytes. Far more than a process has identities, and enough for a proxy that serves a host. */

@@ -1,7 +1,6 @@
 /**
- * The opening: the first frame that a process sends to its host's RPC proxy, instead of a hello (handshake). It names the server to connect to. All
- * later bytes pass between the process and that server, so the next frame that the process reads is the server's hello, or a go-away with the reason
- * if the server is unreachable.
+ * The *opening* is the first frame that a process sends to its host's RPC proxy, instead of a hello (handshake). It names the server to connect to.
+ * The proxy relays all later bytes, so the process next reads that server's hello, or a go-away with the reason if the server is unreachable.
  */
 export const OPENING_MAGIC = 'kuafu-proxy';
 export const OPENING_VERSION = 1;

@@ -13,7 +13,7 @@ import { totals } from '../meter.ts';
  * because the data is parsed before the next read.
  */
 const SCRATCH = Buffer.allocUnsafeSlow(64 * 1024);
-/** Smaller reads are copied, because an additional system call would cost more. */
+/** A read goes directly into an attachment only from this size on. For smaller ones, copying costs less than an additional system call. */
 const DIRECT_BYTES_MIN = 16 * 1024;
 
 export class FrameReader {
@@ -78,7 +78,6 @@ export class FrameReader {
     this.#onDropped = onDropped;
   }
 
-  /** Ignores everything from now on. */
   stop(): void {
     this.#parser.stop();
   }
@@ -124,7 +123,7 @@ export function redirectReads(socket: Socket, reader: FrameReader): void {
     socket.on('data', (chunk: Buffer) => reader.read(chunk));
     return;
   }
-  // Data that has already arrived.
+  // First pass on the data that has already arrived.
   for (let chunk = socket.read(); chunk !== null; chunk = socket.read()) reader.read(chunk);
   const first = reader.onread.buffer();
   Object.assign(socket, { [buffer]: first, [generator]: reader.onread.buffer, [callback]: reader.onread.callback });

@@ -8,7 +8,7 @@ import type { Channel, Listener } from '../transport.ts';
 /** TCP keepalive, to detect a vanished peer. Connections with running calls have a faster check (see client/connection.ts). */
 export const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 30_000 };
 
-/** Opens a socket and wraps it in a channel. `ready`: the event after which the socket is usable. `channelOf` may throw to refuse the peer. */
+/** Opens a socket and wraps it in a channel. The socket is usable after `readyEvent`. `channelOf` may throw to refuse the peer. */
 export function connectChannel(
   address: string,
   signal: AbortSignal,
@@ -49,7 +49,7 @@ export function connectChannel(
   });
 }
 
-/** Resolves when the server listens; `addressOf` returns the actual address. */
+/** Resolves when the server listens. `addressOf` returns the actual address; `onClosed` runs when the listener is closed. */
 export function startListening(
   address: string,
   server: Server,
@@ -67,7 +67,7 @@ export function startListening(
       resolve({
         address: addressOf(),
         close: () => {
-          // The callback of `server.close` is called when the last connection has ended, but listening stops at once.
+          // Listening stops at once. Don't wait for the callback of `server.close`, which comes only when the last connection has ended.
           server.close();
           return closed();
         },

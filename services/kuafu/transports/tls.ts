@@ -27,7 +27,7 @@ const BINDING = { label: 'EXPORTER-Channel-Binding', bytes: 32 };
 /** A peer must complete its handshake within this time. */
 const HANDSHAKE_TIMEOUT_MS = 5_000;
 
-/** More certificates than the chain of any cluster has. */
+/** Maximum number of certificates to read from a peer's chain: more than the chain of any cluster has. */
 const CHAIN_MAX = 4;
 
 export function tlsTransport(material: TlsMaterial, { strangers = false }: { strangers?: boolean } = {}): Transport {

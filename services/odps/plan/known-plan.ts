@@ -62,7 +62,7 @@ const SCAN: Fields = {
   names: listOf(scalar),
   projection_ids: listOf(scalar),
   table_filters: object({ filters: listOf(object({ key: scalar, value: scanFilter })) }),
-  // Options of the stub file's scan, which the planner set itself.
+  // The scan's options. The planner has set them itself, for the stub file that stands in for the table.
   function_data: ignored,
   parameters: optional(listOf(constant)),
   named_parameters: optional(empty),

@@ -3,9 +3,8 @@ import type { Expression, Order } from './plan-format.ts';
 import { isSameExpression } from './same-expression.ts';
 
 /**
- * For `range 2 preceding`, the plan has the frame's boundary value instead of the offset: `key - 2`, or `key + 2` in descending order. DuckDB has
- * cast the key to that value's type, and the optimiser may have simplified it.
- * @returns the offset as written, or undefined if it is zero
+ * Recovers the offset of a window frame such as `range 2 preceding`. DuckDB's plan only has the frame's boundary (`edge`): `key - 2`, or `key + 2` in
+ * descending order. The key is cast to the boundary's type, and may be simplified. @returns the offset as written, or undefined if it is zero
  */
 export function rangeOffset(edge: Expression, direction: 'preceding' | 'following', [order]: readonly Order[]): Expression | undefined {
   const isKey = (value: Expression): boolean =>

@@ -1,6 +1,6 @@
 /**
- * A correlated subquery is evaluated once per distinct correlated value, and its result is joined back to the outer rows, which are therefore read
- * twice. Partitioning them by those values often keeps all of this in one instance.
+ * A correlated subquery is evaluated once for each distinct value that it takes from the outer rows. Its result is joined back to those rows, which
+ * are therefore read twice. Partitioning the outer rows by those values often keeps all of this in one instance.
  */
 import { combineFragments, type Fragment } from './fragment.ts';
 import type { Join, Operator } from './plan-format.ts';
@@ -11,7 +11,7 @@ import { splitJoin } from './split-join.ts';
 import { isPartitionedBy, remapKeys } from './spread-keys.ts';
 import { typeSql } from './type-sql.ts';
 
-/** Plans a DELIM_JOIN. @param splitChild plans a side of the join @param splitWithValues plans a side that reads the distinct values */
+/** Splits such a join (DuckDB's DELIM_JOIN). `splitChild` plans one side of it, and `splitWithValues` the side that reads the distinct values. */
 export function splitCorrelated(
   join: Join,
   context: SplitContext,

@@ -4,7 +4,7 @@ import { SqlError } from '../contract.ts';
 import { DEFAULT_SCHEMA, splitTableName } from '../core/table-name.ts';
 
 export interface SchemaStore {
-  /** The default SQL schema comes first and has no owner. */
+  /** Lists the SQL schemas. The default schema comes first and has no owner. */
   list(): Promise<{ name: string; owner: string | null }[]>;
   /** @returns false if it already existed */
   create(name: string, owner: string): Promise<boolean>;

@@ -105,7 +105,7 @@ function escaped(value: Value): string {
   return bytes.includes(0) ? hex.replaceAll(/../g, (each) => (each === '00' ? '00ff' : each)) : hex;
 }
 
-/** Sign, exponent and digits. A negative number has them inverted, and a final 0xff sorts it after negatives with more digits. */
+/** Encodes sign, exponent and digits. A negative number has them inverted, and a final 0xff sorts it after negatives with more digits. */
 function orderedNumber(text: string): Buffer {
   const { isNegative, digits, exponent } = toDecimal(text);
   if (digits === '') return Buffer.of(2);

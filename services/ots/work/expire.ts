@@ -1,7 +1,7 @@
 import { expire } from '../store/expire.ts';
 import { ITEMS_AT_ONCE, type Work } from './work.ts';
 
-/** A workflow step that removes a table's items whose TTL has passed, while `pace` has time. The work is done when none is left. */
+/** One step of a workflow: removes a table's items whose TTL has passed, until the step's time (`pace`) is up or none is left. */
 export const expireItems: Work = {
   async step({ store, nowMs }, work, _cursor, pace) {
     const table = await store.findTable(work.table!);

@@ -1,6 +1,6 @@
 /**
- * Reads the files of a table import from the task's position. A compressed file can only be read from its start, so a server caches its reader for
- * the workflow's next step. This is only an optimisation: a new or outdated reader skips the records that are done.
+ * Reads the files of a table import, from where its last step stopped. A compressed file can only be read from its start, so a frontend caches its
+ * reader for the next step. This is only an optimisation: a new or outdated reader skips the records that are already imported.
  */
 import { hasCode } from '../../base/errors.ts';
 import { type ImportState, type SourceFile, shortened } from '../core/copies/import.ts';
@@ -15,7 +15,7 @@ import { readText, UnreadableFile } from './read-text.ts';
 
 /** Maximum input text per transaction. */
 const BYTES_AT_ONCE = 4 * 2 ** 20;
-/** How long an unused reader is cached: longer than the steps of all other frontends together. */
+/** How long an unused reader is cached: long enough for every other frontend to run a step in between. */
 const CACHE_MS = 60_000;
 
 export class ImportReader {
@@ -67,7 +67,7 @@ export class ImportReader {
 
 const cachedReaders = new WeakMap<Frontend['store'], Map<string, { reader: ImportReader; timer: NodeJS.Timeout }>>();
 
-/** Lends out the task's cached reader exclusively. After an error it is dropped, because its generators have ended; it holds only memory. */
+/** Gives `use` sole use of the task's cached reader. After an error the reader is dropped, because its generators have ended; it needs no closing. */
 export async function withReader(frontend: Frontend, task: string, use: (reader: ImportReader) => Promise<void>): Promise<void> {
   if (!cachedReaders.has(frontend.store)) cachedReaders.set(frontend.store, new Map());
   const readers = cachedReaders.get(frontend.store)!;

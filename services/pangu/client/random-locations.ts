@@ -9,7 +9,7 @@ export interface Located {
 
 /** A request to a master, in flight or answered. */
 interface Lookup {
-  /** Counts the requests in the order in which they began. */
+  /** The request's sequence number: later requests have higher ones. */
   serial: number;
   untilMs: number;
   locations: Promise<Map<number, RandomLocation>>;
@@ -34,13 +34,13 @@ export class RandomLocations {
     this.#locate = locate;
   }
 
-  /** Returns the chunks that exist. Each `untilMs` is later than the start of this call, but may have passed if a master was slow. */
+  /** Returns the locations of the chunks that exist. Each `untilMs` is later than the start of this call, but has passed if a master was slow. */
   async find(indexes: readonly number[]): Promise<Map<number, Located>> {
     const found = new Map<number, Located>();
     const serialBefore = this.#serial;
     for (let at = 0; at < indexes.length; at += RANDOM_INDEXES_MAX) {
       let unsure = indexes.slice(at, at + RANDOM_INDEXES_MAX);
-      // A second pass gets only newer requests, because an answered request is no longer cached for the chunks that it did not find.
+      // Repeat for chunks that only an older request reported missing. That request is no longer cached for them, so a newer one answers.
       while (unsure.length > 0) {
         const lookups = this.#lookUp(unsure);
         unsure = [];
@@ -75,7 +75,7 @@ export class RandomLocations {
     const keepOnly = (found: Map<number, RandomLocation>): void => {
       for (const index of indexes) if (!found.has(index) && this.#lookups.get(index) === lookup) this.#lookups.delete(index);
     };
-    // This runs before any caller sees the answer. Callers get a failure from `locations`.
+    // Uncache the chunks that were not found, before any caller sees the answer. Callers get a failure from `locations` itself.
     locations.then(keepOnly, () => keepOnly(new Map()));
   }
 }

@@ -5,9 +5,9 @@
  * if another rack had space; within a rack, as many different hosts as possible, because all chunk servers of a host fail together; the first replica
  * on the writer's own host, which saves network traffic; emptier and less busy nodes.
  *
- * The last criterion is random, weighted by free bytes. Always choosing the emptiest node would send all new chunks of the cluster to it, and a node
- * with twice the space gets twice as many. A busy node gets a lower weight: half with `BUSY_HALVING` running operations per disk. This number is some
- * seconds old, so it only shifts the probabilities.
+ * The last choice is random, weighted by free bytes, because always choosing the emptiest node would send it all new chunks of the cluster. A node
+ * with twice the space gets twice as many. A busy node's weight is lower: half, at `BUSY_HALVING` running operations per disk. The count of
+ * operations is some seconds old, so it only shifts the probabilities.
  */
 import type { Random } from '../../base/random.ts';
 import type { FileKind } from './states.ts';
@@ -25,7 +25,6 @@ export interface PlacementNode {
   randomFreeBytes?: number;
   /** Average number of running operations per disk. @default 0 */
   busy?: number;
-  /** A draining node gets no new chunks. @default false */
   draining?: boolean;
 }
 

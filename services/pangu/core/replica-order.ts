@@ -18,8 +18,8 @@ export function distanceOf(from: NodeLocation, to: NodeLocation): Distance {
 }
 
 /**
- * Returns the order in which a reader tries replicas: nearest first, at random among equally near ones to distribute the load, and servers that
- * failed or hung recently last.
+ * The order in which a reader on the node `own` tries replicas: nearest first, at random among equally near ones to distribute the load, and servers
+ * that failed or hung recently last.
  */
 export function orderReplicas<R extends { node: string; distance?: Distance | undefined }>(
   replicas: readonly R[],

@@ -1,4 +1,4 @@
-/** The service that a request's host name addresses: a role (process type) of an application. Without a role: the default one. */
+/** The service that a request's host name addresses: an application's role (process type), or its default role if `role` is absent. */
 export interface ServiceName {
   readonly application: string;
   readonly role?: string;

@@ -2,8 +2,8 @@
 export type Shares = Readonly<Record<string, number>>;
 
 /**
- * Smooth weighted round-robin over versions, so that each gets its share of any run of requests and not only in the long run. Each request adds every
- * version's share to its credit; the version with the most credit gets the request and pays for it.
+ * Smooth weighted round-robin over versions, so that each gets its share even of a few requests. Each request adds every version's share to its
+ * credit; the version with the most credit gets the request and pays for it. Versions that `shares` does not list get the rest together.
  */
 export class TrafficSplit {
   readonly #turns: { version: string | undefined; share: number; credit: number }[];

@@ -30,14 +30,13 @@ const schema = z.object({
 });
 
 export interface TrustedKey extends PublicKey {
-  /** When the key stops being trusted. */
   readonly untilMs?: number;
 }
 
 export interface TrustFile {
   readonly cluster: string;
   readonly keys: readonly TrustedKey[];
-  /** PEM. */
+  /** In PEM format. */
   readonly certificates: readonly string[];
 }
 

@@ -22,7 +22,7 @@ import {
 } from '../store.ts';
 import { endIfDead, type RolloutRun } from './end-dead-rollout.ts';
 
-/** Limit of attempts to take the lock. Each attempt removes one dead holder, and there are never many. */
+/** Maximum number of attempts to take the application's lock. Each attempt removes one dead lock holder, and there are never many. */
 const HOLDERS_MAX = 8;
 
 /**
@@ -70,7 +70,7 @@ async function begin(
   }
   if (rollout.gate.health?.startsWith('/') && rolesWithPage(facts.deployment.release.descriptor).length === 0)
     throw new DayuError('InvalidRollout', `gate.health names a path, but no role of ${application} ${version} has a port named "http"`);
-  if (!facts.wanted) plan(rollout, facts); // throws the same errors as in the workflow
+  if (!facts.wanted) plan(rollout, facts); // only to validate: throws the errors that planning in the workflow would
   const [holder] = await tx
     .select()
     .from(rollouts)

@@ -66,7 +66,7 @@ function withoutTypes(name: string, code: string): string {
   }
 }
 
-/** Views that call the function will fail afterwards. */
+/** Runs `drop function` (`isLenient`: `if exists`). Views that call the function will fail afterwards. */
 export async function dropFunction(
   { services, user }: ChangeContext,
   { name, isLenient }: ChangeOf<'drop function'>,

@@ -22,17 +22,16 @@ export interface RandomStoreOptions {
   log?: Logger;
 }
 
-/** `stamp`, the write sequence number, is absent in requests from clients that do not use stamps, and in copies. */
+/** A request that changes a chunk. `stamp`, the write sequence number, is absent if the client uses no stamps, or a replica is being copied. */
 type Change = Expected & { stamp?: number | undefined; durable: boolean };
 
 /**
- * A chunk server's chunks of random-access files, `<directory>/chunks/<chunk>`, and a journal to which all changes are written first.
- * A write is acknowledged when its journal record is on disk: one sequential write and one sync, shared with all writes that arrive meanwhile. The
- * blocks stay in memory and are checkpointed (copied to the chunk's file) when the journal's segment is full. So a block that is written a hundred
- * times is copied once. After a crash the journal is replayed before any request is answered.
- * Atomicity: after a crash each block of 4 KiB has its content from before or after a write. An acknowledged write is complete. One that was not
- * acknowledged has either its whole record (up to 1 MiB) or nothing. With `durable` false, a write is acknowledged when it is in the kernel's memory:
- * it survives the end of this process, but not a power failure.
+ * A chunk server's chunks of random-access files, `<directory>/chunks/<chunk>`, and a journal to which all changes are written first. A write is
+ * acknowledged when its journal record is on disk: one sequential write and one sync, shared with all writes that arrive meanwhile. The blocks stay
+ * in memory and are checkpointed (copied to the chunk's file) when the journal's segment is full. So a block that is written a hundred times is
+ * copied once. After a crash the journal is replayed before any request is answered. After a crash, each block of 4 KiB has its content from before
+ * or after a write. An acknowledged write is complete; of any other, either the whole record (up to 1 MiB) or nothing is there. With `durable` false,
+ * a write is acknowledged when it is in the kernel's memory: it survives the end of this process, but not a power failure.
  */
 export class RandomStore {
   readonly #path: string;
@@ -70,7 +69,6 @@ export class RandomStore {
     return store;
   }
 
-  /** Free space on this store's disk. Errors: DiskFailed. */
   freeBytes = (): Promise<number> => this.#space.freeBytes();
 
   /** Whether there is such a chunk. This is also true for chunks whose state is unknown because the journal cannot be read. */
@@ -78,7 +76,7 @@ export class RandomStore {
     return this.#use(chunk, async () => true).catch((error) => !hasCode(error, 'NoChunk') && this.#chunks.isOnDisk(chunk));
   }
 
-  /** Does nothing if the chunk exists with this version. Errors: StaleVersion (it exists with another version), NoSpace. */
+  /** Creates a chunk, unless it exists with this version. Errors: StaleVersion (it exists with another version), NoSpace. */
   async make(chunk: string, capacityBytes: number, version: number): Promise<void> {
     if (!this.#journal.isStarted) await this.#assertFreeSpace();
     await this.#journal.begin();
@@ -92,7 +90,7 @@ export class RandomStore {
       const made = this.#chunks.make(chunk, capacityBytes, version);
       return this.#record(journal, made, { kind: 'make' }, true);
     });
-    // Another caller created it first.
+    // Another caller created the chunk first. Start over, to check its version.
     if (!commit) return this.make(chunk, capacityBytes, version);
     await commit.promise;
   }
@@ -183,7 +181,7 @@ export class RandomStore {
           this.#record(journal, file, { kind: 'version' }, true);
         });
       }
-      // Sync even if the version was already set: it and the blocks covered by the digest may not be on disk yet.
+      // Sync even if the version was already set: the version and the blocks that the digest covers may not be on disk yet.
       await this.#journal.get().then((journal) => journal.sync());
       return { stamp: file.stamp, end: file.end, digest: file.digest() };
     });
@@ -209,7 +207,7 @@ export class RandomStore {
     return this.#use(chunk, async (file) => file.assertComplete(stampMin));
   }
 
-  /** Sets the chunk's end and stamp when all its blocks are up to date, and syncs everything. */
+  /** Sets the chunk's end and stamp, and syncs everything. Call it once all the chunk's blocks are up to date. */
   async setEnd(chunk: string, { version, end, stamp }: { version: number; end: number; stamp?: number }): Promise<void> {
     await this.#use(chunk, (file) =>
       this.#withJournalSpace(recordBytes(chunk, 0), async (journal) => {
@@ -304,9 +302,8 @@ export class RandomStore {
   }
 
   /**
-   * Changes a range of blocks. The first and last may be partial writes (`head`, `tail`). Their remaining bytes are taken in the same tick as the
-   * change, because other operations may change or checkpoint the block while it is being read.
-   * @returns the chunk's stamp before the change
+   * Changes a range of blocks, and returns the chunk's previous stamp. The first and last block may be partly written (`head`, `tail`). Their other
+   * bytes are taken in the same tick as the change, because other operations may change or checkpoint a block while it is being read.
    */
   async #change(
     file: RandomChunk,
@@ -386,7 +383,7 @@ export class RandomStore {
   }
 
   async #openJournal(): Promise<Journal> {
-    // Discard what an earlier attempt has read.
+    // Discard the chunks that an earlier attempt to open the journal has loaded.
     for (const file of this.#chunks.all()) file.close();
     this.#chunks = new OpenRandomChunks(this.#path, this.#files);
     await mkdir(join(this.#path, 'chunks'), { recursive: true });
@@ -429,7 +426,6 @@ export class RandomStore {
     await this.#checkpointer.done;
   }
 
-  /** Starts a checkpoint of all dirty chunks. */
   #beginCheckpoint(): void {
     this.#checkpointer.begin(
       [...this.#chunks.all()].filter((file) => !file.isClean),

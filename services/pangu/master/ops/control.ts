@@ -8,7 +8,7 @@ import { findReplicationProblems } from '../control/replication-problems.ts';
 import { readUnderReplication } from '../control/under-replication.ts';
 import { readHealingSettings, setHealing } from '../settings.ts';
 
-/** Lists under-replicated chunks. This file reports on the elected master's repair loop; any master can answer, because its state is in tables. */
+/** RPC methods about the elected master's repair loop. Any master can answer, because the loop's state is in Postgres. `lacking`: under-replicated. */
 export async function lacking(context: MasterContext, { limit }: { limit: number }) {
   const { lacking, lackingChunks: chunks, lackingBytes: bytes } = await findReplicationProblems(context, limit);
   return { lacking, chunks, bytes };
