@@ -37,7 +37,7 @@ export function answer<F extends Run>(run: F, ...[text, isGood]: Show<ReturnType
   });
 }
 
-/** Pairs a result's `--json` data with a text that cannot be derived from that data. Display it with `textOf`. */
+/** For a result whose text cannot be derived from its `--json` data: pairs the two. Display it with `textOf`. */
 export const resultWithText = (text: string, data: object) => ({ text, toJSON: () => data });
 export type ResultWithText = ReturnType<typeof resultWithText>;
 export const textOf = ({ text }: ResultWithText): string => text;

@@ -125,7 +125,7 @@ export class DirectoryStore implements BackupStore {
     await this.#syncDirectories(dirname(target), made);
   }
 
-  /** Converts file system errors of `work` to PlaceFailed, which tells them apart from errors of the content stream. */
+  /** Converts file system errors of `work` to the backup error PlaceFailed, so that callers can tell them from errors of the content stream. */
   #withStoreErrors<T>(work: Promise<T>): Promise<T> {
     return work.catch((error) => {
       throw storeFailure(this.location, error);

@@ -94,7 +94,7 @@ export interface NuwaClient {
 export interface LockOptions {
   /** A `shared` lock excludes only `exclusive` ones. @default exclusive */
   mode?: 'exclusive' | 'shared';
-  /** Name of the holder, for people. */
+  /** Name of the holder, for display only. */
   holder?: string;
   signal?: AbortSignal;
 }

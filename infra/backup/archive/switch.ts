@@ -19,8 +19,8 @@ export interface ArchivedCluster {
 }
 
 /**
- * Without a directory, turns archiving off and keeps the archive. Restarts Postgres when archiving is turned on or off, because it reads
- * `wal_level` and `archive_mode` only at its start.
+ * Archives to `directory`; without one, turns archiving off and keeps the existing archive. Restarts Postgres when archiving is turned on or off,
+ * because Postgres reads `wal_level` and `archive_mode` only at its start.
  */
 export async function switchArchive(
   { layout, cluster, supervisor }: ArchivedCluster,

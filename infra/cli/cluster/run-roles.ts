@@ -20,7 +20,7 @@ export interface RunRolesOptions<Name extends string> {
   /** One config per role, in the same order. */
   configs: RoleConfig[];
   start(role: Name, config: RoleConfig): Promise<RunningRole>;
-  /** After this time a role that stops is considered stuck, and the process exits. */
+  /** If stopping the roles takes longer than this, they are considered stuck, and the process exits. */
   stopMsMax: number;
   log: Logger;
 }
@@ -49,7 +49,7 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
     }, stopMsMax);
     await metrics?.stop();
     if (names.includes('nuwa')) await security?.leave();
-    // Stop in reverse order of starting. After Ctrl-C, a role with `end` stops more: Tubo also stops its service instances.
+    // Stop in reverse order of starting. After Ctrl-C, `end` also stops the processes that `stop` leaves running, such as Tubo's service instances.
     for (const role of running.toReversed()) await (signal === 'SIGINT' && role.end ? role.end() : role.stop());
     await security?.close();
     await hostTls?.close();
@@ -77,7 +77,7 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
       void started.over?.then((why) => beginStop('over', why));
     }
   } catch (error) {
-    // Exit: resources that the role opened before the error would keep the process alive without doing any work.
+    // Exit the process: resources that the role opened before the error would keep it alive without doing any work.
     return beginStop('failed', describeError(error));
   }
   const address = running.find((role) => role.address)?.address;

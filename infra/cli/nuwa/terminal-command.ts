@@ -1,7 +1,7 @@
 /**
- * For `feitian nuwa lock`: signals a command that keeps the terminal, so that it can prompt for a password and receive Ctrl-C and Ctrl-Z. Such a
- * command stays in its caller's session and process group, along with the shell, so it cannot be killed as a group. Instead, its processes are found
- * by a marker variable in their environment or, on systems without /proc, through their parents.
+ * For `feitian nuwa lock`: sends signals to the user's command when that command uses the terminal, to prompt for a password or receive Ctrl-C and
+ * Ctrl-Z. Such a command stays in its caller's session and process group, along with the shell, so it cannot be killed as a group. Instead, its
+ * processes are found by a marker variable in their environment or, on systems without /proc, through their parents.
  */
 import { execFile, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
@@ -38,7 +38,9 @@ export class TerminalCommand {
     });
   }
 
-  /** Starts a watchdog shell that kills the command when this process dies and so closes its stdin. @returns a function that stops the watchdog */
+  /**
+   * Starts a watchdog shell that kills the command if this process dies, which the shell sees as the end of its stdin. @returns a function to stop it
+   */
   guard(pid: number, graceMs: number): () => void {
     const script = `${FUNCTIONS}\nread -r _ && exit; kill -s TERM $(all) || exit; sleep "$2"; ${KILL}`;
     const watchdog = spawn('/bin/sh', ['-c', script, this.variable, `${pid}`, `${graceMs / 1000}`], {

@@ -38,7 +38,7 @@ export function pythonPackages(source: AppSource): PythonPackages {
 interface Requirements {
   /** The file that lists the packages. */
   file: string;
-  /** Commands that export `file` as a requirements file. */
+  /** Commands that convert `file` to a requirements file. */
   write: string[];
   /** Arguments for `pip install`. */
   install: string;
@@ -72,7 +72,7 @@ function requirementsOf({ paths, texts }: AppSource): Requirements | undefined {
   return has('setup.py') ? { file: 'setup.py', write: [], install: '.' } : undefined;
 }
 
-/** Installs a build tool outside the package. */
+/** The command that installs build tools in a temporary directory, so that they are not packaged with the app. */
 const addTool = (names: string): string => `python3 -m pip install --quiet --target "$TMPDIR/tools" ${names}`;
 const RUN_TOOL = 'PYTHONPATH="$TMPDIR/tools" python3 -m';
 

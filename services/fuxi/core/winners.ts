@@ -15,7 +15,7 @@ export function replaceWinners(base: Winners, newer: Winners, instances: readonl
   return { ...base, exceptions };
 }
 
-/** Joins the winners of a task's shards (its parts with separate TaskMasters). Exceptions are keyed by instance number, so they can't conflict. */
+/** Joins the winners of a task's shards. A `Winners` has the usual winning attempt (`first`), and `exceptions` by instance, which can't conflict. */
 export function joinWinners(parts: readonly Winners[]): Winners {
   return {
     instances: parts.reduce((sum, part) => sum + part.instances, 0),

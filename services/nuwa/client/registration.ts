@@ -8,7 +8,7 @@ import { encodeServiceInfo } from './service-info.ts';
 
 /** The parts of the client that a registration uses. */
 export interface RegistrationPort {
-  /** Creates the ephemeral node in the client's current session. If the last one has expired, this opens a new one. */
+  /** Creates the ephemeral node in the client's current session. If the session has expired, this opens a new one. */
   createOwned(path: string, value: Uint8Array, replace: boolean): Promise<{ revision: number }>;
   setOwned(path: string, value: Uint8Array, createRevision: number): Promise<unknown>;
   deleteOwned(path: string, createRevision: number): Promise<unknown>;
@@ -18,12 +18,10 @@ export interface RegistrationPort {
 
 /**
  * Keeps an ephemeral node in existence as long as its client lives, for example the address of a service instance. It has two states:
- *
  * - held: the node is ours, as its `createRevision` shows.
  * - waiting: another process registered the same name later and takes priority; wait until its node is deleted.
- *
- * The first registration replaces an existing node, which must be left over from a predecessor. After an expired session it does not, because a node
- * that exists then was created after ours.
+ * The first registration replaces an existing node, which must be left over from a predecessor. Registering again after an expired session does not,
+ * because a node that exists then was created after ours.
  */
 export class RegistrationKeeper implements Registration, Presence {
   readonly path: string;

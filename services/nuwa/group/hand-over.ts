@@ -4,7 +4,7 @@ import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import type { Group } from './group.ts';
 
-/** Longer than it takes to bring a follower up to date. After that, the other servers elect a leader by themselves. */
+/** How long to wait for the transfer: more than a follower needs to catch up. After that, the other servers elect a leader by themselves. */
 const HAND_OVER_MS_MAX = 1_000;
 
 /** A leader that is stopping transfers leadership to the follower with the most entries, so that the group need not wait for an election. */

@@ -31,7 +31,7 @@ export const listTables: Operation = async (call, fields) => {
   const [after, limit = NAMES_MAX] = [fields.name('ExclusiveStartTableName'), fields.integer('Limit', { min: 1, max: NAMES_MAX })];
   fields.check();
   const names = (await readTables(call.store.db, after)).map(({ name }) => name).filter((name) => may(call, ANY_RIGHT, name));
-  // Throws if the tables have moved to another database, where an empty list would be wrong.
+  // This lookup throws if OTS's tables have moved to another database, in which case an empty list would be wrong.
   if (names.length === 0) await call.store.findTable('');
   return { TableNames: names.slice(0, limit), LastEvaluatedTableName: names.length > limit ? names[limit - 1] : undefined };
 };

@@ -41,7 +41,7 @@ export async function findTables(db: Queryable, names: readonly string[]): Promi
   return names.map((name) => byName.get(name));
 }
 
-/** Sorted by name. */
+/** The tables whose names come after `after`, sorted by name. */
 export async function listTables(db: Queryable, after = ''): Promise<Table[]> {
   const name = sql`${tables.name} collate "C"`;
   return (await db.select().from(tables).where(gt(name, after)).orderBy(name)).map(toTable);
@@ -69,7 +69,10 @@ export async function insertTable(tx: Queryable, name: string, definition: Defin
   return table;
 }
 
-/** Replaces a definition, with writers locked out. `change` may run repeatedly; undefined deletes the table. Errors: ResourceNotFoundException. */
+/**
+ * Replaces a definition, with writers locked out. `change` may run repeatedly, and returns undefined to delete the table. The rows of deleted tables
+ * and indexes (index 0 is the table itself) are queued for deletion in `leftovers`. Errors: ResourceNotFoundException.
+ */
 export function changeTable<Changed extends Table | undefined>(
   db: Database,
   { id, name }: Pick<Table, 'id' | 'name'>,

@@ -6,9 +6,9 @@ import type { ChunkFile } from './chunk-file.ts';
 import type { DiskCalls } from './disk.ts';
 
 /**
- * An open chunk is read through its descriptor and checked against checksums in memory. That still works after its file was deleted or its header
- * damaged, but not after a restart. So before a replica is confirmed, its file is opened by name and compared with the state in memory. Errors:
- * NoChunk, BadChecksum, DiskFailed.
+ * Checks that a chunk's file on disk still matches its state in memory, before the replica is confirmed. Reads of an open chunk use its descriptor
+ * and checksums in memory, so they still succeed after the file was deleted or its header damaged; after a restart they would fail.
+ * Errors: NoChunk, BadChecksum, DiskFailed.
  */
 export async function recheckFile(path: string, file: ChunkFile, disk: DiskCalls): Promise<void> {
   const { chunk, length, sealed, sums } = file;

@@ -1,4 +1,7 @@
-/** Replicates `alter system` settings, which are not in the WAL. The primary stores them in a table, and the other instances read them there. */
+/**
+ * Replicates `alter system` settings, which are not in the WAL. The primary stores them in a table, from which the other instances read them.
+ * Only settings that suit any instance are replicated (`isTransferable`). `home` is the instance's directory, with one data directory per `version`.
+ */
 import { readFile } from 'node:fs/promises';
 import { ignoreErrno } from '../../base/errno.ts';
 import { isTransferable, parseSystemSettings, type SystemSetting, systemSettingsText } from '../core/system-settings.ts';
@@ -6,7 +9,7 @@ import { type PostgresSocket, type Sql, withSql } from './connect.ts';
 import { type Home, writePrivateFile } from './home.ts';
 import { readStoredValue, writeStoredValue } from './stored-values.ts';
 
-/** The settings in that table as of this instance's last sync. Comparing with them shows which side has changed. */
+/** A copy of that table as of this instance's last sync. Comparing with it shows whether the table or the local settings have changed. */
 const SYNCED_FILE = 'system-settings.conf';
 const fileIn = (directory: string | number): string => `${directory}/postgresql.auto.conf`;
 export const readText = (home: Home, name: string): Promise<string | undefined> =>
@@ -18,17 +21,17 @@ export const readSystemSettings = async (home: Home, directory: string | number)
 export const writeSystemSettings = (home: Home, directory: string | number, settings: readonly SystemSetting[]): Promise<void> =>
   writePrivateFile(home, fileIn(directory), systemSettingsText(settings));
 
-/** Undefined if the database has never stored any. */
+/** Reads the settings from the table. Undefined if the database has never stored any. */
 export async function storedSystemSettings(socket: PostgresSocket): Promise<SystemSetting[] | undefined> {
   const text = await withSql(socket, (sql) => readStoredValue(sql, 'system settings'));
   return text === undefined ? undefined : parseSystemSettings(text);
 }
 
-/** Marks the stored settings as seen, so that a restored copy that starts with other settings overwrites them instead of adopting them. */
+/** Marks the table's settings as already seen, so that a restored database that starts with other settings overwrites them instead of adopting them. */
 export const markSynced = (home: Home, stored: readonly SystemSetting[]): Promise<void> =>
   writePrivateFile(home, SYNCED_FILE, systemSettingsText(stored));
 
-/** Adopts the stored settings if they have changed. Otherwise a primary stores its own. */
+/** Applies the table's settings if they have changed since the last sync. Otherwise a primary writes its local settings to the table. */
 export function syncSystemSettings(home: Home, version: number, socket: PostgresSocket, isPrimary: boolean): Promise<void> {
   return withSql(socket, async (sql) => {
     const stored = await readStoredValue(sql, 'system settings');

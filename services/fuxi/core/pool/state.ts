@@ -1,10 +1,10 @@
 /**
- * The pool, which is the state of FuxiMaster: the nodes, the requesters (one per TaskMaster), and who holds which containers. Invariants:
+ * The pool, which is the state of FuxiMaster: the nodes, the requesters (one per TaskMaster), and who holds which containers. An epoch is one run of
+ * FuxiMaster; containers from an earlier epoch are *adopted*. A group is a quota group. Invariants:
  * - a container is listed in exactly one node and exactly one requester, as the same object;
- * - containers granted in this epoch (since this FuxiMaster started) never exceed their node's capacity; only containers adopted from an earlier
- *   epoch can, and those that a new service displaces;
+ * - containers granted in this epoch never exceed their node's capacity; only adopted ones can, and those that a new service displaces;
  * - a requester is in a line (a queue of waiting requests) exactly when it wants more than it holds;
- * - a requester's `sequence` and `grants`, and the pool's `serial` and `turn`, only increase.
+ * - a requester's `sequence` and `grants`, and the pool's counters `serial` and `turn`, only increase.
  */
 import { assertInvariant } from '../../../base/assert.ts';
 import type { Resources } from '../../contract.ts';
@@ -40,7 +40,7 @@ export interface PoolContainer {
   requester: string;
   resources: Resources;
   load: Load;
-  /** Number of the grant that contained it; 0 if it was adopted. */
+  /** Number of the grant (FuxiMaster's message to the requester) that announced this container; 0 if it was adopted. */
   grant: number;
   /**
    * Preemption order: the highest (newest) goes first. 0 if the container was adopted, and negative if it replaces a killed one, so that the same
@@ -81,17 +81,17 @@ export interface Requester extends TaskMasterRun {
   grants: number;
   /** The last grant that was sent in a reply. A retry of the same exchange (the TaskMaster's message with this `sequence`) gets it again. */
   replied?: { sequence: number; grant: GrantSignal };
-  /** When the requester last received a container. Among the tasks of one job the smallest value is next. */
+  /** The pool's `turn` when the requester last received a container. Among the tasks of one job, the smallest value is served next. */
   turn: number;
   /** Number of containers granted to later requests while this one did not fit anywhere. */
   passedOver: number;
   /** Number of its containers that were killed by preemption and not yet replaced. */
   killed: number;
-  /** Nodes that are kept for this request, and closed to all others. */
+  /** Nodes that are kept (reserved) for this request until it fits, and closed to all others. */
   kept: NodeAllocations[];
   /** Since when the request has been first in its group without fitting. Reset when it gets or loses a container. */
   stuckSinceMs?: number | undefined;
-  /** Set once the request has waited so long that it may take the last container of another group. */
+  /** Set once the request has waited so long that it may preempt even the last container of another group. */
   takesTurns?: boolean;
   /** Since when the request has waited for a node with its input, although other nodes were free. */
   waitsSinceMs?: number | undefined;
@@ -99,7 +99,7 @@ export interface Requester extends TaskMasterRun {
   askAtMs: number;
   /** The search for containers to preempt, while one is in progress. */
   search?: Search | undefined;
-  /** The line that the request is waiting in, if any. */
+  /** The queue that the request is waiting in, if any. */
   line: Line | undefined;
   containers: Map<string, PoolContainer>;
 }
@@ -112,7 +112,7 @@ export interface NodeAllocations extends PoolNode {
   slot: number;
   /** Capacity minus what its containers hold. It is summed from scratch each time, so that rounding errors do not accumulate. */
   free: Resources;
-  /** Free share of its cpu or its memory, whichever is smaller. */
+  /** The free fraction of the node's cpu or memory, whichever is smaller. */
   freeShare: number;
   /** When the node last got a container back. */
   freedAtMs: number;

@@ -11,7 +11,6 @@ export const RESTORE_ENTRY_TIME_MS = 0;
 
 /**
  * The state machine to which a Nuwa server applies its Raft log: the tree of nodes, and a ring buffer of its recent changes (events).
- *
  * Invariant: `events.revision === state.revision`, so a reader of the tree can continue with the events without a gap.
  */
 export class MemberTree {
@@ -19,7 +18,7 @@ export class MemberTree {
   #state: TreeState;
   #events: EventRing;
 
-  /** `events`: the latest ones before that state. */
+  /** `events`: the most recent changes that led to `state`. */
   constructor(bounds: RingBounds, state: TreeState, events: readonly NuwaEvent[]) {
     this.#bounds = bounds;
     this.#state = state;
@@ -48,9 +47,9 @@ export class MemberTree {
   }
 
   /**
-   * A restored group (log/restore.ts) must continue with revisions that were never used before, even if the same snapshot was restored several
-   * times. So it continues with the microseconds since 1970, by the clock of its first leader. Clients that have seen changes after the snapshot
-   * are then told that these are no longer kept, and fencing tokens keep growing.
+   * A restored group (log/restore.ts) must continue with revisions that were never used before, even if the same snapshot was restored several times.
+   * So its revision jumps to the microseconds since 1970, by the clock of its first leader. Fencing tokens then keep growing, and clients that have
+   * seen changes after the snapshot are told that those changes are no longer kept.
    */
   #skipRevisionsAfterRestore({ kind, timeMs }: Entry): void {
     const state = this.#state;

@@ -8,7 +8,7 @@ import type { RandomStore } from '../random/random-store.ts';
 
 /** Free space to keep on each disk: what writers can fill in a few seconds, so that it lasts until the next check. */
 const FREE_BYTES = 1024 * 1024 * 1024;
-/** Fraction of the disk to keep free, if that is less than `FREE_BYTES`. */
+/** On a small disk, keep only this fraction free, if that is less than `FREE_BYTES`. */
 const FREE_SHARE = 0.25;
 const CHECK_MS = 2_000;
 /** The check interval grows in proportion to the free space, up to this limit. */

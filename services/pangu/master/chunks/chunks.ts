@@ -137,12 +137,12 @@ export async function discardChunks(tx: Queryable, chunks: readonly string[]): P
   await tx.execute(sql`delete from pangu.chunks where id in ${ids}`);
 }
 
-/** The file of a cancelled copy is garbage, unless it has become a replica. */
+/** Cancels the copy of a chunk to a node. Its file is queued for deletion, unless it has become a replica. */
 export async function cancelCopy(tx: Queryable, chunk: string, node: string): Promise<void> {
   await discardCopies(tx, sql`chunk = ${chunk} and node = ${node}`);
 }
 
-/** Turns copies that did not complete in time into garbage. */
+/** Cancels the copies that did not complete in time. */
 export async function discardExpiredCopies(tx: Queryable): Promise<void> {
   await discardCopies(tx, sql`until < now()`);
 }

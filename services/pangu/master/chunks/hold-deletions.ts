@@ -1,10 +1,8 @@
 /**
- * During a backup, chunk files stay on disk even if they are no longer needed, because the backup reads the chunks that its copy of the tables
- * names.
- *
- * A row in `settings` has the holds and their expiry times. Masters take a shared advisory lock while they delete chunk files, and check for
- * holds first. A new hold is written, and then waits once for the exclusive lock: deletions that started before have ended by then, and later
- * ones see the hold.
+ * A *hold* suspends the deletion of chunk files during a backup, which must still be able to read every chunk that its copy of the database names.
+ * A row in `settings` has the holds and their expiry times. Masters take a shared advisory lock while they delete chunk files, and check for holds
+ * first. A new hold is written, and then waits once for the exclusive lock: deletions that started before have ended by then, and later ones see the
+ * hold.
  */
 import { sql } from 'drizzle-orm';
 import { type Database, type Queryable, rows } from '../../../base/database.ts';
