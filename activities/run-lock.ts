@@ -1,7 +1,6 @@
 import { hasCode } from '../services/base/errors.ts';
 import type { NuwaClient } from '../services/nuwa/contract.ts';
 
-/** The workflow run that holds a lock. */
 export interface Holder {
   workflowId: string;
   runId: string;
@@ -15,8 +14,7 @@ export interface RunLockServices {
 /**
  * Acquires a lock for a workflow run, as an entry at `path` in Nuwa that names the run. Nuwa's built-in locks end with the process that holds them,
  * but a run moves between processes. If the run ends without releasing its lock, the next caller takes it over.
- *
- * @returns the current holder, if it is another run.
+ * @returns undefined if the lock was acquired, or else the other run that holds it
  */
 export async function takeRunLock({ nuwa, isRunning }: RunLockServices, path: string, holder: Holder): Promise<Holder | undefined> {
   const value = Buffer.from(JSON.stringify(holder));

@@ -5,7 +5,7 @@ export interface LeavingNode {
   leave(control: { graceMs: number; onWaiting: (batches: number) => void; signal: AbortSignal }): Promise<void>;
 }
 
-/** Ends all jobs on the node and accepts no new ones. Task queue `tubo:<node>`. A retry resumes, even after a restart of Tubo. */
+/** Makes Tubo end its jobs and accept no new ones. Runs on the task queue `tubo:<node>`. A retry resumes, even after a restart of Tubo. */
 export function createLeaveTubo(node: LeavingNode) {
   return async function leaveTubo({ graceMs }: { graceMs: number }): Promise<void> {
     const context = Context.current();

@@ -17,7 +17,7 @@ export async function isMountPoint(path: string): Promise<boolean> {
   if (!found?.isDirectory()) return false;
   const real = await realpath(path);
   if (found.dev !== (await stat(dirname(real))).dev) return true;
-  // A bind mount can be on the same device. Only Linux has this list, in which spaces are written as \040.
+  // A bind mount can be on the same device, so also check the mount table. Only Linux has it, and writes spaces in it as \040.
   const mounts = await readFile('/proc/self/mountinfo', 'utf8').catch(() => '');
   const mountPointOf = (line: string): string | undefined =>
     line.split(' ')[4]?.replaceAll(/\\(\d{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));

@@ -5,7 +5,7 @@ import { LOST_AND_FOUND } from './layout.ts';
 
 const CONCURRENCY = 16;
 
-/** Retries, because a process that was just killed can still have created a file. */
+/** How often the removal is tried, because a process that was just killed can still have created a file. */
 const TRIES = 5;
 
 /** Removes a file, or a directory tree. A mount point in the tree is emptied but stays, with its `lost+found`. @returns whether the path is gone */
@@ -22,7 +22,6 @@ export async function removeTree(path: string): Promise<boolean> {
   return false;
 }
 
-/** Removes the contents of a directory. @returns whether everything was removed */
 async function removeContents(path: string): Promise<boolean> {
   const entries = await readdir(path, { withFileTypes: true });
   const always = (): boolean => true;

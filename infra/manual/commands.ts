@@ -55,7 +55,6 @@ function details(command: Command, shared: SharedOptions): string[] {
 const hasDetails = (command: Command, shared: SharedOptions): boolean =>
   optionsOf(command).some((option) => !shared.has(option)) || examplesAndNotesOf(command).notes.length > 0;
 
-/** Options shared by many commands, each with the names of these commands. */
 type SharedOptions = ReadonlyMap<string, string[]>;
 
 function sharedOptions(program: Command): SharedOptions {

@@ -6,7 +6,6 @@ import { type AlertmanagerConfig, type AlertRecipients, withRecipients } from '.
 /** The addresses (`host:port`) and files that a local cluster puts into the configuration of Prometheus and Alertmanager. */
 export interface LocalEndpoints {
   shennong: string;
-  /** Path of the alert rules. */
   rules: string;
   /** File with the token for requests to Shennong and to all scraped processes. */
   httpTokenFile: string;
@@ -37,7 +36,6 @@ interface StaticConfig {
   targets: string[];
 }
 
-/** prometheus.yml with the addresses of a local cluster. */
 export async function localPrometheusConfig({ shennong, rules, httpTokenFile, alertmanager }: LocalEndpoints): Promise<string> {
   const config = (await read('prometheus.yml')) as PrometheusConfig;
   config.rule_files = [rules];
@@ -58,7 +56,6 @@ interface ShennongReceiver {
   webhook_configs: { url: string; http_config?: { authorization: Authorization } }[];
 }
 
-/** alertmanager.yml with the address of a local cluster's Shennong, and with the notification recipients. */
 export async function localAlertmanagerConfig({
   shennong,
   httpTokenFile,

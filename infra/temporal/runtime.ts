@@ -28,7 +28,7 @@ async function prepare(log: Logger): Promise<void> {
     try {
       // The SDK does not report which port it got, so give it one.
       const bindAddress = `127.0.0.1:${await freePort()}`;
-      // Without suffixes, because a counter named feitian_…_total would become feitian_…_total_total.
+      // The SDK's option to add suffixes stays off, because a counter named feitian_…_total would become feitian_…_total_total.
       const metrics = { prometheus: { bindAddress, useSecondsForDurations: true }, attachServiceName: false };
       Runtime.install({ logger, telemetryOptions: { metrics } });
       addForeignMetrics(() => textOf(`http://${bindAddress}/metrics`));

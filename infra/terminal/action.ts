@@ -2,10 +2,9 @@
 import { FeitianError, messageOf } from '../../services/base/errors.ts';
 import { sanitizeText } from './sanitize.ts';
 
-/** Wrong usage: exit code 2. */
 export class UsageError extends Error {}
 
-/** The failure has already been printed. Only sets exit code 1. */
+/** For a failure that has already been printed: only sets exit code 1. */
 export class SilentFailure extends Error {}
 
 /** Advice that is appended to an error message, by error code. */

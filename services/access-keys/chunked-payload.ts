@@ -50,7 +50,6 @@ export async function* readChunks(
 
 class ChunkSignatures {
   readonly #signing: ChunkSigning;
-  /** The last verified signature. */
   #before: string;
   /** Claimed signature of the current chunk. */
   #signature = '';

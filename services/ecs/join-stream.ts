@@ -5,13 +5,11 @@ import type { TunnelMessage } from './keeper-contract.ts';
 
 type Send = (body: TunnelMessage, attachment?: Buffer) => Promise<void>;
 
-/** Server side of the tunnel. Resolves when both directions have ended. */
 export function serveTunnel(socket: Duplex, { incoming, send, signal }: StreamContext<TunnelMessage, TunnelMessage>): Promise<void> {
   signal.addEventListener('abort', () => socket.destroy(), { once: true });
   return pipeBothWays(socket, incoming, send, () => {});
 }
 
-/** Client side of the tunnel. @returns the call's reply */
 export async function openTunnel<Reply>(socket: Duplex, call: StreamCall<TunnelMessage, TunnelMessage, Reply>): Promise<Reply> {
   try {
     await pipeBothWays(socket, call, call.send.bind(call), () => call.end());

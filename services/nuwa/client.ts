@@ -66,7 +66,7 @@ export interface ConnectOptions {
   /** Kuafu addresses of the Nuwa servers: `tcp://host:port`, which may be shortened to `host:port`, or `tls://host:port`. */
   addresses: readonly string[];
   cluster: string;
-  /** Name of this client, for people. Stored with the nodes that it creates. */
+  /** A human-readable name of this client, stored with the nodes that it creates. */
   creator: string;
   /** @default SESSION_TTL_MS_DEFAULT */
   ttlMs?: number;
@@ -77,7 +77,6 @@ export interface ConnectOptions {
    * @default false: they fail with NoSession
    */
   renewsSession?: boolean;
-  /** Identity for the calls. @default none */
   identity?: Identity;
   log?: Logger;
 }
@@ -116,8 +115,8 @@ export async function connectNuwa(options: ConnectOptions): Promise<NuwaClient> 
 }
 
 /**
- * Returns a Nuwa client, and a Kuafu client that resolves `nuwa://` addresses through it. Every process of a cluster starts with these. It keeps
- * them for its whole life, so the client renews its session.
+ * Returns a Nuwa client, and a Kuafu client that resolves `nuwa://` addresses through it. Every process of a cluster keeps such a pair for its whole
+ * life, so the Nuwa client opens a new session when one expires.
  */
 export async function joinCluster(options: {
   cluster: string;
@@ -318,7 +317,7 @@ class Client implements NuwaClient {
     return { rpc: this.#rpc, log: this.#log, sessions: this.#sessions, session, watches: this.#watches };
   }
 
-  /** Ephemeral nodes must belong to the session that callers can observe. Other changes can use any live session. */
+  /** Ephemeral nodes must belong to the session that the `session` getter exposes. Other changes can use any live session. */
   async #sessionFor(isEphemeral: boolean | undefined): Promise<ClientSession> {
     const { main } = this.#sessions;
     if (!isEphemeral || this.#renewsSession) return this.#sessions.live();

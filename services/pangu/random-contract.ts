@@ -1,9 +1,9 @@
 /**
- * Master methods for random-access files. Part of `masterService`. `epoch` is the fencing number of the writer's lease.
- * Chunk n contains the bytes from n × chunkBytes on, and is created by the first write to it; missing chunks read as zeros. Each chunk has a version
- * and a stamp (write sequence number), and only replicas that have both are read (core/random-replicas.ts). Clients may cache the location of
- * replicas for `RANDOM_LOCATION_MS`. A write that a replica has missed is not acknowledged before this time is over, because a client might still
- * read from that replica.
+ * Master methods for random-access files. Part of `masterService`. `epoch` is the fencing number of the writer's lease. Chunk n contains the bytes
+ * from n × chunkBytes on, and is created by the first write to it; missing chunks read as zeros. Each chunk has a version and a stamp (write
+ * counter), and only replicas with the current value of both are read (core/random-replicas.ts).
+ * Clients may cache the location of replicas for RANDOM_LOCATION_MS. A write that a replica has missed is not acknowledged before this time is over,
+ * because a client might still read from that replica.
  */
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
@@ -36,7 +36,7 @@ const versionSchema = z.int().min(0);
 
 const WRITE_TARGET = { operation: 'write', on: ({ to }: { to: string }, cluster: string): string => pathResource(to, cluster) } as const;
 
-/** Location of a chunk. `wanted`: the wanted number of replicas. */
+/** Where a chunk's replicas are. `wanted`: how many it should have. */
 const locationSchema = z.object({
   chunk: idSchema,
   index: indexSchema,
@@ -97,7 +97,7 @@ export const randomMethods = {
     response: locationSchema.extend({ lengthMax: bytesSchema.optional() }),
     access: BY_FILE_ID,
   }),
-  /** Returns the existing chunks among `indexes`, for readers. While the file is open for writing, all must use the given replica order. */
+  /** Returns the existing chunks among `indexes`. While the file is open for writing, all readers must try the replicas in the given order. */
   randomLocate: idempotentMethod({
     request: z.object({ file: idSchema, indexes: z.array(indexSchema).max(RANDOM_INDEXES_MAX) }),
     response: z.object({
@@ -123,10 +123,7 @@ export const randomMethods = {
     response: statSchema.extend({ lengthMax: bytesSchema.optional() }),
     access: BY_FILE_ID,
   }),
-  /**
-   * Sets the length of the file. The reply has the writer's new epoch. `cutting`: the chunk at the new end exists; the writer must cut it and
-   * then call `randomCutDone`.
-   */
+  /** Sets the file's length, and returns the writer's new epoch. `cutting`: the writer must truncate the last chunk, then call `randomCutDone`. */
   randomTruncate: idempotentMethod({
     request: z.object({ ...writerFields, requestId: requestIdSchema, length: bytesSchema }),
     response: z.object({ epoch: bytesSchema, cutting: z.boolean() }),
@@ -155,9 +152,9 @@ export const randomMethods = {
     access: WRITE_TARGET,
   }),
   /**
-   * Makes `survivors` the only valid replicas of a chunk and gives them the next version. When this returns, the others are never read again. If
-   * another call has done this since `version`, it returns the current state. `stamp`: the stamp of the last acknowledged write. Errors: ESTALE, EIO
-   * (fewer than the file's `minReplicas`, or none of them answers).
+   * Makes `survivors` the only valid replicas of a chunk and gives them the next version. When this returns, the others are never read again. If the
+   * chunk is already past `version`, only returns its current state. `stamp`: the stamp of the last acknowledged write. Errors: ESTALE, EIO (fewer
+   * survivors than the file's `minReplicas`, or none of them answers).
    */
   bumpVersion: idempotentMethod({
     request: z.object({
@@ -171,16 +168,16 @@ export const randomMethods = {
     response: locationSchema,
     access: BY_FILE_ID,
   }),
-  /** Chunks with fewer replicas than the file wants and the available servers could have; replicas on draining servers do not count. */
+  /** Lists under-replicated chunks: those with fewer replicas than the file wants and the available servers allow. Draining servers do not count. */
   randomShort: idempotentMethod({
     request: z.object({ file: idSchema }),
     response: z.object({ indexes: z.array(indexSchema) }),
     access: BY_FILE_ID,
   }),
   /**
-   * Repairs a chunk that is open for writing by adding a replica, in two steps. First most of it is copied while the writer continues. Then, with
-   * `target` and no write in progress, the rest is copied and the reply has the chunk's new location (`place`). No `target` in the first reply:
-   * nothing to do.
+   * Repairs a chunk that is open for writing by adding a replica, in two calls. The first chooses the node `target`, and copies most of the chunk
+   * while the writer continues; no `target` in the reply means nothing to do. The second passes `target` while no write is in progress, copies the
+   * rest, and returns the chunk's new location (`place`).
    */
   randomMend: idempotentMethod({
     request: z.object({ ...writerFields, chunk: idSchema, version: versionSchema, stamp: stampSchema, target: nodeSchema.optional() }),

@@ -18,7 +18,7 @@ const parametersOf = <Value extends z.ZodType<string | null>>(value: Value) =>
 const locationFields = {
   /** Router port for the primary; the next port is for reads. @default a free port */
   port: port.optional(),
-  /** An absolute directory, or an S3 address. @default in Pangu */
+  /** Where backups are stored: an absolute directory, or an S3 URL. @default in Pangu */
   backups: z
     .string()
     .regex(/^(\/|s3:\/\/|file:\/\/)/, 'must be an absolute path, or s3://BUCKET/PREFIX')
@@ -34,7 +34,7 @@ export const createSchema = z.strictObject({
 });
 export type Create = z.output<typeof createSchema>;
 
-/** Omitted fields default to those of the source. */
+/** Restores the database `from`, as of the time `to`, as a new database. Omitted fields default to those of the source. */
 export const restoreSchema = z.strictObject({
   ...common,
   ...size,
@@ -75,7 +75,7 @@ export interface DatabaseResult {
   summary: string;
 }
 
-/** What a node must have before an instance starts there. */
+/** The programs that a node must have before an instance starts there. `version`: Postgres's major version. `pool`: the pooler PgBouncer. */
 export interface ProgramNeeds {
   version: number;
   /** The tools for standbys and upgrades, which Feitian's bundled Postgres lacks. */

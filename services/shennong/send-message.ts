@@ -23,7 +23,7 @@ export async function sendMessage(target: string, message: JobMessage, id: strin
   if (!reply.ok) throw new Error(`it answered with status ${reply.status}`);
 }
 
-/** `fetch` refuses an address with a user or password, so they become a header for HTTP Basic authentication. */
+/** `fetch` refuses a URL with a user or password, so they become a header for HTTP Basic authentication. */
 function splitLogin(address: string): { url: URL; login: { authorization?: string } } {
   const url = new URL(address);
   if (url.username === '' && url.password === '') return { url, login: {} };
@@ -43,7 +43,7 @@ async function sendMail(to: string, { subject, text }: JobMessage, id: string, s
     host: hostname.replace(/^\[|\]$/g, ''),
     port: Number(port),
     secure: Number(port) === SMTPS_PORT,
-    // A password needs TLS. Without a login, a mail server inside a network often has no certificate that could be checked.
+    // A password needs TLS. Without a login, TLS is skipped, because an internal mail server often has no certificate that could be verified.
     ...(user === undefined ? { ignoreTLS: true } : { requireTLS: true, auth: { user, pass: password } }),
     connectionTimeout: SEND_MS_MAX,
     greetingTimeout: SEND_MS_MAX,

@@ -10,7 +10,7 @@ import { writePrivateFile } from './keys/private-file.ts';
 const recordSchema = z.object({
   id: z.string(),
   name: z.string(),
-  /** Fingerprints of keys. */
+  /** `holder` and `issuer` are key fingerprints. `issuer` is empty in a record that exists only to note a revocation. */
   holder: z.string(),
   issuer: z.string(),
   capabilities: z.array(

@@ -1,4 +1,7 @@
-/** Steps on one guest that several ECS workflows share. They change its record (its desired state in Nuwa), which its keeper follows. */
+/**
+ * Steps on one guest that several ECS workflows share. They change its record (its desired state in Nuwa), which its keeper follows. `machine` is the
+ * older name for a guest, and an *engine* is what runs it. `step` reports progress, and returns the options for the step's activity.
+ */
 import { CancellationScope } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { applicationOf, EcsError, type Engine, type Guest } from '../../services/ecs/contract.ts';
@@ -88,7 +91,7 @@ export class GuestSteps {
     return { engine, node: chosen[0]! };
   }
 
-  /** Has Dayu start a keeper on this node. Not cancellable, because the next step needs the service's lock. */
+  /** Asks Dayu to start a keeper on this node. Not cancellable, because the next step needs the Dayu service's lock, which the rollout holds. */
   deploy(node: string): Promise<void> {
     const { summary } = this.step(`start the keeper of ${this.name} on ${node}`);
     const application = applicationOf(this.name);
@@ -100,7 +103,7 @@ export class GuestSteps {
     });
   }
 
-  /** Stops the guest's keepers on all nodes but the record's. A node that is down stops its keeper when it comes back. */
+  /** Stops the guest's keepers on all nodes except the one in its record. A node that is down stops its keeper when it comes back. */
   async releaseOthers({ placed, keepers, up }: ObservedGuest): Promise<void> {
     const release = async (node: string): Promise<void> => {
       const options = this.step(`end the keeper of ${this.name} on ${node}`);

@@ -7,7 +7,10 @@ import { repairLoop } from './repair-shuffles.ts';
 import type { TaskRunResult } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
 
-/** Runs the DAG of a planned job: each task starts when its predecessors are done. The first failure, or the job's timeout, cancels the rest. */
+/**
+ * Runs the DAG of a planned job: each task starts when its predecessors (`state.after`) are done. The first failure, or the job's timeout, cancels
+ * the rest. A large task is divided into shards, each with its own TaskMaster. The repair loop reruns instances whose output was lost.
+ */
 export async function runTasks(run: JobRun, masters: TaskMasters): Promise<void> {
   const scope = new CancellationScope();
   await scope.run(async () => {

@@ -57,7 +57,7 @@ function nodesWithRacks(text: string): ExpandDocument['nodes'] {
   });
 }
 
-/** Starts the workflow and follows it. `parsed` only validates the document, which is sent as it was given. */
+/** Starts the workflow and follows it. `parsed` is only checked for problems; the workflow gets `document` as it was given. */
 async function runNodesWorkflow(
   type: string,
   defaultId: string,

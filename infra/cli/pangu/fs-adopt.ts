@@ -67,7 +67,7 @@ async function wantedFiles(patterns: readonly string[], { cluster }: ClusterConn
 const pathOf = ({ path, isPathCut, chunks }: StrayFile): string =>
   path === undefined ? `/chunks/${chunks[0]!.chunk}` : isPathCut ? `/${path.replace(/^\/+/, '')}` : path;
 
-/** Lists the lost files. @returns whether any file failed, which is always false for a listing */
+/** Lists the lost files. @returns false: like `adopt`, it returns whether any file failed */
 async function list({ kuafu, cluster }: ClusterConnection, scan: ScanOptions, { json }: VerbOptions): Promise<boolean> {
   const { findLostFiles } = await import('../../../services/pangu/client.ts');
   const columns = [right('size'), right('there'), 'made', 'quarantine', 'nodes', 'file'];
@@ -132,7 +132,6 @@ async function adopt(
   return failed;
 }
 
-/** Reports chunk files and nodes that were skipped. */
 class SkippedReporter {
   nodes = 0;
   #shown = 0;

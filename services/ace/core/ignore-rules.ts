@@ -6,7 +6,7 @@ export type IgnoreRules = Ignore;
 
 export const noRules = (): IgnoreRules => ignore({ ignorecase: false });
 
-/** Adds the rules of a `.gitignore`. `below`: its directory with a trailing slash, or empty for the root. */
+/** Adds the rules of a `.gitignore` to those of its ancestors. `directory`: its directory with a trailing slash, or empty for the root. */
 export function withIgnoreFile(above: IgnoreRules, text: string, below = ''): IgnoreRules {
   const lines = text.split(/\r?\n/);
   return noRules()

@@ -9,7 +9,7 @@ export interface Procfile {
   processes: Readonly<Record<string, string>>;
 }
 
-/** Ignores case and accepts `.txt`, which Windows and some editors append. */
+/** Matches the file's name. Ignores case and accepts `.txt`, which Windows and some editors append. */
 export const PROCFILE_NAME = /^procfile(\.txt)?$/i;
 
 /** @throws Error that names the line */

@@ -21,7 +21,7 @@ export async function rewriteNumericSorts(connection: DuckDBConnection, sql: str
     (await connection.prepare(query)).destroySync();
     return query;
   } catch {
-    return sql; // the sort key only shares its name with the column
+    return sql; // the rewritten query is invalid: the sort key only shared its name with such a column
   }
 }
 

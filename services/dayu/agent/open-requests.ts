@@ -5,7 +5,7 @@ import { REQUESTS_PATH, requestsPrefixOf } from '../requests-contract.ts';
 
 const POLL_MS = 250;
 
-/** Waits until no router has a request in flight to a deregistered instance, so that it can be stopped. Routers report these in Nuwa. */
+/** Waits until no router has a request in flight to a deregistered instance, so that it can be stopped. Routers list such requests in Nuwa. */
 export async function untilRequestsDrained(
   nuwa: Pick<NuwaClient, 'list'>,
   instance: { host: string; port: number },

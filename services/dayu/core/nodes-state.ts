@@ -4,7 +4,6 @@ import { DayuError } from '../contract.ts';
 import type { MoveStep, NodeProgress, NodesPhase, NodesPlan, NodesProgress, NodesResult } from '../nodes-contract.ts';
 
 const FINAL_PHASES: readonly NodesPhase[] = ['done', 'aborted', 'failed', 'cancelled'];
-/** Phases in which an abort is no longer possible. */
 const TOO_LATE: readonly NodesPhase[] = ['leaving', 'removing', ...FINAL_PHASES];
 
 export class NodesState extends LongWorkState<NodesPhase> {

@@ -101,7 +101,7 @@ function planStop({ application, version }: Rollout, { nodes, placements }: Plan
   };
 }
 
-/** The nodes that Fuxi chose. Instances that fit nowhere (`missing`) are an error, unless a node is down or the rollout allows it (`partly`). */
+/** The nodes that Fuxi chose. Instances that fit nowhere (`missing`) are an error, unless some fit and a node is down or `partly` is set. */
 function assignedNodes({ application, targets, partly }: Rollout, { nodes, placements, assignment = {}, missing = {} }: PlanFacts): Node[] {
   if (targets)
     throw new DayuError(

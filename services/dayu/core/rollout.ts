@@ -1,7 +1,6 @@
 /**
- * Parses rollout documents. The input is any JSON value. The result is a `Rollout` with all defaults filled in, or else a list of all problems, each with its
- * path.
- * It runs in the workflow, and also in `feitian dayu deploy` before anything is sent.
+ * Parses rollout and removal documents, and interprets a rollout's counts and gate. Parsing takes any JSON value, and returns the document with all
+ * defaults, or all its problems with their paths. It runs in the workflow, and also in `feitian dayu deploy` before anything is sent.
  */
 import { z } from 'zod';
 import { schemaProblems } from '../../base/problems.ts';
@@ -33,7 +32,7 @@ export function parseRemoval(document: unknown): { ok: true; removal: Removal } 
   return parsed.success ? { ok: true, removal: parsed.data } : { ok: false, problems: schemaProblems(parsed.error) };
 }
 
-/** Checks that a schema can't express. */
+/** Finds the problems that a schema can't express. `traffic` lists the percentages of requests ("shares") that the canary gets in turn. */
 function contradictions({ approval, canary, targets, stop, restart, instances, traffic, gate }: Rollout): Problem[] {
   const problems: Problem[] = [];
   if (stop && (targets || restart || instances))
@@ -71,7 +70,7 @@ export function gateChecksResponses(
   return placements.length === 0 ? !instances : placements.some(isOther);
 }
 
-/** The roles from which a rollout requests the page `gate.health`: `web`, or else all that have a port named `http`. */
+/** The roles on which a rollout requests the health-check path in `gate.health`: `web`, or else all that have a port named `http`. */
 export function rolesWithPage({ roles }: Descriptor): string[] {
   const all = Object.keys(roles).filter((role) => 'http' in roles[role]!.ports);
   return all.includes('web') ? ['web'] : all;

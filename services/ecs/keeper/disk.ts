@@ -1,9 +1,9 @@
 /**
  * The disk of a guest: a random-access file in Pangu.
  *
- * **Requests never fail.** A guest treats an I/O error as a broken disk, and makes its file system read-only. So a request is retried until Pangu
- * answers. Each write is durable on its replicas before it is acknowledged, so reopening the file loses nothing. After an outage, writes wait for a
- * second chunk server rather than go to a single replica.
+ * **Requests never fail while the disk is open.** A guest treats an I/O error as a broken disk, and makes its file system read-only. So a request is
+ * retried until Pangu answers. Each write is durable on its replicas before it is acknowledged, so reopening the file loses nothing. After an outage,
+ * writes wait for a second chunk server rather than go to a single replica.
  *
  * **Writers are fenced.** Pangu admits one writer at a time, but a partitioned keeper must not reopen the file after another keeper has changed it.
  * So every keeper first stores its token as `owner` in the guest's record, and checks after each open that it is still the owner. If so, no other
@@ -39,7 +39,7 @@ const RETRY = { firstMs: 20, maxMs: 1_000 };
 const CLOSE_MS_MAX = 5_000;
 
 export class Disk {
-  /** Set while requests fail. */
+  /** Set while requests are being retried: since when, and the last error. */
   wait: { sinceMs: number; why: string } | undefined;
   readonly #options: DiskOptions;
   readonly #ending = new AbortController();
@@ -174,7 +174,7 @@ export class Disk {
   }
 }
 
-/** Writes only where there is data, so that no chunk is created for zeros. */
+/** Zeroes a range. Overwrites only bytes that are not zero yet, so that no chunk is created just to hold zeros. */
 async function writeZeros(file: PanguFile, start: number, end: number): Promise<void> {
   for (let position = start; position < end; position += MIB) {
     const bytes = await file.read(position, Math.min(MIB, end - position));

@@ -1,13 +1,13 @@
 /**
- * Chooses the size of a batch, the instances that one activity runs in turn. An activity costs about 10 ms of the Temporal server's time and
- * three history events, so instances shorter than a second are batched. Too large batches leave containers idle at the end of a task; so a batch is
- * at most half of an even share of the waiting instances, unless it would last less than BATCH_MS_MIN (guided self-scheduling, Polychronopoulos and
+ * Chooses the size of a batch, the instances that one activity runs in turn. An activity costs about 10 ms of the Temporal server's time and three
+ * history events, so instances shorter than a second are batched. Large batches leave containers idle at the end of a task, so a batch is at most
+ * half of one container's share of the waiting instances, unless it would last less than BATCH_MS_MIN (guided self-scheduling, Polychronopoulos and
  * Kuck 1987).
  */
 import { durationEstimator, type Timings } from './timings.ts';
 
 const BATCH_TARGET_MS = 2_000;
-/** The longest planned duration of a batch. Enough for two instances of one second each. */
+/** A batch may exceed BATCH_TARGET_MS up to this planned duration, which is enough for two instances of one second each. */
 const BATCH_MS_MAX = 2_500;
 /** A shorter batch costs more than the idle containers that it avoids. */
 const BATCH_MS_MIN = 100;
@@ -20,7 +20,7 @@ export const BATCH_INSTANCES_MAX = 500;
 
 /**
  * The number of instances in a TaskMaster's next batch. `waiting`: the input bytes of each waiting instance, in running order. `usesNewRules` is
- * false when replaying an older version's task, whose batches are larger at first and smaller at the end. It is called only if it matters.
+ * false when replaying an older version's task, whose batches are larger at first and smaller at the end; it is called only where the rules differ.
  */
 export function batchSize(
   waiting: readonly number[],

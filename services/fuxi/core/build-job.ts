@@ -67,7 +67,7 @@ function tasksOf(document: UsableDocument, refuse: ReportProblem): Record<string
   return tasks;
 }
 
-/** Completes the tasks that depend on their pipes. A sort, or a task with partitioned output, becomes several tasks. */
+/** Completes the tasks whose programs depend on their inputs and outputs. A sort, or a task with partitioned output, becomes several tasks. */
 function expandTasks(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
   for (const task of Object.values(tasks)) {
     const { program } = task;

@@ -53,7 +53,7 @@ function usablePipe(pipe: unknown): Pipe | undefined {
   };
   const [source, destination] = [end(fieldOf(pipe, 'source')), end(fieldOf(pipe, 'destination'))];
   if (!source || !destination) return undefined;
-  // Its problems were already reported, so assume that the rest is correct.
+  // The pipe's problems were already reported, so fill in valid values for its other fields.
   const from = 'filePattern' in source ? { ...source, format: 'lines' as const } : source;
   return { source: from, destination, ...('accessPoint' in source && 'accessPoint' in destination ? { shuffle: 'hash' as const } : {}) };
 }

@@ -25,8 +25,8 @@ export interface PlannedSplits extends InstanceInputs {
 }
 
 /**
- * Files per instance. Even a small file costs requests to Pangu, so many small files are spread over several instances. RECORDS_MAX applies if each
- * file is one record, which a program may take long to process.
+ * Limits on the files per instance. Even a small file costs requests to Pangu, so many small files are spread over several instances. The lower
+ * RECORDS_MAX applies if each file is one record, which a program may take long to process.
  */
 const FILES_MAX = 500;
 const RECORDS_MAX = 50;
@@ -34,7 +34,7 @@ const RECORDS_MAX = 50;
 /** With more ranges, the planner and the splits file would need too much memory. */
 export const RANGES_MAX = 1_000_000;
 
-/** Bounds the numbers of instances and ranges without creating them, which protects the planner from documents that ask for splits of one byte. */
+/** Estimates the numbers of instances and ranges without creating them, so that a document that asks for one-byte splits can be rejected first. */
 export function estimateSplitCounts(files: readonly InputFile[], instances: number | 'auto'): { instancesMin: number; rangesMax: number } {
   const rangesOf = ({ size, splitBytes, whole }: InputFile, round: (ratio: number) => number): number => {
     const splits = round(size / splitBytes);

@@ -15,12 +15,11 @@ import type { PanguClient } from '../../pangu/contract.ts';
 type Bytes = AsyncIterable<Uint8Array>;
 
 export interface CopyTarget {
-  /** Returns undefined if the file does not exist. */
   stat(path: string): Promise<FoundFile | undefined>;
   read(file: FoundFile): Bytes;
   /** Writes the staging file. */
   write(bytes: Bytes): Promise<void>;
-  /** Reads the staging file back. */
+  /** Reads the whole staging file back, to verify it. */
   readPart(): Bytes;
   /** Renames the staging file to `path`. */
   publish(path: string, modifiedAtMs: number): Promise<void>;
@@ -28,7 +27,7 @@ export interface CopyTarget {
   discard(): Promise<void>;
 }
 
-/** A target in Pangu. The directory of `stagingPath` must exist. The job removes it at its end, so a late attempt can't write. */
+/** A target in Pangu. The directory of `stagingPath` must exist. The job removes that directory when it ends, so a late attempt can't write. */
 export function panguTarget(pangu: PanguClient, stagingPath: string, node: string): CopyTarget {
   return {
     stat: (path) => pangu.stat(path).catch(ignoreCodes('ENOENT')),

@@ -1,6 +1,6 @@
 /**
- * The sandbox of a node. With `--sandbox`, the programs of each container run as a separate user, so they can't read the keys and files of the cluster
- * or of other programs, or send them signals. Where the system allows it, commands also have their own /tmp and see only their own processes.
+ * The sandbox of a node. With `--sandbox`, the programs of each container run as a separate user, so they can't read the keys and files of the
+ * cluster or of other programs, or send them signals. Where the system allows it, commands also have their own /tmp and see only their own processes.
  */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -56,7 +56,7 @@ export async function openSandbox(dataDir: string, paths: readonly string[] = []
 
 /** Kills all processes of a user at once, so that none can fork meanwhile. */
 export async function killUser(uid: number): Promise<void> {
-  // `kill -1` hits every process that the caller may signal, so check the uid: it must never be root. Fails if there are none.
+  // `kill -9 -1` hits every process that the caller may signal, so first check that the shell has this uid, not root's. It fails if none exist.
   await promisify(execFile)('sh', ['-c', '[ "$(id -u)" = "$1" ] && kill -9 -1', 'sh', `${uid}`], { uid, gid: uid }).catch(() => {});
 }
 
@@ -109,7 +109,7 @@ export async function claimUsers(directory = '/run/feitian-users', isTaken = are
   await mkdir(directory, { recursive: true });
   for (const first of await possibleUsers(UIDS_PER_NODE)) {
     const file = join(directory, `${first}.json`);
-    // Skip the check for a stale claim: any processes with these uids were started by the killed Tubo that left it.
+    // If a claim file exists, skip the check for ids in use: any processes with these uids were started by the Tubo that made the claim.
     if (!existsSync(file) && (await isTaken({ first, count: UIDS_PER_NODE }))) continue;
     if ((await acquireLock(file)).acquired) return { first, release: () => rm(file, { force: true }) };
   }

@@ -1,9 +1,9 @@
 /**
- * Manages many deadlines with one timer. Almost every deadline is removed before it is reached, so adding and removing must be very cheap.
- * Deadlines are grouped into slots of a few milliseconds; each slot is a set, and only the rare timer looks at the slots.
+ * Manages many deadlines with one timer. Almost every deadline is removed before it is reached, so adding and removing must be very cheap. Deadlines
+ * are grouped into slots of a few milliseconds. Each slot is a set, and the slots are scanned only when the timer fires, which is rare.
  *
- * Invariants: 1. an item is in the slot of its own `atMs`, rounded up, so it is due up to `SLOT_MS` late and never early; 2. `nextAtMs` is not
- * later than the earliest item (it can be earlier if that item was removed).
+ * Invariants: 1. an item is in the slot of its own `atMs`, rounded up, so it is due up to `SLOT_MS` late and never early; 2. `nextAtMs` is not later
+ * than the earliest item (it can be earlier if that item was removed).
  */
 const SLOT_MS = 8;
 /** "No deadline", in remaining milliseconds (8,900 years). It is finite, so that calculations work. Items this far away are not stored. */

@@ -4,7 +4,6 @@ import type { Logger } from '../../base/log.ts';
 import type { FileSystem } from './file-system.ts';
 import { type SnapshotName, snapshotFile } from './files.ts';
 
-/** How long an old snapshot is kept after it was last read. */
 const KEPT_MS = 60_000;
 
 export interface KeptOptions {
@@ -18,7 +17,7 @@ export interface KeptOptions {
 
 /**
  * A Nuwa server's snapshots that were replaced by a newer one. One that nobody reads is deleted at once, because it can be as large as the tree. One
- * that is being read, by a server that catches up or for a backup, is kept for another minute.
+ * that was read recently, by a server that catches up or for a backup, is kept for another minute.
  */
 export class KeptSnapshots {
   readonly #options: KeptOptions;
@@ -33,7 +32,6 @@ export class KeptSnapshots {
     return [...this.#kept].find((name) => name.index === index);
   }
 
-  /** Called at each read of a snapshot. */
   noteRead(index: number): void {
     this.#readAtMs.set(index, this.#options.clock.monotonicMs());
   }

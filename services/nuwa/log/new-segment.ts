@@ -13,8 +13,8 @@ export interface NewSegment {
 }
 
 /**
- * Writes a new segment file of Nuwa's log with only the hard state (Raft's term and vote), so that older segments can be deleted. It is complete and
- * synced, under a name that is not used yet. Leaves no file behind if it fails. `salt` seeds the file's checksums.
+ * Creates and syncs a new segment file of Nuwa's log at the unused `path`. It holds only the hard state (Raft's term and vote), so that older
+ * segments can be deleted. Leaves no file behind if it fails. `salt` seeds the file's checksums.
  */
 export async function writeNewSegment(files: FileSystem, path: string, hardState: HardState): Promise<NewSegment> {
   const salt = randomBytes(SALT_BYTES);

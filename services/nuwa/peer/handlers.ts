@@ -9,8 +9,9 @@ import { decodeMessages } from './codec.ts';
 import { readPipe } from './pipe.ts';
 
 /**
- * The Nuwa server behind the handlers of its peers' calls. `claim`: a new server asks to vote under its name. `consent`: the leader is about to
- * promote this one. The handler `pipe` is `deliver` as a stream, and `attend` answers only when this server stops.
+ * The Nuwa server behind the handlers of its peers' calls. `claim`: a new server asks whether it may vote under its id. `consent`: the leader asks
+ * before it makes this server a voter. Of the handlers, `deliver` takes Raft messages, `pipe` does so as a stream, and `attend` answers only when
+ * this server stops, which is how the peer notices.
  */
 export interface PeerReceiver {
   readonly cluster: string;

@@ -1,6 +1,5 @@
 import { SqlError } from '../contract.ts';
 
-/** Replaces the text from `start` to `end`. */
 export interface Edit {
   readonly start: number;
   readonly end: number;

@@ -4,10 +4,10 @@
  */
 export type QuerySize = 'small' | 'middle' | 'large';
 
-/** Above this multiple of the service's limit, the CPUs of several nodes save more time than stages cost. */
+/** A query is large above this multiple of `smallBytesMax`. From there on, the CPUs of several nodes save more time than stages cost. */
 const MIDDLE_FACTOR = 2;
 
-/** @param smallBytesMax the most that a query may read in the service */
+/** @param smallBytesMax the most that a query may read in the ODPS process */
 export const sizeOf = (bytes: number, smallBytesMax: number): QuerySize =>
   bytes <= smallBytesMax ? 'small' : bytes <= MIDDLE_FACTOR * smallBytesMax ? 'middle' : 'large';
 

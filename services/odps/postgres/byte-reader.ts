@@ -58,7 +58,6 @@ export class ByteReader {
     return text;
   }
 
-  /** Reads a list with a two-byte count prefix. */
   list<T>(read: () => T): T[] {
     return Array.from({ length: this.uint16() }, read);
   }

@@ -12,7 +12,7 @@ export interface TableUse {
 
 /** Parser state within one pair of brackets. */
 interface Scope {
-  /** Outside a query, `from` belongs to a function such as `extract`. */
+  /** Whether the brackets hold a query. If not, a `from` in them belongs to a function such as `extract`. */
   isQuery: boolean;
   isInFrom: boolean;
 }
@@ -57,7 +57,7 @@ function tableAt(tokens: readonly Token[], first: number): TableUse[] {
   return [{ schema: last > first ? tokens[last - 2]!.value : undefined, name }];
 }
 
-/** `with name [(columns)] as [[not] materialized] (`. */
+/** Whether the query defines `name` as a CTE: `with name [(columns)] as [[not] materialized] (`. */
 const isCte = (tokens: readonly Token[], name: string): boolean =>
   tokens.some(({ value }, at) => {
     if (value !== name || !['with', 'recursive', ','].some((word) => is(tokens[at - 1], word))) return false;

@@ -9,7 +9,7 @@ export function formatTime(text: string): string {
   return text.includes(' (BC)') ? `${text.replace(' (BC)', '')} BC` : text;
 }
 
-/** The largest number of days and its negative stand for infinity. */
+/** This number of days, and its negative, stand for infinity and -infinity. */
 export const DAYS_MAX = 2 ** 31 - 1;
 
 /** `days`: since 1970-01-01. */
@@ -24,7 +24,7 @@ export const formatTimestamp = (micros: bigint): string => formatTime(new DuckDB
 /** Converts a BC time to the engine's format. All other times have the same format in both. */
 export const parseTime = (text: string): string => text.replace(/^(\S+)(.*) BC$/, '$1 (BC)$2');
 
-/** As in `1 year -2 mons +3 days 04:05:06.7`. */
+/** Formats an interval as Postgres does: `1 year -2 mons +3 days 04:05:06.7`. */
 export function formatInterval({ months, days, micros }: Pick<DuckDBIntervalValue, 'months' | 'days' | 'micros'>): string {
   const parts: string[] = [];
   let wasNegative = false;

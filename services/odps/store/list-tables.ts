@@ -22,7 +22,7 @@ export const listTables = (db: Queryable): Promise<TableSummary[]> =>
       from odps.tables t left join odps.table_files f on f."table" = t.name group by t.name order by t.name`,
   );
 
-/** Row and byte counts of the tables at these versions, by id. @param without paths of files to exclude */
+/** Row and byte counts of the tables at these versions, by table id. @param excludedPaths files that are not counted */
 export async function sizesAt(
   db: Queryable,
   tables: readonly Pick<TableRow, 'id' | 'version'>[],

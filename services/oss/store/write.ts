@@ -14,7 +14,10 @@ export interface WriteContext {
   recent: RecentBytes;
 }
 
-/** Stores a small object in a pack (a shared log file), others in their own file. Parts always get one, so an object has at most one pack range. */
+/**
+ * Stores a small object in a pack (a shared log file), and a larger one in its own file. Each part of a multipart upload gets its own file too, so
+ * that an object has at most one range in a pack. The file's row is touched while it is written, so that it is not collected as unused.
+ */
 export async function writeContent(
   { db, pangu, packs, recent }: WriteContext,
   source: AsyncIterable<Uint8Array>,

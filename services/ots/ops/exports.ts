@@ -1,4 +1,4 @@
-/** The calls that export tables to OSS. They only store a task and take a Postgres snapshot for it; a workflow then runs work/export.ts. */
+/** The API calls that export tables to OSS. They only store an export task and take a Postgres snapshot for it; a workflow runs work/export.ts. */
 import { OtsError } from '../contract.ts';
 import { asDirectory, describeExport, type ExportState, summarizeExport } from '../core/copies/export.ts';
 import { exportedTable } from '../core/copies/exported-table.ts';
@@ -9,7 +9,7 @@ import { holdExportSnapshot } from '../work/export-snapshot.ts';
 import { type Operation, requireRight } from './call.ts';
 import { findCopy, listCopies, requireObjectRight, startOnce, translateStorageError } from './copies.ts';
 
-/** An `ExportTime` this close to the frontend's clock means now. */
+/** An `ExportTime` within this much of the server's clock counts as the current time. */
 const NOW_TOLERANCE_MS = 5_000;
 
 const exportTable: Operation = async (call, fields) => {

@@ -14,10 +14,8 @@ export const FOOTER_BYTES = 512;
 export const savedChunkSchema = z.object({
   chunk: idSchema,
   kind: z.enum(FILE_KINDS),
-  /** Length of the chunk's bytes in the object. */
   length: z.int().min(0),
   crc32c: z.int().min(0).max(0xffff_ffff),
-  /** Maximum length of the chunk. */
   capacityBytes: z.int().min(1),
 });
 export type SavedChunk = z.infer<typeof savedChunkSchema>;
@@ -31,7 +29,6 @@ export function encodeFooter(saved: SavedChunk): Uint8Array {
   return new TextEncoder().encode(`\n${JSON.stringify(saved).padEnd(FOOTER_BYTES - 2)}\n`);
 }
 
-/** Returns undefined if this is not a footer. */
 export function decodeFooter(bytes: Uint8Array): SavedChunk | undefined {
   if (bytes.length !== FOOTER_BYTES) return undefined;
   return tryOr(() => savedChunkSchema.parse(JSON.parse(new TextDecoder().decode(bytes))), undefined);

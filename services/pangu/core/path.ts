@@ -53,7 +53,6 @@ export function childPath(parent: string, name: string): string {
   return parent === '/' ? `/${name}` : `${parent}/${name}`;
 }
 
-/** Whether `inner` is `outer` or below it. */
 export function isWithin(inner: readonly string[], outer: readonly string[]): boolean {
   return inner.length >= outer.length && outer.every((name, i) => name === inner[i]);
 }

@@ -22,7 +22,7 @@ export interface Ticket {
   readonly code: string;
 }
 
-/** Long enough that renewals are rare, and short enough that the shared key can change every day. */
+/** A ticket's lifetime: long enough that renewals are rare, and short enough that the shared key can change every day. */
 export const TICKET_MS = 6 * 3600 * 1000;
 export const TICKET_KEY_MS = 24 * 3600 * 1000;
 

@@ -21,7 +21,7 @@ export function watchActivity(home: Pick<Home, 'real' | 'sockets'>): () => boole
   };
 }
 
-/** `progress` changes whenever the process has run. */
+/** The process's state letter in /proc: R runnable, D waiting for the disk, T or t stopped. `progress` changes whenever it has run. */
 function sampleOf(pid: number): { state: string; progress: string }[] {
   try {
     const status = readFileSync(`/proc/${pid}/status`, 'utf8');

@@ -18,7 +18,6 @@ export function countWorkflows(options: {
   clock: Clock;
   log: Logger;
   signal: AbortSignal;
-  /** @default 10_000 */
   intervalMs?: number;
 }): { samples(): Sample<'type' | 'status'>[]; ended: Promise<void> } {
   const { workflows, clock, log, signal, intervalMs = COUNT_MS } = options;

@@ -7,8 +7,8 @@ import type { CertificateAnswer, JoinRequest } from '../join-contract.ts';
 import { issueCertificate, type JoinContext } from './join-context.ts';
 
 /**
- * Issues the first certificate of a new host in exchange for a join token. Cheap checks and the proof of the token come first. The token is claimed
- * after all other checks and before the certificate is issued. If the process crashes in between, the same key can repeat the request.
+ * Issues the first certificate of a new host in exchange for a join token. Cheap checks come first, with the proof that the host has the token. The
+ * token is marked as used after all checks and before the certificate is issued. After a crash in between, the same key can repeat the request.
  */
 export function join(context: JoinContext) {
   return async (request: JoinRequest): Promise<CertificateAnswer> => {

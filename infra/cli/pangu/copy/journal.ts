@@ -22,7 +22,7 @@ export interface PartEntry {
   crc: number;
 }
 
-/** First line: whether sources go into the destination directory or become it. A second run cannot tell, since by then it exists in both cases. */
+/** First line. `into`: the sources go into the destination, rather than become it. A second run cannot tell, since the destination then exists. */
 interface BeginEntry {
   into: boolean;
 }
@@ -54,7 +54,6 @@ export class CopyJournal {
     return new CopyJournal(path, text.split('\n').flatMap(parseLine));
   }
 
-  /** The `into` value that the first run recorded; undefined during the first run. */
   get into(): boolean | undefined {
     return this.#into;
   }
@@ -64,7 +63,6 @@ export class CopyJournal {
     if (this.#into === undefined) await this.#append({ into });
   }
 
-  /** Whether this is the first run of the copy. */
   get isNew(): boolean {
     return this.#into === undefined;
   }
@@ -92,7 +90,6 @@ export class CopyJournal {
     return this.#append({ part: to, source, length, crc });
   }
 
-  /** @param finished the copy is complete, so delete the journal */
   async close(finished: boolean): Promise<void> {
     await this.#written;
     await (await this.#file)?.close();

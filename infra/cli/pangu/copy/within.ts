@@ -8,7 +8,7 @@ import { type CopyOptions, type CopyResult, copyAll, prepareTargets } from './co
 import { panguFingerprint, statFingerprint } from './fingerprints.ts';
 import { emptyPlan, type Plan } from './plan.ts';
 
-/** `feitian fs cp`: copies within Pangu; the data passes through this host. A copy has the same chunk size and replica count as its source. */
+/** `feitian fs cp`: copies within Pangu, through this host, and keeps chunk size and replica count. `into`: the destination is a directory. */
 export async function copyWithin(
   pangu: PanguClient,
   sources: readonly string[],

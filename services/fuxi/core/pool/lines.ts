@@ -14,17 +14,16 @@ export interface Line {
   readonly requesters: Requester[];
 }
 
-/** How many containers a request still wants. */
 export const missingContainersOf = (requester: Requester): number => Math.max(0, requester.want - requester.containers.size);
 
 /** The smallest number of containers that a request can be granted: one, or all missing ones for a gang (whose instances start together). */
 export const grantSizeOf = (requester: Requester): number => (requester.gang ? missingContainersOf(requester) : 1);
 
-/** Whether the request's next grant is within the minimum of its group or of an ancestor group. */
+/** Whether the request's next grant is within the guaranteed minimum of its quota group or of an ancestor (`path` lists them all). */
 export const isWithinMinimum = (requester: Requester): boolean =>
   requester.group.path.some((group) => group.guarantees(requester.load, grantSizeOf(requester)));
 
-/** Returns the earlier request, if any, for which this request's group or an ancestor keeps the unused rest of its maximum quota. */
+/** The request with precedence, if any, for which this request's group or an ancestor reserves what is left of its maximum quota. */
 export const savedFor = (requester: Requester): Requester | undefined =>
   requester.group.path.find(({ savesFor }) => savesFor && savesFor !== requester && compareRequesters(savesFor, requester) < 0)?.savesFor;
 
@@ -86,7 +85,7 @@ export function endTurn(pool: Pool, requester: Requester): void {
 const compareInGroup = (a: Requester, b: Requester): number =>
   b.priority - a.priority || a.jobStartedAtMs - b.jobStartedAtMs || a.turn - b.turn;
 
-/** Compares two requesters. The result is below 0 if `a` is served before `b`. */
+/** Negative if `a` is served before `b`. */
 export const compareRequesters = (a: Requester, b: Requester): number => compareGroups(a.group, b.group) || compareInGroup(a, b);
 
 export function* allLines(pool: Pool): Generator<Line> {

@@ -3,12 +3,12 @@ import type { LeaderState, Server } from './server.ts';
 
 /**
  * Reads under a lease (Raft dissertation, section 6.4.1). Servers that answered a heartbeat give no votes for an election timeout. So for slightly
- * less than that time after a heartbeat was sent, no other leader can be elected, and this one may answer reads without asking the others. This
- * depends on clocks that run at nearly the same rate, which nothing else here does. So it is off by default (`RaftTiming.leaseMs`).
+ * less than that time after a heartbeat was sent, no other leader can be elected, and this one may answer reads without asking the others. Unlike the
+ * rest of Raft, this needs clocks that run at nearly the same rate, so it is off by default (`RaftTiming.leaseMs`).
  *
  * If leases are on, voters must keep their side of the promise: a follower that lost the connection to its leader still waits for its election
- * timeout, and a server that was just started gives no votes for an election timeout, because it does not know which leader it heard before. A
- * leader that hands over gives up its lease, because its successor is elected at its own request.
+ * timeout, and a server that was just started gives no votes for an election timeout, because it does not know which leader it heard before. A leader
+ * that transfers leadership gives up its lease, because its successor is then elected without that wait.
  *
  * Time is measured with the monotonic clock, not in ticks. A process that was suspended misses ticks, and would overestimate its lease.
  */

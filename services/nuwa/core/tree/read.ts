@@ -31,7 +31,7 @@ const FIELDS_BYTES = 250;
 
 export interface ChildrenPage {
   children: NuwaNode[];
-  /** Where the next page starts; absent on the last page. */
+  /** The name to pass as `after` for the next page; absent on the last page. */
   next?: string;
 }
 

@@ -14,9 +14,8 @@ import type { ChunkDisk } from '../disks/chunk-disk.ts';
 import { createPace, moveChunk, type Pace } from '../disks/move-chunk.ts';
 
 export interface BalanceDisksOptions {
-  /** @default 60_000 */
   intervalMs?: number;
-  /** About an eighth of the bandwidth of a disk with 150 MB/s. @default 20 MiB */
+  /** The default is about an eighth of the bandwidth of a disk with 150 MB/s. @default 20 MiB */
   bytesPerSecond?: number;
 }
 
@@ -49,7 +48,6 @@ function toPlannerDisk(disk: ChunkDisk): Parameters<typeof planDiskMove>[0][numb
   return { id, state: disk.retiring ? 'retiring' : 'healthy', device, freeBytes, totalBytes };
 }
 
-/** Moves up to `BATCH` chunks between two disks, and returns how many it moved. */
 async function moveSome(store: ChunkStore, { from, to, bytesMax }: DiskMove, pace: Pace, log: Logger): Promise<number> {
   const byId = new Map(store.disks.usable.map((disk) => [disk.id, disk]));
   const [source, target] = [byId.get(from), byId.get(to)];

@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
 
-/** The `settings` row with the totals of under-replicated ("lacking") chunks at the last check. Read to start workflows, and for status displays. */
+/** Name of the `settings` row with the totals of under-replicated chunks at the last check. Read to start repair workflows, and for status. */
 const LACKING = 'lacking';
 
 export interface UnderReplication {

@@ -55,7 +55,7 @@ function usageOf(row: { replicas: number; bytes: number } | undefined): { replic
   return { replicas: row?.replicas ?? 0, bytes: row?.bytes ?? 0 };
 }
 
-/** The state of the chunk servers, for callers with read permission only (`servers` needs admin). */
+/** Like `servers`, which needs admin rights, but returns only the servers' states, so that read permission is enough. */
 export async function space(context: MasterContext) {
   return { servers: (await servers(context)).servers };
 }
@@ -66,7 +66,7 @@ function liveChunkServer({ chunkServers, chunkServerAt }: MasterContext, node: s
   return chunkServerAt(server.address);
 }
 
-/** Sets the flag on the server; masters learn it through Nuwa. A master that does not know yet may still choose the server, which then refuses. */
+/** Sets the `draining` flag on the chunk server; masters learn it through Nuwa. One that has not yet may choose the server, which then refuses. */
 export async function setDraining(context: MasterContext, { node, draining }: { node: string; draining: boolean }) {
   await liveChunkServer(context, node).setDraining({ node, draining });
   return {};
@@ -80,7 +80,7 @@ export async function retireDisk(context: MasterContext, request: { node: string
     });
 }
 
-/** Forgets a node, with the chunk files that were still to be deleted from its disk. */
+/** Removes a node from the database, with the list of chunk files that were still to be deleted from its disks. */
 export async function forgetNode({ db, chunkServers }: MasterContext, { node }: { node: string }) {
   if (chunkServers.get(node)) throw new PanguError('EINVAL', `the chunk server of ${node} is still up`);
   await inTransaction(db, async (tx) => {
