@@ -13,7 +13,7 @@ export function createDrainNode(services: PanguServices) {
   };
 }
 
-/** One rebalancing step; counts the replicas that arrived on `node`. Only for expansions that predate the rebalancing child workflow. */
+/** One rebalancing step; counts the replicas that arrived on `node`. Only for old `expand` workflows, which have no rebalancing child workflow. */
 export function createBalanceNode(services: PanguServices) {
   const balanceStep = createBalanceStep(services);
   return async function balanceNode({ node, stepMs }: { node: string; stepMs: number }): Promise<MoveStep> {

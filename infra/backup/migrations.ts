@@ -1,4 +1,4 @@
-/** Applies Feitian's migrations one by one, so that an older version's dump can be loaded into that version's tables and then migrated. */
+/** Applies Feitian's migrations one by one, so that a dump from an older version can be loaded into that version's tables and then migrated. */
 import { type MigrationMeta, readMigrationFiles } from 'drizzle-orm/migrator';
 import type postgres from 'postgres';
 import { MIGRATIONS_FOLDER, MIGRATIONS_SCHEMA } from '../database.ts';

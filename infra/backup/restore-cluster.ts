@@ -74,8 +74,8 @@ export interface RestoreContext
 }
 
 /**
- * In this order. Files come after the database, because it determines which node gets which chunks. Each step first removes what an interrupted
- * run of it left, and returns a description of what it did.
+ * The steps of a restore, in order. Files come after the database, because the database determines which node gets which chunks. Each step first
+ * removes what an interrupted run of it left, and returns a description of what it did.
  */
 const STEPS: Record<string, (context: RestoreContext) => Promise<string>> = {
   configuration: restoreConfiguration,
@@ -123,7 +123,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<{ manifes
   return { manifest, paused };
 }
 
-/** Finds the named backup, or else the newest. Ignores backups whose database dump is newer than `before`. Errors: BadStore. */
+/** Finds the named backup, or else the newest. Ignores backups whose database dump is newer than `takenByMs`. Errors: BadStore. */
 export async function chooseBackup(store: BackupStore, set: string | undefined, before: number | 'latest' = 'latest'): Promise<Manifest> {
   await assertStore(store);
   const all = (await findSets(store)).flatMap(({ manifest }) => manifest ?? []);

@@ -36,7 +36,7 @@ const SETTINGS: Record<string, string> = {
   jit: 'off',
   // On macOS, only this makes the disk flush its cache. Otherwise a power loss could lose committed data.
   ...(process.platform === 'darwin' ? { wal_sync_method: 'fsync_writethrough' } : {}),
-  // Reads in the same process instead of three extra ones, because the data fits into memory.
+  // Postgres reads in the same process instead of in three I/O workers, because the data fits into memory.
   io_method: 'sync',
 };
 

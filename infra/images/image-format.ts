@@ -19,7 +19,7 @@ const hasText = (head: Buffer, at: number, text: string): boolean => head.toStri
 
 export const compressionOf = (head: Buffer): Compression | undefined => COMPRESSION_MAGIC.find(([, magic]) => hasText(head, 0, magic))?.[0];
 
-/** `head`: the first `HEAD_BYTES` of the uncompressed data, or all of it. Errors: BadImage. */
+/** Detects the format from `head`: the first `HEAD_BYTES` of the uncompressed image, or all of a shorter one. Errors: BadImage. */
 export function formatOf(head: Buffer): Format {
   if (hasText(head, 0, 'QFI\xfb')) return 'qcow2';
   if (hasText(head, 257, 'ustar')) return 'tar';

@@ -41,7 +41,7 @@ export interface FoundMonitoring {
   version: string;
 }
 
-/** The first program on PATH that runs and has the expected output. */
+/** The first of the program's candidates on PATH that runs and prints the expected version. */
 export async function findMonitoring(what: MonitoringProgram, env: Environment = process.env): Promise<FoundMonitoring | undefined> {
   const { names, versionPattern: says } = MONITORING_PROGRAMS[what];
   for (const path of (await Promise.all(names.map((name) => onPath(name, env)))).flat()) {

@@ -94,7 +94,7 @@ async function kvmProblem(): Promise<string | undefined> {
   return problem && `/dev/kvm does not run a guest (${problem})`;
 }
 
-/** Boots a VM that only powers itself off. On some virtualized hosts /dev/kvm exists, but its guests hang. */
+/** Boots a VM that only powers itself off, and returns why that failed, if it did. On some virtualized hosts /dev/kvm exists, but guests hang. */
 export async function bootProblem(engine: Engine): Promise<string | undefined> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-probe-'));
   // The BIOS does not boot much smaller disks.

@@ -5,11 +5,11 @@ import { wholeOf } from '../kuafu/resource-contract.ts';
 import { databaseName } from '../rds/contract.ts';
 import { OtsError } from './contract.ts';
 
-/** In Nuwa, out of reach of ZooKeeper clients. Without this node, the tables are in the cluster's own database. */
+/** The setting's path in Nuwa, out of reach of ZooKeeper clients. If it does not exist, the tables are in the cluster's own database. */
 export const TABLES_LOCATION_PATH = '/dayu/rds/ots/place';
 export const TABLES_LOCATION_LOCK_PATH = '/dayu/rds/ots/lock';
 
-/** By name, not id, so that the tables return when a lost database is restored under its name. `router`: the host that frontends connect to. */
+/** Refers to the RDS database by name, not id, so that restoring a lost one under its name brings the tables back. Frontends connect to `router`. */
 const inRds = z.object({ database: databaseName, router: z.string().regex(/^([\w.-]+|\[[\da-f:]+\])$/i, 'must be a host without a port') });
 export type RdsLocation = z.output<typeof inRds>;
 

@@ -2,14 +2,14 @@ import type { IncomingMessage, Server } from 'node:http';
 import type { Upgrade } from './tunnel.ts';
 
 /**
- * Whether the request offers an h2c upgrade, as some clients such as Java's do. A server may ignore that, but Node hands over every connection on
- * which an upgrade is offered, and does not read the body.
+ * Whether the request offers an upgrade to h2c (cleartext HTTP/2), as Java's client does. A server may ignore the offer, but Node stops parsing every
+ * connection that offers an upgrade, and does not read the body.
  */
 export function isH2cUpgrade({ headers }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === 'h2c';
 }
 
-/** Gives the connection back to the server, which reads the request again without the offer. */
+/** Gives the connection back to the HTTP server, which parses the request again without the upgrade headers. */
 export function withoutUpgrade(server: Server, { request, socket, head }: Upgrade): void {
   const { method, url, rawHeaders } = request;
   const lines = [`${method} ${url} HTTP/1.1`];

@@ -22,7 +22,7 @@ interface SubmitOptions extends StartOptions {
 const withWaitOptions = (command: Verb): Verb =>
   command.option('--wait', 'until it has ended; exit code 1 if it failed').option('--watch', 'the same, and show how it goes');
 
-/** Adds the options shared by `retry` and `run-again`. @param defaultText help text for the default of `--program` */
+/** Adds the options shared by `retry` and `run-again`. `defaultText` is the help text for the default of `--program`. */
 function withRerunOptions(command: Verb, defaultText: string): Verb {
   const about = `the programs that are beside the document now, or those that were sent (default: ${defaultText})`;
   return withWaitOptions(

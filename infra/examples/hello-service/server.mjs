@@ -1,12 +1,11 @@
 /**
  * A small web service for trying out rollouts. GET / returns the version and the node, GET /healthz whether the service is healthy.
  *
- * On SIGTERM it accepts no new connections, answers pending requests on existing ones with `Connection: close`, closes idle connections and
- * exits. So every request gets a reply, even during a shutdown.
+ * On SIGTERM it accepts no new connections, answers pending requests on existing ones with `Connection: close`, closes idle connections and exits. So
+ * every request gets a reply, even during a shutdown.
  *
- * BEHAVIOUR makes a faulty version: =crash exits at its start, =never is never healthy, =sicken is healthy only for SICKEN_AFTER_MS (3000). If
- * EVENTS_FILE is set, its events are appended to that file as well as to standard output, one JSON object per line: { at, event, node, version,
- * pid }.
+ * The variable BEHAVIOUR makes it faulty: `crash` exits at once, `never` is never healthy, `sicken` is healthy only for SICKEN_AFTER_MS (3000).
+ * Events go to standard output and, if set, to the file EVENTS_FILE, one JSON object per line: { at, event, node, version, pid }.
  */
 import { appendFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -62,7 +61,7 @@ process.on('SIGTERM', () => {
   if (stopping) return;
   stopping = true;
   logEvent('stopping');
-  // `close` of the HTTP server would close idle connections at once, while a client may be sending a request.
+  // Use `close` of the TCP server: that of the HTTP server would close idle connections at once, while a client may be sending a request.
   Server.prototype.close.call(server, () => {
     logEvent('stopped');
     process.exit(0);

@@ -23,7 +23,7 @@ export function chooseRowGroups({ description, rows, groupList, groups }: Parque
 
 const ZERO_OFFSET = Buffer.from(thriftLong(0).bytes);
 
-/** Zeroes the Bloom filter offsets. The filters are not fetched: not every writer records their length, and a partial one hides rows. */
+/** Zeroes the Bloom filter offsets. The filters are not fetched, since not every writer records their length, and a partial filter hides rows. */
 function withoutBloomFilters(description: Buffer, { start, end }: Span, { chunks }: RowGroup): Buffer[] {
   const parts: Buffer[] = [];
   let at = start;

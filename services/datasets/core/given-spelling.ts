@@ -11,8 +11,8 @@ const TIME_SPECIFIER = /%-?[HIMSTXc]/;
 const isNumberType = (type: string): boolean => FRACTIONS.test(type) || INTEGER_TYPE.test(type);
 
 /**
- * Sets a column's format (`written`) to the user's, if the type that the user gave calls for it, or if the value that made the column text (in
- * `because`) matches. `also` is a text column's alternative type, and `alsoWritten` the format inferred for that type.
+ * Sets a column's format (`written`) to the user's, if the type that the user gave calls for it, or if the format matches the sample value that made
+ * the column text (quoted in `because`). `also` is a text column's alternative type, and `alsoWritten` the format inferred for that type.
  */
 export function withGivenFormat(column: TableColumn, options: TableOptions): TableColumn {
   const { name } = column;
@@ -20,7 +20,7 @@ export function withGivenFormat(column: TableColumn, options: TableOptions): Tab
   const { dateFormat, thousands } = options;
   const example = exampleIn(column.because ?? '');
   if (dateFormat !== undefined) {
-    // A date such as 2024-01-02 may be year-day-month.
+    // A date such as 2024-01-02 was inferred as year-month-day, but the user's format may say year-day-month.
     const isDate = looksLikeDate(example) || (DATES.test(column.type) && dateFormat.startsWith('%Y-%d'));
     const type = givenType ?? (isDate ? (TIME_SPECIFIER.test(dateFormat) ? 'TIMESTAMP' : 'DATE') : '');
     if (DATES.test(type)) return { name, type, written: { dateFormat } };
@@ -32,7 +32,7 @@ export function withGivenFormat(column: TableColumn, options: TableOptions): Tab
   const hasDots = written.decimal === ',' && FRACTIONS.test(column.also ?? column.type);
   if (hasDots && thousands !== '.' && givenType === undefined && column.type !== 'VARCHAR')
     return { name, type: 'VARCHAR', because: 'its dots, which are neither the decimal separator nor that of thousands' };
-  // Require a separator: a column of plain digits is text only if it holds codes.
+  // Require a separator in the example: a column of plain digits is inferred as text only if it holds codes.
   const matchesFormat = /\d\D\d/.test(example) && new RegExp(`^${numberPattern(written)}$`).test(example);
   const type = givenType ?? ((hasDots && thousands === '.') || matchesFormat ? 'DOUBLE' : '');
   return isNumberType(type) ? { name, type, written } : column;

@@ -6,7 +6,7 @@ import { numberPattern } from '../core/number-spellings.ts';
 /** A double represents every number of this many digits exactly. */
 const DOUBLE_DIGITS = 15;
 
-/** @param text SQL for a CSV cell's text. @returns SQL that parses it as a date or number in the format `spelling`, and fails for any other */
+/** SQL that parses a CSV cell (the SQL expression `text`) as a date or number in the format `spelling`, and fails on any other value. */
 export function parseFormatted(text: string, column: TableColumn, spelling: Spelling): string {
   const value = `trim(${text})`;
   const [read, wanted] =
@@ -22,7 +22,7 @@ function describeExpected({ type, isGiven, isNeeded }: TableColumn): string {
   return `${type} in the given spelling${isGiven ? '' : `, with at most ${DOUBLE_DIGITS} digits`}`;
 }
 
-/** Only a type that the user has chosen (`isGiven`) may round a value. */
+/** SQL that normalizes a formatted number; null if it is invalid, or if a type that the user has not chosen (`isGiven`) would round it. */
 function parseNumberSql(value: string, { type, isGiven }: TableColumn, spelling: NumberSpelling): string {
   const plain = `replace(replace(${value}, ${quoted(spelling.thousands)}, ''), ${quoted(spelling.decimal)}, '.')`;
   const scale = isGiven ? undefined : /^DECIMAL\(\d+,(\d+)\)$/.exec(type)?.[1];

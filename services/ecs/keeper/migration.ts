@@ -1,9 +1,10 @@
 /**
- * Live migration of a VM. QEMU sends the memory through the two keepers, so the transfer uses the cluster's keys and TLS.
+ * Live migration of a VM. QEMU sends the memory through the two keepers, so the transfer uses the cluster's keys and TLS. `run` is the guest's
+ * current run on this node.
  *
- * The target stays paused, with read-only access to the disk. When it has all the memory, the source closes the disk and makes the target the `node`
- * and `owner` (fencing token) of the guest's record in one write. Only then does the target open the disk and resume. If the record is not changed,
- * the source resumes. So the two never run at the same time.
+ * The target stays paused, with read-only access to the disk. When it has all the memory, the source closes the disk and, in one write, makes the
+ * target the `node` and `owner` (fencing token) of the guest's record in Nuwa. Only then does the target open the disk and resume. If the record is
+ * not changed, the source resumes. So the two never run at the same time.
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';

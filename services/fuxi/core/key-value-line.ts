@@ -33,7 +33,7 @@ export function fitsLine(
 
 const BLOCK_BYTES = 256 * 1024;
 
-/** Encodes records as lines. Each block is new memory, so the receiver may keep it. `refuse` must throw: it is called if a record fits no line. */
+/** Encodes records as lines, in newly allocated blocks that the receiver may keep. Calls `refuse`, which must throw, if a record can't be a line. */
 export function* encodeLines(groups: KeyGroups, refuse: () => never, isVerbatim = false): Generator<Uint8Array> {
   let block = allocate(BLOCK_BYTES);
   let used = 0;

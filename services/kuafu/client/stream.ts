@@ -11,8 +11,8 @@ import { CallAttempt } from './call.ts';
 import type { ClientConnection } from './connection.ts';
 
 /**
- * The caller's side of a streaming RPC. The call itself (retries of its opening, its deadline, its result) works like a unary call, in client.ts.
- * This class handles the messages between request and reply.
+ * The caller's side of a streaming RPC: the messages between request and reply. client.ts handles the call itself (retries of its opening, its
+ * deadline, its result) like a unary call. `what` names the call in errors; `grant` gives the sender flow-control credit.
  */
 export class ClientStream implements StreamCall<unknown, unknown, unknown> {
   readonly reply: Promise<unknown>;

@@ -16,9 +16,9 @@ export interface ProxyOptions {
   local: string;
   /** The address for other proxies, `tcp://host:port` or `tls://host:port`. Port 0 picks a free one. */
   listen: string;
-  /** Names and IP addresses under which processes on this host are called. Nothing else is opened for other hosts. */
+  /** Names and IP addresses under which this host's processes are called. Other hosts can reach nothing else through this proxy. */
   hosts: readonly string[];
-  /** Ports of this host that are opened for other hosts. @default all */
+  /** Ports of this host that other hosts may reach through this proxy. @default all */
   ports?: readonly PortRange[];
   /** The currently known proxies of other hosts, by host name. */
   others: () => ReadonlyMap<string, RemoteProxy>;

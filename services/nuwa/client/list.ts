@@ -2,8 +2,8 @@ import type { NuwaNode } from '../contract.ts';
 import type { NuwaRpc } from './rpc.ts';
 
 /**
- * Lists a whole directory of Nuwa's tree, page by page. Changes between two pages may already be in the children. `revision` (the tree's change
- * counter) is that of the first page, so a watch from there misses nothing. `readTo` is the revision of the last page.
+ * Lists a whole directory of Nuwa's tree, page by page. The result may include changes made between two pages. `revision` (the tree's change counter)
+ * is that of the first page, so a watch from there misses nothing. `readTo` is the revision of the last page.
  */
 export async function listAllChildren(
   rpc: NuwaRpc,

@@ -1,14 +1,11 @@
 import { mkdir, open, readdir, readFile, rename, rm, stat, statfs } from 'node:fs/promises';
 
 /**
- * The file operations that the log uses. They are passed in, so that tests can use an in-memory version that is full, fails a sync or loses power
- * at any step.
+ * The file operations that the log uses. Tests pass in an in-memory version that is full, fails a sync or loses power at any step. The log relies
+ * only on these properties:
  *
- * The log relies only on these properties:
- *
- * 1. Bytes are durable when a `sync` or `datasync` of their file, started after they were written, has resolved. Before that, a crash may keep
- *    any part of them.
- * 2. File names are durable when their directory was synced. Before that, a crash may keep any part of the creations, renames and removals.
+ * 1. Bytes are durable once a `sync` or `datasync` of their file, started after the write, has resolved. Until then, a crash may keep any part.
+ * 2. File names are durable once their directory was synced. Until then, a crash may keep any part of the creations, renames and removals.
  * 3. A rename is atomic.
  * 4. After a failed sync it is unknown what is durable. A later successful sync does not cover what the failed one lost.
  */

@@ -107,7 +107,7 @@ export class NodeRowsWriter {
   }
 }
 
-/** Passes on the rows of a frame. @returns the number of rows. Throws if the data is invalid. */
+/** Decodes a frame's rows and calls `onRow` for each. Throws if the data is invalid. @returns the number of rows */
 export function readNodeRows(bytes: Uint8Array, take: (row: NodeRow) => void): number {
   const reader = new BytesReader(bytes);
   const texts: string[] = [];

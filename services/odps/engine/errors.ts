@@ -23,7 +23,7 @@ export function convertDuckDbError(sql: string, { error_message: text = '', posi
   const [first = '', ...more] = withFewCandidates(text).split('\n');
   const [, file] = /^Cannot access file "(.*)"/.exec(first) ?? [];
   const isTable = file !== undefined || /^Table with name .* does not exist/.test(first);
-  // DuckDB would suggest tables from its own catalogue.
+  // For a missing table, DuckDB's hint would suggest tables from DuckDB's own catalogue.
   const hint = isTable ? TABLES_HINT : more.join(' ').trim();
   const details = {
     ...(position === undefined ? {} : { position: characterPosition(sql, Number(position)) }),
@@ -32,14 +32,14 @@ export function convertDuckDbError(sql: string, { error_message: text = '', posi
   return new SqlError(isTable ? 'UnknownTable' : 'InvalidSql', file === undefined ? first : `there is no table ${file}`, { details });
 }
 
-/** Converts a binder error (unknown table, column or function), with its position. @param problem the original message, without position */
+/** Converts a binder error (unknown table, column or function), and finds its position. `problem` is DuckDB's message, which has none. */
 export async function binderError(connection: DuckDBConnection, sql: string, problem: string): Promise<SqlError> {
   const answer = await connection.runAndReadAll(`select json_serialize_plan(${quoted(sql)})::varchar`);
   const found = parseRounded(String(answer.getRows()[0]![0])) as ParsedSql;
   return convertDuckDbError(sql, found.error ? found : { error: true, error_message: withoutType(problem) });
 }
 
-/** Adds why a column is text (`cause`) to a type error. It comes first in the message, since it explains more than DuckDB's list of overloads. */
+/** Adds to a type error why a column was inferred as text (`cause`). That comes first, since it explains more than DuckDB's list of overloads. */
 export function withCauses(error: SqlError, { cause, reasons }: QueryMismatch, notes: readonly string[]): SqlError {
   const { hint: duckDbHint, ...details } = error.details;
   const hint = [...[...reasons, ...notes].map((note) => `${note}.`), cause ? '' : duckDbHint].filter(Boolean).join(' ');

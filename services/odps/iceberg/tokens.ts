@@ -1,6 +1,6 @@
 /**
- * Iceberg clients exchange an access key's id and secret for a token (OAuth 2.0 client credentials). The token contains a temporary key that also
- * reads the files, so clients need no other settings, and the access key's secret is not passed on.
+ * Iceberg clients exchange an access key's id and secret for a token (OAuth 2.0 client credentials). The token contains a temporary key, which can
+ * also read the tables' files. So clients need no other settings, and the access key's secret is not passed on.
  */
 import { timingSafeEqual } from 'node:crypto';
 import { type FindKey, type KeyHolder, temporaryKey } from '../../access-keys/client.ts';
@@ -10,10 +10,10 @@ import { IcebergError } from './iceberg-error.ts';
 
 /** Lifetime of the temporary key: as long as a superseded table version stays readable. */
 const KEY_MS = 24 * 3_600_000;
-/** Token lifetime. Clients renew hourly, so a client that opens a table can read it for most of a day. */
+/** Token lifetime. Clients thus get a new temporary key hourly, so a client that opens a table can read it for most of a day. */
 const TOKEN_S = 3_600;
 
-/** @param form the body of the request. Errors: BadRequestException, NotAuthorizedException */
+/** Answers a token request. `form` is its URL-encoded body. Errors: BadRequestException, NotAuthorizedException. */
 export async function issueToken(form: string, authorization: string | undefined, findKey: FindKey, nowMs: number): Promise<object> {
   const fields = new URLSearchParams(form);
   if (fields.get('grant_type') !== 'client_credentials')
@@ -39,7 +39,7 @@ export interface SignedIn {
   key: KeyPair;
 }
 
-/** Errors: NotAuthorizedException. */
+/** Authenticates a request by its bearer token. Errors: NotAuthorizedException. */
 export async function readToken(authorization: string | undefined, findKey: FindKey): Promise<SignedIn> {
   const key = pairOf(authorization, 'Bearer');
   return { holder: await findHolder(key, findKey), key: key! };

@@ -5,7 +5,7 @@ import type { Join, JoinCondition } from './plan-format.ts';
 import { partitionKeysOf } from './spread-keys.ts';
 import type { Stages } from './stages.ts';
 
-/** One side of a shuffle join, with a key column (`indexes`) for each equality condition. */
+/** One side of a shuffle join. `indexes` has the index of its key column for each equality condition. */
 interface Side {
   fragment: Fragment;
   indexes: number[];
@@ -15,7 +15,7 @@ interface Side {
 
 export type Sides = [left: Side, right: Side];
 
-/** Both sides must have the same type, because different types hash differently. */
+/** Whether a condition can be a shuffle key. Both sides must have the same type, because different types hash differently. */
 export const isEquality = ({ comparison, left, right }: JoinCondition): boolean =>
   (comparison === 'COMPARE_EQUAL' || comparison === 'COMPARE_NOT_DISTINCT_FROM') && typeOf(left) === typeOf(right);
 

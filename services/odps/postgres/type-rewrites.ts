@@ -1,6 +1,6 @@
 /**
- * Rewrites type names that differ between Postgres and DuckDB. In DuckDB, `float` has 4 bytes, `numeric` has three decimals, and a cast to `bytea`
- * decodes only the first pair of hex digits.
+ * Rewrites type names whose meaning differs between Postgres and DuckDB. In DuckDB, `float` has 4 bytes, `numeric` has three decimals, and a cast to
+ * `bytea` decodes only the first pair of hex digits.
  */
 import type { SqlSpan } from '../core/change.ts';
 import type { Edit } from '../core/edited-sql.ts';
@@ -16,9 +16,9 @@ export interface Rewrite {
   readonly note?: string | undefined;
 }
 
-/** Scale for a `numeric` without one, which DuckDB lacks. A product's scale is the sum of its factors'; with ten, three factors fit in 38 digits. */
+/** Scale for an unconstrained `numeric`, a type that DuckDB lacks. Multiplying adds scales; with ten, three factors fit in 38 digits. */
 const FACTOR_SCALE = 10;
-/** Scale for a cast to such a `numeric`. It holds every digit of a double of at least 0.01. */
+/** Scale for a cast to an unconstrained `numeric`. It holds every digit of a double of at least 0.01. */
 const CAST_SCALE = 18;
 const NUMERIC_NAMES: readonly string[] = ['numeric', 'decimal', 'dec'];
 
@@ -44,7 +44,7 @@ function castRewrite(tokens: readonly Token[], cast: Cast): Rewrite {
   return renamed(tokens, cast.type, CAST_SCALE, castNote(CAST_SCALE));
 }
 
-/** Renames `float` and `numeric`, also inside arrays and structs. @param note sent to the client if the type contains a numeric */
+/** Renames `float` and `numeric`, also inside arrays and structs. `note` is sent to the client if the type contains a numeric. */
 function renamed(tokens: readonly Token[], [first, last]: Span, scale: number, note: string): Rewrite {
   // Skip names followed by `(`, which have a precision, or by another word, which are field names.
   const names = tokens
@@ -82,7 +82,7 @@ function numberLiteral(operand: readonly Token[]): ReturnType<typeof toDecimal> 
   return isText || isNumber ? toDecimal(operand.map(({ value }) => value.trim()).join('')) : undefined;
 }
 
-/** `round(x::numeric, 2)`, the usual way to round a double in Postgres. */
+/** Whether the cast is in `round(x::numeric, 2)`, the usual way to round a double in Postgres. */
 function isRoundedAnyway(tokens: readonly Token[], [first, last]: Span): boolean {
   if (!is(tokens[first - 2], 'round') || !is(tokens[first - 1], '(')) return false;
   const [comma, decimals, end] = tokens.slice(last + 1, last + 4);

@@ -8,7 +8,7 @@ import { openDatabase, rows } from '../../base/database.ts';
 
 export interface TableArchive {
   readonly store: BackupStore;
-  /** The name under which the database is archived; others may share the store. `keepMs` is the retention period. */
+  /** `cluster` is the name under which the database is archived, since others may share the store. `keepMs` is the retention period. */
   readonly cluster: string;
   readonly keepMs: number;
   /** A superuser's URL for the tables' database. */
@@ -17,10 +17,10 @@ export interface TableArchive {
   keepCommand(days: number): string;
 }
 
-/** A point in time, with the files to restore it from. They are pinned because the archive grows, so every replay ends at the same commit. */
+/** A point in time, with the files to restore it from. The archive keeps growing, so they are pinned: every replay then ends at the same commit. */
 export interface RestorePoint {
   readonly ms: number;
-  /** The restore point is the end of `lastSegment`, and `ms` is only approximate. */
+  /** If true, the restore point is the end of `lastSegment`, and `ms` is only approximate. */
   readonly isLatest: boolean;
   readonly series: string;
   readonly base: string;
@@ -54,7 +54,7 @@ export async function flushArchive(archive: TableArchive): Promise<boolean> {
   return false;
 }
 
-/** `wanted` must not be in the future. Errors: NoMoment, listing the restorable ranges. */
+/** Chooses the files for a restore to the time `wanted`, which must not be in the future. Errors: NoMoment, listing the restorable ranges. */
 export async function pinRestorePoint(archive: TableArchive, wanted: number | 'latest'): Promise<RestorePoint> {
   const isLatest = wanted === 'latest';
   const isBeyond = isLatest || wanted > ((await newestRestorableRange(archive))?.toMs ?? Number.POSITIVE_INFINITY);

@@ -8,7 +8,7 @@ export class UnreadableFile extends Error {
   override readonly name = 'UnreadableFile';
 }
 
-/** Zstd can expand one byte to 32,000, and returns all the output of a slice at once. */
+/** Input bytes per decompression call. Zstd can expand one byte to 32,000, and returns all the output of a slice at once. */
 const COMPRESSED_SLICE_BYTES = { gzip: 64 * 1024, bzip2: 64 * 1024, zstd: 1_024 } as const;
 const UTF_16: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' };
 

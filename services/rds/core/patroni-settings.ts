@@ -2,7 +2,7 @@
 import { ADMIN, type Database } from '../contract.ts';
 import { REPLICATOR, settingsOf } from './postgres-settings.ts';
 
-/** Patroni puts these on the command line of Postgres, and takes them only from its shared settings. */
+/** Postgres settings that Patroni puts on the command line of Postgres, and takes only from its shared settings. */
 const SHARED =
   /^(wal_level|hot_standby|wal_keep_size|wal_log_hints|track_commit_timestamp|max_(connections|wal_senders|prepared_transactions|locks_per_transaction|replication_slots|worker_processes))$/;
 
@@ -22,7 +22,7 @@ export function sharedSettings(database: Database): object {
     synchronous_mode: true,
     // With two instances, the primary continues without its standby, which can't take over until it has caught up.
     synchronous_mode_strict: database.instances > 2,
-    // The synchronous standby has every confirmed commit, however much other WAL it lacks.
+    // No limit is needed: the synchronous standby has every confirmed commit, however much other WAL it lacks.
     maximum_lag_on_failover: Number.MAX_SAFE_INTEGER,
     // While Nuwa is unavailable, the primary continues as long as all other instances answer it.
     failsafe_mode: true,
@@ -83,7 +83,7 @@ export function patroniFile(database: Database, instance: PatroniInstance): obje
       basebackup: [{ checkpoint: 'fast' }],
     },
     watchdog: { mode: 'off' },
-    // A priority of 0 would mean never synchronous.
+    // Prefer the next primary as the synchronous standby. Others get 1, because 0 would mean never synchronous.
     tags: { sync_priority: database.nextPrimary === node ? 2 : 1 },
   };
 }

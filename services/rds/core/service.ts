@@ -6,11 +6,11 @@ export const KEEPER_ROLE = 'postgres';
 export const ROUTES = { port: 'primary', readPort: 'reader' } as const;
 
 /**
- * The keeper's watchdog treats Postgres, Patroni or the disk as hung after this long without a response; Dayu does so with the keeper itself. If the
- * database has standbys, the instance is then killed. Below the 20 s of Patroni's leader lock, so the old primary dies before a new one starts.
+ * The keeper's watchdog treats Postgres, Patroni or the disk as hung after this long without a response, and Dayu does the same for the keeper. If
+ * there are standbys, the instance is then killed. Less than the 20 s of Patroni's leader lock, so the old primary dies before a new one starts.
  */
 export const SILENT_MS_MAX = 15_000;
-/** Without standbys, a restart is costly: the watchdog kills a hung instance only after it has also been idle for this much longer. */
+/** Without standbys a restart is costly, so the watchdog then waits this much longer, during which Postgres must use neither CPU nor disk. */
 export const STALLED_MS_MAX = 45_000;
 /** Without standbys, Dayu kills a keeper that passes no health check for this long. Even on an overloaded node, a live keeper answers sooner. */
 export const LONE_KEEPER_SILENT_MS_MAX = 120_000;

@@ -30,7 +30,7 @@ const CLUSTER = /^[a-z0-9][a-z0-9-]{0,62}$/;
 const SCHEME = /^[a-z][a-z0-9]*$/;
 /** ASCII without control characters, `%` and `\`. Such text is always in normal form, with one byte per character. */
 const PLAIN = /^[\x20-\x24\x26-\x5b\x5d-\x7e]*$/;
-/** Characters that rules 3 and 4 forbid: `\`, control characters (C0, DEL, C1), line and paragraph separators, and the direction marks of Unicode's UAX 9. */
+/** Characters that rules 3 and 4 forbid: `\`, controls (C0, DEL, C1), line and paragraph separators, and direction marks (Unicode's UAX 9). */
 const FORBIDDEN = /[\\]|\p{Cc}|\p{Zl}|\p{Zp}|[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/u;
 
 export function parseResource(text: string): Resource {

@@ -31,7 +31,7 @@ export const QUEUE_BOUNDS: QueueBounds = { eventsMax: 4_096, bytesMax: 4 * 1024 
 
 interface Queued {
   readonly events: readonly NuwaEvent[];
-  /** Index of the next event to deliver. */
+  /** Index in `events` of the next event to deliver. */
   at: number;
   readonly bytes: number;
 }

@@ -59,8 +59,8 @@ export function becomePreCandidate(server: Server): void {
 /**
  * Asks for votes in a new term (section 3.4). `force`: the leader is handing over to this server (section 3.10).
  *
- * Our own vote counts only when it is on disk. The same goes for the log that the requests refer to: if they were sent before its last entries
- * are on disk, a crash could lose these entries, and votes given for a long log would elect a server with a shorter one.
+ * Our own vote counts only once it is on disk. The vote requests also wait until the log that they refer to is on disk. Otherwise a crash could lose
+ * its last entries, and votes given for a long log would elect a server with a shorter one.
  */
 export function becomeCandidate(server: Server, force: boolean): void {
   server.setTerm(server.term + 1, server.id);
@@ -87,9 +87,9 @@ function requestVotes(server: Server, { pre, force }: { pre: boolean; force: boo
 }
 
 /**
- * Votes are given to any candidate, whether or not it is in our configuration (section 4.1), because this server may not know the latest
- * configuration yet. It gives at most one vote per term, only to a log that is at least as up to date as its own (section 3.6.1), and none within
- * an election timeout after hearing a leader (section 4.2.3). In that last case it does not even adopt the term.
+ * Votes go to any candidate, even one outside this server's configuration, which may be outdated (section 4.1). A server gives at most one vote per
+ * term, only to a log that is at least as up to date as its own (section 3.6.1), and none within an election timeout after hearing from a leader
+ * (section 4.2.3). In that last case it does not even adopt the term.
  */
 export function handleVote(server: Server, from: ServerId, message: RaftMessage & { kind: 'vote' }): void {
   const { pre, term } = message;
@@ -119,10 +119,7 @@ function deferCampaign(server: Server): void {
   if (server.timerStartTick + server.timeoutTicks - server.tick < ticks) server.campaignAfter(ticks);
 }
 
-/**
- * Whether this server has heard from a leader recently. Always true for the leader itself, which steps down within the same time if it loses contact
- * with a majority (checkQuorum).
- */
+/** Whether this server has heard from a leader recently. Always true for the leader itself, which steps down if it loses its majority. */
 function followsLiveLeader(server: Server): boolean {
   if (server.role === 'leader') return true;
   // With leases, a server may have acknowledged a leader just before it was restarted.

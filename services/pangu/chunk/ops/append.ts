@@ -11,7 +11,7 @@ const REMAINING_SHARE = 0.8;
 /** Chain replication: writes the bytes locally and forwards them to the next server at the same time. */
 export async function append(context: ChunkServerContext, request: Request<'append'>, call: CallContext): Promise<{ length: number }> {
   const { chunk, capacityBytes, offset, crcs, finish, durable } = request;
-  // Read this before any wait, so that a chunk cannot be reported missing here and then be created.
+  // Read the flag before any wait, so that a draining server cannot report a chunk as missing and then create it.
   const mayCreate = !context.draining.on;
   const forwarding = forward(context, request, call);
   const work = (file: ChunkFile): Promise<void> => {
@@ -37,8 +37,8 @@ async function useExisting({ node, store }: ChunkServerContext, chunk: string, w
 }
 
 /**
- * Not cancelled if the caller gives up: late appends are refused once the chunk is sealed, and an abort signal would cost more than the rest of a
- * small append.
+ * Forwards the append to the next server. Not cancelled if the caller gives up: late appends are refused once the chunk is sealed, and an abort
+ * signal would cost more than the rest of a small append.
  */
 async function forward(context: ChunkServerContext, request: Request<'append'>, call: CallContext): Promise<void> {
   const [next, ...rest] = request.next;

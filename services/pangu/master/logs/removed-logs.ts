@@ -7,14 +7,13 @@ import type { Inode } from '../tree/inodes.ts';
 import { IS_REACHABLE } from '../tree/tree.ts';
 
 /**
- * Seals the open chunks of removed log files. Writers call a master only when their chunk ends, so they would keep writing records that cannot be
- * read. When the chunk is sealed, they ask for the next one and learn that the log was removed. `removed`: this log, or a directory with all logs
- * below it. Without it: all logs that were removed themselves; garbage collection uses this for logs that were replaced by another file, and after a
- * failure of a master.
+ * Seals the open chunks of removed log files. Otherwise their writers, which call a master only when a chunk ends, would keep writing unreadable
+ * records; after the seal they ask for the next chunk and learn of the removal. `removed` is one log, or a directory with all logs below it. Without
+ * it, this covers all directly removed logs: garbage collection does so for logs that another file replaced, and after a master's failure.
  */
 export async function sealRemovedLogs(context: MasterContext, removed?: Inode): Promise<void> {
   if (removed?.type === 'file' && removed.kind !== 'log') return;
-  // There are only few open logs, but a directory can be large. So start from the logs and go up.
+  // There are few open logs, but a directory can be large. So start from the logs, and check whether each is still reachable from the root.
   const which = !removed
     ? sql`i.deleted_at is not null`
     : removed.type === 'directory'

@@ -29,8 +29,8 @@ interface CloneRequest {
 }
 
 /**
- * Has each chunk server clone its replicas of a random-access file, and returns those that were not made; repair makes them later. Errors: EIO (a
- * chunk has fewer than `minReplicas`, or a server runs a release without clones).
+ * Has each chunk server clone its replicas of a random-access file. Returns the replicas that were not created; repair creates them later. Errors:
+ * EIO (a chunk has fewer than `minReplicas`, or a server runs a version of Feitian without clones).
  */
 export async function cloneReplicas(context: MasterContext, clone: CloneRequest): Promise<{ chunk: string; node: string }[]> {
   const { path, chunks, minReplicas } = clone;
@@ -49,8 +49,8 @@ export async function cloneReplicas(context: MasterContext, clone: CloneRequest)
 }
 
 /**
- * Checks that a server supports clones. Nothing is shared until all servers of the file are upgraded, because an upgrade may be rolled back, and the
- * older version cannot read shared chunks. @returns why the server cannot clone now, if it cannot
+ * Checks that a server supports clones. No file is cloned until all its servers are upgraded, because an upgrade may be rolled back, and the older
+ * version cannot read chunks that clones share. @returns why the server cannot clone now, if it cannot
  */
 async function probe(context: MasterContext, node: string): Promise<string | undefined> {
   try {
@@ -63,7 +63,7 @@ async function probe(context: MasterContext, node: string): Promise<string | und
   }
 }
 
-/** A server that has failed once is not asked again. @returns the reason for each chunk that was not cloned */
+/** Clones the replicas on one server. After one failed request it is not asked again. @returns the reason for each chunk that was not cloned */
 async function cloneOn(
   context: MasterContext,
   node: string,
