@@ -1,10 +1,9 @@
 /**
- * The common frame of long-running workflows, such as a backup, disk balancing, or adding nodes. Users can query the plan and progress, pause and
- * resume the work, change its rate, and cancel it. If it fails, the failure has the root cause.
+ * Shared logic of long-running workflows, such as a backup, disk balancing, or adding nodes. Users can query the plan and progress, pause and resume
+ * the work, change its rate, and cancel it. A failure reports the root cause.
  *
- * Long work is a series of *steps*. A step is an activity that starts nothing new once it is cancelled, and returns what it has done until then. A
- * pause or a new rate cancels the running steps, so both take effect at once. Long work can start other long work as a child, which follows its
- * pauses and rate.
+ * Long work is a series of *steps*. A step is an activity that, once cancelled, starts nothing new and returns what it has done. A pause or a new
+ * rate cancels the running steps, so both take effect at once. Long work can start a child workflow, which follows its pauses and rate.
  */
 import {
   CancellationScope,
@@ -126,8 +125,8 @@ export class LongWork<Phase extends string> {
   }
 
   /**
-   * Runs one step. `onResult` gets its result, even if it was cancelled. @returns undefined if a pause or a new rate cancelled it before it began;
-   * the caller should then run it again
+   * Runs one step, and passes its result, even a partial one, to `onResult`. @returns undefined if a pause or a new rate cancelled the step before it
+   * began; the caller should then run it again
    */
   async step<T>(run: () => Promise<T>, onResult: (result: T) => void): Promise<T | undefined> {
     const scope = new CancellationScope();
@@ -145,7 +144,6 @@ export class LongWork<Phase extends string> {
     }
   }
 
-  /** Waits while the work is paused. */
   async unpaused(): Promise<void> {
     await condition(() => !this.#state.paused);
   }
@@ -187,7 +185,7 @@ export class LongWork<Phase extends string> {
     const { parent } = workflowInfo();
     if (!parent) return;
     const signalled = getExternalWorkflowHandle(parent.workflowId, parent.runId).signal(childProgressSignal, this.#state.progress());
-    await signalled.catch(() => {}); // the parent was terminated
+    await signalled.catch(() => {}); // The parent may have been terminated.
   }
 
   /** Shows the progress in the Temporal Web UI. */
@@ -226,7 +224,7 @@ export class LongWork<Phase extends string> {
 
   #signalChild(): void {
     const pace: PauseAndRate = { paused: this.#state.paused, rate: this.#state.rate ?? null };
-    this.#child?.signal(followSignal, pace).catch(() => {}); // the child has just ended
+    this.#child?.signal(followSignal, pace).catch(() => {}); // The child may have just ended.
   }
 
   #follow({ paused, rate }: PauseAndRate): void {

@@ -1,4 +1,4 @@
-/** Lists a cluster's processes from the entries that they register in Nuwa for their metrics. One that dies or hangs disappears after 5 s. */
+/** Lists a cluster's processes from their metrics registrations in Nuwa. A process that dies or hangs disappears after 5 s. */
 import { ignoreCodes } from '../../services/base/errors.ts';
 import { reachableHost } from '../../services/base/reachable-host.ts';
 import { type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../../services/nuwa/contract.ts';
@@ -9,7 +9,7 @@ export interface RegisteredProcess {
   roles: string[];
   node?: string | undefined;
   pid?: number | undefined;
-  /** Older versions report neither `host` nor `version`. */
+  /** Older versions report neither `host` nor `version`. `sinceMs` is when the process registered. */
   host?: string | undefined;
   version?: string | undefined;
   sinceMs: number;

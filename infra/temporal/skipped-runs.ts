@@ -1,7 +1,7 @@
 /**
  * Finds the runs that a job's schedule skipped within the last day and that were not backfilled. After a schedule is changed, Temporal no longer
- * knows its earlier times. So the runs skipped until then, or by the change itself (`leftOut`), are kept in the memo of its action. A timetable maps
- * a job's scheduled times to dates; dates in the same period, such as the day of a daily job, count as the same run.
+ * knows its earlier times. So the runs skipped until then, or by the change itself, are stored in the memo `leftOut` of the schedule's action. A
+ * timetable maps a job's scheduled times to dates; dates in the same period, such as the day of a daily job, count as the same run.
  */
 import type { Client } from '@temporalio/client';
 import { timetableOf } from '../../services/base/timetable.ts';
@@ -12,9 +12,9 @@ import { type JobSchedule, lastRunMs, timesWithoutRun } from './job-schedules.ts
 import { scheduleFields } from './schedule-fields.ts';
 
 const DAY_MS = 86_400_000;
-/** A schedule starts a run within this time. */
+/** A due run starts within this time, so more recent times do not count as skipped yet. */
 const START_MS_MAX = 10_000;
-/** Most skipped runs to keep in the memo, which is copied into each run of the schedule. */
+/** Maximum number of skipped runs in the memo, which is copied into each run of the schedule. */
 const KEPT_MAX = 24;
 
 export interface SkippedRun {
@@ -25,7 +25,7 @@ export interface SkippedRun {
   waits?: true;
 }
 
-/** The skipped runs of a schedule, oldest first. */
+/** Oldest first. */
 export async function skippedRuns(client: Client, schedule: JobSchedule): Promise<SkippedRun[]> {
   const { document, described } = schedule;
   const sinceMs = Date.now() - DAY_MS;
@@ -66,8 +66,7 @@ export async function planScheduleChange(
   const started = change.leftOut.length > 0 ? await startedDates(client, document, { sinceMs: nowMs - DAY_MS, withScheduled: true }) : [];
   const periods = new Set(started.map((date) => timetable.periodOf(date)));
   const leftOut = change.leftOut.filter((date) => !periods.has(timetable.periodOf(date)));
-  // Maps earlier skipped runs to the new times, the only ones that a backfill knows. A period whose new time is still ahead is dropped, because that
-  // run will cover it.
+  // Moves earlier skipped runs to the new timetable's dates, the only ones that a backfill accepts. Future dates will run anyway.
   const skippedBefore = (await skippedRuns(client, before)).flatMap(({ date, atMs, waits }) => {
     const day = date.slice(0, 10);
     const moved = waits ? undefined : timetable.dates(day, day).find((each) => timetable.periodOf(each) === timetable.periodOf(date));

@@ -24,7 +24,6 @@ export const withWaitOptions = (command: Verb): Verb =>
 /** An id that people can type, such as `drain-node-4-1a2b3c`. */
 export const shortId = (...words: string[]): string => [...words, randomBytes(3).toString('hex')].join('-');
 
-/** Starts a workflow with one document as its input. */
 export function startWorkflow(
   client: Client,
   type: string,
@@ -35,7 +34,6 @@ export function startWorkflow(
   return client.workflow.start(type, { taskQueue: FEITIAN_QUEUE, workflowId, args: [document], staticSummary: workflowId, ...options });
 }
 
-/** The fields that a command prints for a workflow that it has started. */
 export interface StartedWorkflow {
   id: string;
   runId?: string;

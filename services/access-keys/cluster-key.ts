@@ -7,5 +7,4 @@ import type { NuwaClient } from '../nuwa/contract.ts';
 
 export const CLUSTER_KEY_PATH = '/zhongkui/s3-key';
 
-/** Reads the cluster key, creating it on first use. */
 export const ensureClusterKey = (nuwa: Pick<NuwaClient, 'get' | 'create'>): Promise<Buffer> => ensureSharedKey(nuwa, CLUSTER_KEY_PATH);

@@ -1,6 +1,6 @@
 /**
  * File names of Postgres's write-ahead log (WAL). The WAL is one long byte sequence, cut into segments of equal length. A segment's name has 24 hex
- * digits: its timeline, then the upper and the lower half of its segment number. A position in the WAL (LSN) is written as `16/B374D848`.
+ * digits: its timeline, then the upper and the lower half of its segment number. A byte offset in the WAL (LSN) is written as `16/B374D848`.
  */
 const SEGMENT = /^[0-9A-F]{24}$/;
 /** The default of Postgres; a database can be created with another size. */

@@ -18,7 +18,7 @@ export function keepFresh(path: string): void {
   kept.add(path);
   const touch = (): void =>
     spawn('find', [path, '-xdev', '-exec', 'touch', '-ach', '{}', '+'], { stdio: 'ignore', cwd: '/', env: { PATH: process.env.PATH } })
-      .on('error', () => {}) // the next round tries again
+      .on('error', () => {}) // If `find` cannot start, the next round tries again.
       .unref();
   touch();
   setInterval(touch, TOUCH_EVERY_MS).unref();

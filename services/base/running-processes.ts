@@ -34,7 +34,7 @@ async function fromProc(): Promise<RunningProcess[]> {
         const memoryKiB = (): Promise<number> => memoryOfProcess(pid);
         return [{ pid, group: Number(fields[2]), uid, processorSeconds: ticks / TICKS_PER_SECOND, memoryKiB }];
       } catch {
-        return []; // the process has exited
+        return []; // The process has exited.
       }
     }),
   );

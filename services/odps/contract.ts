@@ -35,7 +35,7 @@ const columnSchema = z.object({ name: z.string(), type: z.string() });
 export type QueryColumn = z.output<typeof columnSchema>;
 export type QueryValue = z.output<typeof valueSchema>;
 
-/** Upload limit of one `lend` call. */
+/** Size limit of the local files that one `lend` call uploads for queries to read. */
 export const LENT_BYTES_MAX = 1 << 30;
 
 /** The progress of one stage (a task of the job that runs a large query). */
@@ -79,10 +79,7 @@ export const odpsService = defineService(ODPS_SERVICE, {
       response: z.object({}),
       access: 'identified',
     }),
-    /**
-     * Plans the stages of a query for the workflow `odpsQuery`. It checks no permissions, so only services that may read everything can call it.
-     * Errors: all of SqlError.
-     */
+    /** Plans a query's stages for the workflow `odpsQuery`. Checks no table or file rights, so callers need admin rights. Errors: all of SqlError. */
     plan: idempotentMethod({
       request: planRequestSchema,
       response: plannedQuerySchema,

@@ -74,7 +74,7 @@ export const credentialsSchema = z.object({
   sessionToken: z.string().min(1).optional(),
 });
 
-/** Feitian's own processes use their rights in Pangu, as in files-contract.ts. */
+/** Only Feitian's own processes may call these methods. They are recognised by their admin right on Pangu, as in files-contract.ts. */
 const WORKER_ACCESS = { operation: 'admin', on: wholeOf('pangu') };
 
 export const ossWorkService = defineService('oss-work', {

@@ -23,7 +23,7 @@ export interface Frontend {
   pangu(): Promise<PanguClient>;
   /** Directory for temporary files. */
   readonly dataDir: string;
-  /** The WAL archive of the tables' database, if it has one. Restores need this, and `replays`: temporary Postgres servers that replay it. */
+  /** The WAL archive of the tables' database, if it has one. Restores replay it in temporary Postgres servers (`replays`). */
   archive?(): Promise<TableArchive | undefined>;
   readonly replays?: Replays;
 }

@@ -1,6 +1,6 @@
 /**
- * Runs a Postgres that replays the WAL of `span` over its unpacked base backup, up to the target time `moment`, and then stops. It has no TCP port,
- * only a socket in a directory private to its user. So it needs no password, and the cluster's password can be set through it.
+ * Runs a Postgres that replays the WAL of `span` over its unpacked base backup, up to the target time `moment`, and then stops. It listens only on a
+ * socket in a private directory. So connecting needs no password, which allows setting the cluster's password.
  */
 import { chown, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -36,7 +36,7 @@ export async function replayClusterWal(options: ReplayOptions): Promise<number |
     if (runAs) await chown(socketDir, runAs.uid, runAs.gid);
     return await replayLog({ ...options, dataDir, runAs }, async (recovery, target) => {
       const replayedMs = await runRecovery(options, socketDir, recovery);
-      // Postgres does not record the time of the commit at which recovery stops.
+      // Prefer the target's time, because Postgres does not record the time of the commit at which recovery stops.
       return target ? target.atMs : replayedMs;
     });
   } finally {

@@ -9,7 +9,7 @@ export interface ActiveWorkflow {
   step: string | undefined;
 }
 
-/** The workflow that is changing a database or guest, with its current step. It is the holder of that resource's lock in Nuwa, if it still runs. */
+/** The workflow that is changing a database or guest, with its current step: the holder of the resource's lock in Nuwa, if still running. */
 export async function activeWorkflow({ nuwa }: ClusterConnection, lockPath: string, dir: string): Promise<ActiveWorkflow | undefined> {
   const lock = await nuwa.get(lockPath).catch(ignoreCodes('NoNode'));
   if (!lock) return undefined;

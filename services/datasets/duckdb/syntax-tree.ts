@@ -10,7 +10,7 @@ export function nodesIn(value: unknown): Node[] {
   return Array.isArray(value) ? below : [value as Node, ...below];
 }
 
-/** The result of DuckDB's parser: an error, or the statements. DuckDB can serialise only queries, and no pivot with data-dependent columns. */
+/** The result of DuckDB's parser: an error, or the statements. DuckDB can serialise only queries, except pivots with data-dependent columns. */
 export interface ParsedSql {
   error: boolean;
   error_type?: string;

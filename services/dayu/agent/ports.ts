@@ -3,8 +3,8 @@ import { systemRandom } from '../../base/random.ts';
 import { DayuError } from '../contract.ts';
 
 /**
- * Range for ports that the agent chooses. It is below the range for outgoing connections (32768 and up on Linux, 49152 elsewhere), because such a connection
- * could take the port between the check and the instance's start. The processes of a local cluster use the ports above this range.
+ * Range for ports that the agent chooses. It is below the ephemeral range (from 32768 on Linux, 49152 elsewhere), where an outgoing connection could
+ * take a port between the check and the instance's start. The processes of a local cluster use the ports above this range.
  */
 const FIRST = 20_000;
 const COUNT = 4_000;

@@ -1,4 +1,4 @@
-/** Each guest has a /30 of 10.99.0.0/16: the second address is its gateway, the third its own. The range's end is for the hosts' bridges. */
+/** Each guest has a /30 subnet of 10.99.0.0/16, where .1 is its gateway and .2 the guest. BRIDGE_NETWORK, at the end, is for the hosts' bridges. */
 import { EcsError } from '../contract.ts';
 
 export const GUEST_NETWORK = '10.99.0.0/16';
@@ -41,7 +41,6 @@ export const gatewayOf = (address: string): string => address.replace(/\d+$/, (l
 const BYTE = '(25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
 const NETWORK = new RegExp(`^${BYTE}(\\.${BYTE}){3}(/(3[0-2]|[12]?\\d))?$`);
 
-/** An IPv4 address, or a range such as `10.1.0.0/16`. */
 export const isNetwork = (text: string): boolean => NETWORK.test(text);
 
 /** Whether all addresses of `inner` are in `outer`. */

@@ -1,8 +1,7 @@
 /**
  * Proxies the connections that a guest's firewall rules allow.
- *
- * - **From outside:** the keeper listens for each routed port, and registers the listener with the routers.
- * - **To other guests (links):** the firewall redirects the guest to a port of its keeper, which calls the other's keeper. That checks the rule.
+ * - From outside: the keeper listens for each port that has a router port, and registers the listener with the routers.
+ * - To other guests (`links`): the firewall redirects the guest to a port of its keeper, which calls the target's keeper, which checks the rule.
  */
 import type { Socket } from 'node:net';
 import { joinSockets } from '../../base/join-sockets.ts';

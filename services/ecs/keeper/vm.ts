@@ -16,7 +16,7 @@ export interface Vm extends RunningGuest {
   readonly screen: string;
 }
 
-/** The directory in the sandbox in which QEMU can make sockets. */
+/** The directory in the sandbox where QEMU may create sockets. */
 export const QEMU_DIRECTORY = 'qemu';
 const TICKS_PER_SECOND = 100;
 
@@ -34,7 +34,7 @@ number=/sys/class/block/\${device##*/}/partition
 [ ! -e $number ] || growpart /dev/vda $(cat $number) || [ $? = 1 ]
 case $(findmnt -no FSTYPE /) in xfs) xfs_growfs / ;; btrfs) btrfs filesystem resize max / ;; *) resize2fs $device ;; esac`;
 
-/** The guest is paused until QEMU gets `cont`. */
+/** Starts QEMU, with the guest paused until QEMU gets `cont`. `isArriving`: the guest comes from another node by live migration. */
 export async function startVm(
   { machine: record, keys, boot, sandbox, show, serveDisk }: GuestStartOptions,
   isArriving: boolean,

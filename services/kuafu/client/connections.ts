@@ -16,13 +16,13 @@ import { ClientConnection, SILENCE_MS_DEFAULT } from './connection.ts';
 const CONNECT_MS_MAX = 3_000;
 /** A refused connection costs the peer almost nothing, so retry soon, but not in a loop. */
 const CONNECT_BACKOFF = { firstMs: 20, maxMs: 1_000 };
-/** The OS still accepts connections for a hung process. Such an attempt costs its full timeout, so wait longer before the next one. */
+/** Backoff after a peer stopped responding. The OS still accepts connections for a hung process, so each attempt costs its full timeout. */
 const SILENT_BACKOFF_MS = 3_000;
 
 interface Endpoint {
   connection?: ClientConnection;
   connecting?: Promise<ClientConnection>;
-  /** Number of failed attempts since the last connection, and the time before which there is no new one. */
+  /** Number of failed attempts since the last connection. */
   failures: number;
   backoffUntilMs: number;
   lastError?: KuafuError;
@@ -73,13 +73,13 @@ export class Connections {
     ));
   }
 
-  /** Whether to bypass the proxy: the peer is silent or the proxy is hung, and no direct attempt has failed recently. */
+  /** Whether to bypass the RPC proxy: the peer is unresponsive or the proxy is hung, and no direct attempt has failed recently. */
   #shouldBypassProxy(address: string, { detour, responsive: audible }: ClientConnection): boolean {
     if (detour === undefined || (audible && !detour.wanted)) return false;
     return this.#endpoints.get(address)!.backoffUntilMs <= this.#options.clock.monotonicMs();
   }
 
-  /** Tries a direct connection (`detour`), because the proxy that carries `old` may hang. On failure `old` is kept: its peer may respond. */
+  /** Tries a direct connection (`detour`), because the proxy that carries `old` may hang. On failure, keeps `old`, which may recover. */
   #bypassProxy(address: string, endpoint: Endpoint, old: ClientConnection): Promise<ClientConnection> {
     const { detour } = old;
     if (!detour) return Promise.resolve(old);
@@ -105,7 +105,7 @@ export class Connections {
     const { clock, random, log, alarm, silenceMs = SILENCE_MS_DEFAULT } = this.#options;
     const nowMs = (): number => clock.monotonicMs();
     const giveUp = new AbortController();
-    // If silence is detected sooner than usual, use a shorter timeout here too.
+    // If `silenceMs`, after which a peer counts as unresponsive, is shorter than usual, shorten this timeout too.
     const timeoutMs = Math.min(CONNECT_MS_MAX, 2 * silenceMs);
     const timeout = { atMs: nowMs() + timeoutMs, due: () => giveUp.abort(new Error(`no answer in ${timeoutMs} ms`)) };
     const abort = (): void => giveUp.abort(this.#closing.signal.reason);

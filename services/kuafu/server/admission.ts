@@ -36,16 +36,13 @@ export class Admission {
     return binding ? { ...challenge, binding } : challenge;
   }
 
-  /** Checked before the request is parsed: why this caller may not call the method at all. */
+  /** Checks, before the request is parsed, whether this caller may call the method at all. */
   refuseCaller(called: CalledMethod, caller: Caller, failure?: KuafuError): KuafuError | undefined {
     const refusal = refuseCaller(called.method.access, caller, failure?.reason);
     return refusal && this.#refuse(called, caller, refusal, failure?.details ?? (caller.undecided?.() ? { notRun: true } : undefined));
   }
 
-  /**
-   * Checked after the request is parsed, right before the handler: why this caller may not make this request. Throws if the method's access rule
-   * (`on`) finds the request invalid.
-   */
+  /** Checks the parsed request, right before the handler runs. Throws if the method's access rule (`on`) finds the request invalid. */
   refuseRequest(called: CalledMethod, caller: Caller, request: unknown, requestBytes: number): KuafuError | undefined {
     const { guard } = this;
     const access = called.method.access!;
@@ -64,17 +61,14 @@ export class Admission {
     return undefined;
   }
 
-  /**
-   * Audits a refusal by a handler, which checked a resource that the request does not name. The audit log gets the full reason, the caller only the
-   * handler's message.
-   */
+  /** Audits a handler's refusal of a resource that the request does not name. Only the audit log gets the full reason. */
   refusedByHandler(what: string, caller: Caller, error: KuafuError): void {
     const { operation = '', resource = NO_RESOURCE } = error.details;
     const reason = error.cause instanceof Error ? error.cause.message : error.reason;
     this.guard.refused(caller, what, String(operation), String(resource), reason);
   }
 
-  /** Audits an unauthenticated request that was too large to be kept. */
+  /** Audits an unauthenticated request that was discarded unread, because it was too large. */
   refusedUnread(reason: string): void {
     this.guard.refused(NOBODY, '', '', NO_RESOURCE, reason);
   }

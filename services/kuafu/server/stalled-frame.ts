@@ -1,11 +1,10 @@
 import type { Channel } from '../transport.ts';
 
 /** Detects a stalled, incomplete frame. A peer that stops in the middle of a frame would otherwise hold its memory forever. */
-/** Interval between checks. */
 export const FRAMES_CHECK_MS = 5_000;
-/** A frame with less progress than this between two checks has stopped. No useful connection is that slow. */
+/** A frame has stalled if fewer bytes than this arrive between two checks. No useful connection is that slow. */
 const MOVED_BYTES_MIN = 1024;
-/** Number of checks without progress before the frame counts as stopped. One check may come right after this process itself was suspended. */
+/** Consecutive checks without progress before a stall is reported. A single one may come right after this process itself was suspended. */
 const STALLED_CHECKS_MAX = 2;
 
 export class StalledFrameDetector {

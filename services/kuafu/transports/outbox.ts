@@ -7,12 +7,12 @@ import type { OutgoingFrame } from '../transport.ts';
  */
 /** Copying 4 KiB costs about as much as one more entry in a writev. */
 const COPIED_BYTES_MAX = 4 * 1024;
-/** A slab is divided into several writes. Written parts are never reused, because the socket may still need them. */
+/** A slab serves several writes. Its written parts are never reused, because the socket may still need them. */
 const SLAB_BYTES = 256 * 1024;
 /** A slab with less space than this is not reused. */
 const SLAB_LEFT_BYTES_MIN = 4 * 1024;
 /**
- * Size of the pool of partly used slabs, which are shared so that thousands of idle connections hold none. At most this many connections write in one
+ * Maximum size of the pool of partly used slabs, which are shared so that idle connections hold none. Enough for the connections that write in one
  * turn of the event loop.
  */
 const SLABS_MAX = 64;

@@ -14,9 +14,9 @@ import { type PostgresType, postgresType, postgresTypeOf } from './postgres-type
 import type { Rewrite } from './type-rewrites.ts';
 
 const HEX_BYTES = /^\\x[\da-f\s]*$/i;
-/** Postgres rejects `'\xAA\xBB'`, so it can keep its DuckDB meaning. */
+/** Postgres rejects `'\xAA\xBB'`, so such a literal can keep its DuckDB meaning. */
 const DUCKDB_BYTES = /^\\x.*\\x/s;
-/** Matches bytea, an array that is not a JSON object, a BC date, and an interval with mixed signs. */
+/** Matches the literals that may need rewriting: bytea, an array (but not a JSON object), a BC date, an interval with mixed signs. */
 const SPECIAL = /^\\x|\\\\|\\[0-3][0-7]{2}|^\s*\{(?!\s*"[^"]*"\s*:)|^\d.* BC$|^-\d+ \w+ .*\+\d/;
 
 const TYPES: Readonly<Record<string, string>> = {
@@ -52,14 +52,14 @@ export function untypedLiterals(tokens: readonly Token[], casts: readonly Cast[]
   });
 }
 
-/** The engine infers no type for `-$1`, so the sign must be part of the literal. */
+/** Includes a leading minus in the number's token. Types are inferred by putting a parameter in its place, and `-$1` would get none. */
 function withSign(tokens: readonly Token[], at: number): Token {
   const number = tokens[at]!;
   const isNegative = is(tokens[at - 1], '-') && ['=', '<', '>', '(', ',', 'between', 'and'].some((each) => is(tokens[at - 2], each));
   return isNegative ? { ...number, value: `-${number.value}`, start: tokens[at - 1]!.start } : number;
 }
 
-/** @param type the type that the engine inferred for the literal, if any */
+/** Rewrites a literal without a cast, according to the `type` that the engine inferred for it, if any. */
 export function untypedLiteralRewrites(literal: Token, type: DuckDBType | undefined): Rewrite[] {
   const { kind, value } = literal;
   if (kind === 'number') return type?.typeId === Id.DOUBLE ? [asDouble(literal)] : [];

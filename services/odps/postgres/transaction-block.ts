@@ -1,6 +1,6 @@
 /**
  * A connection's transaction, following Postgres' rules. Every statement runs in one. Without `begin` it is implicit, and ends with the simple query
- * or with the extended protocol's sync. It covers tables, settings and cursors.
+ * or with the extended protocol's Sync message. It covers tables, settings and cursors.
  */
 import { reasonOf } from '../../base/errors.ts';
 import { SqlError } from '../contract.ts';
@@ -55,7 +55,7 @@ export class TransactionBlock {
     return this.#tables !== undefined;
   }
 
-  /** @param isLast an implicit transaction ends after this statement */
+  /** `isLast`: no statement follows in the same implicit transaction. */
   startStatement(isLast: boolean): void {
     if (this.#state === 'none') this.#start(isLast ? 'single' : 'implicit');
   }
@@ -76,7 +76,7 @@ export class TransactionBlock {
     this.#state = 'explicit';
   }
 
-  /** @param chains starts another transaction with the same modes @returns whether it committed or rolled back */
+  /** `chains`: AND CHAIN, which starts another transaction with the same modes. @returns whether it committed or rolled back */
   async end(wanted: 'commit' | 'rollback', chains: boolean): Promise<'commit' | 'rollback'> {
     const { settings, warn } = this.#options;
     if (chains) this.#checkExplicit(`${wanted} and chain`);

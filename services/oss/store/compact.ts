@@ -17,7 +17,7 @@ interface CompactContext {
 }
 
 /**
- * One step of compaction: copies a batch of live objects out of the emptiest pack. A pack without references is later deleted like any unused file.
+ * One step of compaction: copies a batch of live objects out of the emptiest pack, which garbage collection deletes once it has no references.
  * @returns what was copied; undefined if no pack needs compaction
  */
 export async function compact(context: CompactContext): Promise<{ objects: number; bytes: number } | undefined> {
@@ -49,7 +49,6 @@ export async function compact(context: CompactContext): Promise<{ objects: numbe
   return { objects: moved.length, bytes: moved.reduce((sum, { row }) => sum + row.size, 0) };
 }
 
-/** @returns undefined if no pack needs compaction */
 export async function emptiestPack({ db, packs }: Pick<CompactContext, 'db' | 'packs'>): Promise<{ id: number } | undefined> {
   await packs.touch();
   // A killed process never recorded the size of its pack, so assume the maximum.

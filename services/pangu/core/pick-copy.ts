@@ -1,7 +1,7 @@
 /**
  * Chooses the next under-replicated chunk to copy, its source and its target. Chunks with the fewest readable replicas come first, and among them the
- * oldest. Each node takes part in a limited number of copies. If all nodes of a chunk are busy, the next chunk is copied first, so that no disk is
- * idle. The same applies if all nodes in the preferred rack are busy: the chunk waits instead of getting two replicas in one rack.
+ * oldest. Each node takes part in a limited number of copies. A chunk is passed over if all its nodes are busy, so that no disk is idle, and also if
+ * all nodes in the preferred rack are busy, so that it does not get two replicas in one rack.
  */
 import type { Random } from '../../base/random.ts';
 import { bestTargets, nodesWithSpace, type PlacementNode, pickWeighted } from './placement.ts';
@@ -34,7 +34,7 @@ export function splitByFreeSpace<L extends UnderReplicatedChunk>(
   return { fitting: underReplicated.filter(fits), short: underReplicated.filter((chunk) => !fits(chunk)) };
 }
 
-/** Maximum number of chunks with busy nodes that are skipped. */
+/** `pickCopy` considers only this many chunks from the front of the list. */
 const SCAN_MAX = 100;
 
 export function pickCopy(
@@ -60,10 +60,7 @@ export function pickCopy(
   return undefined;
 }
 
-/**
- * Chooses a replica to move so that two replicas of a chunk no longer share a rack, if another rack has space now.
- * Returns undefined if they are already as far apart as possible.
- */
+/** Chooses a replica to move out of a rack that has two of this chunk. Returns undefined if no other rack can take one. */
 export function pickMoveToOtherRack(
   { length, roomBytes = length, kind, nodes }: UnderReplicatedChunk,
   servers: readonly PlacementNode[],
@@ -71,7 +68,7 @@ export function pickMoveToOtherRack(
 ): { from: string; to: string } | undefined {
   const held = servers.filter(({ id }) => nodes.includes(id));
   const sharing = held.filter((one) => held.some((other) => other !== one && other.rack === one.rack));
-  // Choose at random: the servers' free space is reported with a delay, so always choosing the fullest one would take everything from it.
+  // Choose at random: free space is reported with a delay, so always choosing the fullest server would move too much off it.
   const from = sharing[random.int(sharing.length)];
   if (!from) return undefined;
   const beside = held.filter((other) => other !== from);

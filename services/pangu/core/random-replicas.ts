@@ -1,17 +1,17 @@
 /**
- * Decides which replicas of a random-access file's chunk can be trusted. Two numbers tell them apart, on the replica and in the chunk's database row:
- * The **stamp** is a write sequence number. It says whether a replica is *complete*, that is, has every acknowledged write. The writer gives each
- * write a higher stamp, a replica keeps the highest, and the writer reports it to a master soon after. A disk that was rolled back to a snapshot has
- * a lower stamp. Its replica is *stale*: it is never read or copied from.
+ * Decides which replicas of a random-access file's chunk can be trusted. Each replica and the chunk's database row have two counters.
  *
- * The **version** says whether a replica is *current*. A master increases it to fence writes in flight, and when the replicas change. A replica whose
- * server was down then keeps the old version, and stays in the rows. No write is acknowledged without it, so it is still complete, and may become the
- * last copy. But it may differ in writes that were never acknowledged. So it is made equal to a current replica before it gets the version.
+ * The **stamp** says whether a replica is *complete*, that is, has every acknowledged write. The writer gives each write a higher stamp, a replica
+ * keeps the highest, and the writer reports it to a master soon after. A replica on a rolled-back disk has a lower one, and is never read or copied.
+ *
+ * The **version** says whether a replica is *current*. A master raises it to fence writes in flight, and when the replicas change. A replica whose
+ * server was down then keeps the old version, and stays in the database. No write is acknowledged without it, so it is still complete, and may become
+ * the last copy. But it may differ in unacknowledged writes, so it is made equal to a current replica before it gets the new version.
  */
 export interface ReplicaState {
   node: string;
   version: number;
-  /** Absent from servers without stamps. */
+  /** Absent if the chunk server is too old to know stamps. */
   stamp?: number | undefined;
   end: number;
   digest: number;
@@ -26,7 +26,7 @@ export interface VersionAndStamp {
 export function isComplete({ version, stamp }: ReplicaState, row: VersionAndStamp): boolean {
   if (stamp === undefined) return true;
   if (stamp > 0) return stamp >= row.stamp;
-  // A replica without a stamp is an unfinished copy, or was last written by a server without stamps. The first stamp raises the version.
+  // Stamp 0 means an unfinished copy, or a last write by a server that predates stamps. A chunk's first stamp raises its version.
   return version === row.version || (version > 0 && row.stamp === 0);
 }
 
@@ -41,9 +41,9 @@ export function repairSources(states: readonly ReplicaState[], row: VersionAndSt
 export function needsNewVersion(states: readonly ReplicaState[], row: VersionAndStamp, isSomeSilent: boolean): boolean {
   const [source] = repairSources(states, row);
   if (!source) return false;
-  // The silent replica may have the row's version with other bytes.
+  // The unreachable replica may have the row's version, but other bytes than the source.
   if (isSomeSilent && source.version < row.version) return true;
-  // A replica can only be repaired while it takes no writes.
+  // An incomplete replica with the current version still accepts writes, and can be repaired only once they are fenced.
   return states.some((state) => state.version === row.version && !isComplete(state, row));
 }
 

@@ -20,7 +20,7 @@ const PERCENTILE = 0.95;
 /** Limits of the hedging delay. The minimum covers a brief pause of a process; the maximum also applies to a node without good samples. */
 const LATE_MS_MIN = 5;
 const LATE_MS_MAX = 500;
-/** One read in twenty is late by definition, so only several in a row mean that a node hangs. */
+/** A node seems to hang if this many reads in a row are overtaken by their hedged requests. One read in twenty is late by definition. */
 const OVERTAKEN_MAX = 3;
 /** Reads of up to one block are sampled separately, because larger ones take longer. */
 const SMALL_BYTES_MAX = 64 * 1024;
@@ -34,17 +34,16 @@ interface Samples {
 
 export class ReadTimes {
   readonly #samples = new Map<string, Samples>();
-  /** Number of consecutive reads that lost against a hedged request, by node. */
+  /** Number of consecutive overtaken reads, by node. */
   readonly #overtaken = new Map<string, number>();
   #tokens = TOKENS_MAX;
 
-  /** Records the duration of a read. */
   note(node: string, bytes: number, ms: number): void {
     this.#overtaken.delete(node);
     this.#add(node, bytes, ms);
   }
 
-  /** Records that a hedged request won after this read had taken `ms`. @returns whether the node seems to hang: it lost several times in a row */
+  /** Records that a hedged request finished first, after this read had taken `ms`. @returns whether the node seems to hang */
   noteOvertaken(node: string, bytes: number, ms: number): boolean {
     this.#add(node, bytes, ms);
     const times = (this.#overtaken.get(node) ?? 0) + 1;
@@ -76,7 +75,7 @@ export class ReadTimes {
 
   /** Takes a token for a hedged request; returns false if there is none. */
   takeToken(): boolean {
-    // The sum of twenty times 0.05 is slightly less than one.
+    // Allow for rounding: in floating point, twenty times 0.05 can add up to less than one.
     if (this.#tokens < 1 - 1e-9) return false;
     this.#tokens -= 1;
     return true;

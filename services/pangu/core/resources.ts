@@ -3,12 +3,11 @@ import { ResourceNameCache } from '../../base/resource-name-cache.ts';
 import { checkName, childPath, formatPath, parsePath } from './path.ts';
 
 /**
- * Converts a path in a request to its resource name for permission checks, `pangu://<cluster>/<path>`, with reserved characters escaped. It uses the
- * same parser as the operations, so the checked path is the one that is used, and invalid paths fail with the same error. A caller that may write to
- * a path may also create its missing parents, and move it away.
+ * Converts a path to its resource name for permission checks, `pangu://<cluster>/<path>`, with reserved characters escaped. It uses the operations'
+ * parser, so the checked path is the one that is used. Write permission on a path also allows creating its parents and moving it.
  */
 export function pathResource(path: string, cluster: string): string {
-  // Most paths need no change, and parsing and formatting one would cost half as much as a call.
+  // Most paths are canonical already. Parsing and formatting one would cost half as much as a whole RPC call.
   return plainPathCache.of(path, cluster) ?? `pangu://${cluster}${escapePath(formatPath(parsePath(path, cluster).names))}`;
 }
 

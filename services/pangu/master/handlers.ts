@@ -61,7 +61,7 @@ export function masterHandlers(context: MasterContext): ServiceHandlers<MasterCo
     <Request, Reply>(op: (context: MasterContext, request: Request, owner: string) => Promise<Reply>) =>
     (request: Request, { caller }: CallContext) =>
       guard((body: Request) => op(context, body, caller === NOBODY ? '' : caller.name))(request);
-  /** Handles methods whose request has no path, see file-access.ts. */
+  /** Like `handle`, for a request that names a file by id: checks the caller's permission for its path (file-access.ts). */
   const handleFile = <Request extends FileRef, Reply>(
     operation: string,
     op: (context: MasterContext, request: Request) => Promise<Reply>,

@@ -10,7 +10,7 @@ export interface MasterMetrics {
   stop(): void;
 }
 
-/** Adds the metrics of this master, and what it knows of the cluster, to those of its process. */
+/** Registers a Pangu master's Prometheus metrics: its own operations, and the cluster's statistics (`figures`). */
 export function registerMasterMetrics(from: { figures(): ClusterStats | undefined; chunkServers: ChunkServers }): MasterMetrics {
   const metrics = createMetrics(PANGU_MASTER_METRICS);
   const outcomes = new RpcOutcomeCounter(metrics.operations);

@@ -29,7 +29,7 @@ export function restoredDraft({ from: _, to, ...given }: Restore, source: Databa
 
 export const pointInTimeOf = (to: Restore['to']): number | 'latest' => (to === 'latest' ? to : Date.parse(to));
 
-/** A name may have been reused. The source is the newest database that existed at that time and was ever open. Errors: UnknownDatabase. */
+/** Finds the database to restore from. Names can be reused, so it takes the newest one created by `pointInTime`. Errors: UnknownDatabase. */
 export function sourceOf(all: readonly Database[], from: string, pointInTime: number | 'latest'): Database {
   const named = all
     .filter(({ name, id, state }) => state !== 'creating' && (name === from || id === from))

@@ -1,4 +1,7 @@
-/** Pins an instance's build (installation) of Postgres until an upgrade, or until it is gone. Another may lack extensions or sort differently. */
+/**
+ * Keeps an instance on the same build (installation) of Postgres until an upgrade, or until that build is gone, because another build may lack
+ * extensions or sort text differently.
+ */
 import { readFile } from 'node:fs/promises';
 import { hasCode } from '../../base/errors.ts';
 import type { BuildRecord, Inventory } from '../keeper-contract.ts';
@@ -27,7 +30,7 @@ export class Builds {
     this.#build = build;
   }
 
-  /** The extensions and collations that the data used in the instance's last run. `record` stores them. */
+  /** The extensions and collations that the data used in the instance's last run, as saved by the method `record`. */
   inventory(): Promise<Inventory | undefined> {
     return this.#read(INVENTORY_FILE);
   }
@@ -45,7 +48,7 @@ export class Builds {
     const kept = choices.find((each) => each.build === build && (each.version ?? version) === version);
     const preferred = source?.bin ?? kept?.bin;
     const { extensions } = source?.inventory ?? (await this.inventory()) ?? {};
-    // A missing extension is reported once Postgres runs. It must not keep the rest of the database down.
+    // Fall back to a build without the extensions: a missing one must not keep the database down, and is reported once Postgres runs.
     const found = await programs.postgres({ version, tools, extensions }, preferred).catch((error) => {
       if (!hasCode(error, 'ProgramMissing') || !extensions?.length) throw error;
       return programs.postgres({ version, tools }, preferred);

@@ -10,7 +10,7 @@ export const SETTINGS_FILE = 'settings.conf';
 /** Dependencies that stay the same for the lifetime of a keeper. */
 export interface KeeperContext extends ChildContext {
   node: string;
-  /** The address on which the instance's servers listen, and the one at which other hosts reach them. */
+  /** `listen`: the address on which the instance's servers listen. `reachable`: the one at which other hosts reach them. */
   host: { listen: string; reachable: string };
   ports: { postgres: number; patroni: number; pool: number };
   key: string;
@@ -24,7 +24,7 @@ export interface KeeperContext extends ChildContext {
 export interface EngineStatus {
   /** Whether this instance may be the primary. */
   isLeader: boolean;
-  /** The standby that may take over. Postgres calls a standby synchronous some seconds before Patroni has recorded it. */
+  /** The standby that may take over, according to Patroni. Postgres lists a standby as synchronous some seconds earlier. */
   successor?: string;
   isCopying?: boolean;
   needsRestart?: boolean;

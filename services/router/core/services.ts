@@ -1,4 +1,4 @@
-/** The router's view of the services (an application's role each) and their instances, as registered in Nuwa, and how busy each instance is. */
+/** The router's view of the services (one per role of an application) and their instances, as registered in Nuwa, and of each instance's load. */
 import { normalHostName, type ServiceName, servicesNamedBy } from './host.ts';
 import { type Shares, TrafficSplit } from './split.ts';
 
@@ -12,7 +12,7 @@ export interface InstanceRegistration {
   readonly pid?: number | undefined;
   /** The instance is about to stop and drains its requests. */
   readonly isLeaving?: boolean;
-  /** Whether TCP connections must go to this instance, or must not. Undefined: any instance can have them. */
+  /** True: TCP connections must go to this instance. False: they must not. Undefined: any instance may get them. */
   readonly isPrimary?: boolean | undefined;
 }
 
@@ -23,7 +23,6 @@ export interface Instance extends InstanceRegistration {
   lastRequest: number;
   /** When the instance last refused or broke a connection. */
   failedAtMs: number;
-  /** The agent has announced that the instance is about to stop. */
   isLeaving?: boolean;
   isPrimary?: boolean | undefined;
 }
@@ -36,7 +35,6 @@ export interface Service {
   readonly split?: TrafficSplit | undefined;
   /** Whether the service is autoscaled by its requests, perhaps down to zero. */
   readonly isScaled: boolean;
-  /** Total number of requests so far. */
   requests: number;
   /** Requests in flight, including those that wait for an instance. */
   open: number;
@@ -65,7 +63,7 @@ export class Services {
     this.#serviceOf(application, role);
   }
 
-  /** Splits the requests of an application between its versions; undefined ends the split. */
+  /** Splits an application's requests between its versions; undefined ends the split. */
   setShares(application: string, shares: Shares | undefined): void {
     if (shares) this.#shares.set(application, shares);
     else this.#shares.delete(application);
@@ -78,13 +76,12 @@ export class Services {
     for (const service of this.#services.get(application)?.values() ?? []) service.isScaled = roles.includes(service.role);
   }
 
-  /** Sets an application's custom host names, which take precedence over the usual meaning of a name. */
+  /** Sets an application's custom host names. They take precedence over host names that are derived from a service's name. */
   setDomains(application: string, domains: readonly string[]): void {
     for (const [domain, owner] of this.#domains) if (owner === application) this.#domains.delete(domain);
     for (const domain of domains) this.#domains.set(domain, application);
   }
 
-  /** Sets the router TCP ports of an application, by role. */
   setPorts(application: string, ports: Readonly<Record<string, number>>): void {
     this.#ports.set(application, ports);
   }
@@ -142,7 +139,7 @@ export class Services {
     return this.#byPath.values();
   }
 
-  /** The service for a request to this host. */
+  /** The service for a request with this host name. */
   at(host: string): Service | undefined {
     const application = this.#domains.get(normalHostName(host));
     return this.find(application === undefined ? servicesNamedBy(host).filter((wanted) => wanted.application !== '') : [{ application }]);

@@ -68,7 +68,7 @@ class ApplicationScaler {
     const instances: Instances = {};
     for (const [role, rule] of Object.entries(scaling)) {
       const current = counts[role];
-      if (current === undefined) continue; // another version of the package has this role
+      if (current === undefined) continue; // The current version lacks this role.
       const wanted = wantedByRule(rule, current, this.#samples[role] ?? [], nowMs);
       if (wanted !== current) instances[role] = wanted;
     }
@@ -79,7 +79,7 @@ class ApplicationScaler {
     await this.#context.workflows.startRollout(id, scaledTo(application.application, release, instances));
   }
 
-  /** Publishes the scaled roles: none for a stopped or removed service, so that no request waits for an instance that won't start. */
+  /** Tells the routers which roles scale by requests: none if the service is stopped, so that no request waits for an instance in vain. */
   async #publishScaledRoles(application: string, roles: readonly string[]): Promise<void> {
     if (this.#published === roles.join()) return;
     await this.#context.routes.setScaled(application, roles);
@@ -104,7 +104,7 @@ class ApplicationScaler {
         return this.#loads.of(application.application, role)?.underWay;
       case 'rate': {
         const load = this.#loads.of(application.application, role);
-        // A waiting or long-running request needs an instance too.
+        // Keep the load above zero while a request waits or runs (`underWay`), because it needs an instance too.
         return load && Math.max(load.perSecond, load.underWay > 0 ? Number.EPSILON : 0);
       }
       case 'cpu': {
@@ -120,7 +120,7 @@ class ApplicationScaler {
     }
   }
 
-  /** A rollout would move the instances away from a node that the upgrade is restarting. */
+  /** Whether an upgrade is restarting one of the application's nodes. A rollout would move the instances away from that node. */
   async #waitsForUpgrade({ placements }: Application): Promise<boolean> {
     if (!(await this.#context.isUpgrading())) return false;
     const up = await this.#context.nodes();

@@ -8,10 +8,10 @@ import { isReapable } from './reap-index.ts';
 import type { Session, TreeState } from './state.ts';
 
 /**
- * The primitive changes of nodes, and how to undo them. The operations (create.ts, change.ts) first make all their checks, and then change the tree
- * only through these functions. So only this file maintains revisions, events, child counters, the ephemeral nodes of sessions and the index for
- * automatic deletion. If `undo` is set, each change adds a function that reverts it. A transaction that fails halfway runs them in reverse order
- * (transaction.ts). A single operation is refused before its first change, so it needs no undo.
+ * The primitive changes of Nuwa's tree. The operations (create.ts, change.ts) check first, and then change the tree only through these functions. So
+ * only this file maintains revisions, events, child counters, sessions' ephemeral nodes and the index for automatic deletion (`reapable`). If `undo`
+ * is set, each change adds a function that reverts it. A transaction that fails halfway runs them in reverse order (transaction.ts). A single
+ * operation is refused before its first change, so it needs no undo.
  */
 export interface TreeEdit {
   readonly state: TreeState;
@@ -62,7 +62,7 @@ export function removeNode(edit: TreeEdit, parent: TreeNode, path: string, name:
   });
 }
 
-/** The deleted nodes stay linked to each other, but are unreachable when the top one is removed. */
+/** Deletes the descendants of a node. They stay linked to each other, but become unreachable when the caller detaches that node. */
 function removeBelow(edit: TreeEdit, ancestorPath: string, { children }: TreeNode): void {
   if (!children) return;
   const { state } = edit;

@@ -29,7 +29,7 @@ export interface ImportSource extends ObjectLocation {
 }
 
 const BUCKET = /^[a-z0-9A-Z][\w.-]*$/;
-/** An object key has up to 1,024 bytes, and an export appends its own file names to the prefix. */
+/** An object key has up to 1,024 bytes. An export's prefix must be shorter, because the export appends its own file names. */
 const [KEY_BYTES_MAX, EXPORT_PREFIX_BYTES_MAX] = [1_024, 900];
 const NO_ION = 'Feitian does not support the format ION. Use DYNAMODB_JSON';
 

@@ -5,8 +5,8 @@ import { pathOf } from '../access/file-access.ts';
 import type { MasterContext } from '../context.ts';
 
 /**
- * The origin (owning file, path, offset) that a new replica stores in its header, for recovery without the database. The tables lack a chunk's
- * creation time, so the first chunk gets the file's, and later ones its modification time. Undefined for a file that is not in the tree.
+ * Loads the origin (owning file, path, offset) that a new replica stores in its header, for recovery without the database. Chunks have no creation
+ * time in the tables, so the first gets the file's, and later ones its modification time. Undefined if the file has no path.
  */
 export async function loadChunkOrigin(context: MasterContext, chunk: string): Promise<ChunkOrigin | undefined> {
   const path = await pathOf(context, { chunk });

@@ -2,8 +2,8 @@ import { type SQL, sql } from 'drizzle-orm';
 import { type Database, inTransaction } from '../../../base/database.ts';
 
 /**
- * SQL condition: the chunk cannot be read, because all of its replicas were found damaged. Its rows are kept: a disk may be repaired, or part of the
- * data may still be readable. The chunk's last entry in the ledger (the log of replica losses and repairs) decides.
+ * SQL condition: all replicas of the chunk were found damaged, according to its last entry in the ledger (the log of replica losses and repairs). The
+ * rows of such a chunk are kept: a disk may be repaired, or part of the data may still be readable.
  */
 export function isDamaged(chunk: SQL): SQL {
   return sql`coalesce((
