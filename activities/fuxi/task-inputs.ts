@@ -12,7 +12,7 @@ export interface TaskInputs {
   fingerprints: Fingerprints;
 }
 
-/** 96 bits make a collision negligible and keep the plan small. */
+/** In base64 characters: 96 bits make a collision negligible and keep the plan small. */
 const FINGERPRINT_LENGTH = 16;
 
 /** Finds a task's main input and side inputs (extra files that each instance reads in full), and fingerprints them. Failures: InputNotFound. */

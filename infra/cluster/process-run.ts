@@ -24,7 +24,7 @@ export interface ProcessSpec {
   restartSignal?: 'SIGTERM' | 'SIGINT';
   /** Processes with lower numbers are stopped first. */
   stopTier: number;
-  /** On replacement, start the new process before the old one stops. It waits for the old one's port, so that callers hardly notice. */
+  /** On replacement, start the new process before the old one stops. The new one waits for the port, so that callers hardly notice. */
   startsBeside?: boolean;
   /** The Feitian build that the process runs, or that generated its configuration. Absent for Postgres and Temporal. */
   build?: string;
@@ -38,9 +38,9 @@ export function processName(role: string, of: string | undefined): string {
 /** IPC messages from a role's process to the launcher; see cli/cluster/run-roles.ts. */
 export type ProcessMessage =
   | { kind: 'ready'; address?: string }
-  /** The process is only waiting for the one that it replaces to release the port. */
+  /** The process is ready, except that the process it replaces still holds the port. */
   | { kind: 'waiting' }
-  /** The process was told to stop, and is draining its work. */
+  /** The process was told to stop, and is finishing its work. */
   | { kind: 'leaving' };
 
 /** Startup timeout. A start normally takes seconds, and a minute on a heavily overloaded host. */
@@ -89,7 +89,7 @@ export async function spawnProcessRun(spec: ProcessSpec): Promise<ProcessRun> {
   return { pid, startTime, ready, waiting, leaving, ended, signal: (signal) => void (pid && !hasExited && sendSignal(pid, signal)) };
 }
 
-/** An adopted process is not our child and sends no exit event, so it is polled. */
+/** An adopted process (one that an earlier launcher started) is not our child and sends no exit event, so it is polled. */
 const POLL_MS = 200;
 
 /** The run of a process that another launcher has started and that is ready. */

@@ -1,9 +1,6 @@
 import type { Deployment, Instance } from './contract.ts';
 
-/**
- * The functions of Dayu's agent, which runs a node's service instances. Activities on the task queue `tubo:<node>` call them. All are idempotent and
- * can be retried after an interruption. A deployment is a release with its configuration.
- */
+/** The interface of Dayu's agent, which runs a node's service instances. Its methods are idempotent, and activities on `tubo:<node>` call them. */
 export interface DayuAgent {
   readonly node: string;
   /**
@@ -23,7 +20,7 @@ export interface DayuAgent {
 export interface DeployOptions {
   healthyWithinMs: number;
   startedBeforeMs?: number;
-  /** Smoke-test the new instances with a GET of `path`, or else of `/`. */
+  /** If set, smoke-test the new instances with an HTTP GET of `path` (by default `/`). */
   page?: { path?: string | undefined };
 }
 
@@ -35,6 +32,6 @@ export interface ObserveOptions {
 
 export interface DayuControl {
   signal: AbortSignal;
-  /** Must be called at least every few seconds with a short description of the current step. */
+  /** The agent must call this at least every few seconds, with a short description of the current step. */
   heartbeat(doing: string): void;
 }

@@ -31,8 +31,8 @@ export class CompactedError extends NuwaError {
 }
 
 /**
- * The current nodes. They are read in several calls, so each shows a revision between `revision` and `readTo`. A watch that starts at `revision`
- * misses nothing, but may repeat changes that a node here already contains, up to its `modifyRevision`.
+ * The current state of some nodes. It is read in several calls, so each node is as of a revision between `revision` and `readTo`. A watch that starts
+ * at `revision` misses nothing, but may repeat changes that a node already includes (up to its `modifyRevision`).
  */
 export interface NodesSnapshot {
   /** Parents before children. */
@@ -125,7 +125,7 @@ export const GUESTS_PATH = '/dayu/guests';
 export const SESSION_TTL_MS_DEFAULT = 5_000;
 export const SESSION_TTL_MS_MIN = 100;
 export const SESSION_TTL_MS_MAX = 600_000;
-/** Size of a session's request window: a client does not send a change whose number is this far above the lowest unanswered one. */
+/** Size of a session's request window: a client does not send a change whose number is this far above its lowest unanswered request. */
 export const REQUESTS_AHEAD_MAX = 512;
 /** Longest time that a poll waits for a change. A shorter time causes more calls, a longer one delays the detection of a lost connection. */
 export const POLL_WAIT_MS_MAX = 20_000;
@@ -183,8 +183,8 @@ export const serverStatusSchema = z.object({
   /** False when it can no longer write its log. */
   writable: z.boolean(),
   /**
-   * Set if the server does not fully take part in its Raft group: `waiting` for all servers of a new group; `refused` permanently; `voteless` if the
-   * group counts it as a voter, but its files are not those of that voter.
+   * Set if the server does not fully participate in its Raft group: it is `waiting` for all servers of a new group, was `refused` permanently, or is
+   * `voteless`: the group counts it as a voter, but its files are not those of that voter.
    */
   part: z.enum(['waiting', 'refused', 'voteless']).optional(),
   /** Human-readable problems; empty if the server knows of none. */
@@ -286,8 +286,8 @@ export const nuwaService = defineService('nuwa', {
       access: ADMIN,
     }),
     /**
-     * The newest snapshot on this server's disk; with `fresh`, a new one of the current state. Read it with `readSnapshot` soon, because it is
-     * deleted one minute after the next one was made. `index` 0: there is no snapshot.
+     * Describes the newest snapshot on this server's disk; `fresh` makes a new one first. `index` is 0 if there is none. Read it with `readSnapshot`
+     * soon, because a snapshot is deleted one minute after its successor is made.
      */
     snapshot: idempotentMethod({
       request: z.object({ fresh: z.boolean().optional() }),

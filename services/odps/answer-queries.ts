@@ -10,11 +10,11 @@ export const queryHandlers = (
   measure: MeasureQuery,
 ): Omit<ServiceHandlers<typeof odpsService>, 'lend'> => ({
   async query({ sql, quotaGroup }, { caller, signal, send }) {
-    const { toJsonValue } = await import('./json-value.ts'); // loads DuckDB
+    const { toJsonValue } = await import('./json-value.ts'); // imported lazily, because it loads DuckDB
     const session = await engine.open(
       { ...userOf(caller), quotaGroup: () => quotaGroup },
       (stages) => void send({ rows: [], stages }).catch(() => {}),
-    ); // the caller has disconnected
+    ); // sending fails if the caller has disconnected
     try {
       const query = await measure(() => session.prepare(sql, signal, { runsAtOnce: true }));
       if (query.parameters.length > 0) throw new SqlError('InvalidSql', 'parameters such as $1 have no value here');

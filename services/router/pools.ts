@@ -2,8 +2,8 @@ import type { Pool } from 'undici';
 import type { Instance } from './core/services.ts';
 
 /**
- * Idle timeout of a connection, unless the instance announces its own. Shorter than those of common servers, because a request that races with the
- * server's close is lost if it cannot be repeated.
+ * Idle timeout of a connection, unless the instance announces its own. It is shorter than the timeouts of common servers, because a request that is
+ * sent while the server closes the connection is lost if it cannot be repeated.
  */
 const IDLE_MS_MAX = 1_500;
 /** Short, because instances are on the local network. A dead host does not refuse connections, so its requests wait this long. */
@@ -21,7 +21,7 @@ export class Pools {
     this.#onLeft = onLeft;
   }
 
-  /** Loads undici lazily: it takes 20 MB, which a cluster without services saves. */
+  /** Loads the HTTP client undici lazily. It takes 20 MB, which a cluster without services saves. */
   load(): Promise<void> {
     return (this.#loading ??= import('undici').then(({ Pool }) => {
       this.#Pool = Pool;
@@ -46,7 +46,7 @@ export class Pools {
     return pool;
   }
 
-  /** Closes the connections to all other instances, when the requests on them have ended. */
+  /** Closes the pools of all instances but these, once their requests have ended. */
   keepOnly(instances: Iterable<Instance>): void {
     const kept = new Set(instances);
     for (const [instance, pool] of this.#pools) {

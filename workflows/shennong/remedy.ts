@@ -1,4 +1,4 @@
-/** Runs the remedy (automatic repair) for one alert, the `trouble`. If it is risky, waits until an operator approves it or the alert ends. */
+/** Runs the remedy (automatic repair) for one alert, the `trouble`. A risky remedy waits for approval. Phase `left` means that it was not done. */
 import {
   CancellationScope,
   condition,

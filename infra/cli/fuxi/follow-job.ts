@@ -12,7 +12,7 @@ import { requireJob } from './existing-job.ts';
 import { describeStatus, type JobStatus } from './job-view.ts';
 import { QUIET_DISPLAY, watchJob } from './watch-job.ts';
 
-/** Poll interval for a job that is awaited without a progress display. The poll only checks whether the job can continue. */
+/** Poll interval for a job that is awaited without a progress display. The poll only reports what keeps the job waiting. */
 const WAIT_INTERVAL_MS = 3_000;
 
 /** Shows a job's progress, then its status. The exit code is 1 if it did not succeed. Ctrl-C stops the waiting, but not the job. */
@@ -37,7 +37,7 @@ const untilEnd: WaitStrategy['untilEnd'] = async (handle, { id }, { json, watch 
 
 export const followJob: WaitStrategy = { untilEnd };
 
-/** The status of a job, with its progress if a worker answers, and the reason if it has ended without success. */
+/** The status of a job, with its progress (if a worker answers the query) and, if it has ended without success, the reason. */
 export async function jobStatus(
   client: Client,
   cluster: ClusterInfo,

@@ -48,7 +48,7 @@ export async function printPlanNotes(handle: WorkflowHandle, picture: JobDisplay
   await followProgress(handle, handleProgress, { signal: AbortSignal.timeout(PLANNING_MS_MAX) });
 }
 
-/** A display that shows no progress, only messages about what keeps the job waiting. */
+/** A display that prints messages, such as what keeps the job waiting, but no progress. */
 export const QUIET_DISPLAY: JobDisplay = { show: () => {}, say: (text) => void process.stderr.write(`${text}\n`), stop: () => {} };
 
 /** Draws a bar for each task on a terminal. Elsewhere prints one line per change. */

@@ -1,7 +1,6 @@
 /**
- * Splits Parquet files into *pieces* of a few row groups. Each piece is a sparse Parquet file on the local disk: it has the length of the original,
- * its footer lists only its own row groups, and unfetched ranges are holes. So a query reads only the pieces that it needs, and DuckDB can't mistake
- * a hole for data.
+ * Splits Parquet files into *pieces* of a few row groups, so that a query fetches only what it needs. A piece is a sparse local file of the
+ * original's length, in which unfetched ranges are holes. Its footer lists only its own row groups, so DuckDB can't mistake a hole for data.
  */
 import { open, readFile, writeFile } from 'node:fs/promises';
 import { inParallel } from '../../base/in-parallel.ts';
@@ -33,7 +32,7 @@ export interface ParquetPiece {
   firstRow: number;
 }
 
-/** Small pieces save bytes where a query needs few rows, but DuckDB opens each of them. */
+/** Limits of a piece's size. Small pieces save bytes when a query needs few rows, but DuckDB has to open each of them. */
 const PIECE_BYTES_MIN = 16 << 20;
 const PIECE_BYTES_MAX = 64 << 20;
 const PIECES = 32;

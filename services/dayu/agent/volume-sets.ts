@@ -1,7 +1,7 @@
 /**
  * Acquires a volume set (the persistent directories of one instance) through its record in Nuwa; core/volumes.ts chooses the set. Records change only
- * by compare-and-set, so two instances never hold the same set. A set's generation increases whenever it starts on another disk. A node counts as up
- * while its Tubo is registered, as for the master that replaces lost instances.
+ * by compare-and-set, so two instances never hold the same set. A set's generation increases whenever the set starts on another disk. A node counts
+ * as up while its Tubo is registered, which is also how Dayu's master decides to replace lost instances.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, messageOf } from '../../base/errors.ts';
@@ -29,7 +29,7 @@ export interface TakeOptions {
   role: string;
   node: string;
   instance: string;
-  /** The generations of the directories on this node, by number. */
+  /** The generations of the volume directories on this node, by set number. */
   directories: VolumeFacts['directories'];
   signal: AbortSignal;
   /** Called with what the instance waits for, if no set can be taken yet. */
@@ -37,7 +37,7 @@ export interface TakeOptions {
   log: Logger;
 }
 
-/** `isHere`: the set's newest directory is on this node. Errors: those of Nuwa, the signal's reason. */
+/** Waits for a set and acquires it. `isHere`: the set's newest directory is on this node. Errors: those of Nuwa, the signal's reason. */
 export async function takeVolumeSet(options: TakeOptions): Promise<{ held: HeldVolumeSet; isHere: boolean }> {
   const { nuwa, application, role, node, signal, onWait } = options;
   const readFacts = createFactsReader(options);
@@ -76,7 +76,7 @@ export async function takeVolumeSet(options: TakeOptions): Promise<{ held: HeldV
 function createFactsReader(options: TakeOptions): () => Promise<{ facts: VolumeFacts; versions: Map<number, number> }> {
   const { nuwa, application, role, node, instance, directories } = options;
   const firstSeenMs = new Map<string, number>();
-  /** Host clocks may differ, so an age is at least the time since this process first saw the revision. */
+  /** Host clocks may differ, so take the larger of the age by timestamp and the time since this process first saw the revision. */
   const ageMs = (path: string, revision: number, sinceMs: number): number => {
     const key = `${path} ${revision}`;
     const first = firstSeenMs.get(key) ?? performance.now();
@@ -110,7 +110,7 @@ type HoldOptions = Pick<TakeOptions, 'nuwa' | 'role' | 'node' | 'instance' | 'lo
 export class HeldVolumeSet {
   readonly number: number;
   readonly generation: number;
-  /** The set's last copies in Pangu when it was taken. */
+  /** The set's most recent copies in Pangu, as of when the set was acquired. */
   readonly copies: VolumeSet['copies'];
   readonly #options: HoldOptions;
   readonly #lost = new AbortController();

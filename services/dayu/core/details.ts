@@ -3,10 +3,7 @@ import { alignColumns } from '../../base/columns.ts';
 import { wrapText } from '../../base/wrap.ts';
 import type { RolloutDocument, RolloutPlan, RolloutProgress } from '../contract.ts';
 
-/**
- * The text that Temporal's Web UI shows as a rollout's current details: its waves and a table of nodes. It is fixed-width text in a code block, because the
- * Web UI renders neither diagrams nor Markdown tables.
- */
+/** A rollout's current details in Temporal's Web UI: its waves and nodes. Uses a code block, as the UI renders no diagrams or Markdown tables. */
 export function rolloutDetails(progress: RolloutProgress, plan: RolloutPlan | undefined): string {
   const lines = [`**${progress.application} ${progress.version}**: ${progress.phase}`, ''];
   if (progress.traffic) lines.push(`The new version gets ${progress.traffic} of the requests.`, '');

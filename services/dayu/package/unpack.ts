@@ -1,6 +1,6 @@
 /**
- * Unpacks a package that was fetched over the network. It checks the checksum and all entries first, and unpacks into a temporary directory that is renamed
- * at the end. So a release's directory is either complete or absent, even after a power failure.
+ * Unpacks a package that was fetched over the network. It verifies the checksum and all entries first, and unpacks into a temporary directory that is
+ * renamed at the end. So a release's directory is either complete or absent, even after a power failure.
  */
 import { createReadStream } from 'node:fs';
 import { mkdir, rename, rm, stat } from 'node:fs/promises';
@@ -25,10 +25,10 @@ const KINDS: Partial<Record<ReadEntry['type'], ArchiveEntry['kind']>> = {
   Link: 'hardlink',
 };
 
-/** No limit on the compression ratio, because `ArchiveCheck` limits the unpacked size. Zeros are compressed by more than a thousand to one. */
+/** No limit on the compression ratio, which exceeds 1000:1 for zeros. `ArchiveCheck` limits the unpacked size instead. */
 const ANY_RATIO = Number.POSITIVE_INFINITY;
 
-/** `into` must not exist, but its parent must. Errors: BadPackage, StorageFailed. */
+/** Unpacks `file` to `into`, which must not exist yet; its parent must exist. Errors: BadPackage, StorageFailed. */
 export async function unpackPackage(file: string, into: string, digest: string): Promise<void> {
   const aside = `${into}.${newId()}.new`;
   try {
@@ -42,7 +42,7 @@ export async function unpackPackage(file: string, into: string, digest: string):
   } catch (error) {
     await rm(aside, { recursive: true, force: true });
     if (error instanceof FeitianError) throw error;
-    // Errors of the operating system have a number. Errors of the archive do not.
+    // Errors of the operating system have an `errno`. Errors in the archive have none, except for zlib's.
     if ((error as NodeJS.ErrnoException).errno !== undefined && !isZlibError(error))
       throw storageFailure(error, `unpack package ${digest}`);
     throw new DayuError('BadPackage', `package ${digest} cannot be unpacked: ${messageOf(error)}`, { cause: error });

@@ -46,7 +46,7 @@ async function sortParts(
   output: AttemptOutput,
   counts: InputCounts,
 ): Promise<void> {
-  // core/connect-pipes.ts refuses other formats.
+  // The cast is safe, because core/connect-pipes.ts refuses other formats.
   await cutRecords(pieces, format as RecordFormat, counts, ({ buffer, start, end }) => {
     if (prefix === undefined) {
       const keyLength = keys.make(buffer, start, end);
@@ -58,6 +58,7 @@ async function sortParts(
   });
 }
 
+/** Writes the merged records. `withKey`: the key is the start of the record, so it is written too. `lines`: the records are lines. */
 async function mergeParts(
   cursor: Cursor,
   { withKey, unique, lines }: { withKey: boolean; unique: boolean; lines: boolean },
@@ -86,7 +87,7 @@ function firstValue(group: KeyGroups): Uint8Array {
   return group.value.subarray(group.valueStart, group.valueEnd);
 }
 
-/** Calls `take` with the cutter positioned on each record of an input. For a program that may be asynchronous, see `runMap`. */
+/** Splits the input into records, and calls `take` with the cutter positioned on each. `runMap` is the variant for asynchronous programs. */
 async function cutRecords(
   pieces: AsyncIterable<InputSlice>,
   format: RecordFormat,

@@ -1,6 +1,6 @@
 /**
  * Tubo, the agent of one node. It runs batches of attempts in containers, registers the node's resources in Nuwa, and answers requests for attempts
- * and their logs. infra/roles/tubo.ts connects it to Temporal.
+ * and their logs. infra/roles/tubo.ts connects it to Temporal. `fence` is the older name of the sandbox.
  */
 import { chmod, mkdir } from 'node:fs/promises';
 import { availableParallelism, totalmem } from 'node:os';
@@ -51,8 +51,8 @@ export interface Tubo {
   /** Reports the resources that services use on the node, so that FuxiMaster does not grant them to jobs. */
   leaveToServices(use: ServicesUsage): void;
   /**
-   * Removes the node from the cluster for good. No new batches are accepted. Running batches may finish within `graceMs`; then all containers end and the
-   * node is unregistered. It is safe to call again, also after a restart: it then continues where it was.
+   * Removes the node from the cluster for good. It accepts no new batches, and running ones may finish within `graceMs`. Then all containers end and
+   * the node is unregistered. A repeated call, even after a restart, continues where the last one stopped.
    */
   leave(control: LeaveControl): Promise<void>;
   /** Kills all containers, unregisters the node and closes. Safe to call twice. */
@@ -89,7 +89,7 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
     const handlers = { attempts: createAttempts(table, directories.logs), log: createLog(directories.logs) };
     return {
       implementations: [implement(tuboService, handlers)],
-      registration: 'own', // unless the node is leaving
+      registration: 'own', // Tubo registers itself in Nuwa below, unless the node is leaving
       async begin({ address }) {
         const packages = new Packages(directories.packages, pangu);
         const own = config.identity;
@@ -144,7 +144,7 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
         const info = { address, node: node.id, rack: node.rack, pid: process.pid, attributes };
         let registration: Registration | undefined;
         if (leaving.on) {
-          log.info({}, 'node.left'); // the containers were removed at the start of this Tubo
+          log.info({}, 'node.left'); // nothing to wait for: this Tubo removed leftover containers when it started
         } else {
           await recordMembership(nuwa, node);
           registration = await nuwa.register(TUBO_SERVICE, node.id, info);

@@ -17,7 +17,7 @@ export function watchDisk(directory: string, containers: () => Iterable<Monitore
     if ((bavail * bsize) / 2 ** 20 >= FREE_MIB_MIN) return;
     const used = await Promise.all(running.map((container) => mibIn(container.directory)));
     const most = Math.max(0, ...used);
-    // Without such a container, something else has filled the disk.
+    // If no container is that large, something else has filled the disk.
     if (most < FREE_MIB_MIN) return;
     await running[used.indexOf(most)]!.stopFor(
       `the disk of its node was almost full, and it used ${most} MiB, the most of all programs there`,

@@ -12,22 +12,18 @@ interface SentIdentity {
   refusedAtMs: number | undefined;
 }
 
-/**
- * Refused credentials may be accepted later, for example because the server did not know the issuer yet or clocks differed. They are sent again
- * at most once in this time.
- */
+/** Minimum interval for resending refused credentials. They may be accepted later, once the server knows the issuer or the clocks agree. */
 const RESEND_MS = 1_000;
 
 /**
- * The identities that one connection has sent to the server, and their numbers (slots). An identity is sent before the first call that uses it,
- * again with another number when it has new credentials, and again some time after it was refused. The server need not answer, so this costs no
- * round trip.
+ * The identities that one connection has sent to the server, and their numbers (slots). An identity is sent before its first call, again in a new
+ * slot when it has new credentials, and again some time after a refusal. The server need not answer, so this costs no round trip.
  */
 export class Slots {
   readonly #challenge: Challenge;
-  /** Sends the frame before the request that needs it. */
+  /** Sends an identity's credentials, ahead of the request that needs them. */
   readonly #send: (slot: number, body: Uint8Array) => void;
-  /** Slots of running calls. Only called when all slots have been used. */
+  /** Returns the slots of running calls. Only called when every slot has been used. */
   readonly #inUse: () => ReadonlySet<number>;
   /** Ordered by when the identity was sent, oldest first. */
   readonly #sent = new Map<Identity, SentIdentity>();
@@ -41,10 +37,7 @@ export class Slots {
     this.#inUse = inUse;
   }
 
-  /**
-   * Returns the slot of an identity; sends its credentials if necessary. Throws KuafuError Unauthenticated (it has no credentials), Overloaded
-   * (all slots are in use).
-   */
+  /** Returns an identity's slot, and sends its credentials if needed. Errors: Unauthenticated (it has none), Overloaded (all slots in use). */
   slotOf(identity: Identity, nowMs: number): number {
     const sent = this.#sent.get(identity);
     if (sent?.version === identity.version && !isDue(sent, nowMs)) return sent.slot;
@@ -59,7 +52,7 @@ export class Slots {
     return slot;
   }
 
-  /** The server refused the credentials in this slot. */
+  /** Records that the server refused the credentials in this slot. */
   refused(slot: number, nowMs: number): void {
     for (const sent of this.#sent.values()) if (sent.slot === slot) sent.refusedAtMs ??= nowMs;
   }

@@ -4,12 +4,12 @@ import type { Group } from './group.ts';
 
 /** Interval at which the first server of a group campaigns while there is no leader. Shorter than the election timeout of the others. */
 const CAMPAIGN_TICKS = 4;
-/** Eager campaigning stops after this many ticks. It is only meant for the start of a group; a group without a leader by then has another problem. */
+/** Limits the eager campaigning, which is meant for a group's start. A group without a leader by then has another problem. */
 const CAMPAIGN_TICKS_MAX = 2_400;
 
 /**
- * The first server of a group campaigns as soon as it starts, and again while there is no leader. So a new or restarted group does not have to wait
- * for an election timeout. If there is a live leader, its followers refuse (Raft dissertation, section 4.2.3) and nothing happens.
+ * Makes the first server of a group start an election at once, and again while there is no leader, so that a new or restarted group need not wait for
+ * an election timeout. If there is a live leader, its followers refuse (Raft dissertation, section 4.2.3) and nothing happens.
  */
 export function campaignWhileLeaderless(group: Group): void {
   const first = group.config.members.find(({ role }) => role === 'voter');
@@ -24,8 +24,8 @@ export function campaignWhileLeaderless(group: Group): void {
 }
 
 /**
- * Has a server with new files ask the other initial members whether it may join (core/founding.ts), then calls `joinGroup`. Rejects with FilesLost if
- * a running server refuses it. If some are not running yet, this returns, and the server joins or is refused once they have answered.
+ * For a server with new files: asks the other initial members whether it may join (core/founding.ts), then calls `joinGroup`. Rejects with FilesLost
+ * if a running server refuses. If some are not running yet, this returns early, and the decision follows once they have answered.
  */
 export async function bootstrapGroup(founder: GroupBootstrapper, group: Group, joinGroup: () => void, signal: AbortSignal): Promise<void> {
   let firstAsked = (): void => {};

@@ -15,8 +15,8 @@ const EVENTS_BYTES_MAX = 8 * 1024 * 1024;
 const NO_COMMANDS: readonly Command[] = [];
 
 /**
- * Writes a new snapshot of Nuwa's tree from the newest one and the log entries after it, up to `index`, and returns its `mark` (last entry). Does not
- * modify existing files. The new file is read again and checked, because the log that it replaces will be deleted.
+ * Writes a new snapshot of Nuwa's tree from the newest snapshot and the log entries after it, up to `index`. Does not modify existing files. The new
+ * file is read back and checked, because the log that it replaces will be deleted. @returns the snapshot's last entry (`mark`)
  */
 export async function makeSnapshotFile(
   { dir, index, from, to }: SnapshotRequest,

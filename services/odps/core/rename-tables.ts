@@ -38,9 +38,8 @@ export function closingParenthesis(tokens: readonly Token[], open: number): numb
 }
 
 /**
- * Returns the edits. A table without an alias gets its unqualified name as one. If that name is taken, the alias includes the schema, so that
- * `sales.orders.id` finds the right table.
- * @param aliases the query's own aliases, in lowercase
+ * Returns the edits that replace table references with views. A table without an alias gets its unqualified name as one, or, if that is taken, its
+ * name with the schema, so that `sales.orders.id` finds the right table. `aliases`: the query's own aliases, in lowercase.
  */
 export function renameTables(
   tokens: readonly Token[],

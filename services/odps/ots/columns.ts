@@ -1,6 +1,6 @@
 /**
- * Maps each OTS attribute to a SQL column, with a type that holds all its values exactly. The items are stored as JSON lines, with one field per
- * attribute and DynamoDB type (attributes.ts).
+ * Maps each OTS attribute to a SQL column, with a type that holds all its values exactly. The query reads the items from JSON lines, which have one
+ * field per attribute and DynamoDB type (attributes.ts).
  */
 import { quotedName } from '../../datasets/client.ts';
 import { type Attribute, fieldOf, type StoredType } from './attributes.ts';
@@ -9,7 +9,7 @@ export interface OtsColumn {
   name: string;
   attribute: string;
   type: string;
-  /** SQL that computes the column from those fields. */
+  /** SQL that computes the column from the attribute's JSON fields. */
   value: string;
   notes: string[];
 }
@@ -53,7 +53,7 @@ const isSqlName = (name: string): boolean => name !== '' && !name.includes('\0')
 const whyRenamed = ({ name }: Attribute): string =>
   isSqlName(name) ? 'because another one differs from it only in capital letters' : 'because SQL has no such name';
 
-/** If attributes differ only in case, only a key keeps its name and the others are numbered, so a query can't get the wrong one. */
+/** Attributes that differ only in case get a numeric suffix, except for a key attribute, so that a query can't get the wrong one. */
 function columnNames(attributes: readonly Attribute[]): string[] {
   const folded = attributes.map(({ name }) => name.toLowerCase());
   const taken = new Set(folded);

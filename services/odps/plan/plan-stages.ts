@@ -1,7 +1,7 @@
 /**
- * Splits a query into stages, and checks that they bind. DuckDB plans it over *stubs*: empty Parquet files with the real tables' columns. Only
- * Parquet scans can be serialised, and they accept an explicit cardinality, which drives the join order. A file without row groups has no statistics,
- * so DuckDB can't conclude that a condition is always false.
+ * Splits a query into stages, and checks that DuckDB can bind them. DuckDB plans it over *stubs*: empty Parquet files with the real tables' columns.
+ * Parquet, because only those scans can be serialised, and they accept an explicit cardinality, which drives the join order. A file without row
+ * groups has no statistics, so DuckDB can't conclude that a condition is always false.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -17,9 +17,9 @@ export interface TableToPlan {
   name: string;
   /** The columns as the stages will read them. */
   columns: readonly Pick<TableColumn, 'name' | 'type'>[];
-  /** Estimated. */
+  /** Estimated row count. */
   rows: number;
-  /** Every instance reads the whole table. Otherwise it is split among them. */
+  /** If true, every instance reads the whole table. Otherwise the table is split among the instances. */
   isSmall: boolean;
 }
 
@@ -30,7 +30,7 @@ export interface QueryToPlan {
   partitions: number;
   /** User-defined functions that the query calls. They must be declared in the planner's DuckDB. */
   functions?: readonly string[];
-  /** A single instance must produce the whole result. */
+  /** Whether a single instance must produce the whole result. */
   hasOneEnd?: boolean;
 }
 
@@ -86,7 +86,7 @@ async function createStub(connection: DuckDBConnection, { name, columns, rows, i
   return { name, rows, isSmall, path, sql, types: Object.fromEntries(described.getRows().map((row) => row.map(String))) };
 }
 
-/** Has DuckDB bind each stage before any runs. @returns the first problem, if any */
+/** Makes DuckDB bind each stage, and checks the column types between stages, before any stage runs. @returns the first problem, if any */
 async function problemOf(
   connection: DuckDBConnection,
   { stages }: SplitQuery,

@@ -35,8 +35,8 @@ export interface ClientSessionOptions {
 }
 
 /**
- * Runs the statements of one Postgres client. It handles transactions, cursors and settings itself, has an emulated `pg_catalog` answer queries about
- * metadata, and passes the rest to the SQL engine.
+ * Runs the statements of one Postgres client. It handles transactions, cursors and settings itself, sends queries about metadata to an emulated
+ * `pg_catalog`, and passes the rest to the SQL engine.
  */
 export class ClientSession {
   readonly #options: ClientSessionOptions;
@@ -62,7 +62,7 @@ export class ClientSession {
     return { ...statement, run };
   }
 
-  /** Checks the transaction state before a statement is prepared, and before each run. */
+  /** Checks the transaction state before a statement is prepared, and before each run. Status `E` is Postgres's code for a failed transaction. */
   async #admit({ kind }: Command): Promise<void> {
     if (this.transaction.status === 'E' && !['commit', 'rollback', 'rollback to'].includes(kind))
       throw new PostgresError('failedTransaction', 'current transaction is aborted, commands ignored until end of transaction block');
@@ -208,7 +208,7 @@ export class ClientSession {
   }
 }
 
-/** Turns `t` and `t (a, b)` into a query. */
+/** Edits that turn the table of a COPY statement, `t` or `t (a, b)`, into a query. */
 function selectAll({ original, tokens }: Pick<StatementText, 'original' | 'tokens'>): Edit[] {
   const [first, open, close] = [tokens[0]!, tokens.find(({ value, kind }) => value === '(' && kind === 'symbol'), tokens.at(-1)!];
   const columns = open ? original.slice(open.end, close.start) : '*';

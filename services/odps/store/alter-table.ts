@@ -11,7 +11,7 @@ import type { TableRow } from './stored-table.ts';
 
 type Altered = Pick<TableRow, 'version' | 'columns' | 'pastColumns'>;
 
-/** Changes a table's columns in the catalogue, creating a new version. The old columns stay in `pastColumns`. Errors: UnknownTable, and `alter`'s. */
+/** Changes a table's columns in the catalogue, as a new version. The old columns stay in `pastColumns`. Errors: UnknownTable, those of `alter`. */
 export async function alterTable(tx: Queryable, id: string, alter: Alteration): Promise<void> {
   const { version, columns, pastColumns } = await lockTable(tx, id);
   const next = alter(
@@ -26,7 +26,7 @@ export async function alterTable(tx: Queryable, id: string, alter: Alteration): 
   await addVersion(tx, id, until, 'alter');
 }
 
-/** Sets the comment of a table, view or column. */
+/** Sets the comment of a table or view, or of the column that `find` selects. */
 export async function commentOn(
   tx: Queryable,
   id: string,

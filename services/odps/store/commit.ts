@@ -1,6 +1,6 @@
 /**
- * Publishes a SQL client's transaction (`pending`) in one Postgres transaction. It locks the catalogue rows that the changes depend on, checks that
- * these are unchanged, and writes the net changes. So each table gets at most one new version, and no intermediate state is ever visible.
+ * Commits a SQL client's pending changes in one Postgres transaction. It locks the catalogue rows that the changes depend on, checks that these rows
+ * are unchanged, and writes the net changes. So each table gets at most one new version, and no intermediate state is ever visible.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { sql } from 'drizzle-orm';
@@ -58,7 +58,7 @@ const asConflict =
     throw hasCode(error, code) ? transactionConflict(what) : error;
   };
 
-/** @returns a description of the first dependency that another transaction has changed */
+/** Describes the first table, schema or function that this transaction depends on and another one has changed. */
 function firstConflict(
   { tables, schemas, functions, files }: PendingChanges,
   reads: readonly TableRow[],
@@ -104,7 +104,7 @@ async function writeDefinition(tx: Queryable, table: TableRow, version: number):
   );
 }
 
-/** Views have no versions, and a rename or a comment creates none. */
+/** Publishes a table's next version, if it needs one. Views have no versions, and a rename or a comment creates none. */
 async function publishNextVersion(tx: Queryable, id: string, pending: PendingChanges): Promise<void> {
   const [edit, files] = [pending.tables.get(id), pending.files.get(id)];
   if (edit && edit.after?.query !== null) return;

@@ -9,7 +9,7 @@ export interface RestoreState {
   readonly target: { readonly id: number; readonly name: string };
   readonly moment: RestorePoint;
   readonly overrides: Overrides;
-  /** Lease of the frontend (OTS server) that replays the archive; others skip the steps. It only saves work: all replays give the same items. */
+  /** Lease of the frontend (OTS server) that replays the archive; other frontends skip the steps. Not needed for safety: all replays agree. */
   readonly holder?: { readonly front: string; readonly untilMs: number };
 }
 

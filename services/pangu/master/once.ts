@@ -5,10 +5,8 @@ import { type Database, inTransaction, type Queryable, rows } from '../../base/d
 export const REQUEST_KEEP_MS = 10 * 60_000;
 
 /**
- * Makes a request idempotent: runs its transaction unless a request with this id was already executed, as when a client retries after a lost reply.
- * The id is stored in the same transaction, so either both are committed or neither. A second attempt during the first waits at the unique key of the
- * id.
- * @returns the result of `work` if this attempt was committed
+ * Makes a request idempotent: runs `work` unless a request with this id was already executed. The id is stored in the same transaction, and a
+ * concurrent retry waits on the id's unique key. @returns the result of `work`, or undefined for a repeated request
  */
 export function transactOnce<T>(
   db: Database,

@@ -16,7 +16,7 @@ export interface RemedyFacts {
 }
 
 const WORKING_SHARE_MIN = 2 / 3;
-/** Minimum free share of the other disks after they have taken the chunks. */
+/** The fraction of the node's other disks that must stay free after they have taken over a slow disk's chunks. */
 const FREE_SHARE_MIN = 0.2;
 
 export function planRemedy(trouble: Trouble, facts: RemedyFacts): RemedyPlan {

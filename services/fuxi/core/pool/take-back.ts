@@ -1,11 +1,11 @@
 /**
- * FuxiMaster's preemption: takes containers back for a requester (a TaskMaster) that waits although its quota group should have more. There are three
- * claims:
- * - minimum: the request is within its group's minimum. Other groups give back what exceeds theirs. Programs that still run after `GRACE_MS` are
- *   killed;
+ * FuxiMaster's preemption: takes containers back for a requester (a TaskMaster) that waits although its quota group is entitled to more. A request
+ * can claim containers for three reasons:
+ * - minimum: it is within its group's guaranteed minimum. Other groups give back what exceeds their own minimum. Programs that still run after
+ *   `GRACE_MS` are killed;
  * - share: the other group exceeds its weighted share, and would not fall below the requesting group. If there are fewer containers than groups, a
- *   group without any gets one after `TURN_MS`, so that they take turns;
- * - priority: the request has a higher priority within the same group.
+ *   group without any gets one after `TURN_MS`, so that the groups take turns;
+ * - priority: it has a higher priority within the same group.
  *
  * The last two kill no program: containers return when their current batch of attempts ends, within seconds if instances are short. There is no
  * thrashing, because a group that gave up a container has no claim on the group that got it. Nothing is preempted unless the request then fits.
@@ -20,17 +20,17 @@ import { keepFor, mayBeKept, type NodeAllocations, type Pool, type PoolContainer
 
 /** Grace period before a preempted program is killed. Most instances finish within it. */
 export const GRACE_MS = 5_000;
-/** Time after a kill request until the container counts as lost. The TaskMaster is then of an older version, or has no worker. */
+/** A container counts as lost this long after an unanswered kill request, as when its TaskMaster is of an older version or has no worker. */
 const KILL_MS = 10_000;
 const TURN_MS = 10_000;
 /** Minimum interval between two preemption searches for one request. */
 const ASK_INTERVAL_MS = 1_000;
-/** Approximate number of the newest holders and containers of each group that are preemption candidates. */
+/** Limits the preemption candidates in each group to about this many of its newest requesters and containers. */
 const CONSIDERED_MAX = 200;
 /** Candidates tried per call, which takes less than a millisecond. Later calls try the rest. */
 const TRIED_MAX = 8;
 
-/** Asks back the containers on nodes that are leaving, unhealthy or reserved for other groups. Running instances may finish. */
+/** Asks TaskMasters to return their containers on nodes that are leaving, unhealthy or reserved for other groups. Running instances may finish. */
 export function vacateNodes(pool: Pool, nodes: Iterable<NodeAllocations>): PoolEffect[] {
   const signals = new PreemptionSignals();
   for (const node of nodes)
@@ -111,7 +111,7 @@ function claim(pool: Pool, requester: Requester, nowMs: number, signals: Preempt
 /** An incremental search for containers to preempt. It can span several calls, and does not change the pool. */
 export interface Search {
   readonly trial: PreemptionSimulation;
-  /** Containers to try, the next one last. */
+  /** Containers still to try. The next one is at the end. */
   left: PoolContainer[];
   readonly chosen: PoolContainer[];
   /** Number of the request's containers for which no capacity has been found yet. */
@@ -124,7 +124,7 @@ export function awaitsPreemption({ toKill }: Pool, requester: Requester): boolea
   return false;
 }
 
-/** @returns undefined if containers will come back for the request anyway */
+/** Starts a search for containers to preempt. @returns undefined if containers will come back for the request anyway */
 function startSearch(pool: Pool, requester: Requester, nowMs: number): Search | undefined {
   if (awaitsPreemption(pool, requester)) return undefined;
   requester.takesTurns = nowMs - (requester.stuckSinceMs ?? nowMs) >= TURN_MS;
@@ -167,7 +167,7 @@ function preemptChosen(
     if (!trial.isMinimum) continue;
     pool.toKill.add(container);
     const node = pool.nodes.get(container.node)!;
-    // Close the node to other requests. Otherwise smaller ones would fill the gap.
+    // Reserve the node for this request. Otherwise smaller requests would take the freed capacity.
     if (node.keptFor !== requester) keepFor(pool, node, requester);
   }
   return true;
@@ -202,7 +202,7 @@ class PreemptionSimulation {
     this.#taken.add(container);
   }
 
-  /** Takes the node's newest claimable containers until one more of the request's fits. @returns undefined if that is impossible */
+  /** Takes the node's newest claimable containers until the request has room for one more container. @returns them, or undefined if impossible */
   freeCapacityOn(node: NodeAllocations): PoolContainer[] | undefined {
     const requester = this.#requester;
     if (!mayBeKept(node, requester)) return undefined;

@@ -1,8 +1,8 @@
 /**
- * Compares, page by page, the replicas that the database records for this chunk server with its disks, and reports missing ones: at startup, after a
- * disk failure, and at intervals. Masters drop these replicas and create new ones elsewhere.
- * The server fetches the rows instead of sending a list of its chunks. So each page is a query by key, its reply fits in a message, and nothing is
- * kept in memory: a million chunks cost a million file lookups, spread over 15 minutes. Masters find chunks that have no row themselves (`list`).
+ * Compares the replicas that the database records for this chunk server with its disks, and reports missing ones: at startup, after a disk failure,
+ * and at intervals. Masters then replace these replicas elsewhere. The server fetches the rows page by page instead of sending a list of its chunks,
+ * so nothing is kept in memory: a million chunks cost a million file lookups, spread over 15 minutes. The opposite case, a chunk file without a row,
+ * is found by the masters (`list`).
  */
 import type { Clock } from '../../../base/clock.ts';
 import type { Logger } from '../../../base/log.ts';
@@ -49,8 +49,7 @@ export function startReportingChunks(context: ReportChunksContext, options: Repo
       const hurry = urgent;
       urgent = false;
       const graceMs = graceEndsMs - clock.monotonicMs();
-      // If one disk failed and another is missing, it is unknown which of them had a chunk. So a disk failure also ends the grace time of the missing
-      // disk.
+      // If one disk failed and another is missing, it is unknown which had a chunk. So a disk failure also ends the grace period.
       if (!hurry && store.disks.isMissingSome && graceMs > 0) {
         void clock.sleep(graceMs, signal, { ref: false }).then(loop.wake, () => {});
         return;

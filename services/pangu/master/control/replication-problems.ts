@@ -6,9 +6,9 @@ import { MANAGED_BY_MASTERS, REPLICA_BYTES } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
 
 /**
- * Chunks whose replicas do not match what their files want; one query finds all of them. `lacking`: fewer replicas on servers that are not dead than
- * wanted and possible, and at least one to copy from; ordered by urgency. `over`: more replicas than wanted on servers that are up and not draining.
- * `crowded`: enough replicas, but in fewer racks than possible.
+ * Chunks whose replicas do not match their file's replica count or rack spread. `lacking`: under-replicated (not counting dead servers), with a
+ * replica to copy from, the most urgent first. `over`: more replicas than wanted on servers that are up and not draining. `crowded`: enough replicas,
+ * but in fewer racks than possible.
  */
 export interface ReplicationProblems {
   lacking: (UnderReplicatedChunk & { up: number })[];
@@ -19,7 +19,7 @@ export interface ReplicationProblems {
   crowded: UnderReplicatedChunk[];
 }
 
-/** Maximum number of crowded chunks per query. They are chosen at random, so that chunks that fit in no other rack do not block the others. */
+/** Maximum number of `crowded` chunks per query. They are chosen at random, so that chunks that fit in no other rack do not block the others. */
 const CROWDED_MAX = 200;
 /** A server with less free space accepts no chunks of random-access files. */
 const RANDOM_FREE_BYTES_MIN = SPARE_SEGMENTS * SEGMENT_BYTES_DEFAULT;

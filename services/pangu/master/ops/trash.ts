@@ -13,7 +13,7 @@ export async function setTrashRetention({ db }: MasterContext, { retentionMs }: 
   return {};
 }
 
-/** `olderThanMs` 0 deletes everything, including files that were removed in the current ten minutes. */
+/** Empties the trash. `olderThanMs` 0 deletes everything, even files that were removed in the current ten-minute period. */
 export async function emptyTrash(context: MasterContext, { user, olderThanMs }: { user?: string; olderThanMs: number }) {
   const beforeMs = olderThanMs === 0 ? Number.MAX_SAFE_INTEGER : systemClock.nowMs() - olderThanMs;
   return { emptied: await trash.emptyTrash(context, { beforeMs, ...(user === undefined ? {} : { user: trashUser(user) }) }) };
