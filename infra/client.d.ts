@@ -158,7 +158,7 @@ export interface Nuwa {
     instance: string,
     info: ServiceInfo,
   ): Promise<{ readonly path: string; update(info: ServiceInfo): Promise<void>; unregister(): Promise<void> }>;
-  /** Like `register`, but for a path of your choice. */
+  /** Like `register`, but at a path of your choice: keeps a node there for as long as this client runs. */
   present(
     path: string,
     value: Uint8Array,

@@ -20,10 +20,7 @@ export interface TemporalCopy {
 
 let previousCopy: Promise<unknown> = Promise.resolve();
 
-/**
- * Makes one copy at a time, because the end of one would resume the server in the middle of the next. Errors: UnknownProcess, if the cluster uses
- * an external Temporal server.
- */
+/** Copies run one at a time, as each suspends and resumes Temporal. Errors: UnknownProcess, if the Temporal server is external. */
 export function copyTemporal(supervisor: Supervisor, layout: ClusterLayout, databaseUrl: string): Promise<TemporalCopy> {
   const copying = previousCopy.then(() => copyExclusively(supervisor, layout, databaseUrl));
   previousCopy = copying.catch(() => {});

@@ -20,7 +20,7 @@ const restoredSchema = z.object({
   from: z.string(),
   at: z.iso.datetime(),
   expiryPaused: z.boolean().optional(),
-  /** Workflows were paused, so Temporal needs that feature to resume them. */
+  /** The backup had paused workflows, so Temporal's pause feature must be enabled to resume them. */
   usesWorkflowPause: z.boolean().optional(),
 });
 type RestoreRecord = z.output<typeof restoredSchema>;
@@ -36,10 +36,7 @@ export async function readRestoreRecord(dir: string | undefined): Promise<Restor
   return text === undefined ? undefined : restoredSchema.parse(JSON.parse(text));
 }
 
-/**
- * Whether expired data must be kept: objects under lifecycle rules, items with a TTL, and the backups of removed databases. The cluster may have been
- * restored to recover exactly that data.
- */
+/** Whether expired objects, items and database backups must be kept, because the cluster may have been restored to recover them. */
 export async function isExpiryPaused(dir: string | undefined): Promise<boolean> {
   return (await readRestoreRecord(dir))?.expiryPaused === true;
 }

@@ -5,9 +5,9 @@
  *     nodes/node-1/tubo/services/web/logs/web.log        the same, for an instance of a service
  *     nodes/node-1/tubo/logs/<run>/<task>/3.1.log        an attempt of a job, with the end of a long log in 3.1.log.end/
  *
- * The first two kinds get half of the limit, in equal shares. A longer log is rotated by copy and truncate: its tail is copied to `<log>.1`. So its
- * process keeps writing to the same file, whichever launcher started it, and `tail -F` keeps working. Rotated logs and job logs share the other half;
- * when it is full, the oldest are deleted.
+ * The first two kinds get half of the limit, in equal shares. A log above its share is rotated: its tail is copied to `<log>.1`, and it is truncated.
+ * So its process keeps writing to the same file, whichever launcher started it, and `tail -F` keeps working. Rotated logs and job logs share the
+ * other half; when it is full, the oldest are deleted.
  */
 import { createReadStream, createWriteStream } from 'node:fs';
 import { lstat, readdir, rm, truncate, writeFile } from 'node:fs/promises';

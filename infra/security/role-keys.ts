@@ -1,6 +1,6 @@
 /**
  * Makes the keys of a multi-host deployment; in a local cluster, the launcher does this at each start. Every process gets its own key, with a token
- * for the rights of its roles. Running it again only renews tokens that are past half of their lifetime or have other rights.
+ * for the rights of its roles. Running it again only renews tokens that are past half of their lifetime or whose rights have changed.
  */
 import { hasCode } from '../../services/base/errors.ts';
 import { ensureIdentity, ensureIssuer, keyDirectory, readTrustFile, writeTrustFile } from '../../services/zhongkui/client.ts';
@@ -17,7 +17,7 @@ export interface KeyedProcess {
 }
 
 export interface Deployment {
-  /** Each node has one process per role, or one for both roles. They share a key. */
+  /** Names of the nodes. A node's roles share one key, whether they run in one process or in several. */
   nodes?: readonly string[];
   /** Names of the servers in the group. @default one key for all servers */
   nuwaServers?: readonly string[];
@@ -49,7 +49,7 @@ export function processesNeedingKeys({ nodes = [], nuwaServers = [], together = 
 }
 
 export interface RoleKeysOptions {
-  /** Directory with the issuer's key, the administrator's key and the records. */
+  /** Directory with the issuer's key, the administrator's key and the issuer's records. */
   keys: string;
   /** Directory for the keys of the processes and the trust file, without the issuer's key. @default the same directory */
   out?: string;

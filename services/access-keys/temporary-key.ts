@@ -9,7 +9,7 @@ const ID = /^([^~]+)~([a-z]+)~(\d+)$/;
 
 /**
  * Creates a temporary key that a service hands to its clients. Until `untilMs`, it may read what the parent access key may read in that service, and
- * nothing else. Nothing is stored: the secret is derived from the parent's, and revoking the parent ends the key.
+ * nothing else. Nothing is stored: the secret is derived from the parent's, and revoking the parent revokes this key too.
  */
 export function temporaryKey({ accessKeyId, secret }: Pick<Key, 'accessKeyId' | 'secret'>, service: string, untilMs: number): KeyPair {
   const id = `${accessKeyId}~${service}~${untilMs}`;

@@ -48,8 +48,8 @@ export async function disableTimeouts(sql: Sql): Promise<void> {
 }
 
 /**
- * Sets up a transaction that dumps or loads tables as text. The settings are not sent as startup parameters, because poolers reject unknown ones.
- * They end with the transaction, so the pooler's next client does not inherit them.
+ * Sets up a transaction that dumps or loads tables as text. The settings are not sent as startup parameters, because poolers reject unknown ones. The
+ * settings end with the transaction, so the pooler's next client does not inherit them.
  */
 export async function prepareTransaction(sql: Sql): Promise<void> {
   await sql.unsafe(statementFor({ ...NO_TIMEOUTS, ...FORMATS }, true));

@@ -1,6 +1,6 @@
 /**
- * The first step of a point-in-time restore. A span is a restorable time range: one base backup and the WAL after it. Its series is the period of
- * uninterrupted archiving that it belongs to, and names its directory in the store.
+ * The first step of a point-in-time restore. A span is a restorable time range: one base backup and the WAL after it. A span belongs to a series, a
+ * period of uninterrupted archiving, whose id names the directory in the store.
  */
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';

@@ -1,7 +1,7 @@
 import { counter, gauge } from '../base/declare-metric.ts';
 import type { MetricSpecs } from '../base/metrics.ts';
 
-/** Exported by each keeper. The node is a label of the scrape target. */
+/** Exported by each keeper; the scrape target adds the node as a label. "Log" means the WAL. */
 export const KEEPER_METRICS = {
   primary: gauge('feitian_rds_primary', '1 if this instance is the primary, 0 if not', 'database'),
   standbys: gauge('feitian_rds_standbys', 'Standbys that follow this primary', 'database'),

@@ -13,9 +13,8 @@ export const TCP_OPTIONS = { allowHalfOpen: true, noDelay: true, keepAlive: true
 export const resetConnection = (socket: Socket): unknown => socket.resetAndDestroy();
 
 /**
- * Proxies a client's TCP connection to an instance. `others`: the instances that get copies of a Postgres cancel request.
- *
- * @returns when both connections have ended, or with the failure if the instance could not be reached
+ * Proxies a client's TCP connection to an instance. `others`: the instances that get copies of a Postgres cancel request. @returns when both
+ * connections have ended, or with the failure if the instance could not be reached
  */
 export async function forward(
   client: Socket,

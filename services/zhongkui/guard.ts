@@ -19,10 +19,7 @@ export interface GuardOptions {
   revocations: RevocationView;
   clock?: Clock;
   audit?: Audit;
-  /**
-   * Accepts revocation data of any age. Only for the servers of Nuwa: they are the source of the revocations, and must admit each other before the group can
-   * serve any data. @default false
-   */
+  /** Accepts revocation data of any age. Only for Nuwa's servers, which must admit each other before they can serve it. @default false */
   trustStale?: boolean;
 }
 
@@ -35,8 +32,8 @@ interface Verified {
 }
 
 /**
- * Authenticates callers and checks their permissions. A token is verified once, link by link, and cached by its digest. When another connection uses the same
- * token, only its proof must be checked, which is one signature. All connections with the same token share one caller object and its cache.
+ * Authenticates callers and checks their permissions. A token is verified once, link by link, and cached by its digest. A later connection with the
+ * same token needs only one signature check, of its proof, and shares the caller object and its cache.
  */
 export function createGuard(options: GuardOptions): Guard {
   const { cluster, trust, revocations, clock = systemClock, audit = NO_AUDIT, trustStale = false } = options;

@@ -295,7 +295,7 @@ async function updateRollout(application: string, update: string, options: Start
 
 /**
  * The version to roll back to: the newest successfully deployed version that is not already on all nodes. After a complete rollout that is the
- * version before it; after a rollout that stopped half way, it is the last good version.
+ * previous version; after a rollout that stopped halfway, it is the last good one.
  */
 export function versionBefore({ application, placements, desired }: Application, entries: readonly HistoryEntry[]): string {
   const done = entries.flatMap(({ outcome, version }) => (outcome === 'done' && version ? [version] : []));

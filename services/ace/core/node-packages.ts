@@ -1,8 +1,7 @@
 /**
- * Chooses the package manager of a Node.js app and its install commands. `packageManager` decides, or else the lock file: another version of the tool
- * may reject that file, or install different packages than the author has.
- *
- * npm is on every node. It installs the other tools into the package, because start commands use them too.
+ * Chooses the package manager of a Node.js app and its install commands. The tool and its version come from `packageManager` in package.json, or else
+ * from the lock file: another version may reject that file, or install different packages than the author has. npm is on every node. It installs the
+ * other tools into the app's package, because start commands use them too.
  */
 import type { AppSource } from './app-source.ts';
 import { objectOf } from './object-of.ts';
@@ -52,7 +51,7 @@ function lockedTool({ texts }: AppSource, name: Tool['name']): Tool {
   return { name, version: name === 'pnpm' ? pnpmOf(texts['pnpm-lock.yaml'] ?? '') : yarnOf(texts['yarn.lock'] ?? '') };
 }
 
-/** pnpm 9 and 10 write the same format, but pnpm 10 refuses the shorter checksums of pnpm 9. */
+/** The major version of pnpm for a lock file. 9 and 10 write the same format, but 10 refuses the shorter checksums of 9. */
 function pnpmOf(lock: string): string {
   const format = Number(/^lockfileVersion: *'?(\d+)/m.exec(lock)?.[1] ?? 9);
   if (format >= 9) return /^(?: {4}hash|packageExtensionsChecksum|pnpmfileChecksum): *[a-z0-9]{26,32}$/m.test(lock) ? '9' : '10';

@@ -5,7 +5,7 @@ const [QUOTE, BACKSLASH, OPEN_LIST, CLOSE_LIST, OPEN, CLOSE] = [0x22, 0x5c, 0x5b
 export class JsonValues {
   /** Every value so far is on its own line. */
   areLines = true;
-  /** The start of a value that continues in the next part, and how much of it has been scanned. */
+  /** The start of a value that continues in the next part, and how many of its bytes have been scanned. */
   #rest: Uint8Array = Buffer.alloc(0);
   #read = 0;
   #depth = 0;

@@ -1,6 +1,6 @@
 /**
- * Uses the min/max statistics of a row group to rule out that any of its rows passes a filter. In doubt the group is kept: the stored type may differ
- * from the compared one, or a number may be too large for JavaScript.
+ * Uses the min/max statistics of a Parquet row group to rule out that any of its rows passes a filter. In doubt the group is kept, as when the stored
+ * type differs from the filter's, or a number is too large for JavaScript.
  */
 import type { ColumnChunk } from './parquet-footer.ts';
 import type { ValueType } from './parquet-schema.ts';

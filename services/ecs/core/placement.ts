@@ -46,8 +46,8 @@ export const enginesForRestart = (engine: Engine): Engine[] => (engine === 'emul
 const ENGINE_TEXT: Record<Engine, string> = { kvm: 'a vm with KVM', container: 'a container', emulation: 'a vm without KVM' };
 
 /**
- * Picks the best engine that any node supports, even if those nodes are full: lack of capacity is no reason for a slower guest. Then picks the
- * emptiest racks and nodes. Errors: ProgramMissing, NoRoom.
+ * Picks the best engine that any node supports, even if those nodes are full: lack of capacity is no reason for a slower guest. Then picks the racks
+ * and nodes with the fewest siblings, and the least used memory. A node's `lacks` says why it can't run an engine. Errors: ProgramMissing, NoRoom.
  */
 export function placeGuests(nodes: readonly ProbedNode[], wanted: PlacementRequest): { engine: Engine; nodes: string[] } {
   const { engines, count, cpu, memoryMiB, model, siblings } = wanted;

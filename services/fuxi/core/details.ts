@@ -3,10 +3,7 @@ import { alignColumns } from '../../base/columns.ts';
 import { formatBytes } from '../../base/units.ts';
 import type { EarlierRun, JobPlan, JobProgress, TaskProgress } from '../contract.ts';
 
-/**
- * The text that Temporal's Web UI shows as the workflow's current details: the DAG and a table of tasks. It is fixed-width text in a code block,
- * because the Web UI renders neither diagrams nor Markdown tables.
- */
+/** The workflow's details in Temporal's Web UI: the DAG and a table of tasks, as a code block, since the UI renders no diagrams or tables. */
 export function jobDetails(progress: JobProgress, plan: JobPlan | undefined, namespace = 'default'): string {
   const { name, date, waitsFor, after } = progress;
   const lines = [`**${name}**${date === undefined ? '' : ` of ${date}`}: ${progress.paused ? 'paused' : progress.phase}`, ''];

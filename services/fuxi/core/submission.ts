@@ -60,7 +60,7 @@ export function fileAccessesOf(job: Job): FileAccess[] {
 
 const reads = (path: string): FileAccess => ({ operation: 'read', path });
 
-/** Characters that are special in any glob syntax. If a plain name is taken for a pattern, the check asks for more access than needed, never less. */
+/** Characters that are special in any glob syntax. Mistaking a plain name for a pattern only makes the check demand more access. */
 const WILDCARD = /[*?[\]{}()!+@|\\]/;
 
 /** The directory that contains all files that match a pattern. A path without wildcards is returned as it is. */

@@ -14,7 +14,7 @@ import { STDERR_TAIL_BYTES } from './failures.ts';
 export const LOG_BEGINNING_BYTES = 8 * 1024 * 1024;
 export const LOG_PART_BYTES = 4 * 1024 * 1024;
 
-/** Minimum interval between polls for child output. No child starts and prints faster, and a poll costs more than a write. */
+/** Minimum interval between polls for child output. No child starts and prints in less time, and a poll costs more than a write. */
 const POLL_MS = 1;
 
 export const endPartsDirectory = (logFile: string): string => `${logFile}.end`;
@@ -31,7 +31,7 @@ export class AttemptLog {
   readonly #takeOthers: () => Iterable<Uint8Array>;
   #polledAtMs = 0;
 
-  /** `takeChildOutput` returns what child processes have printed for this log since the last call. That goes before the next write. */
+  /** `takeChildOutput` returns what child processes have printed since the last call. `writeOthers` writes that, before own output. */
   constructor(path: string, takeChildOutput: () => Iterable<Uint8Array> = () => []) {
     this.#path = path;
     this.#takeOthers = takeChildOutput;

@@ -62,7 +62,7 @@ async function prepare(
   log: AttemptLog,
 ): Promise<PreparedProgram> {
   if ('sql' in program) return (await import('../sql/prepare-sql.ts')).prepareSql(program.sql, assignment, services);
-  // Side inputs (extra files that each instance reads in full) come first, because a module may read them while it is being imported.
+  // Store side inputs (extra files that each instance reads in full) first, because a module may read them while it is being imported.
   if (assignment.sideInputs) await storeSideInputs(assignment.sideInputs, services);
   if ('module' in program) return prepareModule(program.module, assignment, services);
   if ('operator' in program) return prepareOperator(program, assignment, services);

@@ -11,9 +11,8 @@ import { totals } from '../meter.ts';
 
 /**
  * What a client tracks for each instance of a service: the number of pending replies, the circuit breaker (core/breaker.ts), and until when to avoid
- * it because it answered `Overloaded` with a retry-after delay (`restUntilMs`).
- *
- * Invariant: an instance without pending replies or recent failures is soon forgotten, so old addresses do not accumulate.
+ * the instance because it answered `Overloaded` with a retry-after delay (`restUntilMs`). An instance without pending replies or recent failures is
+ * soon forgotten, so old addresses do not accumulate.
  */
 interface Instance {
   pending: number;

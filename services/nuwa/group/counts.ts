@@ -7,7 +7,7 @@ export class GroupCounts {
   reads = 0;
   /** Reads and changes that could not be answered. */
   unanswered = 0;
-  /** How often this server became the leader, and how often it lost its leader or followed another one. */
+  /** `led`: how often this server became the leader. `leaderChanges`: how often it lost its leader or followed another one. */
   led = 0;
   leaderChanges = 0;
   peersLost = 0;

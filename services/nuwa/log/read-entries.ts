@@ -34,7 +34,7 @@ export async function* readEntries(
   }
 }
 
-/** The positions at which the index went back, each with the lowest index written from there on. Earlier entries from that index on are invalid. */
+/** The positions at which the index went back, each with the lowest index written from there on, which invalidates earlier entries. */
 async function findTruncations(
   files: FileSystem,
   dir: string,

@@ -75,7 +75,7 @@ export class LogReader {
   #take(entry: Entry): void {
     const at = entry.index - this.#afterIndex - 1;
     if (at < 0) {
-      // The snapshot includes this entry. But it invalidates later entries like any other, because a leader may have replaced the entries up to here.
+      // The snapshot includes this entry. Still drop the entries collected so far: they have higher indexes, so this one invalidates them.
       this.entries.length = 0;
       return;
     }

@@ -2,13 +2,9 @@ import { hasCode, ignoreCodes } from '../../base/errors.ts';
 import type { RecipeContext } from './context.ts';
 
 /**
- * Generates numbers from the version of a node: each set increases it, and no two sets get the same version. So a number takes one change,
- * without conflicts, however many clients ask at once.
- *
- *   <path>   its version is the last number; its value is empty
- *
- * Numbers belong to no session. A number is skipped if its reply was lost for good, or if the request was repeated in a new session after the old
- * one expired. Deleting the node would start again at 1, so do not delete it.
+ * Generates unique, increasing numbers from the version of the node at `path`, whose value stays empty: each `set` increases the version. So a number
+ * takes one change, without conflicts, however many clients ask at once. A number is skipped if its reply was lost for good, or if the request was
+ * repeated in a new session after the old one expired. Deleting the node would start again at 1, so do not delete it.
  */
 export async function nextNumber({ rpc, sessions }: RecipeContext, path: string): Promise<number> {
   const value = new Uint8Array();

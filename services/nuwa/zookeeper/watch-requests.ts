@@ -5,7 +5,7 @@ import { type ReadOperation, readSetWatches } from './reads.ts';
 import type { ZkWatchKind } from './watches.ts';
 import type { Reader } from './wire.ts';
 
-/** Kinds of watches by the numbers of ZooKeeper's `AddWatchMode`; and for each `Watcher.WatcherType`, the kinds that it removes. */
+/** Kinds of watches, indexed by ZooKeeper's `AddWatchMode`; below, the kinds that each `Watcher.WatcherType` removes. */
 const ADDED_KINDS: readonly ZkWatchKind[] = ['persistent', 'recursive'];
 const REMOVED_KINDS: Readonly<Record<number, readonly ZkWatchKind[]>> = {
   1: ['child'],

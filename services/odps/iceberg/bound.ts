@@ -1,11 +1,7 @@
 /** Encodes the lower and upper bounds of columns for Iceberg manifests (appendix D of the specification). */
 import { DAY_MICROS, microsOf } from '../../base/sql-time.ts';
 
-/**
- * @param type the Iceberg type
- * @param value in DuckDB's text format
- * @returns undefined if the value can't be encoded, such as infinity or a date after the year 9999. Clients then don't prune the file
- */
+/** Encodes `value`, in DuckDB's text format, as the Iceberg `type`. Undefined (no pruning) for infinity, a year after 9999 and the like. */
 export function boundOf(type: string, value: string, end: 'lower' | 'upper'): Buffer | undefined {
   switch (type) {
     case 'boolean':

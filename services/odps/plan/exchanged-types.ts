@@ -1,7 +1,7 @@
 import { CannotSplit } from './cannot-split.ts';
 import type { SelectItem } from './rows.ts';
 
-/** Stages exchange rows as Parquet. These types don't round-trip through it: DuckDB writes 128-bit integers as DOUBLE, and intervals in ms. */
+/** Stages exchange rows as Parquet. Maps the types that it changes (128-bit integers to DOUBLE, intervals to ms) to safe substitutes. */
 const CHANGED_IN_PARQUET: Readonly<Record<string, string>> = {
   '"NULL"': 'INTEGER',
   HUGEINT: 'VARCHAR',

@@ -1,6 +1,6 @@
 /**
- * A single instance reads a task's rows in file order. SQL does not promise that, but queries such as `select row_number() over () from input` rely
- * on it, and would give different answers in stages.
+ * Detects queries that must not be split into stages because they depend on row order. A single instance reads rows in file order. SQL does not
+ * promise that, but queries such as `select row_number() over () from input` rely on it.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { type Node, nodesIn, parseSql } from '../../datasets/client.ts';

@@ -203,11 +203,11 @@ export class Transaction {
     return { ...table, files: [...kept, ...add] };
   }
 
-  /** The visible tables. One with a pending definition still gets the rows of a newer snapshot. */
+  /** The visible tables. A table that this transaction has altered still takes its version, and so its rows, from the newest snapshot. */
   #tables(): TableRow[] {
     const { tables } = this.#snapshot;
     const all = overlay(tables, this.#pending.tables).map((table) => ({ ...table, version: (tables.get(table.id) ?? table).version }));
-    // A newer snapshot may contain a name that this transaction has taken. Its own tables come last, and win.
+    // A newer snapshot may contain a name that this transaction has also used. The transaction's tables come last, and win.
     return [...new Map(all.map((table) => [table.name, table])).values()];
   }
 

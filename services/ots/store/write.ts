@@ -35,7 +35,7 @@ export interface WriteResult {
   readonly after: readonly MaybeItem[];
 }
 
-/** A locked item: its stored value, and its value after the requests applied so far. */
+/** A locked item: its stored value, and its value after the requests applied so far (`present`). */
 interface LockedItem extends ItemAddress {
   readonly stored: MaybeItem;
   readonly storedBytes: number;
@@ -108,8 +108,8 @@ export async function writeInTransaction(tx: Queryable, writes: readonly Write[]
 }
 
 /**
- * A missing item cannot be locked, so an empty placeholder row is inserted: the primary key then decides who creates it. For an existing row, the
- * no-op update locks it and returns its newest state. No placeholder is ever committed.
+ * Locks the items. A missing item gets an empty placeholder row, which is never committed, so that the primary key decides who creates it. For an
+ * existing row, the no-op update locks it and returns its newest state.
  */
 async function lockItems(tx: Queryable, addresses: readonly ItemAddress[]): Promise<Map<string, LockedItem>> {
   const sorted = [...new Map(addresses.map((address) => [idOf(address), address]))]

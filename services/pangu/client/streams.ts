@@ -31,7 +31,7 @@ export function createReadStream(open: () => Promise<OpenedReader>, range: Strea
           stop = Math.min(end + 1, file.length);
         }
         while (at < stop && at - (ahead[0]?.at ?? at) < window.bytes) {
-          // Align pieces with blocks, whatever the start.
+          // End each read at a multiple of the piece size, so that reads are aligned with blocks wherever the stream starts.
           const next = Math.min(stop, (Math.floor(at / window.pieceBytes) + 1) * window.pieceBytes);
           ahead.push(readAhead(file, at, next - at));
           at = next;

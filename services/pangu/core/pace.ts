@@ -1,6 +1,6 @@
 /**
- * Rate limiter for bytes per second. Each piece starts when the earlier ones would have ended at that rate, so the average is right for any size of
- * pieces. Unused time is not saved, so there is no burst after a pause.
+ * Rate limiter for bytes per second. Each transfer may start when the earlier ones would have ended at that rate, so the average is right for
+ * transfers of any size. Unused time is not saved, so there is no burst after a pause.
  */
 export class RateLimiter {
   #bytesPerSecond: number;

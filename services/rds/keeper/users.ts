@@ -7,7 +7,7 @@ import { passwordOf, verifierOf } from '../passwords.ts';
 import { inEachDatabase, type PostgresSocket, type Sql, withSql } from './connect.ts';
 import { grantToReaders, READERS, readersOf } from './readers.ts';
 
-/** Prefix of the comment on each role that the keeper manages, so that it knows which roles to change and to remove. */
+/** Prefix of the comment (`mark`) on each role that the keeper manages, so that it knows which roles to change and to remove. */
 const COMMENT_PREFIX = 'feitian rds user: ';
 
 export async function applyUsers(socket: PostgresSocket, database: Database, key: string): Promise<void> {
@@ -46,7 +46,7 @@ export async function applyUsers(socket: PostgresSocket, database: Database, key
   await withSql(socket, (sql) => convertReaders(sql, readers, owner));
 }
 
-/** Earlier versions made readers members of `pg_read_all_data`. */
+/** Moves read-only users from `pg_read_all_data`, which earlier versions of Feitian gave them, to the role READERS. */
 async function convertReaders(sql: Sql, readers: readonly string[], owner: string): Promise<void> {
   const members = await sql`select pg_get_userbyid(member) as name from pg_auth_members where roleid = 'pg_read_all_data'::regrole`;
   for (const name of readers.filter((reader) => members.some((member) => member.name === reader))) {

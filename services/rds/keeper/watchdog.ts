@@ -1,8 +1,9 @@
 /**
- * Decides when an instance is killed and restarted. Postgres is healthy only while a new connection answers a query.
+ * Decides when a database instance is killed and restarted. Postgres is healthy only while a new connection answers a query.
  *
- * A silent instance is killed at once if there are others, so that one of them can take over. A single instance gains nothing from a restart while it
- * is overloaded or waits for its disk: it would lose its connections and caches, and then face the same load during crash recovery.
+ * A component is *silent* after SILENT_MS_MAX without a sign of life. The instance is then killed at once if there are others, so that one of them
+ * can take over. A single instance must also be *stalled*: silent and not busy, for STALLED_MS_MAX. Restarting it while it is overloaded or waits for
+ * its disk would lose its connections and caches, and it would face the same load during crash recovery.
  *
  * The watchdog counts ticks instead of clock time, so a pause of the whole host is not taken for a hang.
  */
@@ -37,7 +38,7 @@ export class Watchdog {
   readonly #silentMs = new Map<Component, number>();
   /** How long a component has been silent while Postgres was not busy. */
   #stalledMs = 0;
-  /** The error with which the health query keeps failing. */
+  /** The error with which the health query keeps failing, whether a restart could cure it, and how long it has lasted. */
   #refusal: { message: string; isCurable: boolean; ms: number } | undefined;
   #hasAnswered = false;
 
@@ -52,7 +53,7 @@ export class Watchdog {
     return refusal && refusal.ms >= REPORT_AFTER_MS ? `Postgres refuses connections: ${refusal.message}` : undefined;
   }
 
-  /** Records a sign of life. A component is watched from its first one on. */
+  /** Records a sign of life. A component is only watched after its first sign of life. */
   heartbeat(component: Component): void {
     this.#silentMs.set(component, 0);
   }

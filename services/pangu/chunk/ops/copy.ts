@@ -16,8 +16,8 @@ const READ_TIMEOUT_MS = 10_000;
 const running = new WeakMap<ChunkServerContext, Map<string, Promise<{ copiedBytes: number }>>>();
 
 /**
- * Copies a sealed chunk from another chunk server to this one, at a master's request. All replicas start with the same bytes, because one writer
- * creates them. So the copy can continue after the bytes that an interrupted copy or an append left here.
+ * Copies a sealed chunk from another chunk server to this one, at a master's request. All replicas of a chunk start with the same bytes, because they
+ * have one writer. So the copy can continue after the bytes that an interrupted copy or an append left here.
  */
 export function copy(context: ChunkServerContext, request: Request<'copy'>, call: CallContext): Promise<{ copiedBytes: number }> {
   const serverCopies = running.get(context) ?? new Map<string, Promise<{ copiedBytes: number }>>();
@@ -53,7 +53,7 @@ async function pull(context: ChunkServerContext, request: Request<'copy'>, call:
   });
 }
 
-/** Fetches each piece while the previous one is being written. */
+/** Appends the missing bytes from the source server, fetching each piece while the previous one is being written. */
 async function append(context: ChunkServerContext, file: ChunkFile, request: Request<'copy'>, call: CallContext): Promise<void> {
   const { length, bytesPerSecond } = request;
   const pace = bytesPerSecond === undefined ? undefined : new RateLimiter(bytesPerSecond);

@@ -39,7 +39,7 @@ export async function raiseGeneration(db: Queryable): Promise<StorageMark> {
 
 export interface ConfirmedPart {
   name: string;
-  /** The node of a disk. Other parts of the storage have none. */
+  /** The node, if the part is a disk. `claimed`: an operator has declared that the part belongs to this cluster, whatever its mark. */
   node: string | null;
   generation: number;
   claimed: boolean;

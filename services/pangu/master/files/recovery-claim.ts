@@ -8,8 +8,8 @@ import { NO_WRITER } from './lease.ts';
 
 /**
  * Coordinates masters that recover a file after its writer has failed. One master claims the file by raising its epoch (the lease's fencing number),
- * does the work, and records the result if the epoch is unchanged. Outcomes: `moved`: the file has changed meanwhile; `underway`: another master has
- * the claim; `missing`: too few chunk servers answered.
+ * does the work, and records the result if the epoch is unchanged. Outcomes without a recovery: `moved`: the file's lease or state has changed
+ * meanwhile; `underway`: another master has the claim; `missing`: too few chunk servers answered.
  */
 export type RecoveryOutcome = 'closed' | 'removed' | 'moved' | 'underway' | 'missing';
 
@@ -32,7 +32,7 @@ export interface ClaimedFile {
   minReplicas: number;
 }
 
-/** Claims the file. The new epoch shuts out the old writer and earlier recoveries. A file not yet at its path is removed: only its writer knew it. */
+/** Claims the file; the new epoch fences the old writer and earlier recoveries. A file that only appears at close (`target`) is removed. */
 export function claimFile(
   { db }: MasterContext,
   { file, kind, was, force, claimMs }: { file: string; kind: FileKind; was: ExpectedLease; force: boolean; claimMs: number },

@@ -15,7 +15,7 @@ import { hasByteQuotas } from '../tree/quotas.ts';
 import { reserveQuotaBytes } from '../tree/reserve.ts';
 
 const MAKE_TIMEOUT_MS = 10_000;
-/** Number of attempts with other servers if some of the chosen ones fail. */
+/** Maximum number of attempts to create a chunk. Each further attempt avoids the servers that have failed. */
 const TRIES = 3;
 
 /**

@@ -5,10 +5,11 @@
  *    is not yet at its path is removed at once. If a chunk has fewer than `minReplicas` on registered servers, nothing more is done.
  * 2. Fence: each chunk gets the next version on the servers that answer, which then refuse late writes of the old writer.
  * 3. Equalise: the replica with the highest stamp (write sequence number) is kept, and the others fetch the differences. A replica whose server is
- *    down (`silent`) stays in the rows with the old version, and is made equal when it is back.
+ *    down (`silent`) stays in the database with the old version, and is made equal when the server is back.
  * 4. Record, in one transaction and if the epoch is unchanged: size, stamps and state `closed`. Chunks that were never created are deleted.
- * Every step can be repeated. A pending truncation (the chunk's row is shorter than a normal chunk) is completed. The file ends at the last written
- * byte, so acknowledged writes after the size that a master knew are kept.
+ *
+ * Every step can be repeated. A pending truncation (a chunk's recorded length is below the chunk size) is completed. The file ends at the last
+ * written byte, so acknowledged writes beyond the size that the masters knew are kept.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { sql } from 'drizzle-orm';
@@ -101,7 +102,7 @@ function isEnough({ minReplicas }: RandomChunkRow, count: number, silent: readon
   return count > 0 && !mustAwaitServers({ count, minReplicas, silent, dead });
 }
 
-/** After an outage, waits briefly for all servers. Otherwise the next writer would start with the first one back, and drop the other replicas. */
+/** After an outage, waits briefly for all servers. Otherwise the next writer would use only the first server back, and drop the others. */
 async function awaitReturningServers(context: MasterContext, file: string): Promise<void> {
   const giveUpAtMs = performance.now() + 2 * RANDOM_RETURN_MS;
   for (;;) {
@@ -141,10 +142,7 @@ async function recoverChunk(context: MasterContext, found: RandomChunkRow, dead:
   }
 }
 
-/**
- * Drops replicas that answer and cannot be made equal. Errors: those of `keepOnlyReplicas`, and any if a server has failed meanwhile; the next
- * recovery then starts without it.
- */
+/** Makes the replicas equal to the latest one, and drops those that can't be. Throws if a server fails meanwhile, or `keepOnlyReplicas` does. */
 async function makeAllEqual(context: MasterContext, fenced: AlignedReplicas, epoch: number): Promise<AlignedReplicas> {
   const { row, current } = fenced;
   const kept = latestReplica(current);
@@ -163,8 +161,8 @@ async function makeAllEqual(context: MasterContext, fenced: AlignedReplicas, epo
 const isSame = (a: ReplicaState, b: ReplicaState): boolean => a.digest === b.digest && (a.stamp ?? b.stamp) === (b.stamp ?? a.stamp);
 
 /**
- * Completes a pending truncation. Throws if a replica cannot be cut; the next recovery continues.
- * @returns the stamp of the cut. A replica that did not answer lacks it, so the bytes after the end never come back
+ * Completes a pending truncation; if a replica cannot be cut, throws, and the next recovery continues. @returns a new stamp, which exposes the
+ * replicas that missed the truncation as stale, so that their bytes beyond the end never come back
  */
 async function completeTruncation(
   { chunkServers, chunkServerAt }: MasterContext,
