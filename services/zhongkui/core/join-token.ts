@@ -24,10 +24,7 @@ const BYTES_32 = /^[A-Za-z0-9_-]{42}[AEIMQUYcgkosw048]$/;
 export const JOIN_TOKEN_LENGTH_MAX = 256;
 
 export const JOIN_TTL_MS_DEFAULT = 3_600_000;
-/**
- * Join tokens may live as long as a certificate. A root that is created after the token starts to sign only after that time, so the token needn't
- * list it.
- */
+/** A root that is announced after a token was made starts to sign only a certificate's lifetime later. Until then the token's roots suffice. */
 export const JOIN_TTL_MS_MAX = CERTIFICATE_LIFE_MS;
 
 export function formatJoinToken({ cluster, id, secret, roots }: JoinToken): string {

@@ -29,7 +29,7 @@ type Change = Expected & { stamp?: number | undefined; durable: boolean };
  * A chunk server's chunks of random-access files, `<directory>/chunks/<chunk>`, and a journal to which all changes are written first. A write is
  * acknowledged when its journal record is on disk: one sequential write and one sync, shared with all writes that arrive meanwhile. The blocks stay
  * in memory and are checkpointed (copied to the chunk's file) when the journal's segment is full. So a block that is written a hundred times is
- * copied once. After a crash the journal is replayed before any request is answered. After a crash, each block of 4 KiB has its content from before
+ * copied once. After a crash the journal is replayed before any request is answered. Each block of 4 KiB then has its content from before
  * or after a write. An acknowledged write is complete; of any other, either the whole record (up to 1 MiB) or nothing is there. With `durable` false,
  * a write is acknowledged when it is in the kernel's memory: it survives the end of this process, but not a power failure.
  */
@@ -69,6 +69,7 @@ export class RandomStore {
     return store;
   }
 
+  /** Errors: DiskFailed. */
   freeBytes = (): Promise<number> => this.#space.freeBytes();
 
   /** Whether there is such a chunk. This is also true for chunks whose state is unknown because the journal cannot be read. */
