@@ -6,8 +6,7 @@ import type { BackupServices } from './services.ts';
 
 /**
  * Opens the store at `to` for the unfinished backup with the id `set`. Errors: PlaceFailed (store unavailable), NotStored (backup deleted), RESTORED.
- * A backup saves Temporal's database while its own workflow is running, so that workflow also resumes in a cluster restored from the backup; RESTORED
- * tells it to stop.
+ * A backup's copy of Temporal contains the backup's own running workflow, which resumes in a restored cluster; RESTORED stops it.
  */
 export async function openSet({ backupSources }: Pick<BackupServices, 'backupSources'>, to: string, set: string): Promise<BackupStore> {
   const store = openStore(to);

@@ -30,7 +30,7 @@ export async function runAgentRequest<T>(work: (control: DayuControl) => Promise
   }
 }
 
-/** Temporal accepts a cancellation failure only if it requested the cancellation. When a node stops, the activity must fail with another error. */
+/** Whether the worker's shutdown cancelled the activity. Temporal accepts a cancellation failure only if it asked for one, so another is needed. */
 function isShutdown({ aborted, reason }: AbortSignal): boolean {
   return aborted && reason instanceof CancelledFailure && reason.message === 'WORKER_SHUTDOWN';
 }

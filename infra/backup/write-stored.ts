@@ -5,7 +5,7 @@ import type { StoredFile } from '../../services/backup/core/manifest.ts';
 
 type Content = AsyncIterable<Uint8Array>;
 
-/** Copies a file from a backup store to `path`, readable only by its owner, and syncs it. Errors: Damaged; the copy is then useless. */
+/** Copies a file from a backup store to `path`, readable only by its owner, and syncs it. Errors: Damaged (don't use the copy then). */
 export async function copyFromStore(
   store: BackupStore,
   file: StoredFile,

@@ -62,10 +62,9 @@ export async function compiledTestProgram(source) {
   return join(await compiled([...SOURCES, 'test'], { [name]: relative(ROOT, fileURLToPath(source)) }), `${name}.js`);
 }
 
-/** Build directories, by set of programs. A process checks the sources only once, so later changes apply to the next process. */
+/** Cache of build directories, by set of programs. A process checks the sources only once, so later changes apply to the next process. */
 const known = new Map();
 
-/** @returns the directory of the programs */
 function compiled(sources, programs) {
   const key = JSON.stringify(programs);
   if (!known.has(key)) known.set(key, findOrBuild(sources, programs));
@@ -156,7 +155,7 @@ async function build(directory, programs) {
       target: 'node20',
       supported: { 'dynamic-import': false }, // packages that are not bundled are loaded with `require`
       keepNames: true,
-      // start.cjs calls this function. Adding it there would copy the whole program at each start.
+      // Wrap the program in a function, which start.cjs calls. Wrapping it in start.cjs would copy the whole program at each start.
       banner: { js: '(function (exports, require, module, __filename, __dirname) {' },
       footer: { js: '})' },
       sourcemap: 'external',
@@ -173,7 +172,7 @@ async function build(directory, programs) {
     renameSync(temporary, directory);
   } catch (error) {
     rmSync(temporary, { recursive: true, force: true });
-    // Another process has finished the same build first.
+    // These codes mean that another process has finished the same build first.
     if (!['EEXIST', 'ENOTEMPTY'].includes(error.code)) throw error;
   }
 }
@@ -235,8 +234,8 @@ const packages = {
 };
 
 /**
- * Reading the source map of a program takes a second, during which a server that logs its first error would be blocked. So it is converted to a
- * table with two numbers per line of the program: the index of the source file, or -1, and the line in it.
+ * Reading the source map of a program takes a second, during which a server that logs its first error would be blocked. So the map is converted to a
+ * table with two numbers per line of the program: the index of the source file, or -1, and the line in that file.
  */
 function writeLineTable(file) {
   const map = JSON.parse(readFileSync(`${file}.map`, 'utf8'));

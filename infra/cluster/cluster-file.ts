@@ -32,9 +32,9 @@ const knownSchema = z.object({
     .default([]),
   /** `http`: the router's `host:port`, which selects a service by the request's host name. Absent in a cluster that runs no services. */
   router: z.object({ http: z.string() }).optional(),
-  /** Endpoint for S3 clients. Absent in a cluster without object storage. */
+  /** Endpoint for S3 clients. Absent in a cluster without OSS. */
   oss: z.object({ endpoint: z.string(), region: z.string() }).optional(),
-  /** Endpoint for DynamoDB clients. Absent in a cluster without tables. */
+  /** Endpoint for DynamoDB clients. Absent in a cluster without OTS. */
   ots: z.object({ endpoint: z.string(), region: z.string() }).optional(),
   /** Endpoint for Postgres clients, which may use any database name. `user` is the administrator's. */
   sql: z.object({ address: z.string(), user: z.string().optional(), passwordFile: z.string().optional() }).optional(),

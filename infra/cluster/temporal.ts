@@ -19,9 +19,9 @@ export interface TemporalPorts {
 }
 
 /**
- * By default the server reads each of its queues 20 times a second, so each step that waits for the previous one takes 51 ms. With these settings
- * and SQLite's write-ahead log, a step takes 12 ms, and the server runs 309 activities a second instead of 145, and 48 workflows a second instead
- * of 23. With one partition, a queue keeps its order.
+ * By default the server reads each of its queues 20 times a second, so each sequential step of a workflow takes 51 ms. With these settings and
+ * SQLite's write-ahead log, a step takes 12 ms, and the server runs 309 activities a second instead of 145, and 48 workflows instead of 23. A task
+ * queue keeps its order only with one partition.
  */
 export const DYNAMIC_CONFIG: Record<string, number> = {
   'matching.numTaskqueueReadPartitions': 1,
@@ -65,7 +65,7 @@ export async function temporalCommand(
 
 const CLI_TYPE = { KEYWORD: 'Keyword', INT: 'Int' } as const;
 
-/** Stores the first namespace in `file` and returns it ever after. It has the jobs; a later TEMPORAL_NAMESPACE can be meant for another server. */
+/** Returns the namespace of the first start, kept in `file`. That one has the jobs; a later TEMPORAL_NAMESPACE may be meant for another server. */
 export function pinNamespace(file: string, wanted: string | undefined): string {
   if (existsSync(file)) return readFileSync(file, 'utf8').trim();
   const namespace = wanted || 'default';
@@ -125,7 +125,7 @@ export async function registerSearchAttributes(config: TemporalConfig): Promise<
   const client = await connectClient(config);
   const { namespace } = config;
   try {
-    // Temporal Cloud, for example, does not allow listing or adding them over this connection, but they may already be registered.
+    // Check with a query first: Temporal Cloud, for example, doesn't allow listing or adding attributes here, but they may already be registered.
     if (await hasSearchAttributes(client)) return;
     const { operatorService } = client.connection;
     const { customAttributes } = await operatorService.listSearchAttributes({ namespace });
@@ -160,5 +160,5 @@ async function hasSearchAttributes(client: Client): Promise<boolean> {
 
 /** temporal.api.enums.v1.IndexedValueType */
 const INDEXED_VALUE_TYPE = { KEYWORD: 2, INT: 3 } as const;
-/** gRPC status code: another process has added them first. */
+/** gRPC status code if another process has added the search attributes first. */
 const ALREADY_EXISTS = 6;

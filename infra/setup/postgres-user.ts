@@ -6,7 +6,7 @@ export type { UserIds };
 const USER = 'postgres';
 
 /**
- * The user for Postgres. Usually ours (undefined). Postgres refuses to run as root, so root uses the user `postgres`, which is created if
+ * The user to run Postgres as; undefined for the current user. Postgres refuses to run as root, so root uses the user `postgres`, which is created if
  * missing. Errors: NoPostgres.
  */
 export async function postgresUser(): Promise<UserIds | undefined> {

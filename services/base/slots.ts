@@ -18,7 +18,7 @@ export class Slots {
       const leave = (): void => {
         this.#line = this.#line.filter((other) => other !== waiting);
         reject(signal!.reason);
-        // Waiters further back in the queue may need fewer slots.
+        // Admit the waiters further back in the queue, which may need fewer slots.
         this.release(0);
       };
       const waiting = {

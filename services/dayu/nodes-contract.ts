@@ -12,7 +12,7 @@ const userName = z.string().min(1).max(100).default('default');
 
 export const NODES_MAX = 64;
 
-/** The input of `dayuExpand`. */
+/** The only argument of `dayuExpand`. */
 export const expandSchema = z.strictObject({
   nodes: z
     .array(z.strictObject({ id: nodeName, rack: nodeName }))
@@ -104,8 +104,6 @@ export interface NodesResult {
   reason?: string;
 }
 
-// ---- types of their activities ----
-
 /** Who starts and stops the roles of nodes: the cluster's launcher, or an operator. */
 export type NodeManagedBy = 'launcher' | 'manual';
 
@@ -121,7 +119,7 @@ export interface MoveStep {
   replicasLeft: number;
   bytesLeft: number;
   done: boolean;
-  /** What the step is waiting for; empty if nothing. */
+  /** What the step is waiting for; empty if it is not waiting. */
   waiting: string;
 }
 

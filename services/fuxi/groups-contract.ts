@@ -54,17 +54,17 @@ export const explanationSchema = z.object({
   task: z.string().optional(),
   want: z.number().int(),
   held: z.number().int(),
-  /** Why the request waits. This and the fields below are set only if it does. `place` is its position in the queue, from 1. */
+  /** Why the TaskMaster's request waits. This and the fields below are set only if it waits. `place` is its position in the queue, from 1. */
   why: z.string().optional(),
   place: z.number().int().optional(),
   /** The TaskMasters with the most containers on the nodes that are large enough. */
   holders: z.array(z.object({ taskWorkflowId: z.string(), containers: z.number().int() })).optional(),
-  /** The first 20 requests that hold containers on these nodes or are ahead in the queue. Absent if the request can never start. */
+  /** The first 20 of the `beforeCount` requests that hold containers on those nodes or are ahead in the queue. Absent if this one can never start. */
   before: z.array(z.object({ taskWorkflowId: z.string(), task: z.string().optional() })).optional(),
   beforeCount: z.number().int().optional(),
-  /** Replaces `before` while containers are preempted for the request: their programs are killed within this time. */
+  /** Set instead of `before` while containers are being preempted for this request: their programs are killed within this time. */
   takenBackMs: z.number().optional(),
-  /** Number of containers currently on these nodes. */
+  /** Number of containers that are currently on the nodes that are large enough. */
   containers: z.number().int().optional(),
 });
 export type Explanation = z.infer<typeof explanationSchema>;

@@ -34,7 +34,7 @@ export const bucketSchema = z.object({
   owner: z.string(),
   createdAtMs: z.number(),
   versioning: z.enum(['off', 'enabled', 'suspended']),
-  /** `objects` and `bytes` include all versions. */
+  /** `objects` and `bytes` count all versions of the objects. */
   objects: z.number(),
   bytes: z.number(),
   objectsMax: limit,
@@ -71,7 +71,7 @@ export const ossService = defineService(OSS_SERVICE, {
     narrowKey: idempotentMethod({ request: z.object({ accessKeyId: z.string(), capabilities: rightsSchema }), access: 'identified' }),
     /** Errors: UnknownAccessKey. */
     revokeKey: idempotentMethod({ request: z.object({ accessKeyId: z.string() }), access: 'identified' }),
-    /** Whether S3 accepts this pair. */
+    /** Whether the S3 endpoint accepts this access key id and secret. */
     checkKey: idempotentMethod({ request: keyPairSchema, response: z.object({ works: z.boolean() }), access: 'identified' }),
   },
 });

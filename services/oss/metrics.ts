@@ -13,5 +13,5 @@ export const OSS = {
   almostFullAlert: 'BucketAlmostFull',
 } as const satisfies ServiceWithQuotas;
 
-/** The metrics of OSS, named and described from the words above. Parts of an upload have the action `PutObject` too. */
+/** The metrics of OSS, whose names and help texts are built from the words in `OSS`. Parts of an upload count under the action `PutObject`. */
 export const OSS_METRICS = { ...clientServiceMetrics(OSS), quotaShare: quotaShareMetric(OSS) };

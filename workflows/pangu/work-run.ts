@@ -1,6 +1,6 @@
 /**
  * Shared by Pangu's repair, balance and drain workflows: makes the plan, runs steps (activities that copy replicas for some seconds), and continues
- * as new. `long` provides pausing, the rate limit and progress reports.
+ * as new. The field `long`, a `LongWork`, provides pausing, the rate limit and progress reports.
  */
 import {
   ActivityCancellationType,
@@ -22,7 +22,7 @@ import { LongWork } from '../long-work.ts';
 const RETRY = { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' } as const;
 
 export const shortActivities = proxyActivities<Activities>({ startToCloseTimeout: '60 seconds', retry: RETRY });
-/** A cancelled step returns what it has copied before it ends, so wait for it. */
+/** For the activities that run steps. A cancelled step still returns what it has copied, so the workflow waits for it to end. */
 export const stepActivities = proxyActivities<Activities>({
   startToCloseTimeout: '1 day',
   heartbeatTimeout: '15 seconds',

@@ -69,7 +69,7 @@ function parametersOf(changes: readonly string[]): Record<string, string | null>
 
 const summaryOf = ({ summary }: DatabaseResult): string => withNpxPrefix(summary);
 
-/** Runs a workflow that creates a database, and returns its address. Fails first if the cluster has no router. */
+/** Runs a workflow that creates a database, and returns the database's connection URL. If the cluster has no router, fails before the workflow. */
 async function runCreation(options: VerbOptions, work: () => Promise<DatabaseResult | undefined>): Promise<Address | undefined> {
   const { dir } = options;
   routerHost(await readClusterFile(dir));

@@ -10,7 +10,6 @@ export class KeyGroups {
   key: Uint8Array = NO_BYTES;
   keyStart = 0;
   keyEnd = 0;
-  /** Records read so far, in all groups. */
   records = 0;
   /** Bytes of the keys and values read so far. */
   bytes = 0;
@@ -25,7 +24,7 @@ export class KeyGroups {
     this.#cursor = cursor;
   }
 
-  /** Moves to the next key. */
+  /** Moves to the next key, and returns false if there is none. */
   next(): boolean {
     while (this.nextValue());
     if (this.#state === 'start') this.#state = this.#cursor.next() ? 'ahead' : 'end';

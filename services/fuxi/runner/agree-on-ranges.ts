@@ -1,6 +1,6 @@
 /**
- * In a range shuffle, each reading instance gets one range of keys. All readers must use the same bounds, or records would be lost or read twice,
- * even if some of their input was lost and rerun with different records. So the bounds are chosen once per job: each reader that finds none in
+ * In a range shuffle, each reading instance gets one range of keys. All readers must use the same bounds, or records would be lost or read twice.
+ * That holds even if a rerun of lost input yields different records. So the bounds are chosen once per job: each reader that finds none in
  * `directory` proposes some, and the first proposal is published.
  */
 import { hasCode } from '../../base/errors.ts';

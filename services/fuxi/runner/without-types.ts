@@ -39,7 +39,7 @@ export const toJavaScript = (source: string, file: string, loader: 'ts' | 'tsx')
 /** The esbuild that the TypeScript loader (tsx) uses. */
 export function compiler(): Compiler {
   const loaderRequire = createRequire(createRequire(import.meta.url).resolve('tsx/package.json'));
-  // Otherwise esbuild keeps a thread and a process, which cost more than a few calls do.
+  // With worker threads, esbuild keeps a thread and a process running, which costs more than our few calls do.
   process.env.ESBUILD_WORKER_THREADS = '0';
   try {
     return loaderRequire('esbuild') as Compiler;

@@ -38,7 +38,7 @@ export async function correctAddress(options: {
           log.debug({ problem: messageOf(error) }, 'nuwa.address.move-failed');
         }
       }
-      await pause(EVERY_MS, signal, { clock }); // an abort is handled by the loop's condition
+      await pause(EVERY_MS, signal, { clock });
     }
   } finally {
     await kuafu.close();

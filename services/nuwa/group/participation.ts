@@ -16,7 +16,7 @@ export function participationOf(down: DownReason | undefined, voting: VoteGate):
   return voting.problem === undefined ? undefined : 'voteless';
 }
 
-/** Resolves with the reason when the group refuses this server. `leaving` aborts when the server leaves its group for any reason. */
+/** Resolves with the reason when the group refuses this server. `leaveSignal` aborts when the server leaves its group for any reason. */
 export function untilRefused(leaving: AbortSignal): Promise<string> {
   return new Promise((resolve) => {
     const check = (): void => {

@@ -27,7 +27,7 @@ export class FrameFileReader {
   #offset = FILE_HEADER_BYTES;
   readonly #zerosEnd: boolean;
 
-  /** `zerosEnd`: accept zeros between the last frame and the end of the file. Throws LogDamage if the file has another type. */
+  /** Opens a file of the type `kind`, or throws LogDamage. `zerosEnd`: accept zeros between the last frame and the end of the file. */
   static async open(files: FileSystem, path: string, kind: string, { zerosEnd = false } = {}): Promise<FrameFileReader> {
     const file = await files.open(path, 'r');
     try {
@@ -84,7 +84,6 @@ export class FrameFileReader {
     await this.#file.close();
   }
 
-  /** Reads the zeros up to the end of the file. */
   async #skipZeros(): Promise<undefined> {
     const from = this.#offset;
     while (this.#offset < this.fileBytes) {
@@ -146,7 +145,7 @@ export class FrameFileWriter {
 
 const NOTHING = Buffer.alloc(0);
 
-/** @returns the number of bytes read */
+/** Fills the buffer, or reads up to the end of the file. @returns the number of bytes read */
 async function readAll(file: OpenFile, into: Buffer, position: number): Promise<number> {
   let done = 0;
   while (done < into.length) {

@@ -59,7 +59,7 @@ function checked(given: ReadonlyMap<string, string>): CopyOptions {
     throw new PostgresError('featureNotSupported', 'force_quote is only supported for all columns: *');
   const isCsv = format === 'csv';
   const delimiter = singleCharacter(given, 'delimiter', isCsv ? ',' : '\t');
-  // These characters form escape sequences after a backslash.
+  // In the text format, these characters can't be delimiters, because they form escape sequences after a backslash.
   if (!isCsv && /[a-z0-9.\\]/.test(delimiter)) throw new PostgresError('featureNotSupported', `COPY delimiter cannot be "${delimiter}"`);
   const quote = singleCharacter(given, 'quote', '"');
   return {

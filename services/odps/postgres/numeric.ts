@@ -9,7 +9,7 @@ import { PostgresError } from './postgres-error.ts';
 const NEGATIVE = 0x4000;
 const SPECIAL: Readonly<Record<string, number>> = { NaN: 0xc000, Infinity: 0xd000, '-Infinity': 0xf000 };
 const DIGITS = 4;
-/** Exceeds any number of the engine. Without a limit, a ten-byte message could expand to 130,000 characters. */
+/** Limit on the weight and the number of digits, above any number of DuckDB. Without it, a ten-byte message could expand to 130,000 characters. */
 const POWER_MAX = 100;
 
 /** `text` is a plain decimal number, NaN, Infinity or -Infinity. */
@@ -32,7 +32,7 @@ export function writeNumeric(to: ByteWriter, text: string): void {
   writeFields(to, digits, power, isNegative && digits.length > 0 ? NEGATIVE : 0, decimals);
 }
 
-/** Characters past the end count as zeros. */
+/** Parses one base-10,000 digit. Characters past the end of the text count as zeros. */
 function digitOf(text: string, from: number, to: number): number {
   let digit = 0;
   for (let at = from; at < to; at++) digit = digit * 10 + (at < text.length ? text.charCodeAt(at) - 48 : 0);

@@ -33,7 +33,7 @@ import { putPart } from '../ops/put-part.ts';
 import { startUpload } from '../ops/start-upload.ts';
 import type { Incoming } from './request.ts';
 
-/** An S3 operation, with the policy action that its caller needs. Without an action, the operation checks each object itself. */
+/** An S3 operation, with its kind of target (`of`) and the policy action that its caller needs. Without an action, it checks each object itself. */
 export type Call =
   | { readonly of: 'service'; readonly action: string; readonly run: Operation<ServiceCall> }
   | { readonly of: 'bucket'; readonly action: string | undefined; readonly run: Operation<BucketCall> }
@@ -155,7 +155,6 @@ const OBJECT_CALLS = callsOf({
 const COPY_OBJECT = object('PutObject', copyObject);
 const COPY_PART = object('PutObject', copyPart);
 
-/** Selects the S3 operation for a request. */
 export function findCall(incoming: Incoming): Call {
   const { method, query, key } = incoming;
   const table = key !== undefined ? OBJECT_CALLS : incoming.bucket !== undefined ? BUCKET_CALLS : SERVICE_CALLS;

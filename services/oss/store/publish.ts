@@ -31,7 +31,7 @@ export interface ObjectPublication {
   readonly files: readonly { readonly from: string; readonly name: string }[];
 }
 
-/** A publication atomically moves Pangu files (a job's output) into objects; idempotent by `id`. Errors: BucketNotEmpty, on a conflict. */
+/** Atomically turns Pangu files (a job's output) into objects, by moving them. Idempotent by the publication's `id`. Errors: BucketNotEmpty. */
 export async function publishFiles(context: PublishContext, publication: ObjectPublication): Promise<void> {
   const { db, shard } = context;
   const { id, bucket, prefix, overwrite, keepsOthers = false, files } = publication;
@@ -70,7 +70,7 @@ function refuseExisting(current: ObjectVersion | undefined, bucket: string): voi
   if (current && !current.isDeleteMarker) throw new S3Error('BucketNotEmpty', `${bucket}/${current.key} exists.`);
 }
 
-/** An unfinished publication holds a reference to each of its files, so that they are not garbage-collected. */
+/** Adds (`sign` 1) or removes (-1) a reference to each file. An unfinished publication holds these, so that its files are not garbage-collected. */
 function hold(references: FileReferences, files: readonly number[], sign: 1 | -1): void {
   for (const id of files) references.add({ extents: [[id, 0, 0]] }, sign);
 }

@@ -91,7 +91,7 @@ export function expiryIndexOn(name: string, id: number): Index {
 export const keyBytes = (item: Item, attributes: readonly KeyAttribute[]): number =>
   attributes.reduce((bytes, { name }) => bytes + valueBytes(item[name]!), 0);
 
-/** An index's projection of an item. Undefined if a key attribute is missing, or predates the index and is invalid as a key. */
+/** The attributes of an item that an index stores. Undefined if the item lacks a key attribute, or has an invalid one from before the index. */
 export function projectToIndex(index: Index, table: KeySchema, item: Item | undefined): Item | undefined {
   const isKey = ({ name, type }: KeyAttribute): boolean => {
     const value = attribute(item, name);

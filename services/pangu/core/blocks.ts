@@ -1,7 +1,7 @@
-/** Checksums of chunk data. Each block of 64 KiB has one CRC32C; a transferred range is cut into pieces at block boundaries, with one each. */
+/** Checksums of chunk data. Each block of 64 KiB has one CRC32C. A transferred range is cut into pieces at block boundaries, each with its CRC. */
 import { BLOCK_BYTES } from '../contract.ts';
 
-/** The part of a byte range that is in one block (the 64 KiB that one checksum covers) of a chunk. */
+/** The part of a byte range that is in one block of a chunk. `block` is the block's index, and `blockOffset` the piece's offset in the block. */
 export interface BlockPiece {
   block: number;
   /** Offset in the range. */
@@ -29,7 +29,7 @@ export function crcsOf(bytes: Uint8Array, offset: number, crc: Crc): number[] {
   return cutAtBlocks(offset, bytes.length).map((piece) => crc(bytes.subarray(piece.start, piece.start + piece.length)));
 }
 
-/** Returns the index in `crcs` of the first piece that does not match, or -1 if all match; 0 if their number is wrong. */
+/** Returns the index of the first piece that does not match its checksum in `crcs`; -1 if all match; 0 if `crcs` has the wrong length. */
 export function findMismatch(bytes: Uint8Array, offset: number, crcs: readonly number[], crc: Crc): number {
   const pieces = cutAtBlocks(offset, bytes.length);
   if (pieces.length !== crcs.length) return 0;
@@ -56,8 +56,8 @@ export function findBadBlock(
 }
 
 /**
- * Stores the CRC32C of each block that these bytes complete in `table`, and returns that of the last, partial block. The bytes are appended at
- * `offset`, after a partial block with the checksum `before`. `crcs`: checksums of the pieces, if known.
+ * For `bytes` appended at `offset`: stores in `table` the CRC32C of each block that they complete, and returns that of the last, partial block.
+ * `oldTailCrc`: the checksum of the partial block before the append. `crcs`: checksums of the pieces, if known.
  */
 export function updateBlockCrcs(
   table: Uint32Array,

@@ -1,10 +1,10 @@
 /**
- * Frames describe the records in a log's chunk, so that a chunk server knows them after a crash.
+ * Frames describe the records in a chunk of a `log` file, so that a chunk server knows them after a crash.
  *
- * Records arrive in calls: one writer, one sequence number, some bytes. The primary combines calls into a batch. Each replica writes the batch's
- * bytes to the data area, and a frame that describes them after it, at the chunk's capacity. Both are in one file, so one sync covers them. After
- * a crash, the chunk ends with the last frame that is valid, follows the previous one, and matches its data. So it never ends within a call, and
- * never has a call whose number is unknown.
+ * Records arrive in calls: one writer, one sequence number, some bytes. The primary replica combines calls into a batch. Each replica writes the
+ * batch's bytes to the chunk file's data area, and a frame that describes them behind that area. Both are in one file, so one sync covers them. After
+ * a crash, the chunk ends with the last frame that is valid, follows the previous one, and matches its data. So the chunk never ends within a call,
+ * and never has a call whose number is unknown.
  */
 import type { Crc } from './blocks.ts';
 
@@ -19,7 +19,7 @@ export interface LogFrame {
   /** Offset of the batch in the chunk. */
   readonly offset: number;
   readonly length: number;
-  /** CRC32C of all its bytes. */
+  /** CRC32C of the batch's bytes. */
   readonly dataCrc: number;
   readonly calls: readonly LogCall[];
 }

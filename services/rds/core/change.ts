@@ -25,7 +25,7 @@ function usersOf({ name, users: before, revision }: Database, change: Partial<Ch
   const users = new Map(Object.entries(before));
   const unknown = (user: string): RdsError =>
     new RdsError('NotPossible', `${name} has no user ${user}; its users are ${Object.keys(before).join(', ')}`);
-  // Revisions never repeat, so a user who is added again does not get an old password back.
+  // A user's `password` is the revision that set it, not the secret. Revisions never repeat, so a re-added user doesn't get an old password back.
   const password = revision + 1;
   for (const [user, access] of Object.entries(change.users ?? {})) {
     if (user === name) throw new RdsError('NotPossible', `${user} owns the database, and can only get a new password`);
@@ -45,11 +45,11 @@ export function changedParameterNames(before: ChangeableSettings, after: Changea
   return Object.keys({ ...old, ...now }).filter((name) => old[name] !== now[name]);
 }
 
-/** A keeper reads these settings only at startup. */
+/** Whether a change needs a restart of the keepers, which read these settings only at startup. */
 export const needsNewKeepers = (before: ChangeableSettings, after: ChangeableSettings): boolean =>
   before.cpu !== after.cpu || before.memoryMiB !== after.memoryMiB || before.pool !== after.pool;
 
-/** Whether a change starts routing a user's replication connections through PgBouncer. Only then does an old PgBouncer matter. */
+/** Whether a change starts routing a user's replication connections through PgBouncer (`pool`). Only then does PgBouncer's version matter. */
 export function startsPoolingReplication(before: ChangeableSettings, after: ChangeableSettings): boolean {
   const pooled = ({ pool, users }: ChangeableSettings): string[] =>
     Object.keys(users).filter((name) => pool && users[name]!.access === 'replication');

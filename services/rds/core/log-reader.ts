@@ -21,7 +21,7 @@ const NOISE = /\] FATAL: {2}the database system is (starting up|shutting down)$|
 export class LogReader {
   #isHiding = false;
 
-  /** @returns the line to log, if any. A message is cut off at its first password. */
+  /** Filters one line. @returns the `text` to log, if any, which is cut off at a message's first password, and the `event` that the line reports */
   read(line: string): { text: string | undefined; event: LogEvent | undefined } {
     if (this.#isHiding && line.startsWith('\t')) return { text: undefined, event: undefined };
     if (NOISE.test(line)) return { text: undefined, event: undefined };

@@ -1,4 +1,4 @@
-/** The Postgres settings and `pg_hba` rules of an RDS database. Users' `parameters` override the settings above them, not those below. */
+/** The Postgres settings and `pg_hba` rules of an RDS database. In `settingsOf`, users' `parameters` override only the settings listed before them. */
 import { SHARED_MEMORY_SETTINGS } from '../../base/postgres-memory.ts';
 import { ADMIN, type Database } from '../contract.ts';
 import type { DiskLevel } from '../keeper-contract.ts';
@@ -59,7 +59,7 @@ export function settingsText(settings: Settings): string {
     .join('');
 }
 
-/** The `pg_hba` rules. Only Postgres's own user can reach the unix socket; PgBouncer forwards clients through it. */
+/** The `pg_hba` rules; `isClosed` rejects clients. Only Postgres's own user can reach the unix socket; PgBouncer forwards clients through it. */
 export function accessRules(isClosed: boolean): string {
   const clients = isClosed ? 'reject' : 'scram-sha-256';
   return [

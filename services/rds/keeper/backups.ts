@@ -30,7 +30,7 @@ export const ARCHIVE_REQUESTS_DIRECTORY = '../log-requests';
 const CHECK_FILE = 'check.json';
 const buildFile = (version: number): string => `build-${version}.json`;
 const CHECK_EVERY_MS = { passed: 7 * 86_400_000, failed: 3_600_000 };
-/** Less than the time that Postgres's `archive_command` waits for an answer. */
+/** How long a standby waits for the primary to archive a WAL file: less than Postgres's `archive_command` waits for an answer. */
 const STANDBY_WAIT = { ms: 55_000, everyMs: 500 };
 
 export interface BackupsOptions {
@@ -117,7 +117,9 @@ export class InstanceBackups {
     return this.#unlessFailing(this.#ensureArchiver().flush());
   }
 
-  /** `isNew`: make a base backup even if one exists. @returns why its test restore failed. Errors: BackupFailed. */
+  /**
+   * Ensures a test-restored base backup. `isNew`: make one even if one exists. @returns why the test restore failed, if it did. Errors: BackupFailed.
+   */
   async backUp(isNew: boolean): Promise<string | undefined> {
     await this.#unlessFailing(this.#ensureArchiver().backUp(isNew));
     while (this.#checking) await this.#checking;
@@ -232,10 +234,9 @@ export class InstanceBackups {
 /** Writes the archive's marker file. Without it the archiver writes nothing, because the directory may be an unmounted disk. */
 export const writeArchiveMarker = (store: BackupStore, { id }: Database): Promise<void> => writeJson(store, MARKER, { clusterDir: id });
 
-/** Undefined if the backups have no build record. */
 export const storedBuild = (store: BackupStore, version: number): Promise<BuildRecord | undefined> =>
   readJson(store, buildFile(version), buildRecordSchema);
 
-/** Whether a standby can drop a WAL file. The primary archives in order, and each history file repeats the previous one. */
+/** Whether a standby can drop a WAL file. The primary archives segments in order, and each timeline history file repeats the previous one. */
 const isArchivedByPrimary = (file: string, archived: string): boolean =>
   !isSegment(file) || segmentPosition(file) <= segmentPosition(archived);

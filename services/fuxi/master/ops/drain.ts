@@ -2,7 +2,7 @@ import { hasCode } from '../../../base/errors.ts';
 import type { NuwaClient } from '../../../nuwa/contract.ts';
 import { storedDrains } from '../../settings-contract.ts';
 
-/** FuxiMaster's method `drain`: stores in Nuwa that a node gets no new work. A null `reason` undoes that; `changed` is false if not drained. */
+/** FuxiMaster's method `drain`: stores in Nuwa that a node gets no new work. A null `reason` undoes that, with `changed` false if it wasn't drained. */
 export function createDrain(nuwa: NuwaClient) {
   return async ({ node, reason }: { node: string; reason: string | null }): Promise<{ changed: boolean }> => {
     const path = storedDrains.nodeOf(node);

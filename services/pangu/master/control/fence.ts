@@ -8,7 +8,7 @@ import { type Queryable, rows } from '../../../base/database.ts';
 
 const CONTROL = 'control';
 
-/** Another master is in control now. */
+/** Thrown when another master has taken over the control loop. */
 export class ControlLost extends Error {
   override readonly name = 'ControlLost';
 }

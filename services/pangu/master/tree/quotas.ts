@@ -58,8 +58,8 @@ export async function lockTree(tx: Queryable): Promise<void> {
 }
 
 /**
- * Takes the exclusive quota lock if a move changes which quotas apply. Call it with the tree lock, before any row is locked. `to`: null if the
- * directory leaves the tree.
+ * Takes the exclusive quota lock if a move between these parent directories changes which quotas apply. Call it with the tree lock, before any row is
+ * locked. `to` is null if the moved directory leaves the tree.
  */
 export async function lockQuotasForMove(tx: Queryable, from: string | null, to: string | null): Promise<void> {
   await tx.execute(sql`select pangu.lock_move(${from}, ${to})`);
