@@ -5,9 +5,9 @@ import { explainDayu } from './failures.ts';
 import type { DayuServices } from './services.ts';
 
 /**
- * Locks the application for one rollout, and returns the planner's input: nodes, releases, and placements (which version each node should run).
- * Idempotent for the same run. The nodes' agents are queried, because the plan is based on what actually runs. If the release specifies instance
- * counts (`wanted`), Fuxi chooses the nodes. Failures: UnknownApplication, UnknownVersion, UnknownNode, RolloutInProgress.
+ * Locks the application for one rollout, and returns the planner's input (`PlanFacts`): nodes, releases, and placements (which version each node
+ * should run). Agents are asked what actually runs. If the release has instance counts (`wanted`), Fuxi chooses the nodes. Idempotent for the same
+ * run. Failures: UnknownApplication, UnknownVersion, UnknownNode, RolloutInProgress.
  */
 export function createBeginRollout({ dayuMaster, dayuAgent, fuxiMaster }: DayuServices & Pick<FuxiServices, 'fuxiMaster'>) {
   return async function beginRollout(request: { workflowId: string; runId: string; rollout: Rollout }): Promise<PlanFacts> {

@@ -7,8 +7,8 @@ import type { FuxiServices } from './services.ts';
 const REVOKED_MS = 3_600_000;
 
 /**
- * Sends FuxiMaster the full demand and the held containers of one TaskMaster. A grant that is possible immediately is returned; later grants arrive
- * as signals. `never` is set if the current cluster can't meet the request. `givenUp` lists attempts that may still be running on an unresponsive
+ * Sends FuxiMaster the full demand and the held containers of one TaskMaster. Returns a grant if one is possible at once (later ones arrive as
+ * signals), or in `never` why the current cluster can't ever meet the request. `givenUp` lists attempts that may still be running on an unresponsive
  * node. Their tokens are revoked first, so that they can't write any more.
  */
 export function createExchange({ fuxiMaster, nuwa }: Pick<FuxiServices, 'fuxiMaster' | 'nuwa'>) {

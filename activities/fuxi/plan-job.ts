@@ -28,11 +28,11 @@ import type { FuxiServices } from './services.ts';
 import { findTaskInputs, type TaskInputs } from './task-inputs.ts';
 
 /**
- * Plans a job: finds its input files, cuts them into splits, creates its private directories and checks that its destinations do not exist. Idempotent.
- * A retry takes over the finished tasks of the failed run whose input is unchanged; its other tasks are planned anew.
- * If the cluster requires signed jobs, the signature and permissions are checked first, so that nobody learns about files that they may not read.
- * Failures: SubmitterUnknown, PermissionDenied, InputNotFound, InputCorrupt, OutputExists, InvalidJob (a mistake in a query, too many instances, paths of another cluster),
- * StorageFailed.
+ * Plans a job: finds its input files, cuts them into splits, creates its private directories and checks that its destinations do not exist.
+ * Idempotent. A job that retries a failed run takes over that run's finished tasks if their input is unchanged, and plans the others anew. If the
+ * cluster requires signed jobs, the signature and permissions are checked first, so that nobody learns about files that they may not read. Failures:
+ * SubmitterUnknown, PermissionDenied, InputNotFound, InputCorrupt, OutputExists, StorageFailed, InvalidJob (a mistake in a query, too many instances,
+ * paths of another cluster).
  */
 export function createPlanJob(services: FuxiServices) {
   return async function planJob({ runId, job }: { runId: string; job: Job }): Promise<PlannedJob> {
@@ -196,7 +196,7 @@ function sameInstances(task: Task, source: Task, instances: number): number {
   throw refuse('InvalidJob', `task ${task.name} has "instances": ${task.instances}, but ${why}; leave out its "instances"`);
 }
 
-/** Longer lists of splits go into a file, as payloads should stay small. */
+/** Longest JSON text of splits that stays inline, because Temporal's payloads should be small. */
 const SPLITS_TEXT_MAX = 2_000;
 
 /** Returns the splits inline if they are small, and otherwise the path of a file that holds them. Each batch of the task carries the result. */
@@ -205,7 +205,7 @@ async function storeSplitsIfLarge(pangu: PanguClient, directory: string, splits:
   return text.length <= SPLITS_TEXT_MAX ? splits : await writeUniqueFile(pangu, `${directory}/splits`, text);
 }
 
-/** Moves a large task's input sizes and preferred nodes into a file, so that the plan of 100 tasks stays below Temporal's payload limit. */
+/** Moves a large task's "facts" (its instances' input sizes and preferred nodes) to a file, so that a plan of 100 tasks fits a Temporal payload. */
 async function storeFactsIfLarge(
   pangu: PanguClient,
   directory: string,
@@ -252,7 +252,7 @@ async function assertDestinationIsFree({ pangu, ossFiles }: FuxiServices, job: J
   throw refuse('OutputExists', `${directory} already exists; remove it, or set "overwrite": true next to its filePattern`);
 }
 
-/** In a shuffle, each source instance writes a part for each target instance. More targets than this rarely pay off, so they must be requested. */
+/** Most instances that `auto` chooses. In a shuffle, each source instance writes a part for each target instance, so more rarely pay off. */
 const AUTO_INSTANCES_MAX = 500;
 /** Input bytes that one instance can merge within the memory of a default container. */
 const MERGED_BYTES = 64 << 20;

@@ -6,7 +6,7 @@ import type { PanguServices } from './services.ts';
 
 /** Number of under-replicated ("lacking") chunks listed at a time. */
 const LIST_LIMIT = 1_000;
-/** Duration of the repair claim, during which the masters' control loop copies nothing. It is renewed every 20 s. */
+/** Duration of the repair claim, a lease that keeps the masters' own control loop from copying replicas. It is renewed every 20 s. */
 export const CLAIM_MS = 60_000;
 const CLAIM_RENEW_MS = 20_000;
 
@@ -37,7 +37,6 @@ export function createRepairStep({ panguMaster }: PanguServices) {
       clearInterval(renewalTimer);
     }
 
-    /** Re-replicates one page of under-replicated chunks. */
     async function repairPage(step: Parameters<Parameters<typeof runStep>[1]>[0]): Promise<void> {
       const [{ lacking }, { servers }] = await Promise.all([panguMaster.lacking({ limit: LIST_LIMIT }), panguMaster.servers({})]);
       const nodes = servers.filter(({ up }) => up).map(({ node: id, rack, freeBytes, draining }) => ({ id, rack, freeBytes, draining }));

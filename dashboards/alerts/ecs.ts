@@ -9,7 +9,7 @@ export const BOOTS_MAX = 5;
 
 const BOOTS = series(GUEST_METRICS.boots);
 const SEEN_BOOTS = `increase(${BOOTS}[15m])`;
-/** A new keeper (the process that runs a guest) may boot the guest before its first scrape, and `increase` misses that boot. */
+/** A new keeper (the process that runs a guest) may boot the guest before Prometheus first scrapes it. `increase` misses that boot, so add it. */
 const FIRST_BOOT = `(clamp_max(min_over_time(${BOOTS}[15m]), 1) unless ${BOOTS} offset 15m)`;
 /** Boots of each guest in the last 15 minutes, summed over its keepers. Rounded, because `increase` extrapolates. */
 export const RECENT_BOOTS = `round(${sum(`(${SEEN_BOOTS} + ${FIRST_BOOT}) or ${SEEN_BOOTS} or ${FIRST_BOOT}`, 'machine')})`;

@@ -1,4 +1,4 @@
-/** Restores one Pangu file from a backup. Needs no cluster: the dumped tables list the file's chunks. `manifest.set` is the backup's id. */
+/** Restores one Pangu file from a backup, without a cluster: the dumped tables list the file's chunks. `manifest.set` is the backup's id. */
 import { open, rm } from 'node:fs/promises';
 import { gunzipped, readLines, readStored } from '../../services/backup/client.ts';
 import type { BackupStore } from '../../services/backup/contract.ts';
@@ -7,7 +7,10 @@ import { quantity } from '../../services/base/units.ts';
 import { readChunkObject, type StoredChunk } from '../../services/pangu/client.ts';
 import { ClusterError } from '../errors.ts';
 
-/** Writes a file of Pangu, `/a/b`, to `target`, which must not exist. @returns its length. Errors: BadConfig; EIO if the backup is damaged. */
+/**
+ * Writes the Pangu file `path` to the local file `target`, which must not exist. @returns its length. Errors: BadConfig; EIO if the backup is
+ * damaged.
+ */
 export async function restoreFile(store: BackupStore, manifest: Manifest, path: string, target: string): Promise<number> {
   const { files, postgres } = manifest.parts;
   if (isLeftOut(files)) throw new ClusterError('BadConfig', `the backup ${manifest.set} has no contents of files: ${files.leftOut}`);

@@ -12,7 +12,7 @@ import type { RestoreContext } from './restore-cluster.ts';
 import { restoreNuwaServer } from './restore-nuwa-server.ts';
 import { copyFromStore } from './write-stored.ts';
 
-/** A step of a cluster's restore: makes the files of a new Nuwa group of the old size. New ports keep it from talking to the old group. */
+/** A step of a cluster's restore: writes the files of a new Nuwa group with as many servers as the old one. New ports keep the two groups apart. */
 export async function restoreNuwa({ store, manifest, dir, scratch }: RestoreContext): Promise<string> {
   const layout = clusterLayoutOf(dir);
   const known = await readNuwaServers(layout.nuwaFile);
@@ -38,9 +38,8 @@ export async function restoreNuwa({ store, manifest, dir, scratch }: RestoreCont
 }
 
 /**
- * Writes to `<dir>/<name>` the snapshot `file` with all sessions expired. Otherwise the sessions of the original's processes, and the addresses that
- * they registered, would live on in the restored group until their TTL. For some seconds the new cluster would call the old one, which may still run
- * and accepts the same keys.
+ * Copies the snapshot `file` to `<dir>/<name>` with all sessions expired. Otherwise the original cluster's sessions and registered addresses would
+ * live on until their TTL, and for some seconds the new cluster would call the old one, which may still run and accepts the same keys.
  */
 export async function endSessions(file: string, dir: string, name: string): Promise<void> {
   const { mark, state, events } = await loadSnapshot(file);

@@ -2,7 +2,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { classifyEntries } from '../cluster/layout.ts';
 
-/** Finds a cluster's directory as git finds `.git`: the nearest `name`, such as `.feitian`, here or above that has a cluster; else `name`. */
+/** Finds a cluster's directory as git finds `.git`: the nearest directory `name`, in `from` or above, that holds a cluster. Falls back to `name`. */
 export function findCluster(name: string, from: string = process.cwd()): string {
   for (let directory = resolve(from); ; directory = dirname(directory)) {
     const found = join(directory, name);

@@ -2,7 +2,6 @@ import { silentLogger } from '../../services/base/log.ts';
 import type { KuafuClient } from '../../services/kuafu/contract.ts';
 import type { Identity } from '../../services/kuafu/guard-contract.ts';
 
-/** Adds the scheme to a `host:port` that has none. */
 export const asAddress = (text: string, scheme: 'tcp' | 'tls' = 'tcp'): string => (text.includes('://') ? text : `${scheme}://${text}`);
 
 /** Runs `use` with an RPC client that calls servers directly by address, without discovery, so it works while Nuwa has no leader. */

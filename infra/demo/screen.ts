@@ -20,14 +20,13 @@ export class Screen {
     this.line(`\n${this.colors.bold(text)}`);
   }
 
-  /** A finished step and its duration. */
   done(name: string, ms: number, detail = ''): void {
     const { green, dim } = this.colors;
     const padded = name + ' '.repeat(Math.max(1, NAME_WIDTH - widthOf(name)));
     this.line(`  ${green('✓')} ${padded}${dim(formatMs(ms).padStart(9))}${detail ? `  ${detail}` : ''}`);
   }
 
-  /** An optional part that is missing. */
+  /** Prints an optional part of the demo that is missing. */
   leftOut(name: string, detail = ''): void {
     const { yellow, dim } = this.colors;
     this.line(`  ${yellow('–')} ${name.padEnd(NAME_WIDTH)}${''.padStart(9)}  ${dim(detail)}`);

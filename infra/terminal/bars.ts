@@ -68,7 +68,6 @@ export function createCopyBar(
 interface Progress {
   files: number;
   bytes: number;
-  /** Files that needed no copy. */
   skippedFiles: number;
   skippedBytes: number;
 }
@@ -76,7 +75,7 @@ interface Progress {
 /** Creating, syncing and committing a small file takes about as long as transferring this many bytes. It weights the bar and the time estimate. */
 const FILE_AS_BYTES = 256 * 1024;
 
-/** `███░ 1.0 GiB of 4.0 GiB, 12 of 100 files, 80 MiB/s, 35.0 s left`. */
+/** Formats a copy's progress: `███░ 1.0 GiB of 4.0 GiB, 12 of 100 files, 80 MiB/s, 35.0 s left`. */
 export function copyLine(done: Progress, total: { files: number; bytes: number }, elapsedMs: number): string {
   const bytes = done.bytes + done.skippedBytes;
   const parts = [`${formatBytes(bytes)} of ${formatBytes(total.bytes)}`];

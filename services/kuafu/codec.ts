@@ -30,7 +30,6 @@ export function decodeBody(body: Buffer): unknown {
   return packr.unpack(backingBufferOf(body), { start: body.byteOffset, end: body.byteOffset + body.length });
 }
 
-/** Like `decodeBody`, but returns the problem instead of throwing. */
 export function tryDecodeBody(body: Buffer): { readonly value: unknown; readonly problem: string | undefined } {
   try {
     return { value: decodeBody(body), problem: undefined };

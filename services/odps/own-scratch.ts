@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { processStartTime } from '../base/process.ts';
 
 /**
- * Returns this process's scratch directory. During an upgrade two processes share the data directory, and each removes its own on stopping. This
- * removes those of killed processes, and `scratch`, which earlier versions used.
+ * Returns this process's scratch directory: during an upgrade two processes share the data directory, and each removes its own when it stops. Also
+ * removes the scratch directories of killed processes, and `scratch`, which earlier versions used.
  */
 export async function ownScratch(dataDir: string): Promise<string> {
   await mkdir(dataDir, { recursive: true });

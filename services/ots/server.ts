@@ -24,10 +24,13 @@ import { sweep } from './store/sweep.ts';
 import { workHandlers } from './work/handlers.ts';
 import { otsWorkService } from './work-contract.ts';
 
-/** Interval of the background work. So an item stays about this long after its TTL. */
+/** Interval of the background loops, and so about how long an item stays after its TTL has passed. */
 const ROUND_MS = 60_000;
 
-/** Starts the role `ots`: one frontend, which serves DynamoDB's protocol. All state is in Postgres, so any number of them can run. */
+/**
+ * Starts the role `ots`: one frontend, which serves DynamoDB's protocol. All state is in Postgres, so any number of frontends can run. `location`
+ * follows the setting that says which database stores the tables; `replays` has the temporary Postgres servers of point-in-time restores.
+ */
 export function startOts(
   config: RoleConfig,
   host: OtsHost,

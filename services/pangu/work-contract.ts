@@ -1,8 +1,7 @@
 /**
- * Arguments, queries and results of the workflows `panguRepair`, `panguBalance` and `panguDrain`. They move or create many replicas: planned
- * first, with a rate limit, and pausable.
- * A *step* is what one activity does in some seconds. Each copied replica is valid at once, so a workflow can end early without leaving anything
- * incomplete.
+ * Arguments, queries and results of the workflows `panguRepair`, `panguBalance` and `panguDrain`, which move or create many replicas. They plan
+ * first, have a rate limit, and can be paused. A *step* is what one activity does in some seconds. Each copied replica is valid at once, so a
+ * workflow can end early without leaving anything incomplete.
  */
 import { z } from 'zod';
 import type { Problem } from '../base/problems.ts';
@@ -26,7 +25,6 @@ export const workSchema = z.strictObject({
   user: userName,
   /** @default the cluster's `repairBytesPerSecond` */
   bytesPerSecond: rate.optional(),
-  /** The nodes to be drained. */
   nodes: z.array(z.string().min(1).max(255)).max(64).default([]),
   carried: z
     .object({
@@ -59,7 +57,7 @@ export interface WorkPlan {
   replicas: number;
   bytes: number;
   nodes: WorkNode[];
-  /** The chunks that a repair has found, by their number of readable replicas. */
+  /** For a repair: the number of chunks found, by their number of readable replicas. */
   byCopies: Record<string, number>;
   steps: string[];
 }

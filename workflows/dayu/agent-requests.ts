@@ -8,7 +8,10 @@ const HEARTBEAT_TIMEOUT_MS = 8_000;
 /** A running agent accepts a request at once, and a killed one is restarted within seconds. If none accepts it for this long, the node is lost. */
 const START_TIMEOUT_MS = 60_000;
 
-/** The agent limits the time of each request itself (healthyWithinMs, and the release's drain and stop times). Heartbeats show that the agent is alive. */
+/**
+ * Activity proxies for one node. Their timeout is long, because the agent limits each request itself (healthyWithinMs, and the release's drain and
+ * stop times), and heartbeats show that it is alive.
+ */
 export function activitiesOnNode(node: string) {
   return proxyActivities<
     Pick<NodeActivities, 'deploy' | 'removeApplication' | 'observe' | 'prepareDatabaseNode' | 'rejectedDatabaseParameters' | 'cleanLogs'>

@@ -6,7 +6,7 @@ import { KeeperRun, parseDocument, type ResourceKind } from '../keepers/run.ts';
 import { longActivities, quickActivities } from '../keepers/steps.ts';
 
 export const quickActivity = quickActivities({ cancellationType: 'WAIT_CANCELLATION_COMPLETED' });
-/** Activities whose duration depends on the guest or its data. */
+/** Activities whose duration depends on the guest or its data: a timeout of one day, and 20 attempts. */
 export const longActivity = longActivities('1 day', 20);
 
 const GUEST: ResourceKind = { title: 'Guest', field: 'machine', applicationOf, error: EcsError, endsBeforeUnlock: false };

@@ -24,7 +24,7 @@ export class JobRun {
   planned: PlannedJob | undefined;
   /** Queue of the shuffle outputs that readers have reported as lost. */
   readonly lostOutputs: Omit<ShuffleLostSignal, 'reader'>[] = [];
-  /** Number of times that instances were rerun because their output was lost, including by the run that this one retries. */
+  /** How often instances were rerun because their output was lost. A retry of a failed run continues that run's count. */
   repairs = 0;
   /** Start of the job's `timeout`, which excludes the wait for other jobs. */
   begunAtMs = workflowInfo().startTime.getTime();
@@ -32,12 +32,12 @@ export class JobRun {
   inheritsPlan = false;
   /** The history event to which a user should reset the run so that it plans again. */
   plannedAtEvent = 0;
-  /** After a reset, TaskMasters of the previous run may still be ending. A suffix avoids workflow ids that are in use. */
+  /** Suffix for the ids of child workflows after a reset, when TaskMasters of the previous run may still be ending under their ids. */
   childSuffix = '';
   /** Whether the TaskMasters run inside this workflow instead of as children. */
   hasTasksInJob = false;
-  // Patch flags, unset in runs that an older version started. In order: quick steps are local activities; no timer starts during one; fewer progress
-  // updates are written; local activities run one at a time. See short-steps.ts.
+  // Patch flags, unset in runs that an older version started (see short-steps.ts). `shortSteps`: quick activities run as local activities.
+  // `timersWait`: no timer starts during one. `reportsLess`: fewer progress updates are written. `turns`: runs local activities one at a time.
   shortSteps = false;
   timersWait = false;
   reportsLess = false;

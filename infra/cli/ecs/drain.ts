@@ -6,7 +6,7 @@ import type { ClusterConnection } from '../../connect/cluster.ts';
 
 type GuestsOnNode = { name: string; kind: Kind }[];
 
-/** Lists the guests on a node. Null if the caller may not read them. */
+/** Lists the guests on a node. Null if the caller lacks the right to read guests. */
 export async function guestsOn({ nuwa }: ClusterConnection, node: string): Promise<GuestsOnNode | null> {
   const all = await new Guests(nuwa).list().catch(ignoreCodes('PermissionDenied'));
   return all?.filter((each) => each.node === node).map(({ name, engine }) => ({ name, kind: kindOf(engine) })) ?? null;

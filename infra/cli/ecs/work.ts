@@ -64,7 +64,6 @@ export async function forEachGuest(
 export const summaryOf = ({ summary }: GuestResult): string => withNpxPrefix(sanitizeText(summary));
 export const summariesOf = (results: readonly GuestResult[]): string => results.map(summaryOf).join('\n');
 
-/** Parses `NAME` or `NAME@SNAPSHOT`. */
 export function parseDiskName(text: string): { machine: string; snapshot?: string } {
   const at = text.indexOf('@');
   return at < 0 ? { machine: text } : { machine: text.slice(0, at), snapshot: text.slice(at + 1) };

@@ -20,7 +20,7 @@ export interface JobStatus {
   failure?: JobFailure;
 }
 
-/** A workflow that was terminated or timed out cannot report its end, so its last progress still says that it runs. */
+/** Phases for workflows that were terminated or timed out. They cannot report their end, so their last progress still says that they run. */
 const ENDED_FROM_OUTSIDE: Readonly<Record<string, string>> = { TERMINATED: 'terminated', TIMED_OUT: 'timed out' };
 
 export function describeStatus(job: JobStatus, nowMs: number): string {

@@ -14,7 +14,7 @@ import { duration } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { expandGlob, statIfExists } from './pangu-paths.ts';
 
-/** `feitian fs trash …`: removed files, which can be restored until their retention ends. They are grouped by user and by time `bucket`. */
+/** `feitian fs trash …`: removed files, which can be restored until their retention ends. They are grouped by user and by time of removal. */
 export function registerTrash(fs: Command): void {
   const trash = fs
     .command('trash')
@@ -133,7 +133,7 @@ async function restore(pangu: PanguClient, paths: string[], to: string | undefin
     if (!origin) return refuse(path);
     return { from: path, to: to ?? formatPath(origin) };
   });
-  // A rename would overwrite an existing file.
+  // Check all destinations first, because a rename would overwrite an existing file.
   for (const move of moves)
     if (await statIfExists(pangu, move.to)) throw new Error(`EEXIST: ${move.to} exists (--to restores to another path)`);
   for (const move of moves) {

@@ -3,7 +3,7 @@ import { ignoreCodes } from '../../../services/base/errors.ts';
 import { type FileStat, type PanguClient, PanguError } from '../../../services/pangu/contract.ts';
 import { TRASH_PATH } from '../../../services/pangu/core/trash.ts';
 
-/** Not `posix.join`, which would turn `pangu://` into `pangu:/`. */
+/** Joins without `posix.join`, which would turn `pangu://` into `pangu:/`. */
 export const childPath = (directory: string, name: string): string => `${directory.replace(/\/+$/, '')}/${name}`;
 
 const isPattern = (path: string): boolean => /[*?[\]{}\\]/.test(path);

@@ -15,7 +15,7 @@ const ROOT_FILES = [
   'pyproject.toml',
   'Pipfile',
   'manage.py',
-  // Files that pin tool versions
+  // Files that pin tool versions:
   'pnpm-lock.yaml',
   'yarn.lock',
   '.nvmrc',

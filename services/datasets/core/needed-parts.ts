@@ -40,13 +40,12 @@ export function hasNeededRows(group: RowGroup, columns: Columns, { filters }: Ta
   return filters.some((byColumn) =>
     [...byColumn].every(([name, filter]) => {
       const indexes = columnIndexesOf(columns, name);
-      // In a file without the column its values are null, which the filters can't judge, so keep the group.
+      // If the file lacks the column, its values are null and have no statistics to filter by, so keep the row group.
       return indexes.length !== 1 || canPass(filter, group.chunks[indexes[0]!]!, columns[indexes[0]!]!.values);
     }),
   );
 }
 
-/** Returns the indexes of the file's columns that the query needs. */
 export function neededColumnIndexes(columns: Columns, { columns: needed }: TableReads): number[] {
   if (!needed || hasCaseCollision(columns)) return columns.map((_, i) => i);
   return [...needed].flatMap((name) => columnIndexesOf(columns, name));

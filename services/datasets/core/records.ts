@@ -1,20 +1,17 @@
 /**
- * Finds the records that belong to a byte range. Files are cut into ranges without looking at their contents, so a record may span two ranges. One rule
- * ensures that each record is read exactly once: **a record belongs to the range that contains its first byte.**
+ * Finds the records that belong to a byte range. Files are cut into ranges without looking at their contents, so a record may span two ranges. One
+ * rule ensures that each record is read exactly once: **a record belongs to the range that contains its first byte.**
  *
- * So the records of one range are a continuous piece of the file, `[first, past)`, which differs a little from the range:
- * - lines: `first` is just after the first `\n` at or beyond `offset - 1` (the byte before the range shows whether a line starts with the range),
- *   `past` is just after the first `\n` at or beyond the range's last byte, or the end of the file;
- * - fixed length: both ends are rounded up to a multiple of the record length.
- * A range that contains no first byte of a record is empty: `first >= past`.
+ * So the records of one range are a continuous piece of the file, `[first, past)`, which is empty (`first >= past`) if no record starts in the range:
+ * - Lines: `first` is just after the first `\n` at or beyond `offset - 1` (the byte before the range shows whether a line starts with the range),
+ *   `past` is just after the first `\n` at or beyond the range's last byte, or the end of the file.
+ * - Fixed-length records: both ends are rounded up to a multiple of the record length.
  *
- * Reading has two steps. This file cuts the piece out of the blocks that are read from the file. record-cutter.ts then cuts it into records.
- * Commands need only the first step.
+ * This file trims the blocks read from the file to that piece, which is all that a task's command needs. record-cutter.ts cuts it into records.
  */
 
 const NEWLINE = 0x0a;
 
-/** Cuts the piece of one range out of the file's blocks. */
 export interface RangeTrimmer {
   /** Where to start reading. Blocks must be fed from here on, without gaps. */
   readonly position: number;
@@ -64,7 +61,7 @@ class LineTrimmer implements RangeTrimmer {
     if (this.#state === 'skip') {
       const newline = block.indexOf(NEWLINE);
       if (newline < 0) {
-        // A record that started before the range covers all of it.
+        // If the range ends before any newline, a record that started earlier covers the whole range.
         if (this.#position >= this.#end) this.#state = 'done';
         return { start: 0, end: 0 };
       }

@@ -55,7 +55,6 @@ export class ThriftReader {
     return this.#bytes.subarray(this.at - size, this.at);
   }
 
-  /** Reads a list, and returns the byte span of each item. */
   items(): Span[] {
     const { type, size } = this.#list();
     const spans: Span[] = [];

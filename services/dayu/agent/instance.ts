@@ -1,6 +1,6 @@
 /**
- * Supervises one instance in Dayu's agent: the process of an application's role on this node, from its first start until it is stopped. It is
- * restarted when it ends, health-checked, and registered in Nuwa only while healthy. Only `#step` changes its state (core/instance-state.ts).
+ * Supervises one instance in Dayu's agent: the process of an application's role on this node. It is restarted when it ends, health-checked, and
+ * registered in Nuwa only while healthy. Only `#step` changes its state (core/instance-state.ts); the events `well` and `ill` are check results.
  */
 
 import { mkdir, rm } from 'node:fs/promises';
@@ -37,11 +37,11 @@ const MEMORY_INTERVAL_MS = 500;
 const RESTART = { firstMs: 500, maxMs: 30_000 };
 /** After this run time a crash does not count as a failed start, and the restart delays begin again with the shortest. */
 const STABLE_RUN_MS = 60_000;
-/** Limit for removing an instance from Nuwa. If Nuwa is down longer than a session lasts, the entry expires anyway. */
+/** Time limit for deregistering an instance from Nuwa. If Nuwa is down longer than a session lasts, the entry expires anyway. */
 const DEREGISTER_MS = 5_000;
-/** Minimum time for in-flight requests before SIGTERM, at which most web servers abort them. Many clients and proxies wait no longer. */
+/** Least time that in-flight requests get to finish before SIGTERM, which makes most web servers abort them. Many clients wait no longer anyway. */
 const REQUESTS_MS_MIN = 30_000;
-/** Shorter limits for when Tubo is shutting down, which has ten seconds in total. The signal `hurry` aborts then. */
+/** Shorter time limits for when Tubo is shutting down, which has ten seconds in total. The AbortSignal `hurry` announces that shutdown. */
 const HURRIED = { leaveMs: 1_000, drainMs: 500, graceMs: 4_000 };
 
 export interface InstanceServices {
@@ -51,7 +51,7 @@ export interface InstanceServices {
   pangu: PanguClient;
   /** The instance's entry in Nuwa's service registry. Absent for roles without ports, because nothing can call them. */
   entry?: ServiceEntry;
-  /** Saves the facts that the agent needs after a restart; undefined when the instance has ended. Errors: those of the disk. */
+  /** Saves the record that the agent needs after a restart; undefined deletes it when the instance has ended. Errors: those of the disk. */
   record(record: InstanceRecord | undefined): Promise<void>;
   onChange(): void;
   onRestart(): void;
@@ -61,7 +61,6 @@ export interface InstanceServices {
 export interface InstanceName {
   name: string;
   role: string;
-  /** Name of the instance's temporary directory. */
   tmp: string;
 }
 
@@ -86,12 +85,11 @@ export interface ExecContext {
 }
 
 export class RoleInstance {
-  /** Unique on its node. */
   readonly name: string;
   readonly role: string;
   readonly deployment: Deployment;
   readonly descriptor: RoleDescriptor;
-  /** Number of times that the process has exited unasked under this agent. */
+  /** How often the process has exited unexpectedly under this agent. */
   exitCount = 0;
   readonly #services: InstanceServices;
   readonly #ending = new AbortController();
@@ -271,7 +269,7 @@ export class RoleInstance {
     log.info({ pid: run?.pid }, 'instance.stopped');
   }
 
-  /** Waits for requests that routers have sent, up to a limit. */
+  /** Waits, up to a limit, until routers report no more requests in flight to this instance. */
   async #finishRequests(run: ProcessRun, hurry: AbortSignal): Promise<void> {
     const { nuwa, facts, log } = this.#services;
     const { pid } = run;
@@ -307,7 +305,7 @@ export class RoleInstance {
     }
   }
 
-  /** @returns the new process, or why it could not be started. */
+  /** Starts a process, and lets `leave` and `detach` wait for that. @returns the new process, or why it could not be started */
   async #begin(): Promise<ProcessRun | string> {
     const beginning = this.#start().catch((error) => `could not be started: ${messageOf(error)}`);
     this.#beginning = beginning;
@@ -482,7 +480,7 @@ export class RoleInstance {
     return logTail(this.#services.paths.log(this.name), this.#record.logFrom);
   }
 
-  /** Only logs errors, because missing facts can be recovered from the pid file or the next health checks. */
+  /** Saves the record. Errors are only logged, because a missing record can be recovered from the pid file or the next health checks. */
   #write(record: InstanceRecord | undefined): Promise<void> {
     this.#writing = this.#services.record(record).catch((error) => this.#services.log.warn({ error }, 'instance.not_written_down'));
     return this.#writing;

@@ -43,7 +43,7 @@ async function describe(file: string, path: string): Promise<FoundEntry | undefi
   return { kind: 'file', path, mode, bytes: found.size, modifiedAtMs: Math.floor(found.mtimeMs), changedAtMs: found.ctimeMs };
 }
 
-/** Tolerates files that the service removes during the scan. @returns undefined if the file no longer exists */
+/** Tolerates files that the service removes during the scan: returns undefined for them. */
 export async function ignoreIfMissing<T>(work: Promise<T>): Promise<T | undefined> {
   return await work.catch(ignoreErrno('ENOENT', 'ENOTDIR'));
 }

@@ -11,7 +11,7 @@ import {
   type RolloutRecord,
 } from '../contract.ts';
 
-/** How many instances of each role the cluster should run. `scale`: overrides. @returns undefined if each target node runs one of each */
+/** How many instances of each role the cluster should run; `scale` overrides the descriptor. @returns undefined if each node runs one of each role */
 export function wantedInstances({ roles }: Descriptor, scale: Instances = {}): Instances | undefined {
   const counts = Object.entries(roles).flatMap(([role, { instances }]) =>
     instances === undefined ? [] : [[role, scale[role] ?? instances]],
@@ -46,7 +46,7 @@ export function countInstances(
 export const isRemovalUnfinished = (last: RolloutRecord | undefined): boolean =>
   last?.state === 'failed' && last.reason.startsWith(NOT_REMOVED);
 
-/** @throws DayuError InvalidRollout */
+/** Throws InvalidRollout unless the release has instance counts, and all the roles that `scale` names. */
 export function assertScalable(descriptor: Descriptor, scale: Instances): void {
   const { name, version, roles } = descriptor;
   if (!wantedInstances(descriptor))
@@ -59,7 +59,7 @@ export function assertScalable(descriptor: Descriptor, scale: Instances): void {
     throw new DayuError('InvalidRollout', `${name} has no role ${unknown}; its roles are ${Object.keys(roles).join(', ')}`);
 }
 
-/** How many of a placement's instances exist. `instances`: the application's instances on that node. Unhealthy ones count, exited ones don't. */
+/** Whether all, some or none of a placement's instances are among `instances`, those on its node. Unhealthy ones count, exited ones don't. */
 export function runningShareOf(
   { version, instances: counts }: Placement,
   descriptor: Descriptor,
@@ -80,8 +80,8 @@ export function withoutInstances(deployment: Deployment): Deployment {
 }
 
 /**
- * Instance counts and resource use by node, for Fuxi's choice of nodes. `earlier`: the deployments that the nodes run before the rollout.
- * Stopped instances use nothing, and return to their node if it has capacity.
+ * Instance counts and resource use by node, for Fuxi's choice of nodes. `earlier`: the deployments that the nodes run before the rollout. Instances
+ * that are not running (`found` is `none`) use no resources, but still count, so that they return to their node if it has capacity.
  */
 export function presentInstances({
   placements,

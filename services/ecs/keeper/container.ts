@@ -24,9 +24,8 @@ const REBOOT_CODE = 133;
 const SLACK_BYTES = 8 * MIB;
 
 /**
- * Shell script that mounts the disk, joins the cgroups, and runs the container. It has its own mount namespace: if nbdfuse were the last process to
- * exit there, it would deadlock on unmounting the file system that it serves.
- *
+ * Shell script that mounts the disk, joins the cgroups, and runs the container. It has its own mount namespace, apart from nbdfuse: if nbdfuse were
+ * the last process to exit there, it would deadlock on unmounting the file system that it serves.
  * - A loop device that is detached while open disappears with its last user, even after SIGKILL.
  * - Without direct I/O, the node would cache each block twice.
  * - Without `noinit_itable`, the kernel would write zeros over a sixtieth of the disk.
@@ -132,7 +131,7 @@ async function initOf(supervisor: number): Promise<number> {
   throw new EcsError('GuestFailed', 'the container has ended at once');
 }
 
-/** Uses the node's `ip` program, because the image may have none. */
+/** Configures the container's network with the node's `ip` program, because the image may have none. */
 async function setAddress(init: number, address: string): Promise<void> {
   const ip = startProgram(['nsenter', `--target=${init}`, '--net', 'ip', '-batch', '-']);
   ip.process.stdin.end(

@@ -6,10 +6,10 @@ import type { Disk } from './disk.ts';
 import type { Login } from './login.ts';
 import type { Sandbox } from './sandbox.ts';
 
-/** How a guest ended: by its own request, or with an error. */
+/** How a guest ended: it powered off or rebooted itself, or it failed. */
 export type GuestEnd = 'poweroff' | 'reboot' | Error;
 
-/** What the keeper needs of a started VM or container. It is killed with its sandbox. `use` measures its CPU and memory usage. */
+/** The keeper's interface to a started VM or container, which dies when its sandbox is killed. `use` measures its CPU and memory usage. */
 export interface RunningGuest {
   readonly ended: Promise<GuestEnd>;
   /** Input of the text console. */

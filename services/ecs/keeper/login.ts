@@ -5,7 +5,7 @@ import type { Network } from './network.ts';
 import { type Program, startProgram, whileAlive } from './sandbox.ts';
 
 const RUN_MS_MAX = 120_000;
-/** A guest without KVM needs seconds to answer. */
+/** Time for sshd to answer. A guest without KVM needs seconds. */
 const ANSWER_MS_MAX = 20_000;
 const SSH_OPTIONS = ['-F', 'none', '-T', '-o', 'BatchMode=yes', '-o', `ConnectTimeout=${ANSWER_MS_MAX / 1_000}`];
 

@@ -1,6 +1,6 @@
 import type { Container } from '../contract.ts';
 
-/** One attempt of a batch. A batch is a list of attempts that one activity runs, one after the other, in one container. */
+/** One attempt of a batch: a list of attempts that one activity runs in turn in one container. `backup`: a speculative second attempt. */
 export interface Attempt {
   instance: number;
   attempt: number;
@@ -19,6 +19,6 @@ export interface RunningBatch extends Batch {
   open: Attempt[];
   /** When the first attempt of `open` started, as far as the TaskMaster knows. */
   openSinceMs: number;
-  /** Set once the other attempts were taken out of the batch, so that only the first attempt of `open` is left. */
+  /** Set once the attempts that had not started were taken out of the batch, so that only the first attempt of `open` is left. */
   alone: boolean;
 }

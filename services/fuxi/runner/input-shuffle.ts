@@ -21,7 +21,7 @@ import { readSources, type Source } from './read-sources.ts';
 /** Timeout for one read. The retry may find another replica. */
 const READ_TIMEOUT_MS = 1_500;
 const FETCH_BYTES = 1 << 20;
-/** Number of key samples that an instance holds in memory to choose the ranges, with at least one per source. */
+/** Number of key samples that an instance holds in memory to choose the key ranges of a range shuffle, with at least one per source. */
 const SAMPLES_MAX = 200_000;
 
 type ShuffleInput = Extract<TaskInput, { kind: 'shuffle' }>;
@@ -124,7 +124,7 @@ async function fetchRun(file: PanguFile, { offset, length }: ByteRange, storage:
   return { in: 'file', offset: inFile, length };
 }
 
-/** Storage for fetched runs: memory until the share is used up, then one local file. Space reserved for a failed read stays unused. */
+/** Storage for fetched runs: memory up to `memoryBytes`, then one local file. Space reserved for a failed read stays unused. */
 class RunStorage {
   readonly #options: RunStorageOptions;
   #memory: Uint8Array | undefined;
@@ -136,7 +136,7 @@ class RunStorage {
     this.#options = options;
   }
 
-  /** A single buffer, because copying is faster when many records come from the same one. The OS commits only the pages in use. */
+  /** One buffer for all runs, because copying is faster when many records share a buffer. The OS commits only the pages in use. */
   get memory(): Uint8Array {
     const { memoryBytes, reuseMemory } = this.#options;
     this.#memory ??= (reuseMemory ? borrow : allocate)(Math.floor(memoryBytes));

@@ -8,7 +8,7 @@ import { readSync } from 'node:fs';
 
 /** File descriptor of the pipe's read end, which is non-blocking. */
 export const PRINTED_FD = 5;
-/** Reused, because allocating a buffer per poll makes garbage collection a fifth of a short attempt. */
+/** Reused, because with a new buffer per poll, garbage collection would take a fifth of a short attempt's time. */
 const piece = Buffer.allocUnsafeSlow(64 * 1024);
 
 /** Yields what was printed since the last call. Each piece is valid only until the next one is read. */

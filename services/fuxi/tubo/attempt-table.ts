@@ -12,7 +12,7 @@ export interface AttemptRow {
   startedAtMs: number;
 }
 
-/** Number of ended attempts in the list. */
+/** Number of ended attempts that are kept. */
 const ENDED_MAX = 10_000;
 
 export class AttemptTable {

@@ -68,7 +68,7 @@ export class FrameParser {
     this.account = options.account;
   }
 
-  /** The limits also apply to the current frame. */
+  /** Changes the limits, also for the current frame. Limits with `keptBytesMax` mean that the peer is not authenticated yet. */
   set limits(limits: FrameLimits) {
     const held = this.#heldBytes;
     const wasUnauthenticated = this.#unauthenticated;
@@ -248,7 +248,6 @@ export class FrameParser {
     this.#onFrame({ kind, flags, number, id, body, attachment });
   }
 
-  /** Releases all buffers. */
   #forget(): void {
     this.account?.release(this.#heldBytes, this.#unauthenticated);
     this.#heldBytes = 0;

@@ -35,7 +35,6 @@ export const FRAME_KINDS = {
 export type FrameKind = (typeof FRAME_KINDS)[keyof typeof FRAME_KINDS];
 const KIND_MAX = FRAME_KINDS.identify;
 
-/** Bits of a header's flags. */
 export const FLAGS = { compressed: 1, high: 2, low: 4, compressReply: 8 } as const;
 const FLAGS_ALL = FLAGS.compressed | FLAGS.high | FLAGS.low | FLAGS.compressReply;
 

@@ -15,7 +15,6 @@ export interface ServerCallInit {
   meter: CallMeter;
   caller: Caller;
   trace: string | undefined;
-  /** Flags of the request's frame. */
   flags: number;
 }
 
@@ -33,7 +32,7 @@ export class ServerCall implements CallContext, AlarmItem {
   readonly trace: string | undefined;
   readonly caller: Caller;
   readonly flags: number;
-  /** The remaining time when the call started. */
+  /** The time that was left until the deadline when the call started. */
   readonly #allowedMs: number;
   readonly #clock: Clock;
   readonly #alarm: Alarm;

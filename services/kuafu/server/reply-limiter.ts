@@ -10,9 +10,9 @@ interface Call {
 }
 
 /**
- * Limits concurrent replies with attachments (bulk bytes). They are as large as callers want, and a caller could request thousands and read none. So
- * only RUNNING_MAX such handlers run at a time for one connection, and none starts while it has too much unread data (core/unsent.ts). The rest wait
- * in FIFO order. With replies of 4 MiB, the largest that Pangu returns, a connection uses at most 128 MiB.
+ * Limits concurrent replies with attachments (bulk bytes), because a caller could request thousands of large ones and read none. Only RUNNING_MAX
+ * such handlers run at a time for one connection, and none starts while the connection has too much unread data (core/unsent.ts). The rest wait in
+ * FIFO order. With replies of 4 MiB, the largest that Pangu returns, a connection uses at most 128 MiB.
  */
 export class ReplyLimiter {
   readonly #channel: Channel;
@@ -53,7 +53,7 @@ export class ReplyLimiter {
     const replying = invoke(handler);
     const ended = (): void => {
       this.#running--;
-      // In the next turn, the reply has been passed to the connection, and counts there.
+      // Wait for the next turn of the event loop: by then the reply counts in the connection's unsent bytes.
       if (this.#waiting.length > 0) setImmediate(() => this.flush());
     };
     replying.then(ended, ended);

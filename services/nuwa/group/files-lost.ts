@@ -2,7 +2,10 @@ import type { ClaimAnswer } from '../core/founding.ts';
 import type { ServerId } from '../core/raft/types.ts';
 import { RECOVERY_ADVICE } from '../log/damage.ts';
 
-/** A Nuwa server started with new files, and its peer `by` refused its claim to the name `id`: it may have voted before it lost its old files. */
+/**
+ * The server `id` started with new files, and its peer `by` refused it: it may have voted before it lost its old files, or is set up for another
+ * group.
+ */
 export class FilesLost extends Error {
   override readonly name = 'FilesLost';
 

@@ -21,7 +21,7 @@ import { Snapshots } from './snapshots.ts';
 import { Ticker } from './ticker.ts';
 import { VoteGate } from './voting.ts';
 
-/** Two election timeouts: by then, a group that is able to elect a leader has done so. */
+/** Ticks without a leader after which this server counts as cut off: two election timeouts, by when a group that can elect a leader has done so. */
 const CUT_OFF_TICKS = 2 * MEMBER_TIMING.electionTicks;
 /** A session with a shorter TTL keeps the server ticking at full rate, because its client cannot wait for batched ticks (ticker.ts). */
 const BATCHED_TICKS_TTL_MS_MIN = 4_000;
@@ -29,9 +29,8 @@ const BATCHED_TICKS_TTL_MS_MIN = 4_000;
 /**
  * Runs one Nuwa server in its Raft group: connects its pure state machine (`Member`) to real sockets and files. Everything that arrives in one turn
  * of the event loop, from peers, clients, the disk and the clock, is collected and passed to the member. Then all effects are carried out together:
- * one disk write, one call per peer, then the replies to clients. So the busier the server, the more changes share one log entry, sync and call.
- *
- * This class makes no decisions about the protocol. Messages, writes and ticks may be late or missing; the member is designed for that.
+ * one disk write, one call per peer, then the replies to clients. So the busier the server, the more changes share one log entry, sync and call. This
+ * class makes no decisions about the protocol. Messages, writes and ticks may be late or missing; the member is designed for that.
  */
 export class Group implements NuwaGroup {
   readonly id: ServerId;
@@ -128,7 +127,7 @@ export class Group implements NuwaGroup {
     return this.config.members.every(({ id, role }) => id === this.id || role === 'learner');
   }
 
-  /** This server has had no leader for so long that other servers probably have one. Clients should ask them instead. */
+  /** Whether this server has had no leader for so long that the others probably have one without it. Clients should ask them instead. */
   get cutOff(): boolean {
     return this.#down !== undefined || this.#leaderlessTicks > CUT_OFF_TICKS;
   }
@@ -137,7 +136,6 @@ export class Group implements NuwaGroup {
     return this.#links?.addressOf(id);
   }
 
-  /** A client for another server of the group. */
   peer(id: ServerId): Peer | undefined {
     return this.#down ? undefined : this.#links?.peer(id);
   }
@@ -334,7 +332,7 @@ export class Group implements NuwaGroup {
     this.#onTick.emit();
   }
 
-  /** Notifies clients after the messages to peers were sent, because answering clients takes time for which peers need not wait. */
+  /** Notifies clients. This runs after the messages to peers were sent, so that peers need not wait for it. */
   #notifyClients(allEffects: readonly MemberEffects[]): void {
     for (const effects of allEffects) {
       if (effects.eventsMissed) this.#onMissed.emit();

@@ -7,7 +7,7 @@ export class Packets {
   #pieces: Buffer[] = [];
   /** Number of processed bytes in the first piece. */
   #at = 0;
-  /** Number of unprocessed bytes, and how many are needed for the next step. */
+  /** Number of unprocessed bytes. `#needed`: how many the next length field or whole packet needs. */
   #bytes = 0;
   #needed = LENGTH_BYTES;
 
@@ -21,7 +21,6 @@ export class Packets {
     return this.#needed > LENGTH_BYTES ? this.#needed : 0;
   }
 
-  /** Whether there may be a complete packet. */
   get mayHavePacket(): boolean {
     return this.#bytes >= this.#needed;
   }

@@ -7,8 +7,8 @@ import { isSystemPath, SYSTEM_NAME, SYSTEM_PATH } from '../core/tree/system-path
 import { ERRORS } from './protocol.ts';
 
 /**
- * `/zookeeper` with its children `config` and `quota`, which ZooKeeper clients expect. They are not stored in Nuwa's tree, but have fixed contents,
- * the same as on an idle ZooKeeper server. They cannot be changed: use `feitian nuwa members` to change the group; there are no quotas.
+ * Emulates `/zookeeper` with its children `config` and `quota`, which ZooKeeper clients expect. They are not stored in Nuwa's tree, and have the
+ * contents of an idle ZooKeeper server. They cannot be changed: use `feitian nuwa members` to change the group; there are no quotas.
  */
 const ROOT = SYSTEM_PATH;
 const NAME = SYSTEM_NAME;

@@ -17,11 +17,11 @@ export interface OtsServices {
 
 export interface OtsSource {
   name: string;
-  /** The name in OTS. */
+  /** The table's name in OTS; `name` is its name in SQL. */
   table: string;
 }
 
-/** Errors: PermissionDenied, UnknownTable, InvalidSql, SourceUnavailable. */
+/** Resolves each name; `written` is its spelling in the query. Errors: PermissionDenied, UnknownTable, InvalidSql, SourceUnavailable. */
 export async function findOtsTables(services: OtsServices, user: SqlUser, named: readonly OtsName[]): Promise<OtsSource[]> {
   if (named.length === 0) return [];
   const { cluster } = services;

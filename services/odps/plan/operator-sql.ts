@@ -7,7 +7,7 @@ import { column, columnsOf, keepColumns, type Rows, type SelectItem, selectFrom,
 import { typeSql } from './type-sql.ts';
 import { windowSql } from './window-sql.ts';
 
-/** Operators with one input. Their SQL is the same for all rows and for one instance's rows. */
+/** Operators with one input. Their SQL is the same whether it runs over all rows or over one instance's share. */
 export type UnaryOperator = Extract<
   Operator,
   {
@@ -96,8 +96,8 @@ function groupedRows(
 }
 
 /**
- * Gives each key of several grouping sets its own column. SQL would merge keys with the same text even across sets, and DuckDB's plan has such keys
- * where a join makes two columns equal.
+ * With several grouping sets, gives each key its own column. SQL would merge keys with the same text even across sets, and DuckDB's plan has such
+ * keys where a join makes two columns equal.
  */
 export function groupingKeys(
   input: Rows,

@@ -10,7 +10,7 @@ export interface ScannedTable {
   alias: string;
   /** DuckDB types by column name. */
   types: Readonly<Record<string, string>>;
-  /** Estimated. */
+  /** Estimated number of rows. */
   rows: number;
   /** Every instance reads the whole table. */
   isSmall: boolean;

@@ -11,7 +11,7 @@ import { type Keys, partitionKeysOf } from './spread-keys.ts';
 
 /**
  * Plans an aggregation with as little shuffling as possible. Its input is replicated (`whole`) or partitioned (`parts`) across the instances of a
- * stage. @param needed the result columns that are used
+ * stage; `once` means that only one instance may compute it. @param needed the result columns that are used
  */
 export function splitGrouping(operator: Grouping, input: Fragment, needed: ReadonlySet<number>, { stages, notes }: SplitContext): Fragment {
   const { groups, grouping_sets: sets } = operator;

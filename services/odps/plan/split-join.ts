@@ -7,7 +7,7 @@ import { FEW_ROWS } from './sizes.ts';
 import type { SplitContext } from './split-context.ts';
 import { keepingOnly, partitionKeysOf, remapKeys } from './spread-keys.ts';
 
-/** Join kinds that never return unmatched rows of that side, so the side may be broadcast to all instances. */
+/** Join kinds that never return unmatched rows of the right (or left) side, so that side may be broadcast to all instances. */
 const RIGHT_BROADCASTABLE = new Set(['INNER', 'LEFT', 'SEMI', 'ANTI', 'MARK', 'SINGLE']);
 const LEFT_BROADCASTABLE = new Set(['INNER', 'RIGHT', 'RIGHT_SEMI', 'RIGHT_ANTI']);
 
@@ -19,7 +19,7 @@ const canBroadcastLeft = ({ type, join_type: kind = 'INNER' }: Join): boolean =>
 export function splitJoin(join: Join, left: Fragment, right: Fragment, needed: ReadonlySet<number>, context: SplitContext): Fragment {
   const [l, r] = distributeSides(join, left, right, context);
   const { kind } = l.spread;
-  // A side that only one instance may compute must be broadcast before it joins a partitioned side.
+  // A replicated side that only one instance may compute (`once`) must be broadcast before it joins a partitioned side.
   const sides: [Fragment, Fragment] =
     kind === r.spread.kind ? [l, r] : kind === 'whole' ? [context.stages.broadcast(l), r] : [l, context.stages.broadcast(r)];
   const spread = keepingOnly(spreadOf(join, sides[0].spread, sides[1].spread), needed);

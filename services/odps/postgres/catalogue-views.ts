@@ -3,8 +3,8 @@ import { DEFAULT_SCHEMA } from '../core/table-name.ts';
 import { POSTGRES_TYPES } from './postgres-types.ts';
 
 /**
- * Emulates the parts of Postgres' catalogue that clients query when they connect or list tables, as views and macros over three tables. They are
- * created on demand in a separate DuckDB, where they shadow DuckDB's own for unqualified names.
+ * Emulates the parts of Postgres' catalogue that clients query when they connect or list tables, as views and macros over three base tables
+ * (`own_…`). They are created on demand in a separate DuckDB, where they shadow DuckDB's own views for unqualified names.
  */
 
 const DISPLAY_NAMES: Readonly<Record<string, string>> = {
@@ -102,7 +102,7 @@ const VIEWS: Readonly<Record<string, string>> = {
     from own_columns c join own_tables t on t.oid = c.relation join pg_type on pg_type.oid = c.type`,
 };
 
-/** Columns of the always-empty catalogue tables. The suffix `id` or `#` marks a number, `?` a boolean, and `[]` a list of numbers. */
+/** The always-empty catalogue tables, with their column names. A column that ends in `id` or `#` is a number, `?` a boolean, `[]` a list of numbers. */
 const EMPTY_TABLES: Readonly<Record<string, string>> = {
   pg_attrdef: 'oid adrelid adnum# adbin adsrc',
   pg_index: `indexrelid indrelid indnatts# indnkeyatts# indisunique? indisprimary? indisexclusion? indimmediate? indisclustered? indisvalid? indcheckxmin? indisready?
@@ -194,11 +194,11 @@ const MACROS: Readonly<Record<string, string>> = {
   to_regtype: `(given) as coalesce(try_cast(given as bigint),
     (select min(t.oid) from pg_type t where t.typname = given::varchar or format_type(t.oid, null) = given::varchar))`,
   to_regnamespace: `(given) as coalesce(try_cast(given as bigint), (select min(n.oid) from pg_namespace n where n.nspname = given::varchar))`,
-  // Settings can't be changed by a function here. asyncpg calls it to turn off `jit`, which is already off.
+  // Accepts only a setting's current value. asyncpg calls it to turn off `jit`, which is already off.
   set_config: `(setting, new_value, is_local) as case when current_setting(setting) = new_value then new_value
     else error('set_config can''t change a setting here: use set or set local') end`,
   is_item: '(item, list) as coalesce(list_contains(list, item), false)',
-  // Clients use it to number the columns of keys, and there are none.
+  // Clients use this function to number the columns of keys. Tables here have no keys.
   information_schema__pg_expandarray: '(list) as {x: null::bigint, n: null::bigint}',
   array_lower: '(list, dimension) as case when len(list) > 0 then 1 end',
   array_upper: '(list, dimension) as case when len(list) > 0 then len(list) end',
@@ -209,7 +209,7 @@ const MACROS: Readonly<Record<string, string>> = {
     if(regexp_extract_all(pattern, '%[sI]')[place] = '%I', quote_ident(given), given)`,
   quote_ident: `(name) as case when regexp_full_match(name, '[a-z_][a-z0-9_$]*') then name else '"' || replace(name, '"', '""') || '"' end`,
   parse_ident: `(name) as string_split(replace(name, '"', ''), '.')`,
-  // The table form. DuckDB already has the scalar function that returns a list.
+  // Only the table function. DuckDB already has the scalar function that returns a list.
   string_to_array: '(given, separator) as table select string_split(given, separator) as list',
   pg_get_userbyid: '(role) as (select min(rolname) from pg_roles r where r.oid = role)',
   pg_table_is_visible: `(relation) as not list_contains((select coalesce(list(t.oid), []) from own_tables t where t.schema <> '${DEFAULT_SCHEMA}'), relation)`,
@@ -267,7 +267,7 @@ export function catalogueDefinitions({ user, database, version, settings }: Conn
   const role = `() as ${quoted(user)}`;
   const settingRows = settings.map(([name, value]) => `(${quoted(name)}, ${quoted(value)})`).join(', ');
   const settingMap = settings.map(([name, value]) => `${quoted(name.toLowerCase())}: ${quoted(value)}`).join(', ');
-  // A map instead of a view, because DuckDB refuses subqueries in the arguments of table functions, where clients use it.
+  // Settings are looked up in a map, not a view: clients call `current_setting` in arguments of table functions, where DuckDB refuses subqueries.
   const settingOf = `map {${settingMap}}[lower(given)]`;
   const macros = {
     ...MACROS,

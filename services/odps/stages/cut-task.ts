@@ -1,6 +1,6 @@
 /**
- * Splits the SQL of a job's task into stages (tasks joined by shuffles), like a large query. It runs in the worker that plans the job, so it needs no
- * `odps` role.
+ * Splits ("cuts") the SQL of a job's task into stages, which are tasks joined by shuffles, as ODPS does for a large query. This runs in the worker
+ * that plans the job, so it needs no `odps` role.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -6,7 +6,7 @@ const QUOTED_NAME_OR_INEXACT_TYPE = /"(?:[^"]|"")*"|\b(U?HUGEINT|INTERVAL)\b/g;
 
 type Columns = readonly Pick<ResultColumn, 'name' | 'type'>[];
 
-/** Each column's type in the query and in Parquet. Types nested in lists and structs are replaced too. */
+/** Each column's type in the query (`given`) and in Parquet (`stored`). Types nested in lists and structs are replaced too. */
 const typesOf = (columns: Columns) =>
   columns.map(({ name, type }) => {
     const given = String(type);

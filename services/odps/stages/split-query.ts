@@ -14,7 +14,7 @@ export interface StagedQuery {
   columns: ResultColumn[];
 }
 
-/** Splits a query into stages of up to `partitions` instances, and assigns them its tables' data. `hasOneEnd`: one instance produces the result. */
+/** Splits a query into stages of up to `partitions` instances, and assigns the tables' data to them. `hasOneEnd`: the last stage has one instance. */
 export async function splitQuery(
   { sql, views, tables, functions, needed, planner }: Pick<OpenQuery, 'sql' | 'views' | 'tables' | 'functions' | 'needed' | 'planner'>,
   partitions: number,

@@ -25,7 +25,7 @@ export function parseAclHeaders(headers: Headers): readonly Grant[] | undefined 
   );
 }
 
-/** `id="…"`, `uri="…"`, or only the id. */
+/** Parses a grantee, written as `id="…"`, `uri="…"`, or only the id. */
 function parseGrantee(text: string): string {
   const [, name] = /^\s*(?:(?:id|uri)=)?"?([^"]*?)"?\s*$/.exec(text) ?? [];
   if (!name) throw new S3Error('InvalidArgument', 'Invalid id');

@@ -30,7 +30,7 @@ const SIGNED_MS_MAX = SIGNATURE_S_MAX * 1000;
 export const isPostForm = ({ method, bucket, key, query }: Incoming): boolean =>
   method === 'POST' && bucket !== undefined && key === undefined && !query.has('delete');
 
-/** Converts a browser form upload to a PutObject request: the fields become headers. */
+/** Converts a browser form upload (S3's POST Object) to a PutObject request: the fields become headers. */
 export async function readPostForm(incoming: Incoming, options: AuthenticateOptions): Promise<S3Request> {
   const contentType = incoming.headers['content-type'] ?? '';
   if (!/^multipart\/form-data\b/i.test(contentType))
@@ -62,7 +62,7 @@ function withoutHeaders(incoming: Incoming): Incoming {
   return { ...incoming, message, headers: { host, origin, referer, 'user-agent': userAgent } };
 }
 
-/** The signature of a form covers its policy, which says what the form may do. */
+/** Verifies a form's signature, which covers its policy (what the form may do). @returns undefined for an anonymous form */
 async function authenticateForm(
   fields: ReadonlyMap<string, string>,
   { findKey, region, nowMs }: AuthenticateOptions,

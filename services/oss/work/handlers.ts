@@ -23,7 +23,10 @@ const STEP_RUNNERS: Readonly<Record<OssWorkKind, () => Promise<WorkStepRunner>>>
   import: async () => (await import('./import.ts')).importObjects,
 };
 
-/** RPC handlers for the workflows of long work on objects, which call `step` repeatedly. `obstacle` makes the workflow wait and retry. */
+/**
+ * RPC handlers for OSS's long-running workflows. They call `step` repeatedly; an `obstacle` in its reply makes them wait and retry. `seal` encrypts
+ * another service's access key for an import, and `wanted` lists the maintenance that is due.
+ */
 export const workHandlers = (context: WorkContext) => ({
   step: async ({ kind, work, cursor, ...limits }: StepRequest): Promise<OssStep> => {
     const pace = new StepPacer(limits);

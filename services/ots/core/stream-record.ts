@@ -31,7 +31,6 @@ export const formatSequence = (sequence: number): string => String(SEQUENCE_BASE
 
 export const parseSequence = (text: string): number | undefined => (/^10{4}\d{16}$/.test(text) ? Number(text.slice(5)) : undefined);
 
-/** Formats a record for the response of `GetRecords`. */
 export function describeRecord(
   { eventName, isExpiry, ...images }: StreamRecord,
   { streamId, view, sequence, atMs }: { streamId: number; view: StreamSettings['view']; sequence: number; atMs: number },

@@ -50,7 +50,7 @@ export async function switchLocation(services: LocationServices, wanted: TablesL
   }
 }
 
-/** @returns undefined if the tables have never been in this database. Errors: those of `locateDatabase`, ValidationException. */
+/** Opens and migrates a location's database. @returns undefined if it never held the tables. Errors: those of `locateDatabase`, ValidationException. */
 async function openLocation(
   { nuwa, host, own }: LocationServices,
   location: TablesLocation,

@@ -11,7 +11,7 @@ export interface BackfillBatch {
   readonly last?: string | undefined;
 }
 
-/** Backfills a new index with the next items after the key `after`. Their writers wait meanwhile, so no entry is stale. */
+/** Backfills a new index with the next items after the key `after`. Writes to those items wait meanwhile, so no index entry is stale. */
 export function fillIndex(db: Database, tableId: number, indexId: number, after: string, limit: number): Promise<BackfillBatch> {
   return inTransaction(db, async (tx) => {
     const table = (await lockTablesShared(tx, [tableId])).get(tableId);

@@ -37,7 +37,7 @@ export const copyStep =
     const task = await read();
     const { items, bytes } = task.state;
     const [countedItems = 0, countedBytes = 0] = cursor?.split(' ').map(Number) ?? [];
-    // These are negative when an export has restarted.
+    // The items and bytes of this step, which are negative when an export has restarted.
     [pace.objects, pace.bytes] = [items - countedItems, bytes - countedBytes];
     const step = { done: false, cursor: `${items} ${bytes}`, obstacle };
     // A failing step cannot report its counts, so report them first and fail in the next step.

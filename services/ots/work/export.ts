@@ -23,7 +23,7 @@ import type { Work } from './work.ts';
 
 type Export = Task<ExportState>;
 
-/** Uncompressed file size. A smaller file is rewritten with the next items, so a low rate adds no files. The maximum bounds the memory. */
+/** Bounds of a file's uncompressed size. A smaller file is rewritten with the next items, so a low rate adds no files. The maximum limits memory. */
 const [FILE_BYTES_MIN, FILE_BYTES_MAX] = [2 ** 20, 32 * 2 ** 20];
 const PUBLISH_MS = 600_000;
 
@@ -95,7 +95,7 @@ async function addFile(frontend: Frontend, task: Export, pace: StepPacer): Promi
     next = { ...next, manifests: await Promise.all(texts.map(([name, content]) => stage(name, content))) };
   }
   await advanceTask(frontend.store.db, task, next).catch(async (error) => {
-    // After any other error, the update may have been committed, so the files must stay.
+    // Only a conflict proves that the update was not committed. After any other error the files must stay.
     if (error instanceof TaskConflict) for (const path of written) await remove(frontend, path);
     throw error;
   });

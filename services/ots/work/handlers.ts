@@ -18,7 +18,7 @@ const WORKS: Readonly<Record<OtsWorkKind, Work>> = {
   restore: restoreTable,
 };
 
-/** Throws the cause, because a query error quotes its parameters, which are users' items. */
+/** Replaces a query error by its cause, because its message quotes the query's parameters, which are users' items. */
 function rethrowWithoutItems(error: unknown): never {
   throw error instanceof DrizzleQueryError ? error.cause : error;
 }

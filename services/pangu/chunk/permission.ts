@@ -17,7 +17,6 @@ export class ChunkPermission {
   #fetching: Promise<void> | undefined;
   #fetchedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** `fetchKeys`: gets the keys from a master. */
   constructor(options: { cluster: string; tickets: Tickets; fetchKeys: () => Promise<TicketKey[]>; clock: Clock }) {
     this.#peerResource = `pangu://${options.cluster}/`;
     this.#tickets = options.tickets;
@@ -43,7 +42,6 @@ export class ChunkPermission {
     if (problem !== undefined) throw new ChunkError('NoTicket', `${claim.operation} of chunk ${claim.chunk}: ${problem}`);
   }
 
-  /** Concurrent callers share one request. */
   #fetch(): Promise<void> {
     if (this.#fetching) return this.#fetching;
     if (this.#clock.monotonicMs() - this.#fetchedAtMs < FETCH_PAUSE_MS) return Promise.resolve();

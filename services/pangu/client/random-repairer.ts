@@ -46,7 +46,7 @@ export class RandomRepairer {
     clearTimeout(this.#timer);
     this.#atMs = performance.now() + ms;
     this.#timer = setTimeout(async () => {
-      // One round at a time.
+      // A due time of 0 keeps `soon` from scheduling a second round while this one runs.
       this.#atMs = 0;
       const more = await this.#repairAll().catch((error) => {
         this.#owner.context.log.warn({ file: this.#owner.file, error: messageOf(error) }, 'random.not-mended');
@@ -69,7 +69,8 @@ export class RandomRepairer {
   /** Adds one replica in two calls: the first copies the chunk while writes continue, the second blocks them and copies the last changes. */
   async #repair(index: number): Promise<void> {
     const { context, file, epoch } = this.#owner;
-    // Lock the range against a truncation, which raises the lease's epoch: a request with the old epoch would fail as if the lease were lost.
+    // Block writes while the location (`place`) is looked up: a truncation raises the lease's epoch, and a request with the old epoch would fail as
+    // if the lease were lost.
     const { chunk, place } = await this.#owner.hold(index, async () => {
       const chunk = this.#owner.chunk(index);
       return { chunk, place: await chunk.location() };
@@ -83,7 +84,7 @@ export class RandomRepairer {
     const { target } = await requestRepair(version);
     if (target === undefined) return;
     await this.#owner.hold(index, async () => {
-      if (this.#owner.chunk(index) !== chunk) return; // it was truncated or discarded
+      if (this.#owner.chunk(index) !== chunk) return; // the chunk was truncated or discarded
       const counted = await requestRepair((await chunk.location()).version, target);
       if (counted.place) chunk.moveTo(counted.place);
     });

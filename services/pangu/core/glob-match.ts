@@ -4,13 +4,13 @@ import { piecesOf, readSet, unescaped } from './glob-set.ts';
 /** Maximum number of names to which `{a,b}{c,d}…` may expand. */
 const ALTERNATIVES_MAX = 1_000;
 
-/** A condition for one character, or `*` for any number of characters. */
+/** A test for one character, or `*` for any number of characters. Tokens are built from "pieces": the pattern's characters, each with its escape. */
 type Token = '*' | ((character: string) => boolean);
 
 /**
- * Matches names with a pattern of `*`, `?`, `[…]`, `{a,b}` and `\`. Braces are expanded first, as in shells. Backtracking only extends the last
- * `*`, so the cost is at most the length of the name times that of the pattern; a regular expression could take exponential time.
- * Errors: EINVAL (a set or brace without its end, or braces with too many alternatives).
+ * Compiles a glob pattern of `*`, `?`, `[…]`, `{a,b}` and `\` into a test for names. Braces are expanded first, as in shells. Backtracking only
+ * extends the last `*`, so the cost is at most the name's length times the pattern's; a regular expression could take exponential time. Errors:
+ * EINVAL (an unclosed `[` or `{`, or braces with too many alternatives).
  */
 export function globMatcher(pattern: string): (name: string) => boolean {
   const alternatives = expandBraces(piecesOf(pattern)).map((pieces) => tokensOf(pieces, pattern));

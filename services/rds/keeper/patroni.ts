@@ -31,8 +31,8 @@ if __name__ == '__main__':
     main()
 `;
 /**
- * Standbys ask the primary for this TCP timeout. Otherwise a checkpoint that drops a dead standby's slot waits a quarter of an hour on the last
- * message to it. As a server-wide setting, it would also disconnect clients that read slowly.
+ * A TCP timeout that standbys ask the primary to use. Without it, a checkpoint that drops a dead standby's slot blocks for a quarter of an hour on
+ * the last message to that standby. It is not a server-wide setting, which would also disconnect clients that read slowly.
  */
 const REPLICATION_OPTIONS = '-c tcp_user_timeout=20000';
 const FILE = 'patroni.yml';
@@ -133,7 +133,7 @@ async function patroniInstanceOf(
     zookeeper: { hosts: await zookeeper(), path: GUESTS_PATH, login: `${patroniScopeOf(database)}:${password(PATRONI)}` },
     bin,
     dataDir: home.at(database.version),
-    // Relative, because the home's path changes, and Patroni may start Postgres with the configuration that it wrote last time.
+    // Relative, because the instance's directory (`home`) can move, and Patroni may start Postgres with the configuration that it wrote last time.
     files: { settings: `../${SETTINGS_FILE}`, rules: home.at(HBA_FILE), sockets: home.sockets, passwords: home.at('pgpass') },
     passwords: { admin: password(ADMIN), replicator: password(REPLICATOR), patroni: password(PATRONI) },
     hasData: await hasData(home, database.version),

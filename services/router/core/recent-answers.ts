@@ -1,16 +1,16 @@
-/** The router's record of each instance's recent response times and errors, also after deregistration. A rollout compares old and new by it. */
+/** The router's record of each instance's recent response times and errors, kept after deregistration. Rollouts compare old and new instances by it. */
 import type { Instance } from './services.ts';
 
 /** Enough samples to tell an error rate of 5 % from none. */
 const ANSWERS_KEPT = 500;
-/** Retention for deregistered instances. A wave that begins later than this after the last old instance left has no baseline. */
+/** How long the record of a deregistered instance is kept. A rollout wave that begins later has no old instances to compare with. */
 const LEFT_KEPT_MS = 60 * 60_000;
 
 interface Recent {
   cameAtMs: number;
   leftAtMs?: number;
   count: number;
-  /** Ring buffer of durations. Errors are stored as negative values. */
+  /** Ring buffer of response times. An error is stored as `-1 - ms`, so that it is negative. */
   ms: number[];
 }
 

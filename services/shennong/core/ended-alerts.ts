@@ -1,4 +1,4 @@
-/** Finds Shennong's records of firing alerts ("anomalies") whose alert Prometheus no longer has. */
+/** Finds Shennong's records of firing alerts ("anomalies") whose alert is no longer active in Prometheus. */
 import { z } from 'zod';
 import type { Anomaly } from '../contract.ts';
 
@@ -12,7 +12,7 @@ const ruleSchema = z.object({
 
 export const rulesSchema = z.object({ data: z.object({ groups: z.array(z.object({ rules: z.array(ruleSchema) })) }) });
 
-/** A record without a rule of its name comes from another sender, and is kept. A record may have extra labels: Prometheus's external ones. */
+/** A record whose alert has no rule comes from another sender, and is not returned. A record may have extra labels: Prometheus's external ones. */
 export function recordsOfEndedAlerts<Record extends Pick<Anomaly, 'alert' | 'labels'>>(
   firing: readonly Record[],
   { data }: z.output<typeof rulesSchema>,

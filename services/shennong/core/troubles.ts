@@ -1,7 +1,7 @@
 import type { Anomaly } from '../contract.ts';
 import { type Trouble, troubleSchema } from '../remedy-contract.ts';
 
-/** Extracts from a stored alert what its remedy (automatic repair) needs: its name, and the node, disk or process. Undefined if it has none. */
+/** The input of an alert's remedy (automatic repair): the alert's name, and the affected node, disk or process. Undefined if there is no remedy. */
 export const troubleOf = ({ alert, labels }: Pick<Anomaly, 'alert' | 'labels'>): Trouble | undefined =>
   troubleSchema.safeParse({ ...labels, alert }).data;
 

@@ -1,15 +1,14 @@
 /**
- * The logic by which FuxiMaster assigns containers to tasks. The pool is its whole state: nodes, quota groups, containers and requesters (one per
- * TaskMaster). `applyPoolEvent` updates it, and `schedule` (schedule.ts) then assigns free resources to waiting requesters. Both return the effects
- * wanted and do no I/O: the same events in the same order give the same effects.
+ * How FuxiMaster's state, the pool, reacts to events. The pool has nodes, quota groups, containers and requesters (one per TaskMaster, waiting in a
+ * queue called a "line"). `applyPoolEvent` updates it, and `schedule` (schedule.ts) then assigns free resources to waiting requesters. Both return
+ * the effects wanted and do no I/O: the same events in the same order give the same effects.
  *
- * The pool is only in memory. Each exchange (a TaskMaster's message) lists all that it wants and holds, so a restarted FuxiMaster, which has a new
- * epoch, rebuilds the pool from exchanges. Where an exchange and the pool differ, the reason is one of these:
- * - A container is in the pool but not in `holding`, and its grant is newer than `grantSeen`: the grant is in transit, and the container counts as
- *   held.
- * - A container is in the pool but not in `holding`, and the TaskMaster has seen its grant: the container was released.
- * - A container is in `holding` but not in the pool: an earlier epoch granted it, and it is adopted if the Tubo of its node has not restarted. If
- *   `grantSeen` belongs to another epoch, the TaskMaster has seen no grant of this one.
+ * The pool is only in memory. Each exchange (a TaskMaster's message) lists all that it wants and holds (`holding`), and the last grant that it has
+ * seen (`grantSeen`). So a restarted FuxiMaster, which has a new epoch, rebuilds the pool from exchanges. The two can differ for a container:
+ * - In the pool but not in `holding`, with a grant newer than `grantSeen`: the grant is in transit, and the container counts as held.
+ * - In the pool but not in `holding`, and the TaskMaster has seen its grant: the container was released.
+ * - In `holding` but not in the pool: an earlier epoch granted it, and it is adopted if the Tubo of its node has not restarted.
+ * If `grantSeen` belongs to another epoch, the TaskMaster has seen no grant of this one.
  */
 
 import type { z } from 'zod';
@@ -139,7 +138,7 @@ function handleEnded(pool: Pool, key: string): void {
   for (const container of [...requester.containers.values()]) removeContainer(pool, container);
 }
 
-/** @returns why the container can't belong to the requester; `undefined` if it can. */
+/** Adds a held container to the pool if an earlier epoch granted it. @returns why it can't belong to the requester; undefined if it can */
 function maybeAdopt(pool: Pool, requester: Requester, { id, node }: Container): string | undefined {
   const known = pool.containers.get(id);
   if (known)
@@ -197,7 +196,7 @@ function handleExpect(pool: Pool, keys: string[]): PoolEffect[] {
   return [];
 }
 
-/** Tracks recovery. A job has recovered when all its TaskMasters have answered; the first answer lists the others (`siblings`). */
+/** Tracks the recovery after a restart. A job has recovered when all its TaskMasters have sent an exchange; the first lists the others (`siblings`). */
 function handleAnswer(pool: Pool, { taskWorkflowId, taskRunId, task, siblings }: FullExchange): void {
   const { expected, answered } = pool.recovering ?? {};
   if (!expected || !answered) return;

@@ -8,15 +8,13 @@ import type { NodeAllocations } from './state.ts';
 
 export type Labels = Readonly<Record<string, string>>;
 
-/** The constraints that determine on which nodes a request can run. */
 export interface NodeConstraints {
-  /** Labels that the node must have. */
   readonly labels: Labels;
   /** Quota groups whose reserved nodes the request can use. */
   readonly reserving: readonly string[];
 }
 
-/** Nodes that new shapes index per decision, in about a millisecond. Until a shape is complete, it uses the nodes indexed so far. */
+/** How many nodes are indexed for new shapes per scheduling decision, about a millisecond's work. An incomplete shape uses the nodes indexed so far. */
 const NODES_INDEXED_MAX = 1_000;
 /** Unused shapes are cached up to this number, because the next job often has the same shape. */
 const SHAPES_KEPT_MAX = 200;
@@ -31,7 +29,6 @@ class NodeList {
     this.#positions[node.slot] = this.nodes.push(node) - 1;
   }
 
-  /** Removes a node by moving the last one into its position. */
   remove({ slot }: NodeAllocations): void {
     const position = this.#positions[slot]!;
     const last = this.nodes.pop()!;
@@ -50,7 +47,7 @@ export class Shape {
   freeCount = 0;
   /** Number of containers that would fit if all nodes were idle. */
   idleCount = 0;
-  /** Number of lines (queues of waiting requests) that use this shape. */
+  /** Number of request queues ("lines") that use this shape. A shape without any may be evicted. */
   lines = 0;
   /** Number of containers that fit on each node, by the node's slot. */
   readonly #freeCountOn: number[] = [];
@@ -104,7 +101,7 @@ export class Shape {
 
 /** Whether the node accepts new containers at all. */
 export const isSchedulable = ({ isGone, leaving, problem }: NodeAllocations): boolean => !isGone && !leaving && problem === undefined;
-/** Whether the node accepts new containers from any request, and is not being kept free for a single one. */
+/** Whether the node accepts new containers from any request, and is not being kept free for one particular request. */
 const isOpen = (node: NodeAllocations): boolean => isSchedulable(node) && node.keptFor === undefined;
 
 export function hasLabels(labels: Labels, wanted: Labels): boolean {

@@ -9,7 +9,7 @@ export interface WatchSettingsOptions {
   signal: AbortSignal;
 }
 
-/** Watches operator settings in Nuwa, such as quota groups, for FuxiMaster. Resolves once `onChange` has the current ones; runs until aborted. */
+/** Passes settings in Nuwa, such as quota groups, to `onChange` for FuxiMaster. Resolves after the first call; keeps watching until aborted. */
 export async function watchSettings<T>(
   stored: StoredSettings<T>,
   onChange: (settings: [string, T][]) => void,

@@ -5,11 +5,10 @@ import { BytesReader } from './bytes-reader.ts';
 import { BytesWriter } from './bytes-writer.ts';
 
 /**
- * Encodes the commands that a server collected in one turn of its event loop as the data of one log entry. Fields follow each other without
- * names. A byte of flags says which optional fields are present. Every byte is written to every disk and decoded by every other server. At tens
- * of thousands of commands per second, a format with field names would cost more than the tree itself.
- *
- * Batches stay in the log, so a change of the format needs a new FORMAT and a reader for the old one.
+ * The commands that a server collected in one turn of its event loop, encoded as the data of one log entry. Fields follow each other without names,
+ * and a byte of flags says which optional fields are present. Field names would cost more than the tree itself: at tens of thousands of commands per
+ * second, every byte is written to every disk and decoded by every other server. Batches stay in the log, so a change of the format needs a new
+ * FORMAT and a reader for the old one.
  */
 export interface CommandBatch {
   /** Identifies the submitting server and its boot. A restarted server must not mistake old entries for replies to new requests. */
@@ -54,7 +53,7 @@ export function decodeHead(bytes: Uint8Array): BatchHead {
   return readHead(new BytesReader(bytes));
 }
 
-/** Values are views of `bytes`; the tree copies what it keeps. */
+/** The commands' values are views of `bytes`; the tree copies what it keeps. */
 export function decodeBatch(bytes: Uint8Array): CommandBatch {
   const reader = new BytesReader(bytes);
   const { origin, firstId } = readHead(reader);

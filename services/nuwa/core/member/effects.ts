@@ -16,7 +16,7 @@ export function newEffects(): MemberEffects {
   };
 }
 
-/** Merges two writes to Raft's log from one step of a server. Entries that the later one replaces are left out, so the result on disk is the same. */
+/** Merges two writes to Raft's log from one step of a server, with the same result on disk: entries that the later write replaces are left out. */
 export function mergeDiskWrites(earlier: DiskWrite | undefined, later: DiskWrite): DiskWrite {
   if (!earlier) return later;
   const from = later.entries[0]?.index ?? Number.POSITIVE_INFINITY;

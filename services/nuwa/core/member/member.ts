@@ -72,7 +72,6 @@ export class Member {
     this.#nextAskId = boot * ASKS_PER_BOOT_UNIT + 1;
   }
 
-  /** Read only. */
   get state(): TreeState {
     return this.#tree.state;
   }
@@ -163,11 +162,11 @@ export class Member {
     const sessions = [...this.#touched];
     if (this.#duties) this.#duties.touch(this.state, sessions, this.#now);
     else if (this.#leader !== undefined) this.#send(this.#leader, { kind: 'touched', sessions });
-    else return; // will be sent to the next leader
+    else return; // no leader: keep them for the next one
     this.#touched.clear();
   }
 
-  /** Submits the leader's own commands. */
+  /** Submits the leader's own commands, which expire sessions and remove nodes. */
   #propose(commands: readonly Command[]): void {
     if (commands.length === 0) return;
     this.#nextOwnId -= commands.length;
@@ -338,7 +337,7 @@ export class Member {
     if (missing) this.#effects.events.push(...missing);
     else this.#effects.eventsMissed = true;
     this.#stepRaft({ kind: 'snapshotLoaded', mark: snapshotMark });
-    // The snapshot may include our own changes, but not their replies.
+    // The snapshot may include this server's pending changes, but not their replies, so report them as lost.
     this.#loseSent();
   }
 

@@ -8,23 +8,21 @@ import { nameSuccessor } from './transfer.ts';
 import type { GroupConfig, MemberChange } from './types.ts';
 
 /**
- * Changes of the group, one server at a time (Raft dissertation, chapter 4). A configuration is a log entry, and each server uses it as soon as it is
- * in its log. If only one server changes, a majority of the old group and a majority of the new one always have a server in common. So two
- * leaders can never be elected side by side (4.1, figure 4.3), provided that
- *
+ * Changes the members of the group, one server at a time (Raft dissertation, chapter 4). A configuration is a log entry, which each server uses as
+ * soon as it is in its log. If only one server changes, a majority of the old group and a majority of the new one always have a server in common. So
+ * two leaders can never be elected side by side (4.1, figure 4.3), provided that
  * 1. a change is committed before the next one starts, and
- * 2. an entry of the leader's own term is committed before its first change. (Not in the dissertation; Ongaro's correction on the raft-dev list,
- *    10 July 2015: otherwise two leaders, each with an uncommitted change, could have majorities without a common server.)
+ * 2. an entry of the leader's own term is committed before its first change. (Not in the dissertation; Ongaro's correction on the raft-dev list, 10
+ *    July 2015: otherwise two leaders, each with an uncommitted change, could have majorities without a common server.)
  *
- * New servers start as learners, which receive the log but do not count, and are promoted when they have caught up (4.2.1). Otherwise the group
- * could not commit anything until they had. A leader that is removed continues to lead, without counting itself, until its removal is committed
- * (4.2.2).
+ * New servers start as learners, which receive the log but do not count, and are promoted when they have caught up (4.2.1); as voters they would
+ * stall commits until then. A leader that is removed continues to lead, without counting itself, until its removal is committed (4.2.2).
  */
 const NO_DATA = new Uint8Array(0);
 
 /**
- * How many entries a learner may be behind when it is promoted. Under load an entry takes well under a millisecond, and on a good network some
- * dozens of them are in transit. A learner further behind would noticeably delay commits.
+ * How many entries a learner may lag when it is promoted; more would noticeably delay commits. Under load an entry takes well under a millisecond,
+ * and on a good network some dozens are in transit.
  */
 const PROMOTE_LAG_ENTRIES_MAX = 256;
 

@@ -8,16 +8,13 @@ import type { RaftEvent, ServerId } from './types.ts';
 /**
  * Linearizable reads without writing to the log (Raft dissertation, section 6.4). A read must see every change that was acknowledged before it
  * started. The leader knows all of these, up to its commit index, if
- *
  * 1. an entry of its own term is committed, because before that it may not know what its predecessors committed; and
- * 2. it was still the leader when the read started. So a majority must confirm this by answering a message that was sent afterwards. Heartbeats
- *    have a round number, which the answers repeat. One round confirms all reads that came before it. Reads that arrive during a round wait for
- *    the next one.
+ * 2. it was still the leader when the read started. A majority confirms this by answering a later heartbeat. Heartbeats have a round number, which
+ *    the answers repeat. One round confirms all reads that came before it. Reads that arrive during a round wait for the next one.
  *
- * A read from a follower already brings one confirmation. The follower sent its request after the read started, while it was still in this
- * leader's term. If another leader had committed anything before the read started, a majority would have moved to a newer term by then, and
- * neither the follower nor this leader belonged to it. If leader and follower together are already a majority, as in a group of three, such a
- * majority is impossible, so the answer needs no round.
+ * A read from a follower already brings one confirmation: the follower sent its request after the read started, while it was still in this leader's
+ * term. If another leader had committed anything before the read started, a majority without these two servers would have moved to a newer term. If
+ * the two are themselves a majority, as in a group of three, that is impossible, so the answer needs no round.
  */
 export interface PendingRead {
   readonly id: number;
@@ -26,7 +23,7 @@ export interface PendingRead {
   readonly confirmedBy: ServerId | undefined;
   /** The index that the reader must have applied; -1 until an entry of the leader's term is committed. */
   index: number;
-  /** The round that will confirm it; Infinity if none has started since it arrived. */
+  /** The heartbeat round that will confirm this read; Infinity if none has started since it arrived. */
   round: number;
 }
 

@@ -42,7 +42,6 @@ export interface Entry {
    */
   readonly timeMs: number;
   readonly data: Uint8Array;
-  /** The new configuration. Only `config` entries have it. */
   readonly config?: GroupConfig;
 }
 
@@ -62,8 +61,8 @@ export type RaftEvent =
   /** Appends one entry per payload on the leader. Other servers answer `effects.refused`. */
   | { readonly kind: 'propose'; readonly timeMs: number; readonly payloads: readonly Uint8Array[] }
   /**
-   * Asks the leader for the index at which a read is linearizable (section 6.4). `from`: the follower that asked, in a message of term
-   * `term`, which also confirms that it still followed this leader. Otherwise: `effects.readsLost`.
+   * Asks the leader for the index at which a read is linearizable (section 6.4). `from`: the follower that asked, in a message of term `term`, which
+   * also confirms that it still followed this leader. A server that is not the leader answers `effects.readsLost`.
    */
   | { readonly kind: 'read'; readonly id: number; readonly from?: ServerId; readonly term?: number; readonly nowMs?: number }
   /** All writes up to `seq` are on disk. */
@@ -73,8 +72,8 @@ export type RaftEvent =
   /** The snapshot requested by `effects.fetchSnapshot` is on disk and loaded. The log now starts after it. */
   | { readonly kind: 'snapshotLoaded'; readonly mark: SnapshotMetadata }
   /**
-   * The snapshot could not be fetched, and will not be installed later either. Each started fetch must end with one of these two events. Until
-   * then no entries are accepted, because installing a snapshot discards the log, including what was acknowledged meanwhile.
+   * The snapshot could not be fetched, and will not be installed later. Each fetch must end with this event or `snapshotLoaded`. Until then no
+   * entries are accepted, because installing a snapshot discards the log, including what was acknowledged meanwhile.
    */
   | { readonly kind: 'snapshotFailed' }
   /** A peer's connection broke, so it may be dead. If it was the leader, a follower may skip its election timeout; pre-vote makes that safe. */
@@ -198,7 +197,6 @@ export interface RaftLimits {
 
 export type RaftRole = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
-/** The state of a server, for status output and tests. */
 export interface RaftStatus {
   readonly id: ServerId;
   readonly role: RaftRole;

@@ -28,7 +28,7 @@ export interface ItemWrite {
   readonly showsItemOnFailure?: boolean;
 }
 
-/** Records missing or invalid simple fields in `fields`, without throwing. Call `fields.check` after this, and then `parseWrite`. */
+/** Collects errors about missing or invalid simple fields in `fields`, without throwing. Call `fields.check` after this, and then `parseWrite`. */
 export function validateWriteFields(kind: WriteKind, fields: Fields): void {
   fields.need(kind === 'Put' ? 'Item' : 'Key').oneOf('ReturnValuesOnConditionCheckFailure', ['ALL_OLD', 'NONE']);
 }
@@ -50,7 +50,6 @@ export function parseWrite(kind: WriteKind, fields: Fields, wording: ErrorWordin
   return { kind, item, condition, actions, isLegacy: update === undefined, showsItemOnFailure };
 }
 
-/** Parses an item to store, and checks its size. */
 export function parseWholeItem(json: unknown, wording: ErrorWording): Item {
   const item = parseItem(json, wording);
   if (itemBytes(item) > ITEM_BYTES_MAX) throw new EarlyValidationError('Item size has exceeded the maximum allowed size');

@@ -1,10 +1,10 @@
-/** For fsck and the masters' checks of returning servers. `store` has ordinary and log chunks, `random` those of random-access files. */
+/** The chunk server's method `inspect`, for fsck and for servers that return. `store` has ordinary and log chunks, `random` random-access ones. */
 import { inParallel } from '../../../base/in-parallel.ts';
 import type { CallContext } from '../../../kuafu/contract.ts';
 import { ChunkError } from '../../chunk-contract.ts';
 import type { ChunkServerContext, Request } from '../context.ts';
 
-/** The size of Node's thread pool for file operations. Other I/O queues behind at most this many checks. */
+/** Checks in parallel: the size of Node's thread pool for file operations. Other I/O queues behind at most this many checks. */
 const AT_ONCE = 4;
 
 interface Problem {

@@ -14,7 +14,6 @@ export class LazyJournal {
     this.#open = open;
   }
 
-  /** The journal is open or being opened. */
   get isStarted(): boolean {
     return this.#journal !== undefined;
   }

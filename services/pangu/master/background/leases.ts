@@ -1,9 +1,8 @@
 /**
- * Closes the files of failed writers: at once when Nuwa reports that a writer is gone, and at intervals for missed ones, such as writers that failed
- * while no master was running, and files that a master started to close but did not finish.
- * Also seals open chunks of log files if a server was lost or is draining, or if they started with too few replicas. An active log moves on by
- * itself, but an idle one would wait forever. Also seals chunks of logs that were moved below a quota (limit-logs.ts).
- * Every master runs this loop. A claim in the file's row ensures that only one of them closes a file (recover-file.ts).
+ * A loop of every master that closes the files of failed writers. It is woken when Nuwa reports that a writer is gone, and also runs at intervals,
+ * for writers that failed while no master was running and for files that a master did not finish closing. A claim in the file's row ensures that only
+ * one master closes it (recover-file.ts). The loop also seals open chunks of log files, which an idle log would keep forever: if their server was
+ * lost or is draining, if they started with too few replicas, or if the log was moved below a quota (limit-logs.ts).
  */
 import { sql } from 'drizzle-orm';
 import { systemClock } from '../../../base/clock.ts';
@@ -64,7 +63,7 @@ async function recoverOnce(context: MasterContext, writers: WatchedWriters, sign
   }
 }
 
-/** Seals chunks of logs that have a replica on a server that is draining, or that was down for too long to be restarting. */
+/** Seals chunks of logs that have a replica on a server that is draining, or that has been down for longer than a restart takes. */
 async function sealLogsOnLeavingServers(context: MasterContext): Promise<void> {
   const { db, chunkServers } = context;
   const away = await rows<{ id: string }>(

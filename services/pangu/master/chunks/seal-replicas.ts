@@ -6,8 +6,8 @@ import type { MasterContext } from '../context.ts';
 
 const SEAL_TIMEOUT_MS = 5_000;
 /**
- * A healthy server answers at once. After the first answer, the others have this much more time, because writers are waiting; replicas without an
- * answer are dropped and copied again.
+ * How long to wait for the other replicas after the first has answered. Short, because writers are waiting and a healthy server answers at once.
+ * Replicas without an answer are dropped and copied again.
  */
 const STRAGGLER_MS = 1_500;
 
@@ -17,7 +17,7 @@ export interface SealedReplica extends FoundReplica {
 
 export interface SealedReplicas {
   readonly replicas: SealedReplica[];
-  /** Nodes that did not answer, or whose disk failed. It is unknown what they have and whether they will come back. */
+  /** Nodes that did not answer, or whose disk failed. It is unknown how much of the chunk they have, and whether they will come back. */
   readonly silent: string[];
 }
 

@@ -9,7 +9,6 @@ import type { MasterContext } from '../context.ts';
 type Request = z.output<(typeof masterService.methods.create)['request']>;
 export type CreateReply = z.output<(typeof masterService.methods.create)['response']>;
 
-/** The row of a new file, and its first chunk. */
 export type NewFile = ReturnType<typeof newFile>;
 
 /** Mode `wx`: the file is at its path at once. Mode `w`: it stays hidden until it is closed, and `target` has its future path. */
@@ -43,7 +42,6 @@ export async function insertFiles(db: Database, files: readonly NewFile[], onCon
   return new Set(made.map(({ id }) => id));
 }
 
-/** The reply to `create`. */
 export function toCreateReply(context: MasterContext, { chunk, nodes, chunkBytes }: NewFile): CreateReply {
   return { chunk, index: 0, replicas: nodes.map((node) => toReplica(context, node)), epoch: 1, chunkBytes };
 }

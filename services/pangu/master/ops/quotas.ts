@@ -27,7 +27,7 @@ export async function setQuota(context: MasterContext, { path, filesMax, bytesMa
   return {};
 }
 
-/** Recounts the usage of each directory with a quota, one transaction each, and reports wrong stored numbers. `repair` corrects them. */
+/** Recounts the usage of each directory with a quota, one transaction each. Returns those whose stored usage is wrong; `repair` corrects them. */
 export async function checkQuotas({ db }: MasterContext, { repair }: { repair: boolean }) {
   const all = await rows<{ directory: string }>(db, sql`select directory from pangu.quotas order by directory`);
   const drifted: { path: string; kept: { files: number; bytes: number }; found: { files: number; bytes: number } }[] = [];

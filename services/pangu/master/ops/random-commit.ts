@@ -14,7 +14,7 @@ const LENGTH_MAX = sql.raw(`
 
 /**
  * Records a random-access file's size and each chunk's stamp (last write sequence number), and optionally closes it. The size only grows here, so a
- * delayed call changes nothing. `grow`: the bytes are not written yet, so a quota may refuse them.
+ * delayed call changes nothing. `grow`: the bytes are not written yet, so a quota may refuse them. LENGTH_MAX is null without a byte quota.
  */
 export async function randomCommit(
   { db }: MasterContext,
@@ -32,7 +32,7 @@ export async function randomCommit(
     const destination = close && inode.target ? await clearTarget(tx, inode.target) : undefined;
     const moved = destination ? sql`, parent = ${destination.parent}, name = ${destination.name}, target = null` : sql``;
     const closed = close ? sql`, state = 'closed', writer = null, reserved = null` : sql``;
-    // A file that only now appears at its path is checked against the quota with its whole size.
+    // Bytes that are already written bypass the quota. But a file that only now appears at its path is checked with its whole size.
     const acknowledged = grow || destination ? sql`` : sql`from ${SKIP_QUOTA_LIMITS}`;
     const [changed] = await rows<Inode & { lengthMax: number | null }>(
       tx,

@@ -19,7 +19,7 @@ export async function randomDiscard(
       tx,
       own.map(({ id }) => id),
     );
-    // This includes chunks that an earlier attempt of this call has deleted from the tables.
+    // The replicas to delete, including those of chunks that an earlier attempt of this call already deleted from the tables.
     return rows<{ chunk: string; nodes: string[] }>(
       tx,
       sql`
