@@ -61,7 +61,7 @@ async function copiedFiles(store: BackupStore, set: string): Promise<FilesPart> 
   return all;
 }
 
-/** Validates the manifest. Each part of the backup (Postgres, Nuwa, …) was recorded when it was saved, so a missing record was deleted since. */
+/** Validates the manifest. Each part of the backup (Postgres, Nuwa, …) got a record when it was saved, so a missing one has been deleted. */
 function asManifest(value: unknown): Manifest {
   const parsed = manifestSchema.safeParse(value);
   if (parsed.success) return parsed.data;

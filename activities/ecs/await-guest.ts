@@ -8,12 +8,12 @@ import type { EcsServices } from './services.ts';
 
 const POLL_MS = 100;
 const FAILURES_MAX = 3;
-/** Dayu restarts a keeper within this time. */
+/** How long a keeper may fail to answer. Dayu restarts a crashed one within this time. */
 const SILENT_MS_MAX = 30_000;
 const BOOT_MS_MAX: Record<Engine, number> = { kvm: 5 * 60_000, container: 5 * 60_000, emulation: 20 * 60_000 };
 
 export function createAwaitGuest(services: EcsServices) {
-  /** Polls the guest's keeper until the guest reaches `goal`. @returns its status; null if it is silent during a stop. Failures: GuestFailed. */
+  /** Polls the guest's keeper until the guest reaches `goal`. @returns its status; null if the keeper doesn't answer during a stop */
   return ({ machine: guest, goal }: { machine: Guest; goal: 'running' | 'stopped' }): Promise<KeeperStatus | null> =>
     withHeartbeats(async ({ report: tell, sleep }) => {
       const limitMs = goal === 'running' ? BOOT_MS_MAX[guest.engine] : SHUTDOWN_MS_MAX + SILENT_MS_MAX;

@@ -39,8 +39,8 @@ export async function keepFinished(pangu: PanguClient, runId: string, finished?:
 }
 
 /**
- * Moves the finished tasks of the failed run `from` to its retry `runId`. Idempotent. Undefined if none were kept, or if `digest` (the hash of the
- * job's task definitions) differs.
+ * Moves the finished tasks of the failed run `from` to its retry `runId`, and returns their description with the new paths. Idempotent. Returns
+ * undefined if none were kept, or if `digest` (the hash of the job's task definitions) differs.
  */
 export async function takeOverFinished(
   pangu: PanguClient,

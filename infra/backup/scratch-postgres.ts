@@ -7,7 +7,7 @@ import { startGuardedPostgres } from './guarded-postgres.ts';
 
 const START_MS_MAX = 120_000;
 
-/** Creates the database in a cluster's directory if there is none yet. @returns its URL, and a function that stops it */
+/** Starts Postgres in a cluster's directory, and first creates the database if there is none. @returns its URL, and a function that stops it */
 async function startScratchPostgres(dir: string): Promise<{ url: string; stop(): Promise<void> }> {
   const home = await preparePostgres(dir);
   const port = await freePort();
@@ -22,7 +22,7 @@ async function startScratchPostgres(dir: string): Promise<{ url: string; stop():
   return { url: postgresUrl(home, port), stop };
 }
 
-/** Runs `work` with the given database, or with the cluster's own, which is started for this. */
+/** Runs `work` with the database at `databaseUrl`, or else with the cluster's own, which runs only for that time. */
 export async function withRestoreDatabase<T>(
   { dir, databaseUrl }: { dir: string; databaseUrl: string | undefined },
   work: (url: string) => Promise<T>,

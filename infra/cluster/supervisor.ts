@@ -11,7 +11,7 @@ import { limitLogs } from './limit-logs.ts';
 import { type ProcessRun, type ProcessSpec, processName } from './process-run.ts';
 import { SupervisedProcess } from './supervised-process.ts';
 
-/** How often to check the log sizes. A process that writes 10 MB a second exceeds the limit by 300 MB. */
+/** How often to check the log sizes. In this time, a process that logs 10 MB a second overshoots the limit by 300 MB. */
 const LOGS_MS = 30_000;
 
 /** The launcher's list of a cluster's processes. Finds them by role and node, stops them in order, and keeps their logs below the size limit. */
@@ -56,12 +56,10 @@ export class Supervisor {
     await this.#limitingLogs?.stop();
   }
 
-  /** Stops all processes of a node and removes them from the list. Does nothing if there are none. */
   removeNode(node: string, graceMs: number): Promise<void> {
     return this.removeAll(({ spec }) => spec.node === node, graceMs);
   }
 
-  /** Stops all processes of a role and removes them from the list. Does nothing if there are none. */
   removeRole(role: string, graceMs: number): Promise<void> {
     return this.removeAll(({ spec }) => spec.role === role, graceMs);
   }
@@ -78,7 +76,7 @@ export class Supervisor {
     return this.#processes.find((supervised) => supervised.name === name);
   }
 
-  /** Errors: UnknownProcess. */
+  /** Finds a process by its role and its node or instance. Errors: UnknownProcess. */
   find(role: string, of?: string): SupervisedProcess {
     const name = processName(role, of);
     const found = this.named(name);
@@ -95,7 +93,7 @@ export class Supervisor {
     throw new ClusterError('UnknownNode', `this cluster has no node "${node}"; it has ${[...nodes].join(', ')}`);
   }
 
-  /** Processes for cluster.json: all except those of a node that is held down. One that is restarting keeps its last pid until it has a new one. */
+  /** Processes for cluster.json: all but those kept stopped on purpose (`held`). One that is restarting keeps its last pid until it has a new one. */
   running(): ClusterInfo['processes'] {
     const up = this.#processes.filter(({ run, state }) => run && state !== 'held');
     return up.map(({ spec: { role, node, instance, log }, run }) => ({
@@ -107,7 +105,7 @@ export class Supervisor {
     }));
   }
 
-  /** Processes for the launcher's record: all that were ever started, with what identifies them uniquely. */
+  /** Processes for the launcher's record: all that were ever started, each with its pid and start time, which together identify it. */
   started(): LauncherRecord['processes'] {
     const begun = this.#processes.filter(({ run }) => run && run.pid > 0);
     return begun.map(({ name, run, address, readyAtMs, spec: { stopSignal, stopTier } }) => {
@@ -134,7 +132,7 @@ export class Supervisor {
   }
 }
 
-/** Stops each process before the services that it uses. */
+/** Stops processes in the order of their `stopTier`, so that each stops before the services that it uses. */
 async function stopInTiers(processes: readonly SupervisedProcess[], graceMs: number): Promise<void> {
   const tiers = [...new Set(processes.map(({ spec }) => spec.stopTier))].sort((a, b) => a - b);
   for (const tier of tiers) {

@@ -1,7 +1,7 @@
 import { hasCode } from '../../services/base/errors.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 
-/** The paths in a Pangu directory that were last changed before a time, for the cleanup loops. None, if the directory does not exist yet. */
+/** The paths in a Pangu directory that were last changed before `beforeMs`, for the cleanup loops. None if the directory does not exist yet. */
 export async function oldEntries(pangu: PanguClient, directory: string, beforeMs: number): Promise<string[]> {
   const old: string[] = [];
   try {

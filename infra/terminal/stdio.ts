@@ -1,6 +1,5 @@
 import { type Readable, Transform } from 'node:stream';
 
-/** The file name that means stdin or stdout. */
 export const STDIO_NAME = '-';
 
 /** Pipes a stream to stdout. A consumer that closes the pipe early (`| head`) is not an error. @returns false when the pipe is closed */

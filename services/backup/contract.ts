@@ -4,10 +4,10 @@ import { type Problem, schemaProblems } from '../base/problems.ts';
 /**
  * Public types of backups: the input, queries and result of the workflow `clusterBackup`, and the interface of the store.
  *
- * A *set* is one backup of a whole cluster, and has several *parts*. Temporal and Postgres are saved at the same point in time. An older Postgres
- * would lack effects of work that Temporal considers done. In a newer one, completed work might have deleted data that a restored workflow still
- * needs. Then come Nuwa, the configuration, and the chunks that Postgres references. Activities that were running at the snapshot are repeated after
- * a restore; they are idempotent.
+ * A *set* is one backup of a whole cluster, and has several *parts*. Temporal and Postgres are saved at the same point in time. A copy of Postgres
+ * older than Temporal's would lack effects of work that Temporal considers done. In a newer one, completed work might have deleted data that a
+ * restored workflow still needs. Then come Nuwa, the configuration, and the chunks that Postgres references. Activities that were running at the
+ * snapshot are repeated after a restore; they are idempotent.
  */
 export const BACKUP_WORKFLOW = 'clusterBackup';
 /** Workflow id of a backup that a user starts. It is fixed, so that a second request joins the running backup. */
@@ -73,7 +73,6 @@ export interface BackupProgress {
   finishedAtMs?: number;
 }
 
-/** What `clusterBackup` returns. */
 export interface BackupResult {
   /** `restored`: this cluster was restored from the set that the workflow was writing. The set is complete. */
   outcome: 'done' | 'incomplete' | 'restored';
@@ -100,15 +99,13 @@ export interface ChunksStep {
   done: boolean;
 }
 
-/**
- * A simple object store. Files have names like paths and are written as a whole. It is a directory (directory-store.ts) or object storage (s3-store.ts).
- */
+/** A simple object store: a directory (directory-store.ts) or S3 (s3-store.ts). Files have names like paths and are written as a whole. */
 export interface BackupStore {
   /** The path or URL of the store, for messages. */
   readonly location: string;
   /** Stores a file. It becomes visible only when it is complete, and replaces an existing file with the same name. */
   put(name: string, content: AsyncIterable<Uint8Array>): Promise<void>;
-  /** Reads a file, starting at byte `start`. Errors: NotStored. @default start 0 */
+  /** Reads a file, from byte `start` (default 0). Errors: NotStored. */
   get(name: string, start?: number): AsyncIterable<Uint8Array>;
   has(name: string): Promise<boolean>;
   /** Lists files whose names start with `prefix`, which must be empty or end with a slash. The order is undefined. */

@@ -1,7 +1,8 @@
 /**
  * Computes the runs of a cron schedule around a clock change (daylight saving time), when each run processes one period of data. Every existing local
  * time gets exactly one run, even if it occurs twice. Skipped local times share one catch-up run, unless the schedule is hourly around the change,
- * because an hour that does not exist has no data. Local times are encoded as if they were UTC timestamps.
+ * because an hour that does not exist has no data. A `ClockChange` is the range of local times that is skipped (`missing`) or `repeated`. Local times
+ * are encoded as if they were UTC timestamps.
  */
 
 import type { ClockChange } from './clock-changes.ts';
@@ -11,7 +12,6 @@ import { HOUR_MS, MINUTE_MS } from './units.ts';
 /** Delay that distinguishes an extra run from the regular run at the same minute. */
 const APART_MS = 1_000;
 
-/** A run for a time within a clock change. */
 export interface ChangeRun {
   readonly localMs: number;
   /** Start of the run, in UTC. */

@@ -59,7 +59,6 @@ export const configurations = dayu.table(
     application: text('application')
       .notNull()
       .references(() => applications.name),
-    /** Starts at 1. */
     version: integer('version').notNull(),
     values: jsonb('values').$type<Record<string, string>>().notNull(),
     /** Encrypted. */
@@ -79,7 +78,7 @@ export const placements = dayu.table(
     configuration: integer('configuration').notNull(),
     since: time('since').notNull().defaultNow(),
     why: text('why').notNull(),
-    /** Whether its instances have been healthy once. */
+    /** Whether its instances have been healthy at least once. */
     settled: boolean('settled').notNull().default(true),
     /** How many instances of each role the node runs. Null: one of each. */
     instances: jsonb('instances').$type<Instances>(),

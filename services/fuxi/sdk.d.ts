@@ -28,7 +28,7 @@ export declare function job(name: string, options?: JobOptions): JobBuilder;
 export type JobOptions = Omit<JobDocument, 'name' | 'tasks' | 'pipes'>;
 
 export type PanguPath = `pangu://${string}`;
-/** A path in a directory that all nodes share. */
+/** A path in a host directory that all nodes share, such as an NFS mount. */
 export type SharedPath = `file:///${string}`;
 /** Objects in a bucket of the cluster. */
 export type ObjectPath = `oss://${string}`;

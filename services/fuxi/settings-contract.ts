@@ -26,7 +26,6 @@ export class StoredSettings<T> {
   }
 }
 
-/** Quota groups by name. */
 export const storedGroups = new StoredSettings('/fuxi/groups', groupSettingsSchema);
 /** The drain reason of each drained node, by node name. */
 export const storedDrains = new StoredSettings('/fuxi/drained', z.string());

@@ -13,7 +13,7 @@ import { readAll } from './store/read.ts';
 
 /** Further readers wait, which leaves most connections and CPU time for calls on items. */
 const READERS_MAX = 2;
-/** A caller that reads no message for this long loses its slot. */
+/** A caller that reads no message for this long is cut off, so that another can read. */
 const STALL_MS = 30_000;
 const MESSAGE_BYTES = 2 ** 20;
 
@@ -26,7 +26,7 @@ export function rowsHandlers(frontend: Pick<Frontend, 'store'>, stallMs = STALL_
     async list() {
       const { db } = frontend.store;
       const tables = (await listTables(db).catch(translateUnavailable)).filter(({ isCreating }) => !isCreating);
-      // Throws if the tables have moved to another database.
+      // This lookup only serves to throw if the tables have moved to another database.
       if (tables.length === 0) await frontend.store.findTable('').catch(translateUnavailable);
       return { tables: await summarize(db, tables).catch(translateUnavailable) };
     },
@@ -36,7 +36,7 @@ export function rowsHandlers(frontend: Pick<Frontend, 'store'>, stallMs = STALL_
         await frontend.store.db
           .transaction(async (tx) => {
             await tx.execute(sql`set transaction isolation level repeatable read, read only`);
-            // The default timeout is meant for writers, which hold locks.
+            // Raise the timeout: the default is meant for writers, which hold locks.
             await tx.execute(sql`select set_config('idle_in_transaction_session_timeout', ${String(2 * STALL_MS)}, true)`);
             await sendTables(tx, names, (body, bytes) => failIfStalled(stallMs, send(body, bytes)));
           })

@@ -5,7 +5,7 @@ import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import { resourceOf } from '../kuafu/resource-contract.ts';
 import { applicationOf, majorVersion, RdsError } from './contract.ts';
 
-/** `warning` changes nothing. At `readOnly` writes are refused, at `closed` also connections. */
+/** How full the disk is. `warning` changes nothing. At `readOnly` writes are refused, at `closed` also connections. */
 export const DISK_LEVELS = ['ok', 'warning', 'readOnly', 'closed'] as const;
 export type DiskLevel = (typeof DISK_LEVELS)[number];
 
@@ -42,7 +42,7 @@ export const instanceSchema = z.object({
   node: z.string(),
   /** The newest revision of the record that the keeper has applied. */
   revision: z.int(),
-  /** `copying`: restoring, or copying from the primary. `resting`: stopped, as the record demands. `upgrading`: also rebuilding indexes. */
+  /** `copying`: restoring, or copying from the primary. `resting`: stopped, as the record demands. `upgrading`: upgrading or rebuilding indexes. */
   state: z.enum(['resting', 'copying', 'starting', 'primary', 'standby', 'upgrading', 'upgraded', 'notUpgraded']),
   /** Why the instance is not running. */
   problem: z.string().optional(),
@@ -97,7 +97,7 @@ export const keeperService = defineService(KEEPER_SERVICE, {
     switchover: idempotentMethod({ request: named.extend({ to: z.string() }), access: access('run') }),
     /** Primary only: resolves when every commit is in the archive. Errors: BackupFailed. */
     flushLog: idempotentMethod({ request: named, access: access('run') }),
-    /** Primary only: makes a base backup (`isNew`: even if one exists) and test-restores it. `problem` is the test's. Errors: BackupFailed. */
+    /** Primary only: makes a base backup (`isNew`: even if one exists) and test-restores it. `problem`: why that failed. Errors: BackupFailed. */
     backUp: idempotentMethod({
       request: named.extend({ isNew: z.boolean() }),
       response: z.object({ problem: z.string().optional() }),

@@ -35,15 +35,15 @@ export const jobRecordSchema = z.object({
 export type JobRecord = z.output<typeof jobRecordSchema>;
 
 /**
- * One run in the list (ledger) that decides a dependency `after`. `queued`: the run is pending in a backfill or a schedule. `atMs` is its end, or
- * else its own or its backfill's start.
+ * One run of a job, in the list ("ledger") by which another job's dependency `after` is checked. `queued`: the run is pending in a backfill or a
+ * schedule. `atMs`: when it ended, or else when it or its backfill started.
  */
 export interface LedgerRun
   extends Pick<JobRecord, 'workflowId' | 'runId' | 'quotaGroup' | 'date' | 'period' | 'schedule' | 'parameters' | 'isDated' | 'atMs'> {
   outcome: 'done' | 'failed' | 'cancelled' | 'running' | 'queued';
 }
 
-/** Shennong's queries about jobs to the workflow engine. `infra` implements them. */
+/** What Shennong asks Temporal about jobs. `infra` implements it. */
 export interface JobRunsPort {
   /** The runs of a job that have not ended, or whose record has not arrived yet. */
   unrecordedRuns(name: string): Promise<LedgerRun[]>;
@@ -95,7 +95,7 @@ const troubleSchema = jobRecordSchema.pick({ workflowId: true, outcome: true, at
 });
 export type JobTrouble = z.output<typeof troubleSchema>;
 
-/** `to` has the secret part of its address redacted. */
+/** The result of sending one notification. `to` has the secret part of its address redacted. */
 const deliverySchema = z.object({ to: z.string(), error: z.string().optional() });
 export type Delivery = z.output<typeof deliverySchema>;
 

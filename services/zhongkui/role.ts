@@ -15,7 +15,7 @@ export type ZhongkuiSettings = SettingsOf<typeof settings>;
 export const zhongkuiRole = {
   name: 'zhongkui',
   about: 'certificate authority, for clusters with TLS between hosts; renews tokens',
-  // Hosts find it through Nuwa to renew their certificates. But it starts without Nuwa, because the Nuwa servers get their own certificates from it.
+  // It registers in Nuwa, so that hosts find it to renew their certificates. But it can start before Nuwa, whose servers need its certificates.
   needs: { nuwa: true },
   stops: 'storage',
   guards: 'zhongkui',

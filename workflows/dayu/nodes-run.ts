@@ -28,7 +28,7 @@ export class NodesRun {
   readonly state: NodesState;
   readonly work: LongWork<NodesPhase>;
   readonly #user: string;
-  /** Cancelled by an abort. */
+  /** The scope of the work that an `abort` update cancels. */
   readonly #undoable = new CancellationScope();
 
   constructor(state: NodesState, user: string) {

@@ -24,7 +24,7 @@ export interface JobStart {
   document: unknown;
   problems: Problem[];
   notes: string[];
-  /** Workflow id of the run that the schedule started for the same local time, before the clocks went back. */
+  /** Set if this run is a duplicate: the workflow id of the run that the schedule started for the same local time, before the clocks went back. */
   repeats?: string;
 }
 

@@ -18,7 +18,7 @@ export const longActivities = (startToCloseTimeout: ActivityOptions['startToClos
     cancellationType: 'WAIT_CANCELLATION_COMPLETED',
   });
 
-/** Runs an activity that updates the record (desired state) of a database or guest. Not cancellable, so the workflow always knows it. */
+/** Runs an activity that updates the record (desired state) of a database or guest. Not cancellable, so the workflow always learns the result. */
 export function changeRecord<Input extends { change: object }, Output>(
   activity: { executeWithOptions(options: ActivityOptions, args: [Input]): Promise<Output> },
   input: NoInfer<Input>,
@@ -27,7 +27,7 @@ export function changeRecord<Input extends { change: object }, Output>(
   return CancellationScope.nonCancellable(() => activity.executeWithOptions({ summary }, [input]));
 }
 
-/** Has Dayu start keepers. Call it in a non-cancellable scope, because the next step needs the service's lock. */
+/** Asks Dayu to start keepers. Call it in a non-cancellable scope: the next step needs the Dayu service's lock, which the rollout holds. */
 export function rollOut<Rollout extends { application: string }>(staticSummary: string, rollout: Rollout): Promise<RolloutResult> {
   const workflowId = rolloutWorkflowId(rollout.application, uuid4().slice(0, 6));
   return executeChild('dayuRollout', { workflowId, args: [rollout], parentClosePolicy: 'ABANDON', staticSummary });
@@ -35,7 +35,7 @@ export function rollOut<Rollout extends { application: string }>(staticSummary: 
 
 export const isRolledOut = ({ outcome }: RolloutResult): boolean => outcome === 'done' || outcome === 'unchanged';
 
-/** Has a node's Tubo stop a keeper. A failure is only reported in the workflow's progress. */
+/** Asks a node's Tubo to stop a keeper. A failure is only reported in the workflow's progress. */
 export function stopKeeper({ step }: KeeperRun, application: string, node: string, options: ActivityOptions): Promise<unknown> {
   const stopped = activitiesOnNode(node).removeApplication.executeWithOptions(options, [{ application }]);
   return stopped.catch((error) => step(describeAgentFailure(node, error)));

@@ -6,9 +6,9 @@ import { CancellationScope, sleep, workflowInfo } from '@temporalio/workflow';
 import type { WorkResult } from '../../services/pangu/work-contract.ts';
 import { shortActivities, stepActivities, WorkRun } from './work-run.ts';
 
-/** The claim tells the masters to leave repairs to this workflow. During a pause, it lasts this long and is renewed every half hour. */
+/** A *claim* tells the masters to leave repairs to this workflow. During a pause, it lasts this long and is renewed every half hour. */
 const PAUSE_CLAIM_MS = 3_600_000;
-/** Number of consecutive steps that may make no progress, with a pause after each. A server that restarts is back by then. */
+/** The repair ends as incomplete after this many steps in a row without progress, IDLE_MS apart. A server that restarts is back by then. */
 const IDLE_MAX = 6;
 const IDLE_MS = 5_000;
 

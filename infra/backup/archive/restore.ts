@@ -45,7 +45,6 @@ export interface PointInTimeOptions {
   /** Name of the archived cluster, because one store may have archives of several. @default any */
   cluster?: string;
   moment: number | 'latest';
-  /** Called with the name of each step when it starts. */
   onStep?: (step: string) => void;
 }
 
@@ -111,7 +110,7 @@ export async function restoreToPointInTime(options: PointInTimeOptions): Promise
   }
 }
 
-/** @returns the new path of the old database, if there was one */
+/** Puts `restored` in place of `path`, and renames the old database. @returns its new path, if there was one */
 async function replaceDirectory(restored: string, path: string): Promise<string | undefined> {
   const before = (await lstat(path).catch(() => undefined)) ? join(dirname(path), oldDatabaseName(Date.now())) : undefined;
   if (before) {

@@ -3,7 +3,7 @@ import type { JobProgress, TaskProgress } from '../../../services/fuxi/contract.
 import type { Explanation } from '../../../services/fuxi/groups-contract.ts';
 import { queryProgress } from '../../temporal/follow-workflow.ts';
 
-/** For `feitian fuxi why`: estimates the ms until a task gets a container, from the tasks queued `before` it. Undefined if none has an estimate. */
+/** For `feitian fuxi why`: estimates the wait (ms) for a container from the tasks ahead in the queue (`before`). Undefined if none has an estimate. */
 export async function expectedWait(client: Client, explanation: Explanation): Promise<number | undefined> {
   const { before = [], beforeCount = 0, containers = 0 } = explanation;
   return expectedWaitMs(await Promise.all(before.map((each) => timeLeft(client, each))), beforeCount, containers);

@@ -12,7 +12,7 @@ const CLAUSES: readonly string[] = 'select where group order having limit offset
 
 export function localFileTokens(sql: string): Token[] {
   const found: Token[] = [];
-  /** State per open parenthesis: whether a table comes next, and whether a comma leads to another table. */
+  /** State per open parenthesis. `isNext`: a table comes next. `isList`: a comma leads to another table. */
   const levels = [{ isFunction: false, isNext: false, isList: false }];
   const tokens = sqlTokens(sql);
   for (const [i, token] of tokens.entries()) {

@@ -13,7 +13,7 @@ import { expandGlob, walkFiles } from './pangu-paths.ts';
 import { quotaTable } from './quota-view.ts';
 import { describeSpace, localDevices, sumSpace } from './space-view.ts';
 
-/** Each request walks database tables, so more at once would only slow Postgres down for others. */
+/** Each usage request scans database tables, so more at once would only slow Postgres down for others. */
 const USAGE_CONCURRENCY = 8;
 
 /** `feitian fs du`, `df`, `quota` and `setrep`: used space, free space, limits and the number of replicas. */

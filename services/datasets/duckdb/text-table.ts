@@ -8,7 +8,7 @@ import { textOfBytes } from '../schema/encodings.ts';
 
 /** Row group size. Each DuckDB thread reads one group: larger ones need more memory, smaller ones more time. */
 const GROUP_BYTES = 4 << 20;
-/** The longest value that is copied in a loop. The native functions are faster for longer ones. */
+/** The longest value that is copied byte by byte in JavaScript. Native copying is faster for longer ones. */
 const LOOP_BYTES_MAX = 256;
 
 export class TextTable {

@@ -11,7 +11,7 @@ export async function* toUtf8(parts: AsyncIterable<Uint8Array>, encoding: string
   yield asBytes(decoder.decode());
 }
 
-/** See services/datasets/core/memory.ts: loops are fast only if all byte arrays have the same class. */
+/** Encodes text as UTF-8. It creates a Buffer because loops are fast only if all byte arrays have one class (services/datasets/core/memory.ts). */
 function asBytes(text: string): Uint8Array {
   const bytes = Buffer.from(new ArrayBuffer(Buffer.byteLength(text)));
   bytes.write(text);

@@ -10,7 +10,7 @@ import { syncTree } from '../package/sync.ts';
 
 const markerSchema = z.object({
   generation: z.int(),
-  /** An instance was using the set when this was written, so it may have files that were never copied. */
+  /** An instance was using the set when this was written, so it may have files that were never copied to Pangu. */
   inUse: z.boolean(),
 });
 export type Marker = z.output<typeof markerSchema>;
@@ -35,7 +35,6 @@ export class VolumeDirectories {
     await replaceFile(join(this.#of(number), MARKER_FILE), JSON.stringify(mark));
   }
 
-  /** Returns the path of a volume, creating its directory if needed. */
   async ensure(number: number, volume: string): Promise<string> {
     const path = this.pathOf(number, volume);
     await mkdir(path, { recursive: true });
@@ -63,7 +62,7 @@ export class VolumeDirectories {
   async setAside(number: number, { generation }: Marker): Promise<void> {
     const aside = `${this.#of(number)}.old`;
     await rm(aside, { recursive: true, force: true });
-    // Another instance of the role may have just made a new one.
+    // Check the generation, because another instance of the role may have just created a new directory.
     if ((await readMarker(this.#of(number)))?.generation === generation) await rename(this.#of(number), aside);
   }
 

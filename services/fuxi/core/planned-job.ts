@@ -25,7 +25,7 @@ export interface PlannedTask extends InstanceInputs {
   inputFiles: number;
   /** Identify the inputs as they were when the job was planned. Plans of older versions have none. */
   fingerprints?: Fingerprints;
-  /** Notes for people, see `JobProgress`. */
+  /** Notices for the user; see `JobProgress`. */
   notes?: string[];
 }
 
@@ -43,7 +43,6 @@ export interface PlannedJob {
 
 /** The description of its finished tasks that a failed run leaves for a retry, next to their directories. */
 export interface FinishedTasks {
-  /** The run that wrote this description. */
   runId: string;
   /** Digest of the plan. A run with a different digest can't reuse these tasks. */
   digest: string;
@@ -61,7 +60,6 @@ export interface TaskPublication {
   task: string;
   directory: string;
   overwrite: boolean;
-  /** Overwritten files go to the trash. */
   useTrash?: true;
   winners: Winners;
 }

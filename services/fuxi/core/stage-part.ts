@@ -3,7 +3,10 @@ import type { QueryPlan, QueryStage, QueryTablePlan } from '../query-contract.ts
 import { inputFilesOf } from './attempt-inputs.ts';
 import type { Range } from './splits.ts';
 
-/** The part of a table that one instance reads. `table.instances` has the ranges of each part. A stage with a single instance reads them all. */
+/**
+ * The part of a table that one instance reads. `table.instances` has the ranges of each part. A stage whose `instances` is `all` has one instance per
+ * part; any other has a single instance, which reads all parts.
+ */
 export function partOfTable(table: QueryTablePlan, { instances }: QueryStage, instance: number): QueryTablePlan {
   const isDivided = instances === 'all' && table.instances.length > 1;
   return { ...table, instances: [isDivided ? table.instances[instance]! : table.instances.flat()] };
@@ -21,7 +24,7 @@ export function filesOfStage(plan: QueryPlan, name: string, instance: number): s
   return tablesOfStage(plan, stage).flatMap((table) => inputFilesOf(partOfTable(table, stage, instance), 0));
 }
 
-/** The byte ranges that an instance reads of a table. For Parquet they are estimates that assume row groups of equal size. */
+/** The byte ranges that an instance reads of a table. A Parquet table's ranges count row groups, so its bytes are estimates for equal groups. */
 export function rangesOfPart(table: QueryTablePlan, stage: QueryStage, instance: number): Range[] {
   const [ranges] = partOfTable(table, stage, instance).instances;
   if (table.format !== 'parquet') return ranges!;

@@ -3,8 +3,8 @@
  * start nothing that outlives its task. So it needs no runner process of its own, which would cost more than most small tasks: it is compiled into a
  * function, which is called afresh for each task.
  *
- * This isolates only well-behaved jobs from each other. It is not a sandbox, so a runner that has loaded a module serves only one user, and inside a
- * sandbox only one task.
+ * This isolates only well-behaved jobs from each other, and is no security boundary. So a runner that has loaded a module serves only one user from
+ * then on, and a sandboxed runner only one task.
  */
 import { Console } from 'node:console';
 import { createHash } from 'node:crypto';
@@ -19,7 +19,7 @@ export type PlainModule = (env: NodeJS.ProcessEnv) => Exports;
 
 /** Replaces each forbidden global in the compiled code, so that its use can be detected. */
 const OTHER_GLOBAL = '__feitianOtherGlobal';
-/** Setting `TZ` changes the time zone of the process. A false match, such as in a string, only costs speed. */
+/** Finds forbidden globals, imports and `TZ`, which changes the process's time zone. A false match, such as in a string, only costs speed. */
 const NOT_PLAIN = new RegExp(`${OTHER_GLOBAL}|\\b(import|require)\\(|\\bTZ\\b`);
 const NOT_GLOBAL = ['require', 'module', 'exports', '__filename', '__dirname', 'import.meta'];
 /** Limits on what is compiled, because compiled code is never freed. */

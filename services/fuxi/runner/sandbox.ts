@@ -6,11 +6,10 @@ import type { ImageOfTask, RunnerSandbox } from './messages.ts';
 /** Command prefix that starts a command in new namespaces, which end when it exits. */
 export const NAMESPACES = ['unshare', '--mount', '--pid', '--ipc', '--fork', '--kill-child', '--mount-proc'];
 
-/** Root's script in these namespaces: mounts a private /tmp, and starts the command as its user. The open working directory survives that mount. */
+/** The script that root runs in these namespaces: mounts a private /tmp, and starts the command as its user. The working directory stays valid. */
 const ENTER = `tmp=$0 uid=$1; shift
 mount --bind "$tmp" /tmp && exec setpriv --reuid "$uid" --regid "$uid" --clear-groups --no-new-privs --inh-caps=-all -- "$@"`;
 
-/** The directories and network access that a sandboxed command gets. */
 export interface SandboxOptions {
   workDirectory: string;
   /** Mounted as the command's /tmp. */
@@ -25,7 +24,6 @@ export interface SandboxedCommand {
   env: Record<string, string>;
 }
 
-/** Returns the command line and the spawn options that start a command inside the sandbox. */
 export function sandboxed(
   command: readonly string[],
   { uid, hasNamespaces }: RunnerSandbox,

@@ -53,7 +53,7 @@ export class GoAwayInjector implements Side {
   #inject(reason: string): Promise<void> | undefined {
     this.#injected = true;
     const drained = this.#side.write(goAwayFrame(reason));
-    // Before the server's hello this is a refusal, and nothing more will follow.
+    // Before the server's hello, a go-away refuses the connection, so nothing more will follow.
     if (!this.#begun) this.#side.end();
     return drained;
   }

@@ -2,8 +2,8 @@ import type { UnreadBudget } from '../core/credit.ts';
 import { totals } from '../meter.ts';
 
 /**
- * Default budget for unread stream messages. Below it, slow readers do not throttle other streams. Reaching it takes many slow readers at once, which
- * indicates a fault, and then memory matters more.
+ * Default budget for unread stream messages. Below it, slow readers do not throttle other streams. Only many slow readers at once reach it, which
+ * indicates a fault; saving memory then matters more than speed.
  */
 export const UNREAD_BYTES_MAX = 256 * 1024 * 1024;
 

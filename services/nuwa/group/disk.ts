@@ -28,7 +28,6 @@ export class WriteQueue {
     this.#options = options;
   }
 
-  /** Numbers of the last accepted write and the last one that is on disk. */
   get issuedSeq(): number {
     return this.#issuedSeq;
   }

@@ -2,7 +2,7 @@ import type { FileSystem, OpenFile } from './file-system.ts';
 
 /**
  * Wraps a file system and reports every failed fsync of a file or directory. The kernel may discard data that it could not write, and report that
- * only once. So a later successful sync proves nothing about the lost data, and nothing more must be written after a failure.
+ * only once. So a later successful sync proves nothing about the lost data, and the caller must stop writing after a failure.
  */
 export function reportingSyncFailures(files: FileSystem, onFailed: (error: unknown) => void): FileSystem {
   const reportFailure = (sync: Promise<void>): Promise<void> =>

@@ -89,12 +89,12 @@ export class Reader {
 
 const NOTHING = Buffer.alloc(0);
 const SLAB_BYTES = 16 * 1024;
-/** Values from this size on are not copied, because a separate piece is cheaper. */
+/** Values of at least this size are not copied, because sending them as a separate buffer is cheaper. */
 const PIECE_BYTES_MIN = 4 * 1024;
 
 /**
- * Writes packets one after the other into large buffers, so that all answers of a turn are sent with one write. Large values are not copied but
- * sent as separate pieces, so callers must not modify them afterwards. Thousands of answers with the same value then need its memory only once.
+ * Writes packets one after the other into large buffers, so that all replies of an event-loop turn are sent with one write. Large values are not
+ * copied but sent as separate pieces, so callers must not modify them afterwards. Thousands of replies with one value then share its memory.
  */
 export class Writer {
   #bytes = Buffer.alloc(0);

@@ -8,7 +8,7 @@ import { EXPORT_HINT } from './attributes.ts';
 const USE_INSTEAD =
   'Change tables and items with "feitian ots" or a DynamoDB client. For a copy that SQL can change: create table t as from ots.NAME';
 
-/** Refuses changes to OTS tables. If users created a real schema `ots`, its tables can be changed as usual. Errors: InvalidSql. */
+/** Refuses changes to OTS tables, but not to tables of a real schema `ots` that users created. `isLenient`: `if exists`. Errors: InvalidSql. */
 export async function refuseOtsChange(store: TableStore, change: Change): Promise<void> {
   if (!('table' in change) || change.kind === 'copy to') return;
   const isNew = ['create table', 'create table as', 'create view'].includes(change.kind);

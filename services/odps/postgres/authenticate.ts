@@ -8,9 +8,8 @@ import { PostgresError } from './postgres-error.ts';
 import { checkScramProof, SCRAM, scramChallenge } from './scram.ts';
 import { writeMessage } from './server-messages.ts';
 
-/** A user, with the password to verify against. */
+/** A user, with the password (`secret`) to verify against. */
 export type FoundUser = SqlUser & { readonly secret: string };
-/** Resolves to undefined if there is no such user. */
 export type FindUser = (name: string) => Promise<FoundUser | undefined>;
 
 const MESSAGE_BYTES_MAX = 10_000;

@@ -41,7 +41,7 @@ export type OnStageProgress = (stages: StageProgress[]) => void;
 export interface StageRunner {
   /** Runs the query as a job, and exposes its result as RESULT_TABLE, like `runQuery`. Errors: FuxiError. */
   run(query: OpenQuery, request: QueryRequest, signal: AbortSignal): Promise<void>;
-  /** @param id the id of the workflow that will run the query */
+  /** Plans the job for the workflow with this `id`, which will run it. */
   plan(query: OpenQuery, id: string, wanted: QueryDocument): Promise<PlannedQuery>;
   /** Plans the stages that `run` would use, without running them. */
   describe(query: OpenQuery): Promise<StagedQuery>;
@@ -55,7 +55,7 @@ interface JobOptions {
   isReadHere?: true;
 }
 
-/** Instances per stage. A query with user-defined functions may really be small; any other small one is here because it needs much memory. */
+/** Instances per stage. A small query runs as a job only if it calls user-defined functions, or else because it needs much memory. */
 async function partitionsOf(query: OpenQuery): Promise<number> {
   if (query.functions.length > 0) return partitionsFor(await query.bytes());
   return (await query.size()) === 'middle' ? 1 : partitionsFor(await query.bytes(), LARGE_PARTITIONS_MIN);

@@ -27,7 +27,6 @@ const isPast = (fromMs: number, days: number, nowMs: number): boolean => nowMs >
 
 export interface ExpiredVersion {
   readonly version: ObjectVersion;
-  /** Id of the matching rule. */
   readonly rule: string;
   /** `hide`: like an ordinary delete, which adds a delete marker if versioning is on. `remove`: delete the version permanently. */
   readonly how: 'hide' | 'remove';

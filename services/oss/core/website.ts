@@ -3,7 +3,7 @@ import { childOf, childrenOf, textOf, type XmlElement, xmlGroup, xmlText } from 
 
 /** A bucket's static website configuration, stored as its setting `website`. */
 export interface Website {
-  /** Redirects all requests. Excludes the other fields. */
+  /** Redirects all requests. If set, the other fields are absent. */
   readonly redirectAll?: { readonly host: string; readonly protocol?: string };
   /** Index document, appended to paths that end with a slash. */
   readonly index?: string;

@@ -50,8 +50,8 @@ class Crc implements Hasher {
 }
 
 /**
- * A WebAssembly hasher takes a millisecond to create, so all bodies share one per algorithm. A body's state is saved only when another body needs the
- * hasher, so never for a body that arrives in one piece.
+ * One WebAssembly hasher, and who is using it. Creating one takes a millisecond, so all request bodies share one per algorithm. A body's state is
+ * saved only when another body needs the hasher, so never for a body that arrives in one piece.
  */
 interface Instance {
   readonly hasher: IHasher;

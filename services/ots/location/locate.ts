@@ -32,7 +32,7 @@ export interface LocatedDatabase {
   urlOf(user: string): string;
 }
 
-/** Finds the RDS database's record and credentials. Errors: ResourceNotFoundException, ServiceUnavailable. */
+/** Finds the record and credentials of the RDS database that stores the tables. Errors: ResourceNotFoundException, ServiceUnavailable. */
 export async function locateDatabase(nuwa: NuwaClient, { database: name, router }: RdsLocation): Promise<LocatedDatabase> {
   const record = await new DatabaseRecords(nuwa).find(name);
   if (!record) throw new OtsError('ResourceNotFoundException', `there is no database ${name}; see: feitian rds ls`);

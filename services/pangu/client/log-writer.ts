@@ -8,7 +8,7 @@ import type { Replica } from '../master-contract.ts';
 import { checkNewFile } from './check-options.ts';
 import type { ClientContext } from './context.ts';
 
-/** Longer than a primary waits for the other replicas. */
+/** Longer than the primary replica waits for the other replicas. */
 const APPEND_TIMEOUT_MS = 8_000;
 /** How long an append is retried while servers are down. A restart of all servers takes some seconds. */
 const RETRY_TIMEOUT_MS = 60_000;
@@ -21,8 +21,9 @@ interface PendingRecord {
 }
 
 /**
- * One of the writers of a log file. Records appended during a call to the chunk's primary replica are batched into the next call. With one call at a
- * time, its sequence number shows whether its records are in the log after lost replies and failures (master/logs/log-locations.ts).
+ * One of the writers of a log file. Records appended during a call to the chunk's primary replica are batched into the next call. Calls are numbered
+ * and sent one at a time. After a lost reply or a failure, the master returns the writer's `mark` (the number and offset of its last executed call),
+ * which shows whether the records are in the log (master/logs/log-locations.ts).
  */
 export class LogWriter implements PanguLog {
   readonly path: string;
@@ -159,16 +160,13 @@ export class LogWriter implements PanguLog {
     }
   }
 
-  /**
-   * The first writer of a chunk tells its servers to which file it belongs. Since no writer knows whether it is the first, each sends this with
-   * its first records.
-   */
+  /** The first writer of a chunk tells its servers to which file it belongs. No writer knows if it is first, so each sends this once per chunk. */
   #originOfChunk() {
     const { file, index, offset } = this.#location;
     return { file, kind: 'log' as const, path: this.path, index, offset, madeAtMs: this.#context.clock.nowMs() };
   }
 
-  /** Gets the next chunk. While no server of the current one answers, wait: it may have acknowledged records that must not be skipped. */
+  /** Moves on to the next chunk. Waits while no server of the current chunk answers, because it may hold acknowledged records. */
   async #nextChunk(exclude: string[], bytes: number, giveUpAtMs: number): Promise<LogLocation> {
     const { masters, clock } = this.#context;
     for (;;) {
@@ -184,7 +182,6 @@ export class LogWriter implements PanguLog {
   }
 }
 
-/** The writer's mark (the sequence number and offset of its last executed call) from an EDQUOT error. */
 function markIn(error: unknown): LogLocation['mark'] {
   return error instanceof FeitianError ? (error.details.mark as LogLocation['mark']) : undefined;
 }

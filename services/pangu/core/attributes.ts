@@ -17,7 +17,6 @@ export function checkAttribute(name: string, value: Uint8Array): void {
   if (value.length > ATTRIBUTE_BYTES_MAX) throw new PanguError('E2BIG', `attribute "${name}" has more than ${ATTRIBUTE_BYTES_MAX} bytes`);
 }
 
-/** Checks the limit on the total size of an inode's attributes. `othersBytes`: size of the other attributes. */
 export function checkAttributesTotal(othersBytes: number, name: string, value: Uint8Array, path: string): void {
   if (othersBytes + encoder.encode(name).length + value.length > ATTRIBUTES_BYTES_MAX)
     throw new PanguError('E2BIG', `all attributes of ${path} together would have more than ${ATTRIBUTES_BYTES_MAX} bytes`);

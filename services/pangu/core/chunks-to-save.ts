@@ -7,13 +7,12 @@ export interface ChunkToSave {
   state: ChunkState;
   /** The length that readers may see. A log may be longer when its chunk is read. */
   length: number;
-  /** Maximum length of the chunk. */
   capacityBytes: number;
 }
 
 /**
- * SQL that lists the chunks that a backup needs, as `ChunkToSave`s. Run it in the transaction that dumps the tables. Removed files and those not yet
- * at their path (`target`) are omitted. All chunks of a random-access file have the same length, so those of a closed file are cut at its end.
+ * SQL that lists the chunks that a backup needs, as `ChunkToSave`s. Run it in the transaction that dumps the tables. It omits removed files, and new
+ * ones not yet at their path (`target`). Random-access chunks all have full length, so a closed file's last one is cut at the file's size.
  */
 export const CHUNKS_TO_SAVE = `
   select c.id as chunk, i.kind, c.state, i.chunk_bytes as "capacityBytes",

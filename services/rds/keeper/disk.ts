@@ -6,7 +6,7 @@ import { COPY_HEADROOM_BYTES, diskLevel } from '../core/disk-level.ts';
 import type { DatabaseInstance } from '../keeper-contract.ts';
 import type { Home } from './home.ts';
 
-/** Summing file sizes can be slow. So it runs at this interval, and whenever the free space has changed by 1% of the limit. */
+/** Summing file sizes can be slow. So it runs at this interval, and whenever the free space has changed by 1% of the database's size limit. */
 const COUNT_EVERY_MS = 10_000;
 
 async function bytesOf(path: string): Promise<number> {
@@ -43,7 +43,7 @@ export class DiskUse {
   }
 }
 
-/** Overwrites the same bytes each time, so that it needs no free space. */
+/** Checks that the disk accepts a synced write. Overwrites the same bytes each time, so that it needs no free space. */
 export async function probeDisk({ real }: Home): Promise<void> {
   await using file = await open(`${real}/probe`, constants.O_WRONLY | constants.O_CREAT, 0o600);
   await file.write(String(Date.now()), 0);

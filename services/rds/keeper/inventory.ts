@@ -4,7 +4,7 @@ import type { Inventory } from '../keeper-contract.ts';
 import { databaseNames, type PostgresSocket, type Sql, withSql } from './connect.ts';
 import { subscriptionsOf } from './subscriptions.ts';
 
-/** SQLSTATEs of a database that was dropped, or is too damaged to accept connections. It must not keep the other databases closed. */
+/** SQLSTATEs of a database that was dropped or is too damaged to connect to. It is skipped, so that the others can still open for clients. */
 const UNUSABLE_DATABASE = /^(3D000|55000|58P01|XX00\d)$/;
 
 const distinct = (names: readonly string[]): string[] => [...new Set(names)].sort();

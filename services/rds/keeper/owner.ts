@@ -14,7 +14,7 @@ async function ownerRole(sql: Sql): Promise<string | undefined> {
   return found?.rolname;
 }
 
-/** Makes the users of Postgres match the record, under whichever role owns the database. */
+/** Makes the users of Postgres match the database's record, whichever role owns the database. Their passwords are derived from `key`. */
 export async function applyRoles(socket: PostgresSocket, database: Database, key: string): Promise<void> {
   const { name, users } = database;
   const owner = (await withSql(socket, ownerRole)) ?? name;

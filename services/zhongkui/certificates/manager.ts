@@ -105,7 +105,7 @@ class Manager implements CertificateManager {
     const name = certifiedNameOf(host, this.#current.cluster);
     return {
       ...tlsOptionsOf(this.#current),
-      // Created only once. The options above are for callers that create their own context.
+      // Cached, because it is costly to create. The options above are for callers that create their own context.
       secureContext: this.#context,
       rejectUnauthorized: true,
       checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
@@ -166,7 +166,6 @@ class Manager implements CertificateManager {
     await pause(ms, wake.signal, { clock: this.#clock, ref: false });
   }
 
-  /** Loads the certificate again if another process has replaced it. */
   #reload(): Promise<void> {
     this.#reloading ??= this.#read().finally(() => {
       this.#reloading = undefined;

@@ -35,15 +35,15 @@ export const attributesOfServices = ({ cpu, memoryMiB }: ServicesUsage): Record<
 export type ServicesUsage = Pick<Resources, 'cpu' | 'memoryMiB'>;
 
 /**
- * The capacity that services leave for jobs. CPU is rounded up, because jobs can use the rest of a core that a service partly uses. Otherwise a small
- * service would keep a one-cpu container off a single-core node.
+ * What services leave for jobs of the node's `whole` capacity. CPU is rounded up, because jobs can use the rest of a core that a service partly uses.
+ * Otherwise a small service would keep a one-cpu container off a single-core node.
  */
 export function capacityForJobs(whole: Resources, services: ServicesUsage): Resources {
   const left = subtractResources(whole, { ...services, virtual: {} });
   return { ...left, cpu: Math.min(whole.cpu, Math.max(0, Math.ceil(left.cpu - TOLERANCE))), memoryMiB: Math.max(0, left.memoryMiB) };
 }
 
-/** Converts a registration to the scheduler's node. `incarnation` identifies this start of the Tubo. @returns a string, the reason, if invalid */
+/** Converts a registration to the scheduler's node, or returns a string that says why it is invalid. `incarnation` identifies this start of Tubo. */
 export function nodeOfRegistration({ instance, node, rack, attributes }: TuboRegistration, incarnation: string): PoolNode | string {
   const { cpu, memoryMiB, leaving, problem } = attributes;
   if (typeof cpu !== 'number' || !(cpu > 0)) return 'its attribute cpu is not a number above 0';

@@ -7,7 +7,7 @@ export interface SweepOptions extends Omit<RecoverOptions, 'random'> {
   intervalMs: number;
 }
 
-/** A terminated TaskMaster can't release its containers, so they may be idle for this long. Each sweep costs one list request. */
+/** A terminated TaskMaster can't release its containers, so they may stay idle for this long. Each sweep costs one list request to Temporal. */
 export const SWEEP_INTERVAL_MS = 30_000;
 
 /**

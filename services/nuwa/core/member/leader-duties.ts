@@ -6,8 +6,7 @@ import type { Now } from './types.ts';
 
 /**
  * The leader's background work: it tracks the last keep-alive of each session, closes expired sessions, and deletes expired TTL and container nodes,
- * all through normal commands. Created anew for each leadership, so every session then gets its full TTL again: the new leader does not know the old
- * one's keep-alives.
+ * all through normal commands. Each new leader starts afresh and gives every session its full TTL, since it knows no earlier keep-alives.
  */
 export class LeaderDuties {
   readonly #clock = new SessionClock();
@@ -21,7 +20,6 @@ export class LeaderDuties {
     return this.#clock.touch(state, session, now.monotonicMs);
   }
 
-  /** Called for each applied command. */
   applied(state: TreeState, command: Command, now: Now): void {
     if (command.kind === 'openSession') this.#clock.touch(state, command.session, now.monotonicMs);
     else if (command.kind === 'closeSession') this.#clock.closed(command.session);

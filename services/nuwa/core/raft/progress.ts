@@ -60,7 +60,6 @@ export class Progress {
     return this.state === 'replicate' && this.appendsInFlight < inflightMax;
   }
 
-  /** Called when an append with entries up to `lastIndex` was sent. */
   sent(lastIndex: number): void {
     if (this.state === 'probe') {
       this.#probing = true;

@@ -45,13 +45,13 @@ export interface LeaderState {
 /** State during an election, or before it (`preCandidate`). */
 export interface Election {
   readonly votes: Map<ServerId, boolean>;
-  /** The write after which our own vote is on disk and counts. Absent for a pre-vote, which is not binding. */
+  /** Sequence number of the write that stores our own vote, which counts only once it is on disk. Absent for a pre-vote, which is not binding. */
   ownVoteSeq?: number;
 }
 
 /**
- * The state of a Raft server. The other files of this directory have the functions that work on it, one idea per file. `out` collects the effects
- * of the current step.
+ * The state of a Raft server. The other files of this directory have the functions that work on it, one idea per file. `out` collects the effects of
+ * the current step. `log.mark` describes the latest snapshot. Section numbers refer to Ongaro's dissertation. Invariants:
  *
  * 1. role is `leader` exactly if `leading` is set; `preCandidate` or `candidate` exactly if `election` is set.
  * 2. emittedIndex ≤ commitIndex ≤ log.lastIndex; log.mark.index ≤ emittedIndex.

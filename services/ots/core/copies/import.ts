@@ -17,7 +17,7 @@ export interface Tally {
   readonly first: readonly string[];
 }
 
-/** Updated in the transaction that writes the items, so the table has exactly the records (lines or rows) up to `file` and `records`. */
+/** The import's progress. Updated in the transaction that writes the items, so the table has exactly the lines or rows up to `file` and `records`. */
 export interface ImportState extends CopyState {
   readonly source: ImportSource;
   /** The request's `TableCreationParameters`, kept only for display. */
@@ -37,7 +37,6 @@ export interface ImportState extends CopyState {
   readonly duplicates: Tally;
   /** Notes on the detected format of files. */
   readonly notes: Tally;
-  /** Whether all files were read. */
   readonly isRead?: boolean;
 }
 

@@ -2,7 +2,7 @@ import { systemClock } from '../../../base/clock.ts';
 import type { ChunkServerContext, Request } from '../context.ts';
 import { quarantinesOf } from '../disks/quarantines.ts';
 
-/** Sets aside chunks that the database does not know, and deletes those set aside over `keepMs` ago. `random` stores random-access chunks. */
+/** Quarantines chunks that the database does not know, and deletes those quarantined over `keepMs` ago. `random` stores random-access chunks. */
 export async function quarantine(context: ChunkServerContext, request: Request<'quarantine'>) {
   const { store, random } = context;
   const nowMs = systemClock.nowMs();

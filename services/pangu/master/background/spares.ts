@@ -8,20 +8,20 @@ import { DEAD_NODES } from '../replicas/dead-nodes.ts';
 import { isUnusable, type Verdict, verifyReplica } from '../replicas/verify-replica.ts';
 
 /**
- * A spare is a replica that a writer dropped because its server did not answer. The remaining replicas are not verified yet, so the spare stays on
- * its disk until one of them is found valid. If none is, a valid spare is reinstated as a replica. If all others are damaged, any spare is
- * reinstated, and they are repaired from it. A spare that missed no write is also reinstated while the chunk is under-replicated.
+ * A spare is a replica that a writer dropped because its server did not answer; it is a row of `pangu.garbage` with the flag `spare`. It stays on its
+ * disk until one of the remaining replicas is found valid; then it is *released* for deletion. If none is, a valid spare is reinstated as a replica.
+ * If all others are damaged, any spare is reinstated, and they are repaired from it. A spare that missed no write is also reinstated while the chunk
+ * is under-replicated. `nodes`: those with the remaining replicas.
  */
 interface Spare {
   chunk: string;
   node: string;
   length: number;
   nodes: string[];
-  /** The chunk has fewer replicas than its file wants. */
+  /** The chunk is under-replicated. */
   isShort: boolean;
 }
 
-/** Number of spares checked per round of the garbage loop. */
 const BATCH = 8;
 const SEAL_TIMEOUT_MS = 10_000;
 /** Pause before an undecided spare is checked again, because this reads whole chunks. */

@@ -13,9 +13,9 @@ const RETIRE_TIMEOUT_MS = 1_000;
 const WAIT_FACTOR = 1.25;
 
 /**
- * Makes dropped replicas of a random-access chunk unreadable, for clients with a cached location, by deleting them. If a server does not answer, this
- * waits until no cached location is valid any more. While a backup suspends deletions, a replica stays on disk with the highest possible version, so
- * that it refuses all readers except the backup. A backup that starts later does not need it.
+ * Deletes dropped replicas of a random-access chunk, so that clients with a cached location can't read them. If a server does not answer, this waits
+ * until no cached location is valid any more. While a backup suspends deletions, a replica stays on disk with the highest possible version, so that
+ * it refuses all readers except the backup. A backup that starts later does not need it.
  */
 export async function retireReplicas(context: MasterContext, chunk: string, nodes: readonly string[]): Promise<void> {
   if (nodes.length === 0) return;
@@ -48,7 +48,7 @@ async function longMissingNodes(db: Queryable): Promise<string[]> {
   return missed.map(({ id }) => id);
 }
 
-/** Waits until all locations that clients cached `sinceMs` ago have expired. */
+/** Waits until all locations that clients cached `elapsedMs` ago have expired. */
 export async function awaitLocationExpiry(sinceMs = 0): Promise<void> {
   const waitMs = RANDOM_LOCATION_MS * WAIT_FACTOR - sinceMs;
   if (waitMs > 0) await delay(waitMs);
