@@ -17,7 +17,7 @@ export const STEP_OPTIONS = {
 /** The first steps are short, so that progress is visible soon. */
 const FIRST_STEPS = 5;
 const [FIRST_MS, STEP_MS] = [2_000, 15_000];
-/** Backoff after a step that reports an `obstacle`: a reason why the work has to wait. It doubles with each consecutive one. */
+/** First and longest backoff after a step that reports an `obstacle`, a reason why the work has to wait. It doubles with each obstacle in a row. */
 const [WAIT_MS, WAIT_MS_MAX] = [2_000, 30_000];
 
 export interface StepSource {

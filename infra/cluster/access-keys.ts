@@ -12,9 +12,9 @@ import { writePrivateFile } from './private-file.ts';
 type Operations = ('read' | 'write' | 'run' | 'admin')[];
 
 /**
- * At each start of a local cluster, ensures the administrator's access keys: one for S3 and DynamoDB clients, with full access to all buckets and
- * tables, and one for SQL clients. A key that no longer works is replaced. Keys from a version without OTS are granted table rights only once (the
- * file `tableRightsMark` records it), so that a later revocation lasts. @returns the SQL user name
+ * At each start of a local cluster, creates the administrator's access keys unless they exist and work: one for S3 and DynamoDB clients, with full
+ * access to all buckets and tables, and one for SQL clients. Keys from a version without OTS are granted table rights only once (the file
+ * `tableRightsMark` records it), so that these rights stay revoked if someone revokes them. @returns the SQL user name
  */
 export async function ensureAccessKeys(
   { s3KeyFile, sqlKeyFile, sqlPasswordFile, tableRightsMark, adminKey }: ClusterLayout,

@@ -19,7 +19,7 @@ export interface ClusterLayout {
   readonly nuwaFile: string;
   /** The ports of the other servers at the last start. */
   readonly portsFile: string;
-  /** Lists the parts (database, Nuwa, Temporal, disks) that the next start accepts, even if they do not belong to the others. */
+  /** Lists the parts (database, Nuwa, Temporal, disks) that the next start accepts, even if they do not come from the same cluster as the others. */
   readonly acceptFile: string;
   /** Records the path of this directory at the last start, to detect that it was moved or copied. */
   readonly homeFile: string;
@@ -41,7 +41,7 @@ export interface ClusterLayout {
   /** Directory with all data of a node. */
   nodeDirectory(node: string): string;
   dataOf(role: string, node?: string): string;
-  /** Disks of a node's chunk server: a number of directories, or one below each given directory. */
+  /** Disk directories of a node's chunk server: `disks` of them in the node's directory, or, for a list, one below each listed directory. */
   disksOf(node: string, disks: number | readonly string[]): string[];
   dataOfNuwa(server: string): string;
 }

@@ -5,8 +5,8 @@ import type { ClusterInfo } from '../cluster/cluster-file.ts';
 import { useCommandTls } from './command-tls.ts';
 
 /**
- * The identity that a command uses: the key file in `FEITIAN_IDENTITY`, or else the administrator of the cluster, whose key only the owner of the
- * directory can read. It is opened before the first call, so this also switches the process to TLS if the cluster uses it.
+ * The identity that a command uses: the key file in `FEITIAN_IDENTITY`, or else the cluster's administrator, whose key only the owner of the
+ * cluster's directory can read. This runs before the command's first RPC, so it also switches the process to TLS if the cluster uses TLS.
  */
 export async function commandIdentity(cluster?: Pick<ClusterInfo, 'admin' | 'tls'>): Promise<HeldIdentity | undefined> {
   await useCommandTls(cluster);

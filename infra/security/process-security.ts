@@ -11,11 +11,9 @@ export interface ProcessSecurity {
   guard: Guard;
   /** Absent if this process starts before Nuwa. */
   nuwa?: NuwaClient;
-  /** Connects to Nuwa later, for a process that starts before it. */
+  /** Connects to the Nuwa servers at these addresses and follows revocations, for a process that starts before Nuwa. */
   followAt(addresses: readonly string[]): Promise<NuwaClient>;
-  /**
-   * Ends the Nuwa session. A process that runs a Nuwa server must do so before that server stops, because afterwards no server may be left to answer.
-   */
+  /** Ends the Nuwa session. A process that runs a Nuwa server must call this before that server stops, since no other may be left to answer. */
   leave(): Promise<void>;
   close(): Promise<void>;
 }
@@ -25,16 +23,13 @@ export interface ProcessSecurityOptions {
   security: SecurityConfig;
   /** Kuafu addresses of the Nuwa servers. */
   nuwa: readonly string[];
-  /**
-   * Set for processes that must serve before a Nuwa group exists to tell them about revocations: the Nuwa servers themselves, and the authority
-   * that gives them certificates.
-   */
+  /** Set for processes that must serve before Nuwa can tell them about revocations: Nuwa's servers, and the authority that certifies them. */
   startsFirst: boolean;
   creator: string;
   log: Logger;
 }
 
-/** Loads the process's key. Resolves when the revoked keys are known, so that the first callers after its registration are not refused. */
+/** Loads the process's key. Resolves only when the revoked keys are known, so that the process's first callers are not refused. */
 export async function openSecurity(options: ProcessSecurityOptions): Promise<ProcessSecurity> {
   const { cluster, security, startsFirst, creator, log } = options;
   const identity = await openIdentity(security.identityFile, { log });

@@ -1,4 +1,4 @@
-/** A loop of each worker: removes the private Pangu files of jobs that Temporal terminated or timed out, which cannot remove them themselves. */
+/** A loop of each worker: removes the private Pangu files of jobs that Temporal terminated or timed out, since these jobs cannot clean up. */
 import type { Client } from '@temporalio/client';
 import { systemClock } from '../../services/base/clock.ts';
 import { hasCode, messageOf } from '../../services/base/errors.ts';

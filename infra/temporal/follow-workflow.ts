@@ -30,8 +30,8 @@ export async function sendUpdate(handle: WorkflowHandle, name: string, args: unk
 }
 
 /**
- * `ended` resolves when the workflow has ended in any way, or when `stop` was called. Call `stop` before closing the connection, because a poll
- * that is still open would then crash the process.
+ * `ended` resolves when the workflow has ended in any way, or when `stop` was called. Call `stop` before closing the connection, because a poll that
+ * is still open would then crash the process.
  */
 function awaitEnd(handle: WorkflowHandle): { ended: Promise<true>; stop(): void } {
   const polling = new AbortController();
@@ -55,10 +55,7 @@ interface FollowOptions {
   signal?: AbortSignal | undefined;
 }
 
-/**
- * Calls `poll` repeatedly, the last time after the workflow has ended. Stops early if `poll` returns true or the signal aborts.
- * @returns whether the workflow has ended
- */
+/** Calls `poll` until the workflow has ended, then once more. Stops early if `poll` returns true or on abort. @returns whether the workflow ended */
 export async function followWorkflow(
   handle: WorkflowHandle,
   poll: () => Promise<boolean | undefined>,

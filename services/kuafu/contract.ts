@@ -130,8 +130,8 @@ export function defineService<Methods extends Record<string, AnyMethod>>(
 }
 
 /**
- * The bytes of an attachment, in one or several pieces. They are sent without being joined or copied. So callers must not change them before the
- * call has ended, and handlers never.
+ * The bytes of an attachment, in one or several pieces. They are sent without being joined or copied. So a caller must not change them before the
+ * call has ended, and a handler must never change those that it has sent.
  */
 export type Attachment = Uint8Array | readonly Uint8Array[];
 
@@ -146,16 +146,13 @@ export interface CallOptions {
    * `timeoutMs`
    */
   tryTimeoutMs?: number;
-  /**
-   * For long polls and similar calls, whose caller has another way to detect a hung server. The first attempt of such a call causes a ping only every
-   * 5 s, whatever `silenceMs` is.
-   */
+  /** For long polls, whose caller can detect a hung server in another way. Their first attempt causes a ping only every 5 s, ignoring `silenceMs`. */
   patient?: boolean;
   signal?: AbortSignal;
   attachment?: Attachment;
   /** W3C traceparent of the call. @default the current trace (services/base/trace.ts) */
   trace?: string;
-  /** Determines the order if connection or server have more work than they can do at once. @default normal */
+  /** Determines the order of calls when a connection or server is saturated. @default normal */
   priority?: Priority;
 }
 

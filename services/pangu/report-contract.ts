@@ -7,7 +7,7 @@ import { idSchema, nodeSchema } from './contract-fields.ts';
 export const REPORT_MAX = 1_000;
 
 export const reportMethods = {
-  /** Chunks with bytes that a node should have according to the tables, after `after`, ordered by id. */
+  /** Lists the non-empty chunks that a node should have according to the database, ordered by id, starting after the id `after`. */
   heldChunks: idempotentMethod({
     request: z.object({ node: nodeSchema, after: idSchema.optional(), limit: z.int().min(1).max(REPORT_MAX) }),
     response: z.object({ chunks: z.array(idSchema), more: z.boolean() }),

@@ -1,4 +1,4 @@
-/** The passwords of RDS users are never passed around: each is derived, where needed, from its database's key and the user's counter. */
+/** The passwords of RDS users are never passed around: each is derived, where needed, from its database's key and the user's password counter. */
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto';
 import { readSharedKey } from '../nuwa/client.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';

@@ -34,17 +34,11 @@ export interface RoleConfig {
   nuwaServer?: {
     /** The name of this server in the group, such as `nuwa-1`. */
     id: string;
-    /**
-     * The first members of the group, including this one. Once the server has a log, the members in the log are used instead. Empty: the server waits until
-     * an existing group adds it.
-     */
+    /** The group's first members, including this one; ignored once the server has a log. If empty, the server waits until a group adds it. */
     members: { id: string; address: string }[];
     /** Address for the ZooKeeper protocol, `host:port`; port 0 chooses a free one. */
     zookeeper?: string;
-    /**
-     * Lease reads save a round trip per read, but require that all clocks run at nearly the same rate. Set it on all servers of the group or on none.
-     * @default false
-     */
+    /** Lease reads save a round trip, but need clocks that run at nearly the same rate. Set it on all servers of the group or none. @default false */
     leaseReads?: boolean;
   };
   /** Address of this host's kuafu-proxy, `unix:///path`, through which all other roles send their calls. @default no proxy */
@@ -66,7 +60,7 @@ export interface RoleConfig {
   endpoint?: EndpointAddress;
   /** The values of the role's own settings, which its `config-contract.ts` declares. */
   settings?: Readonly<Record<string, unknown>>;
-  /** Called when the role is ready but its port is still held by the process it replaces. If unset, a port in use fails the start. */
+  /** Called when the role is ready, but the process that it replaces still holds its port. If unset, a port in use fails the start. */
   onPortTaken?: () => void;
   /** File with the token that HTTP clients must send, for `/metrics` and Shennong's `/sd`, `/alerts` and `/events`. @default none is required */
   httpTokenFile?: string;
@@ -78,7 +72,7 @@ export interface RoleConfig {
   resources?: { cpu: number; memoryMiB: number; virtual?: Record<string, number> };
   /** Sandboxes programs: each runs as a separate user, within the limits of its grant. Only for Tubo. @default false */
   fence?: boolean;
-  /** Time of the cluster's restore from a backup, if any. Only for Dayu's master, which does not automatically start what ran before. */
+  /** When the cluster was restored from a backup, if ever. Only for Dayu's master, which then does not restart the applications that ran before. */
   restoredAtMs?: number;
   /** Node labels that tasks can select, such as `disk: ssd`. */
   labels?: Record<string, string>;

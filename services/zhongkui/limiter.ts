@@ -7,7 +7,7 @@ import { covers } from './core/resource.ts';
 /** The limits of one capability in one link. A call that the capability covers may be charged to it. */
 export interface Allowance {
   readonly limits: CapabilityLimits;
-  /** Id of the token bucket, which is shared by all tokens that descend from the link. */
+  /** Id of the rate-limit bucket, which is shared by all tokens that descend from the link. */
   readonly bucket: string;
 }
 
@@ -18,8 +18,8 @@ export interface LimitRefusal {
 }
 
 /**
- * Returns the allowances of a call that names no resource. In each link, any capability for the scheme is sufficient. A link is not limiting if it has such a capability without
- * limits, or none at all.
+ * The allowances, per limiting link, of a call that names no resource. Any of a link's capabilities for the scheme can cover such a call. So a link
+ * sets no limit if one of these capabilities is unlimited, or if it has none.
  */
 export function allowancesForUnnamed(links: readonly LimitedLink[], scheme: string): readonly (readonly Allowance[])[] {
   return links.flatMap(({ digest, capabilities }) => {
@@ -35,7 +35,7 @@ export function allowancesForUnnamed(links: readonly LimitedLink[], scheme: stri
 
 const bucketOf = (link: string, capability: number): string => `${link} ${capability}`;
 
-/** Each bucket needs about 200 bytes. Full buckets are deleted first, because they contain no information. */
+/** Each bucket needs about 200 bytes. Full buckets are evicted first, because a new bucket is full too. */
 const BUCKETS_MAX = 16_384;
 
 /**
@@ -65,7 +65,7 @@ export class Limiter {
     return limiting.length > 0 ? limiting : undefined;
   }
 
-  /** Counts one call with this number of bytes. `needed`: the allowances of each limiting link. */
+  /** Charges one call of this size, or returns why it is refused. `needed`: the allowances of each limiting link. */
   charge(needed: Iterable<readonly Allowance[]>, bytes: number): LimitRefusal | undefined {
     const nowMs = this.#clock.monotonicMs();
     const taken = new Map<string, CallBucket>();

@@ -54,10 +54,7 @@ const { beginRollout, place, splitRequests, endRollout } = proxyActivities<
   Pick<Activities, 'beginRollout' | 'place' | 'splitRequests' | 'endRollout'>
 >({ startToCloseTimeout: '10 seconds', retry: { initialInterval: '200 milliseconds', maximumInterval: '3 seconds' } });
 
-/**
- * Attempts to roll back a node, each with several activity retries. An attempt on a lost node takes a minute or more and delays the other nodes, so it gets
- * fewer.
- */
+/** Attempts to roll back a node, each with several activity retries. A lost node gets fewer: each takes a minute or more, and delays other nodes. */
 const ROLLBACK_TRIES = 4;
 const ROLLBACK_TRIES_LOST = 2;
 const REASON_MAX = 4_000;
@@ -168,7 +165,7 @@ class RolloutRun {
     const { state } = this;
     for (let wave = 1; wave <= (state.plan?.waves.length ?? 0) && !state.stopped; wave++) {
       state.beginWave(wave);
-      // Set the share before the instances start, so that they never get more.
+      // Set the new version's traffic share before its instances start, so that they never get more.
       await this.#limitTraffic(state.sharesAfter(wave)[0]);
       await this.#passWave(wave);
       if (state.stopped || !state.needsApproval(wave)) continue;
@@ -397,7 +394,7 @@ class RolloutRun {
     await endRollout.executeWithOptions({ summary: `unlock ${this.#rollout.application}: ${state}` }, [request]);
   }
 
-  /** Called with 0 first, because Prometheus shows an increase only if the counter existed before. */
+  /** Counts a rollout's outcome. Called with 0 first, because Prometheus shows an increase only if the counter existed before. */
   #count(outcome: RolloutResult['outcome'] | 'failed', ended: 0 | 1): void {
     const { name, help } = ROLLOUT_METRICS.rollouts;
     metricMeter.createCounter(name, undefined, help).add(ended, { application: this.#rollout.application, outcome });

@@ -16,7 +16,7 @@ import { waitForServiceRecovery } from './service-recovery.ts';
 
 const THIS_PROGRAM = fileURLToPath(new URL('../../bin/feitian.mjs', import.meta.url));
 const FAILURES_SHOWN = 10;
-/** Enough for a lost instance to be replaced after a failed attempt. */
+/** Long enough to replace a lost service instance, even if the first attempt fails. */
 const SERVICE_RECOVERY_MS_MAX = 120_000;
 
 interface UpgradeOptions extends VerbOptions {

@@ -5,7 +5,7 @@ import { say } from '../../terminal/action.ts';
 
 const SHUTDOWN_MS_MAX = 30_000;
 
-/** For `feitian down`: shuts the guests down (`rest`) while chunk servers still take writes. Never throws: a broken cluster must be stoppable too. */
+/** For `feitian down`: shuts the guests down (the keeper's `rest`) while chunk servers still take writes. Never throws, so a broken cluster can stop. */
 export async function shutDownGuests(dir: string): Promise<void> {
   const remaining = new Set(runningGuests(dir));
   if (remaining.size === 0) return;

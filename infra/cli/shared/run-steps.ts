@@ -1,4 +1,4 @@
-/** Starts a workflow that changes one RDS database or ECS guest, prints its steps, and waits for its result. One runs per target at a time. */
+/** Starts a workflow that changes one RDS database or ECS guest (the target), prints its steps, and waits for its result. Only one runs per target. */
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import type { z } from 'zod';
 import { schemaProblems } from '../../../services/base/problems.ts';
@@ -25,7 +25,7 @@ export interface ChangeRequest {
   status: string;
   /** A workflow type that the cluster starts by itself under the same id. If one is running, wait for it instead of failing. */
   waitsFor?: string;
-  /** Whether to cancel a running workflow with the same id. */
+  /** Whether to cancel a running workflow with the same id, instead of failing. */
   cancels?: boolean;
 }
 

@@ -1,17 +1,14 @@
-/**
- * Protects against revoking the key that the command itself uses. Afterwards every command would be refused, also the one that revokes the next
- * stolen key. So it needs --force, and the message explains how to replace the key instead.
- */
+/** Keeps a command from revoking the key that it uses itself, unless --force is given: afterwards every command would be refused. */
 import { ADMIN, decodeToken } from '../../../services/zhongkui/client.ts';
 import { readClusterFile } from '../../connect/cluster.ts';
 import { commandIdentity } from '../../connect/identity.ts';
 
-/** Returns why revoking `of` (a key's fingerprint or a token id) would lock the caller out, or undefined if it would not. */
+/** Returns why revoking `revokedId` (a key's fingerprint or a token id) would lock the caller out, or undefined if it would not. */
 export async function lockoutWarning(dir: string, of: string): Promise<string | undefined> {
   const identity = await commandIdentity(await readClusterFile(dir).catch(() => undefined));
   if (!identity?.grant.revocableBy.includes(of)) return undefined;
   const file = process.env.FEITIAN_IDENTITY;
-  // Rotating helps only for a token from the issuer. A delegated token depends on the keys above it, and so would its successor.
+  // Rotating helps only for a token from the issuer. A delegated token depends on the keys above it, and so would its replacement.
   const wasIssued = decodeToken(identity.token).links.length === 1;
   return [
     `this command runs as ${identity.name}, which would lose its rights with ${of}. After that, all commands are refused, also the one that revokes the next stolen key.`,

@@ -1,4 +1,4 @@
-/** S3's error codes. Other protocols have their own names for some of them. */
+/** S3's error codes for bad signatures. Other protocols have their own names for some of them. */
 export type SignatureCode =
   | 'AccessDenied'
   | 'AuthorizationHeaderMalformed'

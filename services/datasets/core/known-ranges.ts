@@ -1,6 +1,6 @@
 /**
- * File pruning by the minimum and maximum of each column, which ODPS's catalogue stores as strings in DuckDB's format. They are encoded like Parquet
- * statistics, so that the same code (`canPass`) can compare them with a query's filters.
+ * Prunes files by the minimum and maximum of each column, which ODPS's catalogue stores as strings in DuckDB's format. They are converted to Parquet
+ * statistics here, so that the code for Parquet files (`canPass`) can compare them with a query's filters.
  */
 import { DAY_MICROS, microsOf } from '../../base/sql-time.ts';
 import type { TableReads } from './needed-parts.ts';

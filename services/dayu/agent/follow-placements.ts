@@ -15,7 +15,7 @@ import { withoutInstances } from '../core/instances.ts';
 import type { Agent } from './agent.ts';
 
 const POLL_MS = 5_000;
-/** Applications that cannot move are polled only at startup and then rarely, because each poll costs the master several queries. */
+/** Applications whose instances cannot move to other nodes are polled only at startup and at this interval: each poll costs several queries. */
 const FULL_POLL_MS = 60_000;
 const STOP_TIMEOUT_MS = 60_000;
 

@@ -1,9 +1,7 @@
 /**
- * One run of an instance's process group, from start to end. It does not depend on the agent: its output goes directly to a file, and a restarted
- * agent finds it again.
- *
- * The process writes its own pid to a file before it executes the program. So it can be found by the instance's id, even if the agent died after starting the
- * process and before saving its record.
+ * One run of a service instance's process group, from start to end. It outlives the agent: its output goes directly to a file, and a restarted agent
+ * finds it again. The process writes its own pid to a file before it executes the program, so it can be found even if the agent died between starting
+ * the process and saving the instance's record.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
@@ -18,8 +16,8 @@ import type { InstanceRecord } from './state-file.ts';
 
 export interface ProcessRun extends ProcessIdentity {
   /**
-   * Resolves with a description of the exit, once the whole process group is gone. If the main process exited by itself, the rest is killed. After
-   * SIGTERM the rest may finish first, such as a server whose shell exited at once.
+   * Resolves with a description of the exit, once the whole process group is gone. If the main process exits by itself, the other processes are
+   * killed. After SIGTERM they may finish first, as a server must whose parent shell exited at once.
    */
   readonly ended: Promise<string>;
   /** Sends a signal to the whole process group. */
@@ -38,7 +36,7 @@ const WRITE_PID_THEN_EXEC = 'echo "$$" >"$1" && shift && exec "$@"';
 /** An adopted process is not a child of this one, so there is no exit event and it must be polled. */
 const POLL_MS = 200;
 
-/** Errors: StartFailed. */
+/** Starts the command in its own process group. Errors: StartFailed. */
 export async function startProcessRun({ command, cwd, env, log, pidFile }: ProcessRunSpec): Promise<ProcessRun> {
   for (const file of [log, pidFile]) await mkdir(dirname(file), { recursive: true });
   await rm(pidFile, { force: true });
@@ -75,8 +73,8 @@ export async function findProcess(
   const written = Number((await readFile(pidFile, 'utf8').catch(() => '')).trim());
   const started = await processStartTime(written);
   if (started === undefined) return undefined;
-  // The pid may belong to another process by now, so check the instance id in its environment. On systems where that can't be read, trust the pid file: each
-  // start deletes the previous one.
+  // The pid may have been reused, so check the instance id in the process's environment. Off Linux, trust the pid file: each start deletes the old
+  // one.
   const environment = await readFile(`/proc/${written}/environ`, 'latin1').catch(() => undefined);
   if (process.platform === 'linux' && !environment?.includes(instanceIdEntry(record.id))) return undefined;
   return { pid: written, startTime: started };

@@ -16,10 +16,7 @@ import type { SortKey, SortOrder } from './sort-options.ts';
 const [TAB, SPACE, MINUS, DECIMAL_POINT, ZERO, NINE] = [0x09, 0x20, 0x2d, 0x2e, 0x30, 0x39];
 const [NEGATIVE, ZERO_VALUE, POSITIVE] = [0, 1, 2];
 
-/**
- * If the sort key is simply a prefix of the record, returns its length (Infinity for the whole record). Records are then stored as key and remainder,
- * which avoids storing the key twice.
- */
+/** If the sort key is a prefix of the record, returns its length (Infinity for the whole record), so that the key need not be stored twice. */
 export function prefixLength({ keys }: SortOrder): number | undefined {
   const [key, ...more] = keys;
   const simple = more.length === 0 && key!.column === undefined && key!.start === 0 && !key!.numeric && !key!.descending;
@@ -27,7 +24,7 @@ export function prefixLength({ keys }: SortOrder): number | undefined {
 }
 
 export class KeyMaker {
-  /** Reused buffer that starts with the most recent key. */
+  /** A reused buffer. The key from the last call of `make` is at its start. */
   bytes: Uint8Array = allocate(256);
   readonly #order: SortOrder;
   readonly #separator: number;

@@ -22,7 +22,7 @@ const RECORD_BYTES_MIN = 1 << 16;
 const HEADER_BYTES = 16;
 /** Memory per record besides the record itself: 11 bytes as its share of the slots, and 26 for the working arrays of `sort`. */
 const ENTRY_BYTES = 11 + 26;
-/** The largest position that 25 bits can address. */
+/** Maximum size of the buffer with all records: the largest position that 25 bits can address. */
 const RECORDS_BYTES_MAX = 2 ** 28 - 8;
 const TAG_BITS = 7;
 const TAG_MASK = (1 << TAG_BITS) - 1;

@@ -8,7 +8,7 @@ export class NeedsNewRunner extends Error {}
 
 /**
  * Tracks what a runner (the process of a container) has run, to decide whether another task may reuse it. A user's JavaScript module needs its own
- * runner, unless it is *plain*: it imports nothing and uses only built-in globals, which must stay unchanged.
+ * runner, unless it is *plain*: it imports nothing and uses only built-in globals. Even then, reuse ends if a global was changed.
  */
 export class RunnerHistory {
   /** Whether the runner has run another task before the current one. */

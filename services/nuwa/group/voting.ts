@@ -13,10 +13,7 @@ export class VoteGate {
   readonly #id: ServerId;
   readonly #birth: Birth;
   readonly #log: Logger;
-  /**
-   * A peer that believes this server is a voter. This is reported, but does not stop the server, because the peer may have missed that it was removed
-   * and added again.
-   */
+  /** A peer that wrongly takes this server for a voter. Only reported, since the peer may have missed that it was removed and added again. */
   #mistakenBy: ServerId | undefined;
 
   constructor(options: { id: ServerId; birth: Birth; log: Logger }) {
@@ -33,7 +30,7 @@ export class VoteGate {
     return messages.filter((message) => !isElectionMessage(message));
   }
 
-  /** The reason why a server with this configuration in its log must stop taking part, if there is one. */
+  /** Why this server must stop taking part, if so: its own log (`config`) calls it a voter, but its birth record does not. */
   refusal(config: GroupConfig): string | undefined {
     return !this.#birth.mayVote && memberOf(config, this.#id)?.role === 'voter' ? this.#mistaken('the log of its group') : undefined;
   }

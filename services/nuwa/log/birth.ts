@@ -19,7 +19,7 @@ export interface BirthRecord {
   readonly births: Readonly<Record<ServerId, string>>;
 }
 
-/** The birth of this server. Its getters return only durable state. */
+/** The birth of this server. Its getters return only what is already on disk. */
 export class Birth {
   #record: BirthRecord;
   readonly #save: (record: BirthRecord) => Promise<void>;
@@ -51,9 +51,9 @@ export class Birth {
 }
 
 /**
- * Reads or creates the birth. It is created before the first snapshot and log, and marked as a voter after them. So if there is a birth that may vote
- * but no log, the log was lost. By then there is also a file `reached-<highest segment number>`; if that is missing, the end of the log may be lost.
- * Older versions wrote neither file. If both are missing, they are created, the segment number first.
+ * Reads or creates the birth. `reached` is the number in the marker file `reached-<highest log segment>`, or 0 without that file. The birth is
+ * created before the first snapshot and log, and marked as a voter after them and the marker. So a voter without a log has lost it, and one without a
+ * marker may have lost the log's end. Older versions wrote neither birth nor marker; then both are created, the marker first.
  */
 export async function openBirth(
   { dir, segments, snapshots, reached }: { dir: string } & Pick<Listing, 'segments' | 'snapshots' | 'reached'>,
@@ -76,14 +76,14 @@ export async function openBirth(
   return record;
 }
 
-/** Describes the files that must exist with this birth but are missing, if any. */
+/** Describes the files that must exist with this birth but are missing, if any. `holds`: whether a snapshot or a log segment exists. */
 export function missingFiles({ mayVote }: BirthRecord, { holds, reached }: { holds: boolean; reached: number }): string | undefined {
   if (!mayVote) return undefined;
   if (!holds) return 'its snapshot and log are missing';
   return reached > 0 ? undefined : 'its file reached-… is missing, so the end of the log may be lost';
 }
 
-/** Like `missingFiles`, for when the birth file itself is missing. Servers of older versions have neither birth nor reached-…, but always a log. */
+/** Like `missingFiles`, for when the birth file itself is missing. Servers of older versions have neither birth nor marker, but always a log. */
 export function missingWithoutBirth({
   segments,
   snapshots,

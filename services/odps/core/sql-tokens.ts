@@ -30,9 +30,9 @@ const TOKEN = new RegExp(
   'y',
 );
 const PLAIN = /'([^']*(?:''[^']*)*)'/y;
-/** As in `e'it\'s'`. */
+/** A string literal with backslash escapes, as in `e'it\'s'`. */
 const ESCAPED = /'([^'\\]*(?:(?:''|\\[\s\S])[^'\\]*)*)'/y;
-/** A string literal continues in the next one if a line break separates them. */
+/** The gap between two string literals that SQL joins into one: whitespace and comments, with at least one line break. */
 const CONTINUED = /(?:[^\S\n\r]|--[^\n\r]*)*[\n\r](?:\s|--[^\n\r]*[\n\r])*(?=')/y;
 
 /** Tokenises SQL exactly as DuckDB does, so that the content of strings and comments is never mistaken for SQL. */
@@ -77,13 +77,13 @@ function readString(sql: string, start: number, afterQuote: number): Found | und
   return { value, end };
 }
 
-/** As in `$$it's$$` and `$a$it's$a$`. */
+/** Reads a dollar-quoted string, as in `$$it's$$` and `$a$it's$a$`. */
 function readDollarString(sql: string, start: number, from: number): Found | undefined {
   const close = sql.indexOf(sql.slice(start, from), from);
   return close < 0 ? undefined : { value: sql.slice(from, close), end: close + from - start };
 }
 
-/** Block comments nest. */
+/** Reads a block comment. These can be nested. */
 function readComment(sql: string, _: number, from: number): Found | undefined {
   const marks = /\/\*|\*\//g;
   marks.lastIndex = from;

@@ -5,12 +5,9 @@ import { fitsIceberg, nameMapping, type Schema, schemaOf } from './schema.ts';
 
 /**
  * Builds Iceberg table metadata (format version 2). Each table version (in `states`) is a snapshot with all its files, and its number is the snapshot
- * id. `columns` has each schema that the table has had, valid for the versions below `until`.
- *
- * - Snapshots have no parents. Otherwise clients could read incrementally between two, and would miss deleted rows.
- * - There is no partition spec. Each file has column bounds, so clients prune the same files.
- *
- * Errors: BadRequestException if Iceberg lacks the type of a column.
+ * id. `columns` has each schema that the table has had, valid for the versions below `until`. Snapshots have no parents, because clients could
+ * otherwise read incrementally between two, and would miss deleted rows. There is no partition spec: clients prune the same files by their column
+ * bounds. Errors: BadRequestException if Iceberg lacks the type of a column.
  */
 export function tableMetadata({ id, version, comment, columns, states }: TableHistory): object {
   const current = columns.length - 1;

@@ -11,7 +11,7 @@ const UNIQUE_VIOLATION = '23505';
 /** TTL of the bucket cache: other processes may miss a change for this long. Object writes read the bucket's row instead. */
 const CACHE_TTL_MS = 1_000;
 
-/** The table of buckets, with a short-lived cache. `Batcher` batches concurrent lookups into one statement. */
+/** The table of buckets, with a short-lived cache. Concurrent lookups are batched into one statement. */
 export class Buckets {
   readonly #db: Database;
   readonly #lookUps: Batcher<string, BucketRow | undefined>;

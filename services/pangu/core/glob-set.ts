@@ -1,7 +1,7 @@
 /** Parses the bracket expressions ("sets") of glob patterns, such as `[a-z]` and `[![:digit:]]`. */
 import { PanguError } from '../contract.ts';
 
-/** `[:name:]` in a set, as defined by POSIX (IEEE 1003.1, 9.3.5), for all scripts. */
+/** The character classes `[:name:]` of POSIX (IEEE 1003.1, 9.3.5), extended to all of Unicode. */
 const CLASSES: Readonly<Record<string, RegExp>> = {
   alnum: /[\p{L}\p{Nd}]/u,
   alpha: /\p{L}/u,
@@ -28,7 +28,7 @@ export function unescaped(piece: string): string {
 
 export interface GlobSet {
   isIn(character: string): boolean;
-  /** Index of its `]`. */
+  /** Index of the closing `]` among the pattern's pieces. */
   end: number;
 }
 

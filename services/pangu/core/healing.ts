@@ -5,11 +5,11 @@ import { LEDGER_KEEP_MS_DEFAULT } from './ledger.ts';
 const MIB = 1024 * 1024;
 
 export const healingSchema = z.object({
-  // A shorter time copies chunks that a restart would have brought back; a longer one leaves them with fewer replicas.
+  // A shorter time re-replicates chunks that a restart would have brought back; a longer one leaves them with fewer replicas.
   deadAfterMs: z.int().min(0).describe('a chunk server that is down for this long counts as dead, and its chunks are copied'),
   // A higher rate repairs sooner, but slows down readers and writers.
   repairBytesPerSecond: z.int().min(1).describe('rate limit of all copies together'),
-  // A disk that reads for two copies still answers other requests.
+  // With the default of two, a disk still has time for other requests.
   copiesPerNode: z.int().min(1).max(64).describe('parallel copies from or to one node'),
   workflowBytesMin: z.int().min(0).describe('when this much must be copied, a workflow does it, which can be watched and paused'),
   // The delay lets late requests complete.

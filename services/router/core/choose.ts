@@ -1,11 +1,11 @@
 import type { Instance, Service } from './services.ts';
 
-/** An instance that has just failed is avoided for this long if there are others. It stays registered for up to 5 s if its node died. */
+/** A failed instance is avoided for this long if there are others. This is needed because a dead node's instances stay registered for up to 5 s. */
 const AVOID_MS = 1_000;
 
 /**
- * Load balancing: picks the instance with the fewest requests in flight (`underWay`), and among those the least recently used. `tried`: those that
- * have failed this request. `isMeant`: accepts the version that the traffic split chose; without a healthy instance of it, any other is used.
+ * Load balancing: picks the instance with the fewest requests in flight (`underWay`), then the least recently used. `tried` has the instances that
+ * failed this request. `isMeant` tests for the version that the traffic split chose; if that has no healthy instance, any other is used.
  */
 export function chooseInstance(
   { instances }: Pick<Service, 'instances'>,

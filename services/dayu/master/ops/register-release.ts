@@ -8,10 +8,7 @@ import { applications, releases } from '../../tables.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { toRelease } from '../store.ts';
 
-/**
- * Registers an uploaded package as a release; the first one creates the application. This checks only that the archive is completely in Pangu. Each
- * node checks the contents when it unpacks it.
- */
+/** Registers an uploaded package as a release; the first creates the application. Only the archive's size is checked; nodes check the contents. */
 export async function registerRelease(context: MasterContext, request: Request<'registerRelease'>): Promise<Reply<'registerRelease'>> {
   const { digest, bytes } = request;
   const parsed = parseDescriptor(request.descriptor);

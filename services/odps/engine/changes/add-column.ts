@@ -7,7 +7,7 @@ import { storableColumns } from '../new-columns.ts';
 import { resultColumns } from '../save-result.ts';
 import { type ChangeContext, findWritableTable, type PreparedChange } from './context.ts';
 
-/** Prepares `alter table … add column`. Existing rows get null. A query without rows has DuckDB parse the type. */
+/** Prepares `alter table … add column`; existing rows get null. DuckDB parses the type, in a query without rows. `isLenient` is `if not exists`. */
 export async function prepareAddColumn(context: ChangeContext, change: ChangeOf<'add column'>): Promise<PreparedChange> {
   const { name, type, isRequired } = change.column;
   if (isRequired) throw new SqlError('InvalidSql', `${name} can't be not null, because the rows of the table have no value for it`);

@@ -6,8 +6,8 @@ export const VERIFY_TIMEOUT_MS = 30_000;
 const EXISTS_TIMEOUT_MS = 10_000;
 
 /**
- * `missing`: its file is not on a working disk; `out`: its disk has failed; `bad`: its bytes are damaged, incomplete or stale; `unknown`: its server is
- * down or does not answer.
+ * The state of a replica. `missing`: its file is not on a working disk; `out`: its disk has failed; `bad`: its bytes are damaged, incomplete or
+ * stale; `unknown`: its server is down or does not answer.
  */
 export interface Verdict {
   readonly kind: 'good' | 'bad' | 'missing' | 'out' | 'unknown';
