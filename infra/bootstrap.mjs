@@ -35,15 +35,15 @@ async function main([name, ...args]) {
   }
   const installMs = await installPackages();
   if (!COMMANDS[name]) return;
-  // Compile the command in advance. Otherwise each of the first tests that start it would do so. Errors are left to the tests to report.
+  // Compile the `feitian` command once, so that the first tests don't each do it. The tests report any compile error.
   const compiled = name.startsWith('test') && (await (await import('./bin/compile.mjs')).compiledMain().catch(() => undefined));
   const env = {
     ...process.env,
     ...(installMs > 0 ? { FEITIAN_INSTALL_MS: String(installMs) } : {}),
     ...(compiled ? { FEITIAN_BUILD: dirname(compiled) } : {}),
   };
-  // With this variable, each Node process reads all certificates of the file that it names, which takes longer than the rest of its start. They are
-  // only needed for external servers, or for jobs that a user may run later.
+  // NODE_EXTRA_CA_CERTS more than doubles the startup time of each Node process. It is needed only for external servers, or for jobs that a user may
+  // run later (`--keep`).
   if (!env.TEMPORAL_ADDRESS && !env.FEITIAN_DATABASE_URL && !args.includes('--keep')) delete env.NODE_EXTRA_CA_CERTS;
   process.exit(await run(process.execPath, [...COMMANDS[name], ...args], { cwd: ROOT, env }));
 }
@@ -76,7 +76,7 @@ async function installPackages() {
   return Math.round(performance.now() - startedMs);
 }
 
-/** Whether exactly these packages are installed already: compares with the list that npm writes at the end of an installation. */
+/** Whether exactly these packages are installed, according to the list that npm writes at the end of an installation. */
 function isInstalled(wanted) {
   const installed = JSON.parse(read(join(ROOT, 'node_modules', '.package-lock.json')) ?? '{}').packages;
   if (!installed) return false;
@@ -102,7 +102,7 @@ function run(command, args, options) {
     const child = spawn(command, args, { stdio: 'inherit', ...options });
     const pass = (signal) => {
       signalExitCode = exitCodeOf(signal);
-      // A terminal sends Ctrl-C to the child as well. A second one could make it stop without cleaning up.
+      // A terminal sends Ctrl-C to the child as well. A second SIGINT could make the child stop without cleaning up.
       if (signal !== 'SIGINT' || !process.stdin.isTTY) child.kill(signal);
     };
     const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'];
@@ -115,7 +115,7 @@ function run(command, args, options) {
   });
 }
 
-/** The exit code of a shell: 128 plus the number of the signal. */
+/** The exit code that a shell reports for a signal: 128 plus its number. */
 const exitCodeOf = (signal) => 128 + ({ SIGHUP: 1, SIGINT: 2, SIGKILL: 9, SIGTERM: 15 }[signal] ?? 0);
 
 function fail(message, code) {

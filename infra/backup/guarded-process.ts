@@ -1,10 +1,7 @@
 import { type SpawnOptions, spawn } from 'node:child_process';
 import { open } from 'node:fs/promises';
 
-/**
- * Shell script that starts a server and waits on a pipe held open by this process. When the pipe closes, even because this process was killed, the
- * shell stops the server.
- */
+/** A shell script that starts a server, and sends it `signal` when a pipe from this process closes, even because this process was killed. */
 const guardWith = (signal: string): string =>
   `exec 3<&0; "$@" 3<&- & pid=$!; (read -r _ <&3; kill -${signal} $pid) & wait $pid; code=$?; kill $! 2>/dev/null; exit $code`;
 
@@ -27,7 +24,7 @@ export async function startGuarded(
     cwd: '/',
     ...options,
   });
-  guard.stdin!.on('error', () => {}); // the shell has already exited
+  guard.stdin!.on('error', () => {}); // the write fails if the shell has already exited
   const ended = new Promise<number | null>((resolve) => {
     guard.once('error', () => resolve(null));
     guard.once('exit', (code) => resolve(code));

@@ -1,7 +1,4 @@
-/**
- * Alertmanager reads a copy of the mail server's password. Versions before 0.27 send the password file as it is, with the newline that editors and `echo` put at
- * its end, and the server refuses that.
- */
+/** Gives Alertmanager a trimmed copy of the SMTP password file. Before 0.27 it sends the trailing newline too, which mail servers refuse. */
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writePrivateFile } from '../cluster/private-file.ts';

@@ -1,6 +1,6 @@
 /**
- * Sends a test notification to each recipient of alerts and reports the result. A temporary Alertmanager sends it, because a client of ours would
- * trust other certificates and log in differently. It has one receiver for each address, and logs the outcome of each attempt.
+ * Sends a test notification to each recipient of alerts and reports the result. A temporary Alertmanager sends it, because our own client would trust
+ * other certificates and log in differently. That Alertmanager has one receiver per address, and logs the outcome of each attempt.
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -62,14 +62,14 @@ function configFor({ to, ...others }: AlertRecipients): object {
   return { route: { receiver: receiverOf(0), group_wait: '0s', routes }, receivers };
 }
 
-/** A redirect usually turns the POST into a request without a body, whose response would look like success. */
+/** Disables redirects, because a redirect usually turns the POST into a request without a body, whose response would look like success. */
 function withoutRedirects(configs: Record<string, object[]>): Record<string, object[]> {
   const plain = (config: object): object => ({ ...config, http_config: { follow_redirects: false } });
   const { webhook_configs = [], slack_configs = [] } = configs;
   return { ...configs, webhook_configs: webhook_configs.map(plain), slack_configs: slack_configs.map(plain) };
 }
 
-/** Tries until Alertmanager has started. */
+/** Posts the test alert, retrying until Alertmanager has started. */
 async function postAlert(address: string, cluster: string, signal: AbortSignal): Promise<void> {
   const annotations = {
     summary: `Test message of the cluster ${cluster}`,

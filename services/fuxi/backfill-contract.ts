@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { dateSchema } from './core/run-fields.ts';
 
 export const FUXI_BACKFILL = 'fuxiBackfill';
-/** Limited because the backfill's history contains the job document once per date. */
+/** Limited because the backfill's workflow history contains the job document once per date. */
 export const BACKFILL_DATES_MAX = 1_000;
 
 export const BACKFILL_CONCURRENCY_MAX = 100;

@@ -11,10 +11,7 @@ export interface Challenge {
   readonly nonce: Uint8Array;
   /** The server's cluster, as stated in its hello. */
   readonly cluster: string;
-  /**
-   * A value that only the two ends of this TLS connection know (RFC 9266 tls-exporter); absent without TLS. So a proof is only valid for this
-   * connection.
-   */
+  /** A secret of this TLS connection's two ends (RFC 9266 tls-exporter), which binds a proof to the connection. Absent without TLS. */
   readonly binding?: Uint8Array;
 }
 
@@ -34,7 +31,7 @@ export interface Identity {
 
 /** The server's side of authentication: verifies credentials and audits calls. */
 export interface Guard {
-  /** Throws FeitianError for refused credentials (forged, expired, revoked, wrong holder), with `details.undecided` if it can't tell now. */
+  /** Throws FeitianError for refused credentials (forged, expired, revoked, wrong holder), with `details.undecided` if the guard can't tell now. */
   admit(credentials: Credentials, challenge: Challenge): Promise<Caller> | Caller;
   /** Called for each refusal, for the audit log; `caller` is NOBODY if none was authenticated. */
   refused(caller: Caller, method: string, operation: string, resource: string, reason: string): void;
@@ -48,21 +45,18 @@ export interface Caller {
   /** Fingerprint of the key; empty for NOBODY. */
   readonly key: string;
   /**
-   * Digest of the token, which nobody can choose. What is issued for this token (such as Pangu's tickets for chunks) expires with it, even if the
-   * same key has other tokens. Empty for NOBODY.
+   * Digest of the token, which nobody can choose; empty for NOBODY. Anything issued for this token, such as Pangu's tickets, expires with it, even if
+   * the same key has other tokens.
    */
   readonly token: string;
   /** The name of the identity that delegated the rights, if it differs. It is for the audit log. */
   readonly from?: string;
-  /**
-   * Returns undefined if the operation is allowed now, or the reason why not. Called for each call, so it answers from memory, and detects
-   * expired and revoked tokens itself.
-   */
+  /** Why the operation is not allowed now, or undefined if it is. Runs for each call, so it answers from memory, even about expiry and revocation. */
   refusal(operation: string, resource: string): string | undefined;
   /**
-   * Charges a call to the caller's rate limits: after `refusal` has allowed it, right before it runs, and once for all its resources. Returns
-   * undefined if the call may run. `bytes` is the size of the request with its attachment. For a call without resources, `operation` is the scheme of
-   * its subsystem, and any limit for that subsystem with remaining capacity is used.
+   * Charges a call to the caller's rate limits: once for all its resources, after `refusal` has allowed it and right before it runs. Returns
+   * undefined if the call may run. `bytes` is the size of the request with its attachment. For a call without resources, `operation` is its
+   * subsystem's scheme, and any of that subsystem's limits with remaining capacity is used.
    */
   limit?(operation: string, resources: string | readonly string[], bytes: number): CallLimit | undefined;
   /** Returns the reason if the credentials are no longer valid at all (expired, revoked); calls are then `Unauthenticated`. */

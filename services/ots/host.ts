@@ -13,11 +13,11 @@ export interface OpenReplayRequest {
   readonly signal: AbortSignal;
 }
 
-/** What a frontend needs from its host and the Feitian installation. `infra/roles/ots.ts` implements it. */
+/** What an OTS frontend needs from its host and the Feitian installation. `infra/roles/ots.ts` implements it. */
 export interface OtsHost {
   /** Where the cluster's own database is archived, if it is, and the retention period. */
   ownArchive(): { directory: string; keepMs: number } | undefined;
-  /** Replays an archive in a private Postgres; closing or a failure removes it. Errors: the archive's, ProgramMissing, the signal's reason. */
+  /** Replays an archive in a private Postgres, which is removed on close or failure. Errors: the archive's, ProgramMissing, the signal's reason. */
   openReplay(request: OpenReplayRequest): Promise<OpenDatabase>;
   /** Migrates the schema `ots` in an RDS database. @returns false if the schema is missing and `mayCreate` is false */
   migrate(url: string, options: { mayCreate: boolean }): Promise<boolean>;

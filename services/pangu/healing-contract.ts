@@ -1,4 +1,4 @@
-/** Master methods for redundancy ("healing"): the ledger (a log of replica losses and repairs), fsck, and running repairs. Part of `masterService`. */
+/** The part of `masterService` for redundancy ("healing"): the ledger (a log of replica losses and repairs), fsck, and running repairs. */
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
 import { ADMIN, ADMIN_PATH } from './access-contract.ts';
@@ -60,7 +60,7 @@ export const lackingSchema = z.object({
 const claimSchema = z.object({ holder: z.string(), untilMs: z.number() });
 
 export const healingMethods = {
-  /** Entries of the ledger, newest first; `before` returns older ones. */
+  /** Entries of the ledger, newest first. `before`: only entries older than the one with this id. */
   ledger: idempotentMethod({
     request: z.object({
       sinceMs: z.number().min(0).optional(),
@@ -95,16 +95,13 @@ export const healingMethods = {
     response: fsckPageSchema,
     access: ADMIN_PATH,
   }),
-  /** Chunks with missing replicas that can be created now, those with the fewest replicas first; `chunks` and `bytes` are the totals. */
+  /** Under-replicated chunks that can be repaired now, those with the fewest replicas first. `chunks` and `bytes` are the totals. */
   lacking: idempotentMethod({
     request: z.object({ limit: z.int().min(1).max(FSCK_LIMIT_MAX) }),
     response: z.object({ lacking: z.array(lackingSchema), chunks: z.int(), bytes: bytesSchema }),
     access: ADMIN,
   }),
-  /**
-   * Claims the repair for a limited time, for a workflow that renews it while it repairs. Meanwhile the control loop does not copy. 0: release
-   * the claim. @returns the current claim
-   */
+  /** Takes or renews a workflow's lease on repairs, during which the control loop copies nothing. `forMs` 0 releases it. Returns the current claim. */
   claimRepair: idempotentMethod({
     request: z.object({
       holder: z.string().min(1).max(255),

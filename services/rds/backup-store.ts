@@ -9,7 +9,7 @@ export function backupStoreOf({ id, backups }: Backups, pangu: PanguClient): Bac
   return backups === undefined ? new PanguStore(pangu, `${BACKUPS_DIRECTORY}/${id}`) : openStore(addressBelow(backups, id));
 }
 
-/** The span (base backup and WAL) to restore a point in time from. Messages use UTC, since the user may be elsewhere. Errors: NoMoment. */
+/** Finds the span (base backup and WAL) that can restore a point in time. Errors: NoMoment, with times in UTC, as the user may be elsewhere. */
 export async function findSpan(store: BackupStore, pointInTime: number | 'latest'): Promise<Span> {
   try {
     return spanFor(await readSeries(store), pointInTime, (ms) => new Date(ms).toISOString());

@@ -17,7 +17,7 @@ export interface RoleResources {
   kuafu: KuafuClient;
   openDatabase(options?: { connectionsMax?: number }): Promise<Database>;
   openPangu(): Promise<PanguClient>;
-  /** Registers a cleanup function. They run in reverse order when the role stops. */
+  /** Registers a cleanup function. These functions run in reverse order when the role stops. */
   closing(close: () => unknown): void;
 }
 
@@ -77,7 +77,7 @@ export async function runRole<ExtraFields extends object = object>(
     let registration: Registration | undefined;
     if (prepared.registration !== 'own') {
       registration = await nuwa.register(service, instance, { address, pid: process.pid, ...location, ...prepared.registration });
-      closing(() => registration!.unregister().catch(() => {})); // it expires with the session
+      closing(() => registration!.unregister().catch(() => {})); // on failure, the registration expires with the session
     }
     const extraFields = await prepared.begin?.({ address, registration });
     log.info({ address, instance }, `${service}.started`);

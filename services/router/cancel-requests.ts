@@ -1,6 +1,6 @@
 /**
- * A Postgres client cancels a query through a new connection, which may reach another instance than its session, even through another router. So the
- * router sends each cancel request to all instances. The request has a secret key, and instances that do not know it ignore it.
+ * A Postgres client cancels a query through a new connection, which may reach a different instance than its session did. So the router sends each
+ * cancel request to all instances. The request has a secret key, and instances that do not know the key ignore it.
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
@@ -17,7 +17,7 @@ export function copyCancelRequest(client: Socket, upstream: Socket, others: () =
     if (request === 'incomplete') return;
     client.off('data', onData);
     if (!request) return;
-    // Hold back the close until all copies are sent: it tells the client that its next query is safe from the cancellation.
+    // Delay closing the client's connection until all copies are sent, because the close tells the client that its next query is safe.
     upstream.unpipe(client);
     await Promise.all([...others()].map((instance) => send(request, instance)));
     upstream.pipe(client);

@@ -43,7 +43,7 @@ export async function migrateLive(steps: GuestSteps, { status }: ObservedGuest, 
     await longActivity.moveMachine.executeWithOptions(steps.step(`send the memory of ${name} from ${from} to ${node}`), [steps.guest]);
   } catch (error) {
     await finishMigration(steps);
-    // The migration may have succeeded with only the reply lost.
+    // The migration may have succeeded although its reply was lost.
     if (steps.guest.node !== node) throw error;
   }
   await finishMigration(steps);

@@ -1,4 +1,4 @@
-/** Workflows that change a database's size, settings, users or nodes (checking all they can first), or switch its primary. */
+/** Workflows that change a database's size, settings, users or nodes, or switch its primary. They validate as much as possible first. */
 import { patched } from '@temporalio/workflow';
 import {
   type ChangeableSettings,
@@ -69,7 +69,7 @@ export function rdsChange(document: unknown): Promise<DatabaseResult> {
   });
 }
 
-/** Adds the new instances first. The old ones' files are deleted only once a primary runs without them. */
+/** Moves the database to other nodes. Adds the new instances first, and deletes the old instances' files only once a primary runs without them. */
 async function moveInstances(
   run: DatabaseRun,
   facts: ObservedDatabase,
@@ -109,7 +109,7 @@ async function moveInstances(
   );
 }
 
-/** Puts a single instance under Patroni. This can be undone as long as the instance has no standbys. */
+/** Puts a single instance under Patroni, which manages replication and failover. This can be undone while the instance has no standbys. */
 async function handToPatroni(run: DatabaseRun): Promise<void> {
   const { nodes } = run.database;
   await run.change({ isReplicated: true });

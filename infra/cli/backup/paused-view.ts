@@ -1,4 +1,4 @@
-/** Lists what a restore has paused in case the original cluster still runs. Suggested commands have `--dir`, or they might find the original. */
+/** Lists what a restore has paused in case the original cluster still runs. Suggested commands have `--dir`, so they can't reach the original. */
 import { resolve } from 'node:path';
 import { BACKUP_WORKFLOW } from '../../../services/backup/contract.ts';
 import { messageOf } from '../../../services/base/errors.ts';
@@ -9,7 +9,7 @@ import { temporalConfig } from '../../connect/temporal.ts';
 import { jobNameOfSchedule } from '../../temporal/job-schedules.ts';
 import { type PausedWork, pausedWork } from '../../temporal/paused-work.ts';
 
-/** The id under which `feitian restored resume` accepts data expiry (lifecycle rules, TTLs), which a restore pauses too. */
+/** The id that stands for data expiry (lifecycle rules, TTLs) in `feitian restored resume`. A restore pauses expiry too. */
 export const EXPIRY = 'expiry';
 
 export const SKIPPED_RUNS_NOTICE =

@@ -20,7 +20,7 @@ import { clusterCreatingVerb, DIRECTORY_DEFAULT, type Verb, type VerbOptions } f
 import { shownAddresses } from './shown-addresses.ts';
 import { checkUserAndPaths, collectUnitInputs, printOrInstall, type SystemdFlags, withSystemdOptions } from './systemd.ts';
 
-/** Flags of `feitian up`, plus a `<role>Port` for each user-facing role. `accept`: stores (such as Postgres) to use although lost or outdated. */
+/** Flags of `feitian up`, plus a `<role>Port` for each user-facing role. `accept`: parts (such as Postgres) to use even if lost or outdated. */
 interface Flags extends VerbOptions, SystemdFlags, Record<`${string}Port`, number | undefined> {
   name?: string;
   nodes?: number;
@@ -46,7 +46,7 @@ interface Flags extends VerbOptions, SystemdFlags, Record<`${string}Port`, numbe
   accept: PartName[];
 }
 
-/** If a cluster still runs but its launcher (its supervisor) has died, `up` starts a new one that takes over. This is printed if that fails. */
+/** If a cluster still runs but its launcher has died, `up` starts a new launcher that takes over. This is printed if the takeover fails. */
 const NOT_TAKEN_OVER =
   'the cluster goes on as it was, without a launcher. If `up` fails again, `down` and `up` start it anew, with a gap for its users';
 

@@ -8,7 +8,7 @@ import { type DocumentTransform, readJobDocument } from './job-document.ts';
 import type { Fields } from './job-values.ts';
 import { type PackedPrograms, sendArchives } from './local-programs.ts';
 
-/** Where a job came from. It is kept in the memo of its workflow, to find its programs again. */
+/** Where a job's document came from. It is kept in the workflow's memo, so that the job's programs can be found again. */
 export interface JobSource {
   directory: string;
   /** Absent for standard input. */
@@ -29,7 +29,7 @@ export async function prepareJob(file: string, dir: string, transform: DocumentT
 
 export const APPLY_AGAIN = 'to change that, use `feitian job apply` or `feitian job schedule` again';
 
-/** Warns if the job's schedule still has the old programs or tasks, which is easy to forget after fixing a job by hand. */
+/** Warns if the job's schedule still has the old programs or tasks. Updating it is easy to forget after fixing a job by hand. */
 export async function warnOfOldSchedule(client: Client, document: Fields): Promise<void> {
   const workOf = ({ tasks, pipes, programs }: Fields): string => JSON.stringify([tasks, pipes, programs]);
   const schedule = await findSchedule(client, document.name as string);

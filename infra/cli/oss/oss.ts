@@ -8,7 +8,7 @@ import { bucketTable } from './bucket-view.ts';
 import { registerImport } from './oss-import.ts';
 import { runOssWork } from './oss-work.ts';
 
-/** `feitian oss …`: buckets and their quotas. Objects are used with S3 clients. */
+/** `feitian oss …`: buckets and their quotas. Objects are read and written with S3 clients instead. */
 export function register(program: Command): void {
   const oss = program.command('oss').description('object storage with the S3 protocol: buckets and their limits');
 

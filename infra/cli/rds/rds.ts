@@ -69,7 +69,7 @@ export function register(program: Command): void {
     "feitian rds psql shop -At -c 'select now()'",
   )
     .option('-U, --user <name>', 'the user; postgres is the superuser (default: the owner)')
-    // Catch psql's own option: passed on, it would make psql log in as that user with the owner's password.
+    // Intercept psql's own `--username`. If passed on, it would make psql log in as that user with the owner's password.
     .addOption(new Option('--username <name>').hideHelp())
     .option('--read', 'connect to a standby')
     .allowUnknownOption()

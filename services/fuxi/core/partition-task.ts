@@ -1,6 +1,6 @@
 /**
- * Implements `partitions` of a job's output: n files, with records assigned by key. That needs a shuffle, since each instance may emit any key. So a
- * task `<task>.partitions` is added, with one instance per file. The name can't collide: task names in a document have no dot.
+ * Implements the output option `partitions`: n files, with records assigned by key. Any instance may emit any key, so this adds a shuffle and a task
+ * `<task>.partitions` with one instance per file. The added name can't collide, because task names in a document have no dot.
  */
 import { outputsOf } from '../contract.ts';
 import type { OneDestination, Task } from './job.ts';

@@ -13,7 +13,7 @@ export const sortOptionsSchema = z.strictObject({
   keys: z.array(sortKeySchema).min(1, 'must name a key; without "keys", whole records are compared').max(100).optional(),
   separator: z
     .string()
-    // Commands and modules separate a key from its value with a tab.
+    // The default is a tab, because commands and modules separate a key from its value with one.
     .regex(/^[\0-\x7f]$/, 'must be one ASCII character, such as ","')
     .default('\t'),
   descending: z.boolean().default(false),

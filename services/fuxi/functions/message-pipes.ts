@@ -9,7 +9,7 @@ export interface Pipe {
   write: number;
 }
 
-/** Creates a blocking pipe, for the synchronous calls of a user-defined function's subprocess. The pipes of `child_process` are non-blocking. */
+/** Creates a blocking pipe for synchronous calls to a user-defined function's subprocess. The pipes of `child_process` are non-blocking. */
 export function openPipe(path: string): Pipe {
   execFileSync('mkfifo', ['-m', '600', path]);
   // Opening one end of a FIFO blocks until the other end is open, so open it read-write first.

@@ -43,7 +43,7 @@ const environment = fromEnvironment(process.env);
 let current: { order: AttemptAssignment; log: AttemptLog; startedAtMs: number } | undefined;
 let services: RunnerServices | undefined;
 let given: InitialFiles | undefined;
-/** The task that `services` was created for. Its cached input metadata is valid for that task only. */
+/** The task that `services` was created for. The input metadata that `services` caches is valid for that task only. */
 let servedTask: string | undefined;
 let connecting: Promise<Storage> | undefined;
 let identity: RunnerIdentity | undefined;

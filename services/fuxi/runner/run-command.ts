@@ -18,7 +18,7 @@ import type { Starter } from './starter.ts';
 
 /** If the command has exited but its output is still open, the attempt fails after this long without a byte. */
 const OUTPUT_OPEN_MS = 10_000;
-/** Standard error written before the exit arrives at once. The pipe stays open longer only if a process has left the group. */
+/** How long to wait for standard error after the exit. The pipe stays open longer only if a process has left the process group. */
 const STDERR_DRAIN_MS = 500;
 
 /** The error that `setpriv`, or the shell in an image, prints if the program is missing or not executable. */
@@ -79,7 +79,7 @@ export async function runCommand({ command, directory, env, input, onOutput, log
   throw withStandardError('ProgramFailed', how, log.tail, signal ? { signal } : { exitCode });
 }
 
-/** Reads the command's output to its end. If a background process holds it open after the command has exited, more output may or may not follow. */
+/** Reads the command's output to its end. Gives up if a background process keeps it open after the command has exited. */
 async function drain(stdout: Readable, exited: Promise<Exit>, onOutput: CommandOptions['onOutput']): Promise<void> {
   let exit: Exit | undefined;
   let timer: NodeJS.Timeout | undefined;

@@ -9,7 +9,7 @@ import { IncomingMessages, type StreamFault } from '../streams/incoming.ts';
 import { type FrameSink, OutgoingMessages } from '../streams/outgoing.ts';
 import { ServerCall, type ServerCallInit } from './call.ts';
 
-/** A running streaming RPC on the server. The handler gets it as its context: it reads `incoming` and calls `send`, under flow control (credit). */
+/** A running streaming RPC on the server, and its handler's context. The handler reads `incoming` and calls `send`, with credit-based flow control. */
 export class ServerStream extends ServerCall implements StreamContext<unknown, unknown> {
   readonly incoming: IncomingMessages<unknown>;
   /** The stream's failure has been sent to the caller, but its handler has not ended yet. */
@@ -48,7 +48,7 @@ export class ServerStream extends ServerCall implements StreamContext<unknown, u
       },
       left: () => {},
     });
-    // The deadline must also reach a handler that is waiting for a message or for credit, so set its timer from the start: see ServerCall.
+    // Reading `signal` starts the deadline's timer (see ServerCall), so that the deadline also reaches a handler that waits for a message or credit.
     void this.signal;
   }
 
@@ -57,7 +57,7 @@ export class ServerStream extends ServerCall implements StreamContext<unknown, u
     return this.#outgoing.number;
   }
 
-  /** A property, because handlers destructure it from their context. */
+  /** A property instead of a method, because handlers destructure it from their context. */
   readonly send = (body: unknown, attachment?: Attachment): Promise<void> => this.#outgoing.send(body, attachment);
 
   /** Waits for the handler's reply, and for the messages that it sent without waiting. */

@@ -8,7 +8,7 @@ import { FLAGS, type Frame } from '../core/frame.ts';
  * checked first and bound the output, which prevents decompression bombs.
  */
 const SIZES_BYTES = 8;
-/** Decompressing 8 MiB blocks the event loop for 19 ms, about as long as decoding the largest body. */
+/** Decompressing this much blocks the event loop for 19 ms, about as long as decoding the largest body. */
 export const UNPACKED_BYTES_MAX = 8 * 1024 * 1024;
 
 export const isCompressed = (frame: Frame): boolean => (frame.flags & FLAGS.compressed) !== 0;

@@ -7,22 +7,19 @@ import { nuwaService } from '../contract.ts';
 
 export type NuwaRpc = ServiceClient<typeof nuwaService>;
 
-/**
- * How long to wait for one server before trying the next. A little more than two election timeouts: a server that waits for a new leader answers
- * by then, and another server would know no more than it does.
- */
+/** How long to wait for one server before trying the next: just over two election timeouts, by when it has learned of any new leader. */
 export const TRY_TIMEOUT_MS = 2_500;
 
 /**
- * Keepalive interval. A server that waits for its group still answers pings. One that does not is hung, which is noticed within twice this time. By
- * then the other servers have a new leader, if the old one is the problem. A shorter time would mistake pauses of a busy host for a hang.
+ * Keepalive interval. A server that only waits for its Raft group still answers pings; a hung one is noticed within twice this time, by when the
+ * others have replaced a hung leader. A shorter time would mistake pauses of a busy host for a hang.
  */
 export const SILENCE_MS = 600;
 
 /**
- * The addresses of the Nuwa servers come from the configuration, so they form a Kuafu service with fixed instances. Kuafu fails over between them
- * and repeats a call, with the same request number, until its deadline. A client stays with one server as long as that answers, to keep
- * connections few, but leaves a server that can no longer write. `onSuspect` is called when a call failed and is retried on another server.
+ * Creates the RPC client for a fixed list of Nuwa servers. Kuafu fails over between them and repeats a call, with the same request number, until its
+ * deadline. A client stays with one server while that server answers and can write, to keep connections few. `onSuspect` is called when a call failed
+ * and is retried on another server.
  */
 export function connectServers(options: {
   addresses: readonly string[];
@@ -38,8 +35,7 @@ export function connectServers(options: {
   const addresses = options.addresses.map((address) => (address.includes('://') ? address : `tcp://${address}`));
   const resolver = { resolve: async () => addresses, suspect: onSuspect };
   const kuafu = createKuafuClient({ resolver, identity: options.identity, log: options.log, silenceMs: SILENCE_MS });
-  // Another process may have taken over a server's port; the server then moves to another one. So `Unimplemented` is also a reason to try the next
-  // address.
+  // `Unimplemented` also moves on to the next address, because another process may have taken a server's port after the server moved.
   const service = { pick: 'one', tryTimeoutMs: TRY_TIMEOUT_MS, elsewhere: ['Unwritable', 'Unimplemented'] } as const;
   return { rpc: kuafu.service(nuwaService, `nuwa://${options.cluster}/nuwa/`, service), kuafu };
 }

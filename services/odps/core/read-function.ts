@@ -3,7 +3,7 @@ import type { TokenReader } from './token-reader.ts';
 
 const LANGUAGES = ['python', 'typescript'] as const;
 const NAME = /^[\p{L}_][\p{L}\p{N}_]*$/u;
-/** Clauses that can follow the return type, in any order. */
+/** Keywords of the clauses that can follow the return type, in any order. */
 const CLAUSES = ['language', 'as', 'immutable', 'strict', 'stable', 'volatile'];
 
 /** Parses the rest of `create function`, as in Postgres: `f(a bigint, b text) returns text language python as $$…$$`. */
@@ -33,6 +33,7 @@ export function readFunction(reader: TokenReader): FunctionDefinition {
   };
 }
 
+/** Parses the rest of `drop function`. `isLenient` means IF EXISTS. */
 export function readDropFunction(reader: TokenReader): Change {
   const isLenient = reader.accept('if', 'exists');
   const name = functionName(reader);

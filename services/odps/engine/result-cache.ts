@@ -1,6 +1,6 @@
 /**
  * An LRU cache of query results, keyed by the query and the versions of its files. It needs no invalidation: a changed table has different files, and
- * a replaced file has a new version. Results are stored as files, because any user could read a DuckDB table.
+ * a replaced file has a new version. Results are stored as files, because a DuckDB table would be readable by every user.
  */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -77,7 +77,7 @@ async function store({ connection, sql, views }: CacheableQuery, path: string): 
   return !columns.includes('INTERVAL') && columns === (await columnsOf(`read_parquet(${quoted(path)})`));
 }
 
-/** @returns false if another query has evicted the file meanwhile */
+/** Loads a cached result into RESULT_TABLE. @returns false if another query has evicted the file meanwhile */
 const restore = ({ connection }: CacheableQuery, path: string): Promise<boolean> =>
   connection.run(`create temp table ${RESULT_TABLE} as from read_parquet(${quoted(path)})`).then(
     () => true,

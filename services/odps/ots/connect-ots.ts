@@ -6,8 +6,8 @@ import { otsRowsService } from '../../ots/rows-contract.ts';
 import type { OtsServices } from './find-tables.ts';
 
 /**
- * Finds OTS's service for reading items, if it runs. It checks Nuwa first, because an RPC would wait seconds for an OTS frontend to appear, and delay
- * `show tables` in a cluster without OTS.
+ * Returns a function that gives OTS's service for reading items, or undefined if OTS does not run. It asks Nuwa first, because an RPC would wait
+ * seconds for an OTS frontend to appear, and delay `show tables` in a cluster without OTS.
  */
 export function connectOts({ cluster, nuwa, kuafu }: { cluster: string; nuwa: NuwaClient; kuafu: KuafuClient }): OtsServices['ots'] {
   const rows = kuafu.service(otsRowsService, `nuwa://${cluster}/${OTS_SERVICE}/`);

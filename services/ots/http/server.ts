@@ -53,7 +53,7 @@ async function answer({ frontend, findKey, measure }: ServeOptions, message: Inc
     if (response.destroyed) return;
     const { code, reason, details } = toOtsError(error, { action, log: frontend.log });
     const __type = `${NAMESPACES[code] ?? 'com.amazonaws.dynamodb.v20120810'}#${code}`;
-    // DynamoDB capitalizes the field for these errors, and some clients read only that spelling.
+    // DynamoDB capitalizes the field `message` for these errors, and some clients read only that spelling.
     const field = /^(TransactionCanceled|Serialization|IdempotentParameterMismatch)/.test(code) ? 'Message' : 'message';
     send(response, STATUSES[code] ?? 400, JSON.stringify({ __type, [field]: reason, ...details }));
   }

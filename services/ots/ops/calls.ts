@@ -78,7 +78,7 @@ export function toOtsError(error: unknown, { action, log }: Pick<Call, 'action' 
   if (error instanceof UnknownOutcome) return new OtsError('InternalServerError', error.message, { cause: error });
   if (isDatabaseUnavailable(error))
     return new OtsError('ServiceUnavailable', 'The database of the tables does not answer. Try again.', { cause: error });
-  // Logs the cause, because a query error quotes its parameters, which are users' items.
+  // Log only the cause, because a query error itself quotes its parameters, which are users' items.
   log.error({ action, error: messageOf((error as Error).cause ?? error) }, 'ots.request.failed');
   return new OtsError('InternalServerError', 'The request failed. The log of the role ots has the cause.', { cause: error });
 }

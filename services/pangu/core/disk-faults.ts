@@ -26,7 +26,7 @@ export function classifyDiskError({ code = '', syscall = '' }: { code?: string; 
   return PATH_CHANGED.includes(code) ? 'check' : 'none';
 }
 
-/** This many failed reads within this time mean that the disk has failed. */
+/** READ_FAULTS_MAX failed reads within READ_FAULTS_MS mean that the disk has failed. */
 const READ_FAULTS_MAX = 3;
 const READ_FAULTS_MS = 10 * 60_000;
 

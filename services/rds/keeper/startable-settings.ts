@@ -1,6 +1,6 @@
 /**
- * Tests new `alter system` settings on an empty data directory (the probe), and reverts those with which Postgres would not start. A value such as a
- * misspelled library would keep it down, and users could only revert that by SQL.
+ * Tests new `alter system` settings by starting Postgres on an empty data directory (the probe), and reverts those that prevent the start. A
+ * misspelled library, for example, would keep Postgres down, and users can change settings only by SQL.
  */
 import { hasCode } from '../../base/errors.ts';
 import { ADMIN } from '../contract.ts';
@@ -31,7 +31,7 @@ export async function revertUnstartable(files: DataDirectory, settings: Settings
   const kept = await withProbe(files, settings, async (failureWith) => {
     const first = await failureWith(wanted);
     if (first === undefined) return wanted;
-    // The running Postgres may hold the memory that the test lacks, so test again at its next start.
+    // The running Postgres may hold the shared memory that the probe lacks, so test again at the next start.
     if (isRunning && /shared memory/.test(first)) return undefined;
     let working = before.filter(({ name }) => wanted.some((each) => each.name === name));
     // If the old settings fail too, something else is wrong, and the real start will report it.

@@ -42,7 +42,7 @@ export function explainJob(pool: Pool, workflowId: string): Explanation[] {
     });
 }
 
-/** Counts the containers of other requesters on the nodes that are large enough. */
+/** Counts the containers that each other requester holds on the nodes that this requester could use. */
 function holdersOf(pool: Pool, requester: Requester): Map<Requester, number> {
   const counts = new Map<Requester, number>();
   for (const { requester: key, node } of pool.containers.values()) {

@@ -2,9 +2,8 @@ import { Deadlines, type DueBounds } from '../deadlines.ts';
 import type { TreeNode } from './node.ts';
 
 /**
- * An index of the nodes of Nuwa's tree that may be deleted automatically ("reaped"), and when: container nodes (ZooKeeper's, deleted once empty) and
- * nodes with a TTL, while they have no children. It can be rebuilt from the nodes, so it is not part of snapshots. Every server maintains it, because
- * any server can become the leader, but only the leader uses it.
+ * Indexes when Nuwa may automatically delete ("reap") tree nodes without children: container nodes, as in ZooKeeper, and nodes with a TTL. The index
+ * can be rebuilt, so it is not in snapshots. Only the leader uses it, but every server keeps it, as any can become the leader.
  */
 export class ReapIndex {
   readonly #nodes = new Map<string, TreeNode>();
@@ -27,7 +26,7 @@ export class ReapIndex {
     return this.#nodes.get(path);
   }
 
-  /** Due paths, sorted by name. If the bounds are reached, later calls return the rest. Paths are returned again until they are deleted. */
+  /** The paths that are due for deletion, sorted. Beyond `bounds`, later calls return the rest. A path is returned again until it is deleted. */
   due(nowMs: number, bounds: DueBounds): string[] {
     return this.#deadlines.due(nowMs, (path) => reapableAtMs(this.#nodes.get(path)!), bounds).sort();
   }
@@ -35,7 +34,7 @@ export class ReapIndex {
 
 /** A container that never had a child is kept this long, because its creator is probably about to add one. */
 export const CONTAINER_UNUSED_MS = 60_000;
-/** Nodes may be deleted up to this much later than possible, which does not matter. */
+/** Granularity of the deadlines. Nodes may be deleted up to this much too late, which does not matter. */
 const BUCKET_MS = 1_000;
 
 export function isReapable(node: TreeNode): boolean {

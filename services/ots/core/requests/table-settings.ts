@@ -14,7 +14,7 @@ export interface SettingsRequest {
   readonly stream: { readonly isEnabled: boolean; readonly view: StreamSettings['view'] | undefined } | undefined;
 }
 
-/** Rejected rather than ignored, because accepting them would promise a missing feature. */
+/** These fields are rejected, because ignoring them would promise a feature that is missing. */
 const UNSUPPORTED = {
   ReplicaUpdates: 'global tables',
   VectorIndexes: 'vector indexes',

@@ -1,6 +1,6 @@
 /**
- * A repair workflow, running or paused, claims the repair for a limited time and renews the claim. Meanwhile the control loop does not copy. When
- * the claim expires, the control loop continues by itself, so repairs do not depend on Temporal.
+ * A repair workflow, running or paused, holds a lease ("claim") on repairs and renews it. Meanwhile the master's control loop copies no replicas.
+ * When the claim expires, the loop resumes, so repairs do not depend on Temporal.
  */
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';

@@ -9,7 +9,7 @@ export interface RandomChunkRow {
   chunk: string;
   file: string;
   index: number;
-  /** 0 until the chunk exists on its servers; then the normal chunk size, or less if it must still be cut. */
+  /** 0 until the chunk exists on its servers; then the normal chunk size, or less if the chunk still has to be truncated. */
   length: number;
   version: number;
   stamp: number;
@@ -21,7 +21,7 @@ export interface RandomChunkRow {
   nodes: string[];
 }
 
-/** Columns for chunk `c` of file `i`. */
+/** The SQL columns of a `RandomChunkRow`, from the chunk `c` and its inode `i`. */
 export const RANDOM_COLUMNS = sql`
   c.id as chunk, c.file, c.index, c.length, c.version, c.stamp, i.replicas as wanted, i.min_replicas as "minReplicas",
   i.chunk_bytes as "chunkBytes", i.epoch, i.state = 'open' as open, ${REPLICA_NODES} as nodes`;
@@ -39,7 +39,7 @@ export function withWriterStamp(row: RandomChunkRow, stamp = 0): RandomChunkRow 
   return { ...row, stamp: Math.max(row.stamp, stamp) };
 }
 
-/** A chunk's location for clients. The server that has run longest comes first: a disk can only be rolled back to a snapshot with a restart. */
+/** A chunk's location for clients. The longest-running server comes first, since rolling a disk back to a stale snapshot takes a restart. */
 export function toRandomLocation(context: MasterContext, { chunk, index, version, stamp, wanted, nodes }: RandomChunkRow): RandomLocation {
   const since = (node: string): number => context.chunkServers.get(node)?.registration ?? Number.MAX_SAFE_INTEGER;
   const ordered = [...nodes].sort().sort((a, b) => since(a) - since(b));
