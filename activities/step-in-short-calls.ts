@@ -11,8 +11,8 @@ const OVERRUN_MS_MAX = 20 * 3_600_000;
 
 /**
  * The activity side of workflows/run-steps.ts: runs one step of long work, such as emptying a bucket, as a series of short calls to a service. Stops
- * early, with the progress so far, on cancellation or if the service reports why it can't go on (`obstacle`).
- * @param finalCodes error codes that fail the work without a retry
+ * early, with the progress so far, on cancellation or if the service reports why it can't go on (`obstacle`). Errors with one of `finalCodes` fail
+ * the work without a retry.
  */
 export async function stepInShortCalls<Request extends { cursor?: string | undefined; stepMs: number }>(
   request: Request,

@@ -24,9 +24,8 @@ export function signedPush(identity: Pick<Identity, 'present'>, push: Push): Pus
 }
 
 /**
- * Checks that the signer of a push may register releases, and run jobs if the cluster requires signed jobs. The activities of a push act with the
- * worker's rights, so each of them calls this first. `more`: further permissions that the activity needs. Failures: SubmitterUnknown,
- * PermissionDenied.
+ * Checks that the signer of a push may register releases, and run jobs if the cluster requires signed jobs. A push's activities have the worker's
+ * rights, so each calls this first, with the further permissions that it needs in `more`. Failures: SubmitterUnknown, PermissionDenied.
  */
 export async function checkPusher(
   { pushers, jobSigner }: Pick<AceServices, 'pushers' | 'jobSigner'>,

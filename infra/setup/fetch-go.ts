@@ -5,7 +5,7 @@ import type { Fetcher } from './fetch.ts';
 /** A build took six minutes on two cores. */
 const BUILD_MS_MAX = 20 * 60_000;
 
-/** A way to get a missing program, such as Temporal's CLI: builds it with `go install`. It does not know its version, so the module's is used. */
+/** A way to get a missing program: builds it with `go install`. Such a build can't report its version, so the module's is returned. */
 export function fetchWithGo(modulePath: string, version: string, program: string): Fetcher {
   return {
     title: `go install ${modulePath}@v${version}`,

@@ -69,7 +69,7 @@ async function pausedWorkflows(client: Client): Promise<PausedWorkflow[]> {
     .sort((a, b) => (a.workflowId < b.workflowId ? -1 : 1));
 }
 
-/** Runs that fell into the pause are skipped. Unlike `unpause`, an update is timestamped, so `feitian health` knows this was intended. */
+/** Runs that were due during the pause are skipped. Unlike `unpause`, an update is timestamped, so `feitian health` won't report them. */
 export async function resumeSchedule({ workflowService, options: { namespace } }: Client, scheduleId: string): Promise<void> {
   // Not through a handle, which would decode and encode the arguments of other clients' workflows.
   const { schedule } = await workflowService.describeSchedule({ namespace, scheduleId });

@@ -13,7 +13,7 @@ export interface DiskServices {
 
 const CLONE_MS_MAX = 15 * 60_000;
 
-/** Clones a guest's disk to `to`, through its keeper if it runs. @returns why the guest could not `sync` first. Errors: Pangu's. */
+/** Clones a guest's disk to `to`, through its keeper if it runs. @returns a warning if the guest could not `sync` first */
 export async function cloneDisk(services: DiskServices, guest: Guest, to: string): Promise<string | undefined> {
   const keeper = await new Keepers(services).of(guest);
   const cloned = await keeper?.cloneDisk({ machine: guest.name, to }, { timeoutMs: CLONE_MS_MAX }).catch(ignoreCodes('NotPossible'));

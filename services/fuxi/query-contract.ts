@@ -7,7 +7,7 @@ import type { SplitsFile, TableColumn } from '../datasets/contract.ts';
 /** Each query has a subdirectory here for its plan. */
 export const QUERIES_DIRECTORY = '/.odps/queries';
 
-/** The file in Pangu that all stages of a query read. Only services write it, so it may name any file. */
+/** The plan, stored as a file in Pangu that all stages read. Only services write it, so the file paths in it are trusted. */
 export interface QueryPlan {
   tables: Record<string, QueryTablePlan>;
   stages: QueryStage[];
@@ -31,8 +31,8 @@ export interface SqlFunction {
 }
 
 /**
- * Each instance of a stage reads its own part of a table. A small table has one part, which all instances read. For Parquet, ranges count row groups:
- * `[file index, first group, number of groups]`.
+ * A table, divided into one part per instance; a small table has one part, which all instances read. For Parquet, the ranges of a part count row
+ * groups: `[file index, first group, number of groups]`.
  */
 export interface QueryTablePlan extends SplitsFile {
   format: 'csv' | 'json' | 'lines' | 'parquet';
@@ -51,8 +51,8 @@ export interface QueryStage {
   /** The inputs of the stage, by their table names in the SQL. */
   reads: Record<string, StageRead>;
   /**
-   * How output rows are partitioned: by the hash of these columns (counted from 0), or `own` for the partition with the instance's number. Applies to
-   * all stages that read `partition`; absent if none does, and for the last stage.
+   * How output rows are partitioned: by the hash of these columns (counted from 0), or `own` for the partition with the instance's number. Absent if
+   * no later stage reads this one with `rows: 'partition'`.
    */
   sends?: number[] | 'own';
 }

@@ -3,7 +3,7 @@ import { KuafuError } from './contract.ts';
 
 /**
  * Builds the name of a resource that permissions refer to, such as `fuxi://local/runs/4711`, for a method's `access` rule. Segments come from the
- * request. An invalid one is refused, not repaired, or the checked resource could differ from the used one. Forbidden characters are escaped.
+ * request. An invalid one is refused, because after a repair the checked resource could differ from the used one. Special characters are escaped.
  */
 export function resourceOf(scheme: string, cluster: string, ...segments: readonly string[]): string {
   for (const segment of segments) {

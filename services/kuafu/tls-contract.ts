@@ -1,11 +1,11 @@
 import type { ConnectionOptions, TlsOptions } from 'node:tls';
 
 /**
- * The interface between Kuafu and the owner of the certificates (Zhongkui). Each side presents a certificate and checks the other's against the
- * cluster's own authority and the called name. Certificates are short-lived, so they are requested again for each connection.
+ * The interface between Kuafu and the owner of the certificates (Zhongkui). Each side of a connection presents a certificate and checks the other's
+ * against the cluster's authority and the called host name. Certificates are short-lived, so they are requested again for each connection.
  */
 export interface TlsMaterial {
-  /** The options of a connection to `host`: own key and certificate, the authority, and a custom check if the peer's certificate does not contain `host`. */
+  /** The TLS options for calling `host`, with a custom identity check in case the peer's certificate does not name `host`. */
   clientOptions(host: string): Pick<ConnectionOptions, 'key' | 'cert' | 'ca' | 'servername' | 'checkServerIdentity'>;
   serverOptions(): Pick<TlsOptions, 'key' | 'cert' | 'ca'>;
   /**

@@ -12,7 +12,7 @@ const PEER = { operation: 'peer', on: wholeOf('nuwa') } as const;
 
 /** A stream takes messages of at most 4 MiB, so a larger delivery (a batch of Raft messages) is split into pieces. */
 export const PIECE_BYTES_MAX = 1024 * 1024;
-/** `more`: the next piece belongs to the same delivery. */
+/** `more`: the next piece belongs to the same delivery. `voter`: as in `deliver` below. */
 const pieceSchema = z.object({ bytes, more: z.boolean(), voter: z.boolean() });
 export type DeliveryPiece = z.infer<typeof pieceSchema>;
 

@@ -87,8 +87,8 @@ export const heldReplicaSchema = z.object({
 export type HeldReplica = z.infer<typeof heldReplicaSchema>;
 
 /**
- * `done`: a new replica exists, and the one to be moved is gone; `gone`: there is nothing to do (any more); `open`: the chunk is being written;
- * `noTarget`: no server can take it; `failed`: see `reason`. Only `done` and `gone` can have changed anything.
+ * The result of copying or moving a replica. `done`: the new one exists, and a moved one is removed; `gone`: there is nothing to do (any more);
+ * `open`: the chunk is being written; `noTarget`: no server can take it; `failed`: see `reason`. Only `done` and `gone` can have changed anything.
  */
 export const copyOutcomeSchema = z.object({
   outcome: z.enum(['done', 'gone', 'open', 'noTarget', 'failed']),
@@ -110,7 +110,7 @@ export const masterService = defineService('pangu-master', {
       response: z.object({ entries: z.array(statSchema.extend({ name: z.string() })), more: z.boolean() }),
       access: READ_PATH,
     }),
-    /** Returns a file's chunks in order, up to the length that readers may see. */
+    /** Returns a file's chunks in order, up to the length that readers may see. `near`: the reader's node. */
     open: idempotentMethod({
       request: z.object({ path: pathSchema, near: nodeSchema.optional() }),
       response: z.object({ file: idSchema, stat: statSchema, chunks: z.array(locatedChunkSchema) }),
@@ -118,7 +118,7 @@ export const masterService = defineService('pangu-master', {
     }),
     /** Works like `open`, by file id, so it still finds a file that was renamed. ENOENT if it was deleted permanently. */
     locate: idempotentMethod({
-      /** `settle`: asks the master to fix the length of this open chunk of a log, because its primary, which alone knows it, does not answer. */
+      /** `settle`: asks the master to determine the length of this open chunk of a log, because its primary replica does not answer. */
       request: z.object({ file: idSchema, near: nodeSchema.optional(), settle: idSchema.optional() }),
       /** `settled`: the lengths of the chunks include everything that was acknowledged until now. */
       response: z.object({ chunks: z.array(locatedChunkSchema), settled: z.boolean().optional() }),
@@ -231,8 +231,8 @@ export const masterService = defineService('pangu-master', {
       access: ADMIN,
     }),
     /**
-     * Moves a replica from `from` to `to`, or to the most suitable node. `seal` works only on a server that is draining: a chunk that is being
-     * written is sealed, its writer continues in a new chunk, and the sealed one is moved.
+     * Moves a replica from `from` to `to`, or to the most suitable node. With `seal`, which works only on a draining server, an open chunk is sealed
+     * and then moved; its writer continues in a new chunk.
      */
     moveReplica: idempotentMethod({
       request: z.object({

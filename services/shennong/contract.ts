@@ -4,10 +4,7 @@ import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import { wholeOf } from '../kuafu/resource-contract.ts';
 import { JOB_METHODS } from './jobs-contract.ts';
 
-/**
- * The service name under which processes register their metrics endpoint for Prometheus: `/services/metrics/<instance>`, address `http://host:port`,
- * attributes `role` and `host`.
- */
+/** The service for Prometheus targets: processes register `/services/metrics/<instance>` with an HTTP URL, `role` and `host`. */
 export const METRICS_SERVICE = 'metrics';
 /** The service name of Shennong. Its attribute `http` is the base URL of its HTTP API. */
 export const SHENNONG_SERVICE = 'shennong';

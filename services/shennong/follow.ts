@@ -4,10 +4,8 @@ import { keepFollowing } from '../nuwa/client.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';
 
 /**
- * Keeps a current copy of the children of a directory in Nuwa until the signal aborts. It maps each name to its value as JSON, or to undefined if that is not
- * valid. While Nuwa is unreachable, the last known state is kept.
- *
- * @returns when the first list is loaded.
+ * Mirrors the children of a directory in Nuwa in a map until the signal aborts: each name with its parsed JSON value, or undefined if that is
+ * invalid. While Nuwa is unreachable, the last known state is kept. Resolves when the first list is loaded.
  */
 export async function followChildren(
   nuwa: NuwaClient,

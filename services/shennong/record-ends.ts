@@ -3,7 +3,7 @@ import type { Database } from '../base/database.ts';
 import { hasEndRecord } from './job-records.ts';
 import type { JobRecord, JobRunsPort } from './jobs-contract.ts';
 
-/** The first poll after a start goes back as far as jobs retry writing their own records. */
+/** The first poll after a start looks back this far, which is how long jobs keep retrying to write their own records. */
 const FIRST_LOOKBACK_MS = 7 * 86_400_000;
 /** Overlap between polls: Temporal's lists can lag behind, and its clock can differ from ours. */
 const LOOKBACK_MS = 300_000;

@@ -1,6 +1,6 @@
 /**
- * Detects a preamble above a table, such as a title or a bank's account details. Preambles are skipped, so anything beyond a plain title needs strong
- * evidence. Without it, the file is read from its first line, and refused if its rows don't fit.
+ * Detects a preamble above a CSV table, such as a title or a bank's account details. A preamble is skipped, so anything beyond a plain title needs
+ * strong evidence. Without that evidence, the file is read from its first line, and refused if its rows don't fit.
  */
 import { isColumnName, isHeader, isTextAboveValues, isTypedValue } from './header.ts';
 import { isLocaleNumber } from './number-spellings.ts';
@@ -14,7 +14,7 @@ export interface FirstRow {
 
 const filledCells = ({ cells }: Pick<FirstRow, 'cells'>): string[] => cells.map((cell) => cell.trim()).filter((cell) => cell !== '');
 
-/** @param named the columns that the query references @returns how many rows are above the header of a table with `width` columns */
+/** How many rows are above the header of a table with `width` columns. `queryColumns`: the column names that the query uses. */
 export function preambleRows(rows: readonly FirstRow[], width: number, named: ReadonlySet<string>): number {
   const below = (header: number): string[][] => rows.slice(header + 1).map(({ cells }) => cells);
   const canBeHeader = (at: number): boolean =>
@@ -37,7 +37,7 @@ function arePlainLines(above: readonly FirstRow[], header: FirstRow, below: read
   const lines = above.filter((row) => filledCells(row).length > 1);
   if (lines.some((row) => filledCells(row).length >= names.length || row.cells[0]!.trim() === '' || isTypedValue(row.cells[0]!)))
     return false;
-  // Lines as wide as the table could be its real header, and rows with empty cells.
+  // A line as wide as the table could be its real header, or a row with empty cells. So it must be set apart, and have fewer filled cells.
   const widest = Math.max(...lines.map((row) => filledCells(row).length));
   const isApart = header.isBelowBlank || lines.every((row) => row.cells[0]!.trim().endsWith(':'));
   const isWider = 2 * below.filter((cells) => filledCells({ cells }).length > widest).length > below.length;

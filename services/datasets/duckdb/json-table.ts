@@ -27,8 +27,8 @@ function strictCast(text: string, { name, type }: TableColumn, input: string): s
 
 /**
  * Creates a DuckDB table from local files of JSON objects. It is materialised, so a query that scans it twice parses the files once. `isStar`: the
- * query selects `*`. Of a column, `key` is its name in the files, `isGiven` means that the user set its type, and `isOfPath` that paths give its
- * value.
+ * query selects `*`. In a column, `key` is its name in the files, `isGiven` means that the user set its type, and `isOfPath` that its value comes
+ * from the file's path.
  */
 export async function fillFromJson(
   connection: DuckDBConnection,

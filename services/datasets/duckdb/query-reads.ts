@@ -16,10 +16,7 @@ import type { Node } from './syntax-tree.ts';
 
 const EVERYTHING: TableReads = { filters: [new Map()], rowsMax: Number.POSITIVE_INFINITY };
 
-/**
- * @param running the connection that will run the query. Its `now()` is pinned too, because the plan depends on it
- * @returns the columns, filters and row limit that the query needs, by table name
- */
+/** The columns, filters and row limit that the query needs, by table name. Pins `now()` in `queryConnection` too, to match the plan. */
 export async function derivePushdown(
   planner: Planner,
   running: DuckDBConnection,

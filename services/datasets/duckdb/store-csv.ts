@@ -20,8 +20,8 @@ const VALUE_LENGTH_MAX = 60;
 export const storedName = (columnIndex: number): string => `c${columnIndex}`;
 
 /**
- * Parses blocks of CSV files (`pieces`) in each file's dialect (`formOf`), and writes them to a local Parquet file at `path` for DuckDB. Each value
- * is checked against its column's type, since that may come from samples. `input` is the table's name, for messages.
+ * Parses slices of CSV files (`pieces`) in each file's dialect (`formOf`), and writes them to a local Parquet file at `path` for DuckDB. Each value
+ * is checked against its column's type, since the type may have been inferred from samples. `input` is the table's name, for messages.
  */
 export async function storeCsv(
   pieces: AsyncIterable<InputSlice>,
@@ -52,7 +52,7 @@ export async function storeCsv(
     throw new DatasetError('InputCorrupt', typeMismatchMessage(mismatches.first, mismatches.types, input));
 }
 
-/** Columns with a value that doesn't fit the type inferred from samples. All are collected, because the job must be run again. */
+/** The first value that doesn't fit its column's type, and a suggested type for every such column, so that one rerun fixes all. */
 interface Mismatches {
   first?: string;
   types: Record<string, string>;

@@ -60,7 +60,7 @@ export async function inferParquetSchema<File extends TableFile>(
   }
 }
 
-/** DuckDB appends a number to a name that differs from an earlier one only in case. */
+/** The columns' original names. DuckDB appends a number to a name that differs from an earlier one only in case. */
 async function namesInFiles(connection: DuckDBConnection, list: string, names: readonly string[]): Promise<readonly string[]> {
   const base = (name: string): string => name.replace(/_\d+$/, '');
   const all = new Set(names.map((name) => name.toLowerCase()));
@@ -70,8 +70,8 @@ async function namesInFiles(connection: DuckDBConnection, list: string, names: r
 }
 
 /**
- * Finds exact types for columns that are integers in some files and floats in others. DOUBLE holds both, unless the integers are long ids. pandas
- * writes an all-null column as floats.
+ * Finds exact types for columns that are floats in some files, and in others integers too large for a DOUBLE (long ids). Such a column is BIGINT if
+ * its floats are all null, as pandas writes an empty column; otherwise it is text.
  */
 async function typesOfLongIds(
   connection: DuckDBConnection,

@@ -30,7 +30,7 @@ export async function openParquet(
   };
 }
 
-/** Groups the files by their types for the `isMixed` columns: long ids that some files store as doubles, which would corrupt the others. */
+/** Groups the files by the types of their `isMixed` columns (long ids that some files store as doubles), so that no id is rounded. */
 async function groupByTypes(connection: DuckDBConnection, files: StoredFile[], planned: readonly TableColumn[]): Promise<StoredFile[][]> {
   const mixed = planned.flatMap(({ name, isMixed }) => (isMixed ? [quoted(name.toLowerCase())] : []));
   if (mixed.length === 0) return [files];

@@ -1,6 +1,6 @@
 /**
- * Starts Dayu's agent, which runs a node's service instances. It shares Tubo's process and starts before it, but joins the cluster separately, and
- * provides the service `dayu-agent` for users.
+ * Starts Dayu's agent, which runs a node's service instances and serves `dayu-agent`. It starts in Tubo's process, before Tubo, but joins the cluster
+ * separately.
  */
 import { createLogger, type Logger } from '../../base/log.ts';
 import { TUBO_SERVICE } from '../../fuxi/contract.ts';

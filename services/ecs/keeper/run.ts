@@ -26,7 +26,7 @@ export interface RunServices extends Pick<DiskOptions, 'connect' | 'onRequest'> 
   nuwa: NuwaClient;
   console: GuestConsole;
   firewall(): FirewallInput;
-  /** Sandbox pid of the host's bridge. It is connected even without a rule, so that the firewall can reject traffic. Errors: NotPossible. */
+  /** The pid of the sandbox of the host's bridge. A guest is connected to it even without a rule that allows traffic. Errors: NotPossible. */
   bridge(): number | undefined;
   log: Logger;
 }
@@ -67,7 +67,7 @@ export class Run {
   readonly #services: RunServices;
   #applyingFirewall: Promise<unknown> = Promise.resolve();
 
-  /** `arriving`: the boot of a guest that is migrating here. That guest stays paused until `resume`. */
+  /** `arriving`: the boot parameters of a guest that is migrating here. That guest stays paused until `resume`. */
   constructor(services: RunServices, record: Guest, owner: string, arriving?: Boot) {
     const { engine, cpu, memoryMiB, diskBytes } = record;
     this.#services = services;
@@ -94,7 +94,7 @@ export class Run {
     await login.run(vm ? 'sync' : 'sync -f /');
   }
 
-  /** `isHurried`: the keeper may be killed before the guest has ended, so the guest syncs first. */
+  /** Presses the power button until the guest ends or time is up. `isHurried`: sync first, as the keeper may be killed before the end. */
   async shutDown({ isHurried = false } = {}): Promise<void> {
     if (this.state === 'stopping') return;
     const { parts, state } = this;

@@ -2,7 +2,8 @@
  * The pid, mount and network namespaces in which one boot of a guest runs with its helpers. Without root, also a user namespace.
  *
  * Their init process blocks on a pipe from the keeper. When the keeper exits, for any reason, init exits too, and the kernel kills the other
- * processes and removes their mounts and devices. So a guest never outlives its disk server. A wrapper shell then cleans up the node.
+ * processes and removes their mounts and devices. So a guest never outlives the keeper, which serves its disk. A wrapper shell then cleans up the
+ * node.
  */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -14,7 +15,7 @@ import { makeRuntimeDirectory } from '../../base/runtime-directory.ts';
 import { EcsError } from '../contract.ts';
 
 export const isRoot = process.getuid?.() === 0;
-/** Ordinary users often lack the last two in their PATH. */
+/** Ordinary users often lack the `sbin` directories in their PATH. */
 export const TOOLS_PATH = `${process.env.PATH ?? '/usr/bin:/bin'}:/usr/sbin:/sbin`;
 export const NAMESPACES = [
   ...(isRoot ? [] : ['--user', '--map-root-user']),

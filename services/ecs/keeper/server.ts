@@ -1,4 +1,4 @@
-/** Entry point of a keeper, the process that Dayu starts to run one guest. Feeds it all guests' records, the hosts' addresses and the bridge. */
+/** Entry point of a keeper, the process that Dayu starts to run one guest. Passes changes of guests, hosts and the host's bridge to it. */
 import { systemClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { startLoop } from '../../base/loop.ts';

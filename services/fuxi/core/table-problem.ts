@@ -1,10 +1,7 @@
 import type { InputFormat } from '../../datasets/contract.ts';
 import type { TableOptions } from '../contract.ts';
 
-/**
- * Checks the `table` options (how to parse CSV or JSON) of a pipe in a job document, and returns the problem, if any. `others`: the options of an
- * earlier pipe to the same input, or `'none'` if there is no such pipe.
- */
+/** Returns the problem, if any, with a pipe's `table` (parsing) options. `others`: those of an earlier pipe to the same input, or `'none'`. */
 export function tableProblem(
   { kind }: InputFormat,
   table: TableOptions | undefined,

@@ -138,7 +138,7 @@ export function sessionNameOf(hex: string): string {
   return PREFIX + hex;
 }
 
-/** A session's numeric id, in hex: part of the name for a ZooKeeper session, and an always positive hash of the name for a native one. */
+/** A session's numeric id, in hex. A ZooKeeper session has it in its name; a native session gets a positive hash of its name. */
 export function sessionHexOf(session: string): string {
   if (session.startsWith(PREFIX) && session.length === PREFIX.length + 16) return session.slice(PREFIX.length);
   // Two FNV-1a hashes with different initial values (Fowler, Noll, Vo).

@@ -3,7 +3,7 @@ import { CannotSplit } from './cannot-split.ts';
 import { assertKnownPlan } from './known-plan.ts';
 import type { Operator } from './plan-format.ts';
 
-/** Parses DuckDB's `json_serialize_plan`, or throws CannotSplit. @param functions names of user-defined functions, which look like built-in ones */
+/** Parses DuckDB's `json_serialize_plan`, or throws CannotSplit. Calls of the named `functions` are marked as user-defined. */
 export function parsePlan(json: string, functions: readonly string[] = []): Operator {
   const answer = parse(json) as { error: boolean; error_message?: string; plans?: unknown[] };
   if (answer.error) throw new CannotSplit(`DuckDB can't describe its plan: ${answer.error_message}`);

@@ -26,7 +26,7 @@ export async function readHistory(db: Queryable, table: { name: string } | { id:
   );
   if (!found) return undefined;
   const columns = found.columns.map((each) => ({ ...each, columns: withColumnIds(each.columns) }));
-  // Ignore versions published after the first query.
+  // Ignore versions that were published after the query above.
   const states = (await readVersions(db, found.id)).filter(({ version, isKept }) => isKept && version <= found.version);
   return { ...found, columns, states };
 }

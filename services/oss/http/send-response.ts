@@ -26,7 +26,7 @@ export async function sendResponse(response: ServerResponse, id: string, { statu
 
 export function errorResponse(error: S3Error, { id, method, path }: { id: string; method: string; path: string }): S3Response {
   const { status, details } = error;
-  // Clients that signed for the wrong region retry with this one. The header is needed because not every response has a body.
+  // Tell a client that signed for the wrong region which one to retry with. It is a header, because not every response has a body.
   const headers = details.Region === undefined ? error.headers : { ...error.headers, 'x-amz-bucket-region': details.Region };
   if (method === 'HEAD' || status === 304) return { status, headers };
   return { status, headers, body: errorXml(error, id, path) };

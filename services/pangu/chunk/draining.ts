@@ -6,9 +6,8 @@ import { DirectorySync } from './directory-sync.ts';
 const MARKER = 'draining';
 
 /**
- * Whether this chunk server is being drained (emptied before its node is removed). A marker file stores it, because nothing else survives a restart:
- * the registration in Nuwa ends with the process, and masters only know registered servers. While it is set, no chunks are created here, so their
- * number can only decrease and draining comes to an end.
+ * Whether this chunk server is being drained (emptied before its node is removed). While it is, no chunks are created here, so the drain ends. A
+ * marker file stores this, because the server's registration in Nuwa, which is all that masters know, does not survive a restart.
  */
 export class Draining {
   readonly #dataDir: string;

@@ -8,9 +8,8 @@ import { decodeIdent, fullBlocks, readableRecords, TABLE_OFFSET } from '../core/
 import { crc } from '../crc.ts';
 
 /**
- * A sealed chunk that is read directly from its file, by a client on the same node as the chunk server. Sealed chunks are immutable, and an open
- * descriptor stays readable when the chunk is deleted or moved to another disk. The header of the file is checked for the chunk's id, and blocks
- * are verified as on the server.
+ * A sealed chunk that a client on the same node as the chunk server reads directly from its file, verifying the chunk's id and the checksums. This is
+ * safe because sealed chunks are immutable, and an open descriptor stays readable when the chunk is deleted or moved to another disk.
  */
 export class LocalChunk {
   readonly #chunk: string;
@@ -74,7 +73,7 @@ export class LocalChunk {
     return piece;
   }
 
-  /** Waits for running reads before the file is closed. */
+  /** Closes the file now, or when the last running read ends. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;

@@ -25,9 +25,8 @@ import { subjectAltName } from './request.ts';
 import { ALGORITHM, cryptoKeysOf, x509 } from './x509.ts';
 
 /**
- * The cluster's certificate authority. Its state is one file, `authority.json`, which only its owner may read. It contains all roots for which there may
- * still be valid certificates (see core/authority-rotation.ts). The file is read again for each signature, so changes by other processes take effect at once.
- * Signatures are rare.
+ * The cluster's certificate authority. Its state is `authority.json`, readable only by its owner, with all roots that may still have valid
+ * certificates (see core/authority-rotation.ts). Signing is rare and rereads the file, so changes by other processes take effect at once.
  */
 export interface Authority {
   readonly cluster: string;
@@ -35,7 +34,7 @@ export interface Authority {
   signing(): Promise<SigningRoot>;
   /** All roots that are currently trusted, including announced ones. */
   trusted(): Promise<Root[]>;
-  /** Errors: CertificateRefused. */
+  /** Issues a host's certificate, signed `by` that root. Errors: CertificateRefused. */
   issue(by: SigningRoot, subject: CertificateSubject): Promise<{ certificate: string; serial: string; notAfterMs: number }>;
   /** Announces the next root: it is trusted now, and signs once all hosts know it. Errors: CertificateRefused while another rotation is running. */
   rotate(): Promise<Root>;
@@ -119,8 +118,8 @@ export async function openAuthority({ directory, cluster: given, clock = systemC
 }
 
 /**
- * Whether the clock was ahead when the authority was created, so that its root cannot sign yet. A second root then signs until that time. The first
- * one is kept, because the clock may instead be behind now.
+ * Whether the clock was ahead when the authority was created, so that its root cannot sign yet. A second root is then added to sign meanwhile. The
+ * first one is kept, because the clock may instead be behind now.
  */
 const isCreatedInFuture = (roots: readonly StoredRoot[], nowMs: number): boolean =>
   signingRoot(roots, nowMs) === undefined && roots.some(({ signsFromMs }) => signsFromMs > nowMs);

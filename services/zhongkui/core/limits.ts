@@ -11,7 +11,7 @@ export const LIMIT_NAMES = ['callsPerSecond', 'bytesPerCall'] as const;
 const CALLS_PER_SECOND_MAX = 1_000_000;
 const BYTES_PER_CALL_MAX = 2 ** 40;
 
-/** The problem with these limits, as the end of a sentence. */
+/** Describes what is invalid in these limits, as the end of a sentence ("has …"); undefined if they are valid. */
 export function limitsProblem(limits: CapabilityLimits | undefined): string | undefined {
   if (limits === undefined) return undefined;
   const { callsPerSecond, bytesPerCall } = limits;
@@ -36,7 +36,7 @@ export function formatLimits(limits: CapabilityLimits | undefined): string {
   return LIMIT_NAMES.map((name) => (limits?.[name] === undefined ? '' : `;${name}=${limits[name]}`)).join('');
 }
 
-/** Parses texts such as `callsPerSecond=10`. @returns a sentence if there is a problem. */
+/** Parses texts such as `callsPerSecond=10`. @returns the limits, or an error message as a string */
 export function parseLimits(texts: readonly string[]): CapabilityLimits | undefined | string {
   if (texts.length === 0) return undefined;
   const limits: { -readonly [Name in keyof CapabilityLimits]: CapabilityLimits[Name] } = {};

@@ -2,7 +2,7 @@ import { PanguError } from '../../../../services/pangu/contract.ts';
 
 /**
  * The files and directories that `feitian fs put`, `get` or `cp` will copy. Planning first reveals mistakes early and lets progress be measured. As
- * with `cp -r`, a directory is copied into an existing destination, or becomes a new one; several sources are all copied into the destination.
+ * with `cp -r`, a directory is copied into the destination if that exists, and otherwise becomes it. Several sources all go into the destination.
  */
 export interface Plan {
   files: FileCopy[];

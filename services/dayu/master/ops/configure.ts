@@ -10,8 +10,8 @@ import { assertApplication, configurationOf, withoutSecrets } from '../store.ts'
 const SECRETS_BYTES_MAX = 64 * 1024;
 
 /**
- * If no value changes, no new version is created. So a retry after a lost reply has no effect. A variable is either a plain value or a secret: setting it as one
- * removes the other.
+ * Changes an application's variables and secrets. A name is either a plain value or a secret: setting it as one removes the other. If no value
+ * changes, no new version is created, so a retry after a lost reply has no effect.
  */
 export async function configure({ db, log, secretKey }: MasterContext, request: Request<'configure'>): Promise<Reply<'configure'>> {
   const { application, user, secrets: newSecrets = {} } = request;

@@ -4,8 +4,8 @@ import { endLogChunk, openChunkOf } from './log-locations.ts';
 const ASK_TIMEOUT_MS = 2_000;
 
 /**
- * Determines how much of a log's open chunk was acknowledged, when its primary replica does not tell a reader. If the primary answers this master,
- * that gives `length`. Otherwise the chunk is sealed, or records that readers have seen could disappear. `settled`: the length is known now.
+ * Determines how much of a log's open chunk was acknowledged, when its primary replica does not answer a reader. If the primary answers this master,
+ * it gives `length`. Otherwise the chunk is sealed, so that records that readers have seen cannot disappear. `settled`: the length is known now.
  */
 export async function resolveLogLength(
   context: MasterContext,

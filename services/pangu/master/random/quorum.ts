@@ -4,8 +4,8 @@ import { PanguError } from '../../contract.ts';
 import type { ChunkServers } from '../context.ts';
 
 /**
- * For random-access files opened with `quorum`: refuses writes while only one chunk server is up. After an outage, the others are likely to follow
- * soon, and until then one failure would lose the writes. A cluster of two nodes continues without one of them. Errors: EIO.
+ * For random-access files opened with `quorum`: refuses writes while only one chunk server is up, as one more failure would lose them; after an
+ * outage the others are likely to follow soon. A cluster of two nodes is exempt, and continues with one. Errors: EIO.
  */
 export async function assertQuorum(db: Queryable, chunkServers: ChunkServers): Promise<void> {
   if (chunkServers.list().length > 1) return;
