@@ -7,14 +7,13 @@ import { ClusterError } from './errors.ts';
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * Reads the Temporal server from the environment like all Temporal SDKs and the CLI (`@temporalio/envconfig`): TEMPORAL_ADDRESS, TEMPORAL_NAMESPACE,
- * TEMPORAL_API_KEY, the TLS settings, and a file with profiles, whose values the variables override.
+ * Reads the Temporal settings from the environment like all Temporal SDKs and the CLI (`@temporalio/envconfig`): TEMPORAL_ADDRESS,
+ * TEMPORAL_NAMESPACE, TEMPORAL_API_KEY, the TLS settings, and a file with profiles, whose values the variables override.
  *
  * An address from the file counts only if TEMPORAL_PROFILE or TEMPORAL_CONFIG_FILE is set. Otherwise a user's default profile for the `temporal`
  * command would decide where a local cluster has its jobs.
  *
- * @param pemDirectory where to store certificates that are given as text, because roles expect paths
- * @returns undefined if no address is set
+ * Certificates that are given as text are stored in `pemDirectory`, because roles expect paths. @returns undefined if no address is set
  */
 export async function temporalFromEnvironment(env: Environment, pemDirectory: string): Promise<TemporalConfig | undefined> {
   if (!env.TEMPORAL_ADDRESS && !env.TEMPORAL_PROFILE && !env.TEMPORAL_CONFIG_FILE) return undefined;

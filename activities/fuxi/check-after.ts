@@ -12,10 +12,9 @@ import { refuse } from './failures.ts';
 import type { FuxiServices } from './services.ts';
 
 /**
- * Creates the activity that checks once whether what a job waits for (`after`) is there: successful earlier jobs, and files. If not, it fails with
- * the type Waiting and Temporal retries it, so a wait of any length adds nothing to the workflow history. Failures: SubmitterUnknown,
- * PermissionDenied, InvalidJob.
- * @returns the runs of the earlier jobs
+ * Creates the activity that checks once for a job's dependencies (`after`): successful earlier jobs, and files. If one is missing, it fails with the
+ * type Waiting and Temporal retries it, so a wait of any length adds nothing to the workflow history. It returns the earlier jobs' runs. Other
+ * failures: SubmitterUnknown, PermissionDenied, InvalidJob.
  */
 export function createCheckAfter(services: FuxiServices) {
   return async function checkAfter(job: Job): Promise<EarlierRun[]> {

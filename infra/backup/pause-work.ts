@@ -32,7 +32,7 @@ export interface PauseOutcome extends PausedWork {
   unpausable: string[];
 }
 
-/** @param startedAtMs when the server was started. Its schedules begin to catch up at once, and the runs that they start are deleted. */
+/** Pauses everything. `startedAtMs` is the server's start: its schedules begin to catch up at once, so runs that they started since are deleted. */
 export async function pauseWork(client: Client, startedAtMs: number): Promise<PauseOutcome> {
   const unpausable: string[] = [];
   const seen = new Set<string>();
@@ -114,7 +114,7 @@ async function untilListsAreCurrent(client: Client): Promise<void> {
 }
 
 async function remove(client: Client, { workflowId, runId }: Run): Promise<void> {
-  // The deletion happens later, in the background.
+  // Terminate the workflow first, because Temporal deletes it only later, in the background.
   await client.workflow.getHandle(workflowId, runId).terminate(TERMINATION_REASON).catch(ignoreNotFound);
   await client.workflowService.deleteWorkflowExecution({ namespace: client.options.namespace, workflowExecution: { workflowId, runId } });
 }

@@ -13,7 +13,7 @@ import { hasEnded, runStatus } from '../temporal/running-workflows.ts';
 
 /** A signal that no workflow handles. */
 const SIGNAL = 'feitianRestored';
-/** A poll waits for a minute. A task that a worker of the backed-up cluster had started is redelivered within two minutes. */
+/** Give up after this many empty polls of a minute each. A task that the backed-up cluster had started is redelivered within two minutes. */
 const EMPTY_POLLS_MAX = 3;
 const POLL_MS_MAX = 70_000;
 
@@ -22,7 +22,7 @@ const UNIMPLEMENTED = 12;
 /** temporal.api.enums.v1.WorkflowTaskFailedCause */
 const CAUSE = { resetStickyTaskQueue: 13, pausedBeforeStart: 39 };
 
-/** @returns the runs that the server cannot pause. Errors: StartFailed. */
+/** Pauses these workflows. @returns the runs that the server cannot pause. Errors: StartFailed. */
 export async function pauseWorkflows(client: Client, workflows: readonly WorkflowExecutionDescription[]): Promise<Run[]> {
   const { workflowService } = client;
   const { namespace } = client.options;
@@ -61,7 +61,7 @@ async function isDelayed(client: Client, { workflowId, runId, startTime, executi
   return !events?.some((event) => event.workflowTaskScheduledEventAttributes);
 }
 
-/** @returns false if there is no task to wait for: the workflow retries a task, which leaves no event in the history */
+/** Signals the workflow, which schedules a task. False if there is no task to wait for, as when it retries a task, which leaves no history event. */
 async function scheduleTask(client: Client, { workflowId, runId, raw }: WorkflowExecutionDescription): Promise<boolean> {
   if ((raw.pendingWorkflowTask?.attempt ?? 0) > 1) return false;
   const handle = client.workflow.getHandle(workflowId, runId);

@@ -12,8 +12,8 @@ import { removeLinkedPostgresData } from './postgres-data-directory.ts';
 import { removeEmpty, removeTree } from './remove-tree.ts';
 
 /**
- * For `feitian down --delete-data`: deletes the data of a stopped cluster, including disks outside its directory. Also deletes the directory, unless
- * it is a mount point or has foreign files. @returns their names. Errors: Leftovers (it is running); NotRunning (there never was one).
+ * For `feitian down --delete-data`: deletes a stopped cluster's data, including disks outside its directory, and the directory unless it is a mount
+ * point or has foreign files. @returns those files' names. Errors: Leftovers (the cluster is running); NotRunning (there never was one).
  */
 export async function deleteClusterData(given?: string): Promise<string[]> {
   const layout = clusterLayoutOf(clusterDirectory(given));
@@ -47,7 +47,7 @@ export async function removeNodeData(layout: ClusterLayout, node: string): Promi
   // A copied directory that was never started still refers to the original's disks, which must stay.
   const disks = copiedFrom(layout) === undefined ? await readKnownDisks(dataDir).catch(() => []) : [];
   for (const { id, path } of disks) {
-    // The path may have been given to another cluster since then.
+    // Check the disk's id, because another cluster may be using this path by now.
     if ((await readIdentity(path).catch(() => undefined))?.id !== id) continue;
     for (const name of ON_DISK) await removeTree(join(path, name));
     await removeEmpty(path);

@@ -29,7 +29,7 @@ export const INITRD_SCRIPT = [
   write('/usr/share/initramfs-tools/modules.d/feitian', 'virtio_pci', 'virtio_blk'),
 ].join('\n');
 
-/** /vmlinuz and /initrd.img are links that Debian points to the newest kernel. Without noinit_itable, Linux fills a grown disk with zeros. */
+/** /vmlinuz and /initrd.img are Debian's links to the newest kernel. Without noinit_itable, Linux would fill a grown disk with zeros. */
 export const GRUB_SCRIPT = [
   write(
     '/boot/grub/grub.cfg',
@@ -52,7 +52,7 @@ export const SYSTEM_SCRIPT = [
   write(
     '/etc/cloud/cloud.cfg.d/99_feitian.cfg',
     'datasource_list: [NoCloud, None]',
-    // An RSA key takes many seconds without KVM.
+    // No RSA key: generating one takes many seconds without KVM.
     'ssh_genkeytypes: [ed25519, ecdsa]',
     'system_info: {network: {renderers: [networkd], activators: [networkd]}}',
   ),

@@ -19,7 +19,7 @@ const MAKE_MS_MAX = 3_600_000;
 const FEATURES =
   'none,has_journal,ext_attr,resize_inode,dir_index,filetype,extent,64bit,flex_bg,sparse_super,large_file,huge_file,dir_nlink,extra_isize,metadata_csum';
 
-/** `disk`: a new file. The file system begins at `offset` and ends with the file. */
+/** Creates the file `disk`, with a file system that holds the directory `root`, begins at `offset` and ends with the file. */
 export async function makeExt4(root: string, disk: string, offset: number): Promise<void> {
   const { blocks, inodes } = countBlocksAndInodes(root);
   // A tenth more is for inode tables and other metadata.

@@ -6,7 +6,7 @@ import { messageOf } from '../../services/base/errors.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import type { Fetcher } from './fetch.ts';
 
-/** Without a network, give up after this time without a first byte, so that the start is not delayed. */
+/** Give up if no byte has arrived after this time, so that a missing network does not delay the cluster's start. */
 const FIRST_BYTES_MS_MAX = 6_000;
 /** Once the download has started, allow for a slow connection: 45 MB in five minutes is 150 KB/s. */
 const DOWNLOAD_MS_MAX = 5 * 60_000;
@@ -14,8 +14,8 @@ const DOWNLOAD_MS_MAX = 5 * 60_000;
 const DOWNLOADER = fileURLToPath(new URL('./sdk-download.mjs', import.meta.url));
 
 /**
- * Gets Temporal's CLI through the Temporal SDK. The SDK has no function for downloading only, but a test environment with `cached-download` downloads
- * the server that it starts. This runs in a child process, which is killed if nothing arrives.
+ * Downloads Temporal's CLI through the Temporal SDK. The SDK has no download function, but a test environment with `cached-download` downloads the
+ * server that it starts. That environment runs in a child process, which is killed if no bytes arrive.
  */
 export function fetchWithSdk(): Fetcher {
   return {

@@ -37,7 +37,7 @@ export const processRegistry = new Registry();
  */
 collectDefaultMetrics({ register: processRegistry, eventLoopMonitoringPrecision: 50 });
 
-/** Returns the existing metrics if they were already created, so that several roles in one process share them. */
+/** Creates the declared metrics. Those that already exist are reused, so that several roles in one process share them. */
 export function createMetrics<const S extends MetricSpecs>(specs: S, registry: Registry = processRegistry): Metrics<S> {
   const metrics = Object.entries(specs).map(([key, spec]) => [key, registry.getSingleMetric(spec.name) ?? create(spec, registry)]);
   return Object.fromEntries(metrics) as Metrics<S>;

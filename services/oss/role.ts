@@ -37,9 +37,9 @@ export const ossRole = {
   stops: 'work',
   guards: 'oss',
   rights: (at) => [
-    // The bytes of objects, and files that jobs publish as objects.
+    // For the bytes of objects, and files that jobs publish as objects.
     { resource: at('pangu'), operations: ['read', 'write'] },
-    // The key from which the secrets of access keys are derived.
+    // For the key from which the secrets of access keys are derived.
     { resource: at('zhongkui', 's3-key'), operations: ['read', 'write'] },
   ],
   endpoint: {

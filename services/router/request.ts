@@ -11,7 +11,7 @@ export function hostOf({ headers }: IncomingMessage): string | undefined {
   return (headers[':authority'] as string | undefined) ?? headers.host;
 }
 
-/** Such a request must be refused (RFC 9112, section 3.2): a proxy and a server could disagree on which service it addresses. */
+/** A request with several Host headers must be refused (RFC 9112, section 3.2): a proxy and a server could disagree on which one counts. */
 export function hasSeveralHosts({ rawHeaders }: IncomingMessage): boolean {
   let count = 0;
   for (let i = 0; i < rawHeaders.length; i += 2) if (rawHeaders[i]!.length === 4 && rawHeaders[i]!.toLowerCase() === 'host') count++;

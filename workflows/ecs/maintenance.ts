@@ -43,7 +43,7 @@ export function ecsCare(document: unknown): Promise<GuestResult> {
   });
 }
 
-/** No user watches this workflow, so a failure is written to the record, where `ecs ls` shows it. */
+/** No user watches this workflow, so a failure of `work` is written to the guest's record (`stuck`), where `ecs ls` shows it. */
 async function recordingFailure(steps: GuestSteps, what: string, work: () => Promise<string>): Promise<string> {
   try {
     return await work();

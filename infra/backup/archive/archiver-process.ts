@@ -30,7 +30,7 @@ export function archiverStarter(
     log: layout.logOf(ARCHIVER),
     ready: 'message',
     stopSignal: 'SIGTERM',
-    // Postgres archives its last WAL segment while it shuts down, so the archiver must stop after Postgres.
+    // Postgres (in the tier `engines`) archives its last WAL segment while it shuts down, so the archiver must stop after Postgres.
     stopTier: STOP_TIERS.engines + 1,
   };
   return () => start(spec);
@@ -50,7 +50,7 @@ export async function runArchiver(env: Readonly<Record<string, string | undefine
     keepMs: () => settings.keepMs,
     ...(settings.series ? { series: settings.series } : {}),
     onSeries: (series) => {
-      // Saves the id of the WAL series (one unbroken run of WAL), to continue it after a restart, unless archiving is off by now.
+      // Saves the id of the series (a period of uninterrupted archiving), to continue it after a restart, unless archiving is off by now.
       if (readArchiveSettings(clusterDir))
         writeArchiveSettings(clusterDir, { directory: settings.directory, keepMs: settings.keepMs, series });
     },

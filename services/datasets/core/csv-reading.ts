@@ -6,14 +6,14 @@ import { csvColumns, type FoundColumn } from './csv-columns.ts';
 import type { CsvStart } from './csv-start.ts';
 import { renamedNotes, uniqueNames } from './unique-names.ts';
 
-/** What was inferred from one file. `start` has its dialect and first rows. */
+/** What was inferred from one file. `start` has its dialect, its first rows, and the number of preamble lines above the table (`titles`). */
 export interface CsvInspection {
   path: string;
   file: number;
   start: CsvStart;
   /** The types that each column's values fit, excluding the first row. */
   kinds: ColumnKinds[];
-  /** The same for the cells of the first row, which may be a header. */
+  /** The types that the cells of the first row fit. That row may be a header. */
   firstKinds: ColumnKinds[];
   /** The first row that looks like the header of another table. */
   secondHeader: number | undefined;
@@ -25,7 +25,7 @@ export interface CsvInspection {
 
 export type CsvResult = { ok: true; reading: TableReading } | { ok: false; problem: string };
 
-/** @param inspections one for each file that has rows @param files the total number of files */
+/** `inspections` has one entry for each file with rows; `files` is the number of all files. */
 export function csvReading(inspections: readonly CsvInspection[], files: number, options: TableOptions): CsvResult {
   const repeated = repeatedRows(inspections);
   const hasHeader = ({ start }: CsvInspection): boolean => options.header ?? (start.header || repeated.has(rowKey(start.rows[0]!)));

@@ -26,8 +26,8 @@ import { checkedText, refuseCompressed } from './text-pieces.ts';
 /** Large enough that the cost per request does not matter, small enough for a container's memory. */
 const BLOCK_BYTES = 2 << 20;
 /**
- * Bytes that are requested beyond the end of a range, to complete its last line. This is nearly always enough, and at the end of a file it saves a request.
- * For longer lines it doubles, up to a block.
+ * Bytes that are requested beyond the end of a range, to complete its last line. This is nearly always enough, and at the end of a file it saves a
+ * request. For longer lines, each further request is twice as large, up to a block.
  */
 const BEYOND_BYTES = 64 << 10;
 const RANGES_AHEAD = 12;
@@ -37,7 +37,6 @@ export interface InputSlice {
   block: Uint8Array;
   start: number;
   end: number;
-  /** The path of the file, as the job names it. */
   path: string;
   /** Set for the first piece of a range. No record continues from the piece before it. */
   first: boolean;
@@ -91,7 +90,7 @@ export class FileInput {
     const { files, versions, instances, leftOut = [] } = planned;
     const ranges = instances[instance];
     if (!ranges) throw new DatasetError('InputNotFound', `the list of splits has no instance ${instance}`);
-    // Only instance 0 logs the notes about hidden files.
+    // `leftOut` has notes about hidden files that were skipped. Only instance 0 logs them.
     if (instance === 0) for (const note of leftOut) process.stderr.write(`feitian: ${note}\n`);
     const opening: Promise<OpenRange>[] = [];
     let next = 0;

@@ -19,9 +19,9 @@ import { VolumeDirectories } from './volume-directories.ts';
 import { HeldVolumeSet, readVolumeSet, takeVolumeSet } from './volume-sets.ts';
 import { waitFor } from './wait-for.ts';
 
-/** If a volume was taken over while this node was away, its instances are usually stopped within this time. */
+/** How long to wait after finding that another node took over a volume: Dayu usually stops the instance here within this time. */
 const MOVED_MS = 15_000;
-/** Time limits for the final, incremental copy. The second applies once `hurry` aborts: a stopping node has only a few seconds in total. */
+/** Time limits for the final, incremental copy. The second applies once `hurrySignal` aborts: a stopping node has only a few seconds in total. */
 const LAST_COPY_MS = 10 * 60_000;
 const LAST_COPY_HURRIED_MS = 1_500;
 
@@ -81,7 +81,7 @@ export class InstanceVolumes {
     return held.number;
   }
 
-  /** Reacquires the set of an adopted process. That process keeps running whether or not Nuwa answers, so this retries. */
+  /** Reacquires the set of a process that was adopted from an earlier agent. It keeps running whether or not Nuwa answers, so this retries. */
   async resume(number: number, signal: AbortSignal): Promise<void> {
     if (this.#held) return;
     const { nuwa, application, role, node, instance, log } = this.#options;
@@ -124,7 +124,7 @@ export class InstanceVolumes {
     await held.release().catch((error) => log.warn({ error, volume: held.number }, 'volume.not_released'));
   }
 
-  /** @returns whether all volumes are copied. */
+  /** Copies all volumes now, within the time limits of a final copy. @returns whether that succeeded */
   async copy(hurry: AbortSignal): Promise<boolean> {
     const over = new AbortController();
     const copying = Promise.all(this.#copiers.map((copier) => copier.copy(over.signal)));

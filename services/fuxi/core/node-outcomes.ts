@@ -20,7 +20,7 @@ export class NodeOutcomes {
     return [...this.#nodes.keys()];
   }
 
-  /** Nodes to avoid, because several instances failed there and none succeeded. At most half of all: if it fails everywhere, the program is at fault. */
+  /** Nodes to avoid: several instances failed there and none succeeded. At most half of all nodes, since failures everywhere are the program's fault. */
   bad(): string[] {
     const bad = [...this.#nodes].filter(([, { done, failedInstances }]) => done === 0 && failedInstances.size >= NODE_FAILURES_MAX);
     return bad.slice(0, Math.floor(this.#nodes.size / 2)).map(([node]) => node);

@@ -44,7 +44,6 @@ done
 { rm "$tmp/entering"; cd "$root" && pivot_root . feitian/node/root && echo entered >&3; } 3> "$tmp/entering" &
 exec setpriv --reuid "$uid" --regid "$uid" --clear-groups --no-new-privs --inh-caps=-all -- sh -c "$become" feitian "$tmp/entering" "$@"`;
 
-/** The default PATH, for an image that sets none. */
 const PATH = 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 export interface ImageEntry {

@@ -31,7 +31,7 @@ export async function openAttemptFile(
   preferNode: string,
 ): Promise<PanguFile> {
   const path = attemptPath(directory, instance, attempt);
-  // One local replica without sync is enough for another task, because lost output is produced again.
+  // For shuffle data, one local replica without sync is enough, because lost output is produced again.
   const options: WriteOptions = kind === 'shuffle' ? { replicas: 1, sync: false } : {};
   try {
     return await pangu.open(path, 'w', { ...options, preferNode, parents: false });

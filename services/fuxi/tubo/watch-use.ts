@@ -21,7 +21,7 @@ export interface MonitoredContainer {
   stopFor(reason: string): Promise<void>;
 }
 
-/** Periodically checks the containers that have processes. The loop sleeps while there are no containers, so wake it for the first. */
+/** Periodically checks the containers that have processes. The loop sleeps while there are no containers: wake it when one is added. */
 export function watchRunning(
   containers: () => Iterable<MonitoredContainer>,
   { check, ...options }: { name: string; intervalMs: number; log: Logger; check(running: readonly MonitoredContainer[]): Promise<void> },

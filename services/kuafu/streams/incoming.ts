@@ -11,7 +11,7 @@ import { parseWith } from '../schema.ts';
 /** A problem with a frame. A string is a protocol violation, which closes the connection; an error only ends the stream. */
 export type StreamFault = string | KuafuError | undefined;
 
-/** Number of taken messages at the start of the array before it is compacted. */
+/** The array of buffered messages is compacted when the reader has taken this many from its start. */
 const TAKEN_MAX = 1_024;
 
 interface PendingRead<T> {
@@ -61,7 +61,7 @@ export class IncomingMessages<T> implements AsyncIterableIterator<StreamMessage<
     grant: (totalBytes: number) => void;
     /** Called for an invalid message. Ends the stream; the reader gets the returned error. */
     invalid: (problem: string) => KuafuError;
-    /** The reader left the iteration before its end. */
+    /** Called if the reader stops iterating before the end. */
     left: () => void;
   }) {
     this.#what = options.what;
@@ -103,7 +103,7 @@ export class IncomingMessages<T> implements AsyncIterableIterator<StreamMessage<
     return undefined;
   }
 
-  /** Ends the messages; `number`: how many there were. */
+  /** Handles the end frame. `number` is the count of messages that the writer has sent. */
   handleEnd(number: number): StreamFault {
     if (this.#over) return undefined;
     const order = this.#order.stepEnd(number);

@@ -41,7 +41,7 @@ export class Sessions {
     return this.#current;
   }
 
-  /** Runs a change. If the session turns out to have expired, repeats it in the next one. */
+  /** Runs a write request in the current session. If that session turns out to have expired, repeats the request in the next one. */
   async write<T>(call: (id: RequestId) => Promise<T>): Promise<T> {
     for (;;) {
       const session = await this.live();

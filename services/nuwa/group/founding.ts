@@ -53,7 +53,7 @@ export class GroupBootstrapper {
     return `this server is new and waits until all initial members of the group have answered once; still missing: ${each.join(', ')}`;
   }
 
-  /** Whether the result is final. */
+  /** Whether bootstrapping has ended: all members have accepted this server's claim, or one has refused it. */
   get decided(): boolean {
     return this.#founding.done || this.#founding.refusal !== undefined;
   }
@@ -64,8 +64,8 @@ export class GroupBootstrapper {
   }
 
   /**
-   * Resolves when this server may vote. Rejects with FilesLost if it never may. `firstAsked` is called when each of the other servers has
-   * answered or failed to answer once.
+   * Founds the group. Resolves when this server may vote; rejects with FilesLost if it never may. `onAllAsked` is called when each of the other
+   * servers has answered or failed to answer once.
    */
   async found(signal: AbortSignal, firstAsked: () => void): Promise<void> {
     const { clock, identity, log, birth } = this.#options;
@@ -111,7 +111,7 @@ export class GroupBootstrapper {
       }
       const { refusal } = this.#founding;
       if (refusal) throw new FilesLost(id, refusal.by, refusal.answer);
-      await pause(RETRY_MS, AbortSignal.any([signal, sleeping.signal]), { clock }); // the loop checks which signal aborted
+      await pause(RETRY_MS, AbortSignal.any([signal, sleeping.signal]), { clock });
     }
   }
 

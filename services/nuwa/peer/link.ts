@@ -26,7 +26,7 @@ export interface LinkOptions {
 
 /** Maximum number of parallel calls to a peer: enough to fill the connection, but few enough that a hanging peer costs little. */
 const DELIVERIES_MAX = 16;
-/** Maximum size of the messages in one call, except for the first one. */
+/** Maximum total size of the messages in one call. The first message is always included, whatever its size. */
 const DELIVERY_BYTES_MAX = 1024 * 1024;
 /** Maximum size of messages that wait for a slow peer. Further messages are dropped, which Raft can handle, as on any network. */
 const WAITING_BYTES_MAX = 16 * 1024 * 1024;
@@ -168,7 +168,7 @@ export class Link {
         if (hasCode(error, 'DeadlineExceeded')) continue;
         this.#failed(error);
       }
-      await pause(ATTEND_PAUSE_MS, signal, { clock, ref: false }); // the loop checks whether the link was closed
+      await pause(ATTEND_PAUSE_MS, signal, { clock, ref: false });
     }
   }
 }

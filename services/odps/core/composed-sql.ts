@@ -3,7 +3,7 @@ import type { SqlSpan } from './change.ts';
 
 /**
  * A generated query that embeds spans of the user's statement, such as the condition of `delete from t where …`. Callers wrap each span in
- * parentheses, which it can't escape, because the parser (`TokenReader.part`) ends a span at an unmatched closing one.
+ * parentheses. A span can't break out of them, because the parser (`TokenReader.part`) ends it at an unmatched closing parenthesis.
  */
 export class ComposedSql {
   readonly #original: string;

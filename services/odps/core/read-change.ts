@@ -1,6 +1,6 @@
 /**
- * Parses DDL and DML statements (*changes*). DuckDB can serialise only the syntax trees of queries, so it checks the embedded queries and
- * expressions, and the surrounding syntax is parsed here.
+ * Parses DDL and DML statements (*changes*). DuckDB can serialise only the syntax trees of queries. So DuckDB checks only a statement's embedded
+ * queries and expressions, and this file parses the surrounding syntax.
  */
 import type { Change } from './change.ts';
 import { readCopy } from './read-copy.ts';

@@ -10,7 +10,7 @@ export interface PartitionedFiles {
   partitionIndexes: number[];
 }
 
-/** Groups a table's files by partition. `named`: the columns that the query references, in lowercase. @returns undefined if none can be pruned */
+/** Groups a table's files by partition. Undefined if none can be pruned, because `usedColumns` (the query's, in lowercase) has no partition column. */
 export function findPartitions(
   { files, columns, partitionedBy = [] }: Pick<Source, 'files' | 'columns' | 'partitionedBy'>,
   reading: TableReading,

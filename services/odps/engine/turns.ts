@@ -22,5 +22,5 @@ export function createTurns(max: number): TakeTurn {
 }
 
 const threads = Number(process.env.UV_THREADPOOL_SIZE) || THREADS_DEFAULT;
-/** Shared by all queries of this process, since it has one thread pool. */
+/** Runs a query once it is its turn to use a thread. Shared by all queries of this process, since the process has one thread pool. */
 export const takeTurn = createTurns(Math.max(1, threads - THREADS_RESERVED));

@@ -46,7 +46,7 @@ function joinWidth({ join_type: kind = 'INNER', children }: Join): number {
   return kind.startsWith('RIGHT_') ? right : left + right;
 }
 
-/** False for `distinct on`, and for `select distinct a … order by b`, whose rows carry `b` without comparing it. */
+/** Whether a `distinct` compares all columns. False for `distinct on`, and for `select distinct a … order by b`, whose rows also carry `b`. */
 export function comparesWholeRows(operator: Extract<Operator, { type: 'LOGICAL_DISTINCT' }>): boolean {
   const compared = operator.distinct_targets.flatMap((target) => (target.expression_class === 'BOUND_REF' ? [target.index] : []));
   return new Set(compared).size === widthOf(operator);
@@ -60,7 +60,6 @@ export type NeededColumns = ReadonlyMap<Operator, ReadonlySet<number>>;
  */
 export function neededColumns(root: Operator): NeededColumns {
   const needed = new Map<Operator, Set<number>>();
-  /** Needed columns of each CTE, by CTE index. */
   const cteColumns = new Map<number, Set<number>>();
   const visit = (operator: Operator, columns: Iterable<number>): void => {
     const wanted = new Set(columns);
@@ -83,7 +82,6 @@ export function neededColumns(root: Operator): NeededColumns {
 
 export const columnsUpTo = (width: number): number[] => Array.from({ length: width }, (_, i) => i);
 
-/** @returns the needed columns of each child */
 function neededOfChildren(operator: Operator, wanted: ReadonlySet<number>): Iterable<number>[] {
   const { type, children } = operator;
   switch (type) {

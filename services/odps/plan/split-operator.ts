@@ -11,8 +11,8 @@ import { splitScan, splitValues } from './split-source.ts';
 import { splitDistinct, splitLimit, splitOrder, splitRowByRow, splitWindow } from './split-unary.ts';
 
 /**
- * Recursively turns an operator of DuckDB's plan into a fragment: the SQL that one stage can run. Earlier stages collect in `context.stages`.
- * @param outer the distinct correlated values, inside a correlated subquery
+ * Recursively turns an operator of DuckDB's plan into a fragment: the SQL that one stage can run. Earlier stages are added to `context.stages`.
+ * Inside a correlated subquery, `outer` returns the distinct values that the subquery takes from the outer rows.
  */
 export function splitOperator(operator: Operator, context: SplitContext, outer?: () => Fragment): Fragment {
   const needed = context.needed.get(operator)!;

@@ -31,7 +31,7 @@ export function doubleRewrites(tokens: readonly Token[], casts: readonly Cast[])
   return [...doubles].filter(isLongNumber).map(asDouble);
 }
 
-/** psycopg2 writes `'NaN'::float` into arrays. */
+/** Whether a token can be part of an array of literals. `::` and `float` can, because psycopg2 writes `'NaN'::float` into arrays. */
 const isLiteralToken = (token: Token): boolean =>
   token.kind === 'number' ||
   token.kind === 'string' ||

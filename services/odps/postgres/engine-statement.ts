@@ -70,7 +70,7 @@ async function prepareTyped(session: Pick<SqlSession, 'prepare'>, text: Statemen
 
 function givenType({ types, tokens }: StatementText, i: number, expected: DuckDBType): PostgresType | undefined {
   const type = typeByOid(types[i] ?? 0) ?? castType(tokens, i + 1);
-  // A numeric assigned to a text column keeps exactly the digits that were sent.
+  // Treat a numeric that is assigned to a text column as a string (category `S`), so that it keeps exactly the digits that were sent.
   return type?.name === 'numeric' && String(expected) === 'VARCHAR' && ['insert', 'update'].includes(tokens[0]!.value)
     ? { ...type, category: 'S' }
     : type;
@@ -106,7 +106,7 @@ function hasCast(tokens: readonly Token[], parameter: number): boolean {
   return tokens[at + 1]?.value === '::' && (tokens[at + 3]?.value === '[' || !['varchar', 'text'].includes(tokens[at + 2]?.value ?? ''));
 }
 
-/** The engine has no oid type, but clients that write `$1::oid[]` send oids. */
+/** The type of a parameter that is cast to `oid` or `oid[]`. The engine has no such type, but clients that write `$1::oid[]` send oids. */
 function castType(tokens: readonly Token[], parameter: number): PostgresType | undefined {
   const at = tokens.findIndex(({ kind, value }) => kind === 'parameter' && value === String(parameter));
   if (tokens[at + 1]?.value !== '::' || tokens[at + 2]?.value !== 'oid') return undefined;
@@ -114,8 +114,8 @@ function castType(tokens: readonly Token[], parameter: number): PostgresType | u
 }
 
 /**
- * Describes a statement whose parameters stay untyped because their values don't matter. The engine reports no columns until all are typed, so typed
- * nulls are substituted.
+ * The result columns of a statement whose parameters stay untyped because their values don't matter. The engine reports no columns until all
+ * parameters are typed, so typed nulls are substituted.
  */
 async function describe(
   session: Pick<SqlSession, 'prepare'>,
@@ -131,7 +131,7 @@ async function describe(
   return prepared.columns;
 }
 
-/** `coalesce` forces the parameter to be text. A cast alone would leave its type open. */
+/** Edits that cast the parameters. `coalesce` forces a parameter to be text; a cast alone would leave its type open. */
 const withCasts = (text: StatementText, parameters: readonly (Parameter | undefined)[]): Edit[] =>
   replaceParameters(text, (i) => {
     const castTo = parameters[i]?.castTo;

@@ -2,7 +2,7 @@ import { QUERIES_DIRECTORY } from '../../fuxi/query-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { LENT_DIRECTORY } from '../core/lent-path.ts';
 
-/** Longer than any query runs, or any client keeps uploaded files. */
+/** How long a query's files are kept: longer than any query runs, or any client keeps its uploads (in LENT_DIRECTORY). */
 const KEPT_MS = 7 * 24 * 3_600_000;
 
 /** Deletes old plans of queries started by Temporal clients, and the plans, results and uploads left by crashed processes. */

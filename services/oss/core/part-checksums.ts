@@ -1,6 +1,6 @@
 /**
  * Checksums of multipart objects. A composite checksum is calculated over the checksums of the parts, and ends with their count. A full-object
- * checksum covers all bytes. For CRCs it can be derived from those of the parts: appending n bytes multiplies the CRC so far by x^8n.
+ * checksum covers all bytes. A full-object CRC can be derived from the parts' CRCs: appending n bytes multiplies the CRC so far by x^8n.
  */
 import type { Checksum, ChecksumAlgorithm } from '../store-contract.ts';
 
@@ -33,7 +33,7 @@ export interface PartChecksum {
 /** @returns the CRC of the concatenated parts, in base64 */
 export function joinCrcs(algorithm: ChecksumAlgorithm, parts: readonly PartChecksum[]): string {
   const crc = CRCS[algorithm]!;
-  // Nearly all parts of an object have the same size.
+  // Caches x^8n by part size, because nearly all parts of an object have the same size.
   const shifts = new Map<number, bigint>();
   let joined = 0n;
   for (const { size, checksum } of parts) {
@@ -43,7 +43,7 @@ export function joinCrcs(algorithm: ChecksumAlgorithm, parts: readonly PartCheck
   return toBase64(joined, Number(crc.bits) / 8);
 }
 
-/** Multiplies two polynomials modulo the CRC's. The highest bit is x^0, because the bit order is reversed. */
+/** Multiplies two polynomials modulo the CRC's polynomial. The highest bit is x^0, because the bit order is reversed. */
 function multiply({ bits, polynomial }: Crc, a: bigint, b: bigint): bigint {
   let product = 0n;
   let power = b;

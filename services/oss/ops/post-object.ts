@@ -32,7 +32,7 @@ function redirectTo(address: string | undefined, parameters: Readonly<Record<str
   return url.href;
 }
 
-/** The path of the request ends with the bucket, unless the host names it. */
+/** The object's URL. The request's path already ends with the bucket, unless its host names the bucket. */
 function locationOf(request: S3Request, key: string): string {
   return `${schemeOf(request)}://${request.headers.host}${request.rawPath.replace(/\/$/, '')}/${encodeURI(key)}`;
 }

@@ -8,7 +8,7 @@ import { files } from '../tables.ts';
 /** Pangu path of a data file, with 4,096 files per directory. It holds the bytes of one object or part, or is a *pack* of small objects. */
 export const pathOfFile = (id: number): string => `/.oss/${Math.floor(id / 4_096)}/${id}`;
 
-/** An unreferenced file is deleted after this idle time. It exceeds the time between a request's last byte and its transaction. */
+/** An unreferenced file is deleted after this idle time. It exceeds the time between storing a request's last byte and committing its reference. */
 export const UNUSED_FILE_MS = 3_600_000;
 
 export async function newFile(db: Queryable, isPack: boolean): Promise<number> {
@@ -48,7 +48,7 @@ export class FileReferences {
         set reference_count = f.reference_count + asked."references", live_bytes = f.live_bytes + asked.bytes, touched_at = now()
         from ${asked} where f.id = asked.id returning f.id`,
     );
-    // The file was garbage-collected, because its bytes were stored too long ago.
+    // A file was garbage-collected, because it stayed unreferenced for too long after its bytes were stored.
     if (found.length !== changes.length) throw new Error('a file with bytes of this object was deleted');
   }
 }

@@ -17,7 +17,7 @@ import { ObjectFailure, objectFailureReason } from './import-failures.ts';
 const AT_ONCE = 8;
 /** Without a timeout, an unresponsive address would delay the error message for minutes. The client tries three times. */
 const CONNECT_MS = 3_000;
-/** Limit of listed failures, because the list is in the workflow's history and a key can have 1 KiB. The process log has all of them. */
+/** Maximum number of listed failures, because the list is in the workflow's history and a key can have 1 KiB. The process log has them all. */
 const LISTED_MAX = 100;
 
 interface Cursor {

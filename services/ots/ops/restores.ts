@@ -1,5 +1,5 @@
 /**
- * The calls for point-in-time recovery of tables. Their database's WAL archive covers all tables, so any can be restored, even a deleted one.
+ * DynamoDB's calls for point-in-time recovery. The WAL archive of OTS's database covers all tables, so any can be restored, even a deleted one.
  * Enabling recovery for a table only checks that there is an archive, and changes what `DescribeContinuousBackups` reports.
  */
 import { randomUUID } from 'node:crypto';
@@ -32,7 +32,7 @@ async function existingTable(call: Call, rights: readonly Right[], name: string)
   return table;
 }
 
-/** Runs `use`, and translates archive errors to OtsErrors. */
+/** Runs `use` with the WAL archive. If that is missing, incomplete or unreadable, throws an OtsError with this `code`. */
 async function withArchive<T>(call: Call, code: OtsCode, use: (archive: TableArchive) => Promise<T>): Promise<T> {
   try {
     const archive = await call.archive?.();
@@ -102,7 +102,7 @@ const restoreTableToPointInTime: Operation = async (call, fields) => {
   if ((await listOpenTasks(store.db)).filter(({ kind }) => kind === 'restore').length >= RESTORES_MAX)
     throw new OtsError('LimitExceededException', `${RESTORES_MAX} tables are being restored. Wait until one of them is done`);
   const restorePoint = await withArchive(call, 'PointInTimeRecoveryUnavailableException', (archive) => pinRestorePoint(archive, wanted));
-  // Only the replay shows which keys and indexes the table had. Until then, the new table has the source's current keys.
+  // Only the replay of the WAL shows which keys and indexes the table had. Until then, the new table has the source's current keys.
   const identity = { uuid: randomUUID(), createdAtMs: call.nowMs() };
   const definition = {
     ...restoredDefinition(present ?? UNKNOWN_SOURCE, { ...overrides, global: [], local: [] }, identity),

@@ -3,11 +3,11 @@ import type { ClientContext } from './context.ts';
 import { MASTER_TIMEOUT_MS } from './masters.ts';
 import { RandomFile } from './random-file.ts';
 
-/** Timeout per chunk, because a clone costs each server a few syncs per chunk. The maximum is for large files that are mostly holes. */
+/** Extra timeout per chunk, because a clone costs each server a few syncs per chunk. The maximum is for large files that are mostly holes. */
 const MS_PER_CHUNK = 20;
 const TIMEOUT_MS_MAX = 10 * 60_000;
 
-/** Clones a random-access file, copy-on-write. `from`: a closed file's path, or a writer's handle. The two steps: master/ops/random-clone.ts. */
+/** Clones a random-access file, copy-on-write (see master/ops/random-clone.ts). `from` is a closed file's path, or a writer's handle. */
 export async function clone(
   { masters }: ClientContext,
   from: string | PanguFile,

@@ -22,7 +22,7 @@ export async function startPooler(context: KeeperContext, database: Database): P
     max_client_conn: CLIENTS_MAX,
     max_db_connections: connections,
     default_pool_size: Math.ceil(connections / 2),
-    // PgBouncer looks up the other users in Postgres, so it sees every change.
+    // `auth_file` has only the administrator. PgBouncer looks up the other users in Postgres, so it sees every change.
     auth_type: 'scram-sha-256',
     auth_file: home.at('pool-users'),
     auth_user: ADMIN,

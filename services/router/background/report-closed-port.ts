@@ -4,7 +4,7 @@ import type { Logger } from '../../base/log.ts';
 import { CLOSED_PORTS_PATH, type ClosedPort } from '../../dayu/contract.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 
-/** Reports to Dayu's master, through Nuwa, that this router cannot open a TCP port, until it is open or no longer wanted (`over`). */
+/** Reports to Dayu's master, through Nuwa, that this router cannot open a TCP port. The promise `over` resolves once it is open or not wanted. */
 export async function reportClosedPort(
   nuwa: Pick<NuwaClient, 'present'>,
   found: Omit<ClosedPort, 'host'>,

@@ -7,8 +7,8 @@ import { REVOCABLE, type Revocation } from '../core/revocation.ts';
 const MARGIN_MS = 10 * CLOCK_SKEW_MS_MAX;
 
 /**
- * Writes to Nuwa that a token id or key fingerprint (`of`) is revoked, replacing any earlier entry. It takes effect within REVOCATION_FRESH_MS. The
- * same transaction changes the directory, whose revision tells each server whether its copy of the list is complete (see follower.ts).
+ * Writes to Nuwa that a token id or key fingerprint is revoked, replacing any earlier entry. It takes effect within REVOCATION_FRESH_MS. The same
+ * transaction changes the directory, whose revision tells each server whether its copy of the list is complete (see follower.ts).
  */
 export async function revoke(
   nuwa: Pick<NuwaClient, 'create' | 'transact'>,

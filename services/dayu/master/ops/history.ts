@@ -12,7 +12,7 @@ export async function history({ db }: MasterContext, { application, limit }: Req
   const kinds = await Promise.all(
     [placementEntries, rolloutEntries, releaseEntries, configurationEntries].map((read) => read(db, application, limit)),
   );
-  // The sort is stable, so at equal times a placement comes before its cause, as newest-first order requires.
+  // The sort is stable, so at equal times a placement stays before the rollout that caused it, as newest-first order requires.
   const entries = kinds.flat().sort((a, b) => b.atMs - a.atMs);
   return { entries: entries.slice(0, limit) };
 }

@@ -28,7 +28,7 @@ export class BytesReader {
     const bytes = this.#bytes;
     let byte = bytes[this.#at++]!;
     let value = byte & 127;
-    // Bit operations work on 32 bits, which is enough for the first four groups.
+    // Bit operations work on 32 bits, which is enough for the first four groups of 7 bits.
     for (let shift = 7; byte > 127 && shift < 28; shift += 7) {
       byte = bytes[this.#at++]!;
       value |= (byte & 127) << shift;

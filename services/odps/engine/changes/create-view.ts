@@ -5,7 +5,7 @@ import { lentDirectory } from '../../core/lent-path.ts';
 import { checkTableRight } from '../check-rights.ts';
 import type { ChangeContext, PreparedChange } from './context.ts';
 
-/** Prepares `create view`. A view is stored as the text of its query, which must bind now, but is not run. */
+/** Prepares `create view` (`isLenient`: `if not exists`). A view is stored as the text of its query, which must be valid now, but is not run. */
 export async function prepareView(context: ChangeContext, change: ChangeOf<'create view'>): Promise<PreparedChange> {
   const { services, user } = context;
   const { table: name, replaces, isLenient } = change;

@@ -2,8 +2,8 @@ import { ChunkFile } from '../chunk-file.ts';
 import { type ChunkDisk, removeQuietly } from './chunk-disk.ts';
 
 /**
- * Chooses among several files of one chunk (a failed disk can come back with an outdated one), and returns its disk. They all start with the same
- * bytes, so a sealed file, and among equals the longest, has everything. That file is verified, then the others are deleted.
+ * Chooses among several files of one chunk (a failed disk can come back with an outdated one), and returns the best file's disk. All start with the
+ * same bytes, so a sealed file, and among equals the longest, has everything. If it is sealed, it is verified and the others are deleted.
  */
 export async function keepBestCopy(chunk: string, disks: readonly ChunkDisk[]): Promise<ChunkDisk> {
   const copies = [];

@@ -13,7 +13,9 @@ interface OpenLogChunk {
   readonly release: () => void;
 }
 
-/** Part of the reply to `seal`. `marks`: each writer's last call. Records before `settledLength` were acknowledged. `certain`: none was lost here. */
+/**
+ * Part of the reply to `seal`. `marks`: each writer's last call. Records before `settledLength` were acknowledged. `certain`: this replica lost none.
+ */
 export interface LogRecords {
   readonly marks: LogMark[];
   readonly settledLength: number;
@@ -60,7 +62,7 @@ export class OpenLogChunks {
     return open.primary;
   }
 
-  /** The number of acknowledged bytes. Only the primary of a chunk knows it. */
+  /** The number of acknowledged bytes; undefined unless this server is the chunk's primary, because only that knows it. */
   async acknowledgedLength(chunk: string): Promise<number | undefined> {
     return (await this.#open.get(chunk)?.catch(() => undefined))?.primary?.acknowledgedLength;
   }

@@ -1,14 +1,14 @@
 /**
  * Garbage collection: frees the space of removed files. Each step leaves the tables consistent:
  * 0. Open chunks of removed logs are sealed (removed-logs.ts).
- * 1. For inodes removed longer ago than the grace time: the children of a directory become removed inodes themselves; the replicas of a file become
- *    rows of `garbage`, and the file's rows are deleted.
+ * 1. For inodes removed longer ago than the grace time: a directory's children become removed inodes themselves; a file's replicas become rows of
+ *    `garbage`, and its own rows are deleted.
  * 2. For rows of `garbage` whose chunk server is up, except spares (dropped replicas that may still be needed, spares.ts): the server deletes the
  *    chunks, then the rows are deleted. This is suspended during a backup (hold-deletions.ts).
  * 3. Replica copies that did not complete in time become rows of `garbage`.
  * 4. Expired request ids are deleted.
- * Every master runs this loop. Rows that another master is handling are skipped, and deleting a chunk twice does no harm. Rows of a chunk server that
- * is down stay until it is back.
+ *
+ * Every master runs this loop. It skips rows that another is handling, and deleting a chunk twice does no harm.
  */
 import { sql } from 'drizzle-orm';
 import { systemClock } from '../../../base/clock.ts';
@@ -88,7 +88,7 @@ async function collectFiles(tx: Queryable, files: readonly string[]): Promise<vo
 async function collectDirectories(tx: Queryable, directories: readonly string[]): Promise<void> {
   if (directories.length === 0) return;
   const ids = sql`(select jsonb_array_elements_text(${JSON.stringify(directories)}::jsonb))`;
-  // Children had their grace time together with the directory.
+  // The children get no grace time of their own, because they had it together with the directory.
   const children = await rows(
     tx,
     sql`

@@ -1,4 +1,4 @@
-/** A master's calls to the servers of a random-access file's chunk; none throws. The chunk's version rises whenever its replicas change. */
+/** A master's calls to the servers with replicas of a random-access file's chunk. None throws. `row` is the chunk's row in the database. */
 import { hasCode, messageOf } from '../../../base/errors.ts';
 import type { ReplicaState } from '../../core/random-replicas.ts';
 import type { MasterContext } from '../context.ts';
@@ -12,7 +12,7 @@ export interface ProbeResults {
   states: ReplicaState[];
   /** Nodes whose server says that the replica is missing or cannot be opened. */
   broken: string[];
-  /** Nodes whose server does not answer, or has a version that the row did not have yet. */
+  /** Nodes whose server does not answer, or whose replica has a newer version than the row. The version rises whenever the replicas change. */
   silent: string[];
 }
 
@@ -32,7 +32,7 @@ export async function probeReplicas(
 async function probe(context: MasterContext, node: string, chunk: string, latest: number): Promise<ReplicaState | 'broken' | 'silent'> {
   const server = context.chunkServers.get(node);
   if (!server) return 'silent';
-  // A server with another version refuses and names it. Its version only increases, so this ends.
+  // A server with another version refuses and names its own; ask again with that. The replica's version only increases, so the loop ends.
   for (let version = latest; version <= latest; ) {
     try {
       const { body } = await context.chunkServerAt(server.address).randomSums({ node, chunk, version }, { timeoutMs: ASK_TIMEOUT_MS });
@@ -66,8 +66,8 @@ export async function setReplicaVersions(
 }
 
 /**
- * Makes the replica on `target` equal to the first of `sources` that can be read. These must be current.
- * `target.version`: the replica exists, and must keep this version meanwhile.
+ * Makes the replica on `target` equal to the first readable one of `sources`, which must all be current. If `target.version` is set, the replica
+ * already exists, and must keep this version during the copy.
  */
 export async function pullReplica(
   { chunkServers, chunkServerAt, log }: MasterContext,
