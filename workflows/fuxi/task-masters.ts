@@ -30,6 +30,7 @@ interface TaskMasterHandle {
 export class TaskMasters {
   readonly #run: JobRun;
   readonly running = new Set<TaskMasterHandle>();
+  /** Number of TaskMasters that have not ended, including those that are being started. */
   count = 0;
   /** TaskMasters that are part of this workflow, by name. */
   readonly inJob = new Map<string, TaskMasterRunner>();
