@@ -5,17 +5,15 @@ import { ClusterError } from '../errors.ts';
 import type { ClusterLayout } from './layout.ts';
 
 /**
- * TLS in a local cluster: its own certificate authority, which runs as a role, and one certificate for this host.
- *
- * Nuwa's log contains the servers' addresses including the scheme, so a cluster cannot switch between TCP and TLS. A cluster uses TLS if its
- * directory has a certificate authority.
+ * TLS in a local cluster: its own certificate authority, which runs as a role, and one certificate for this host. A cluster uses TLS if its directory
+ * has a certificate authority. It cannot switch between TCP and TLS, because Nuwa's log contains the servers' addresses with their scheme.
  */
 
 /** Host name in the certificate. With ADDRESSES, it covers all three ways to reach the loopback interface. */
 const HOST_NAME = 'localhost';
 const ADDRESSES = ['127.0.0.1', '::1'];
 
-/** Whether the cluster in this directory uses TLS. Errors: BadConfig, if it exists without TLS and should now use it. */
+/** Whether the cluster in this directory uses TLS. Errors: BadConfig, if TLS is `wanted` for a cluster that was created without it. */
 export function resolveTls(layout: ClusterLayout, wanted: boolean | undefined): boolean {
   if (existsSync(join(authorityFiles(layout.dataOf('zhongkui')).authority, 'authority.json'))) return true;
   if (wanted && existsSync(layout.nuwaFile))
@@ -26,10 +24,7 @@ export function resolveTls(layout: ClusterLayout, wanted: boolean | undefined): 
   return wanted ?? false;
 }
 
-/**
- * Ensures that this host has a valid certificate. The processes normally renew it themselves, through the role `zhongkui`. Call this regularly for
- * cases that they miss, for example when the host was suspended for days.
- */
+/** Ensures that this host has a valid certificate. Call it regularly, for cases that the processes' own renewal misses, such as a suspended host. */
 export async function ensureHostCertificate({ dataOf, machine: files }: ClusterLayout, cluster: string): Promise<void> {
   // Imported lazily, because it is slow to load and most clusters have no TLS.
   const { ensureLocalCertificate } = await import('../security/local-certificate.ts');

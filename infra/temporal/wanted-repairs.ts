@@ -9,7 +9,7 @@ import type { MasterContract } from '../../services/pangu/master-contract.ts';
 import { PANGU_WORKFLOWS, REPAIR_ID } from '../../services/pangu/work-contract.ts';
 
 const POLL_MS = 5_000;
-/** Minimum time between two repairs, so that one that could not copy everything is not started again at once. */
+/** Minimum time between two repair workflows, so that a repair that could not copy everything is not restarted at once. */
 const REPAIR_INTERVAL_MS_MIN = 60_000;
 
 /**

@@ -10,21 +10,18 @@ export const REPLICAS_MAX = 16;
 /** Id of a file or a chunk. */
 export const idSchema = z.string().regex(/^[0-9a-z-]{1,64}$/);
 export const requestIdSchema = z.string().min(1).max(256);
-/** Each name is checked when the path is parsed. */
+/** A path. Its segments are validated later, when it is parsed. */
 export const pathSchema = z.string().min(1).max(8192);
 export const nodeSchema = z.string().min(1).max(255);
 export const bytesSchema = z.int().min(0);
 export const crcSchema = z.int().min(0).max(0xffff_ffff);
-/** The maximum length of a chunk. */
+/** The chunk size of a file: the maximum length of each of its chunks. */
 export const chunkBytesSchema = z.int().min(BLOCK_BYTES).max(CHUNK_BYTES_MAX).multipleOf(BLOCK_BYTES);
 export const offsetSchema = z.int().min(0).max(CHUNK_BYTES_MAX);
 /** A master's signed permission to access a chunk (core/ticket.ts), returned with its location. Masters and chunk servers need none. */
 export const ticketSchema = z.string().max(128).optional();
 
-/**
- * The file to which a chunk belongs, as written in the header of the chunk file (core/chunk-origin.ts). Sent only with the first bytes; older
- * callers never send it.
- */
+/** A chunk's file, for the header of the chunk file (core/chunk-origin.ts). Sent only with the first bytes; older callers never send it. */
 export const originSchema = z
   .object({
     file: idSchema,
@@ -37,7 +34,7 @@ export const originSchema = z
   })
   .optional();
 
-/** A replica and its chunk server's current address, absent if the server is down. `distance`: from the node that the caller gave as its own. */
+/** A replica and its chunk server's current address, absent if the server is down. `distance` is measured from the caller's node. */
 export const replicaSchema = z.object({ node: nodeSchema, address: z.string().optional(), distance: z.enum(DISTANCES).optional() });
 
 export const statSchema = z.object({

@@ -1,6 +1,6 @@
 /**
  * Schemas for long work that a service does in steps, such as emptying a bucket: a step's result, and the progress that a workflow carries across
- * continue-as-new. `cursor` is where the next step resumes, and `obstacle` why the work has to wait.
+ * continue-as-new. `cursor` is where the next step resumes, and `obstacle` is why the work has to wait.
  */
 import { z } from 'zod';
 

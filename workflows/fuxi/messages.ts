@@ -10,7 +10,7 @@ import {
 } from '../../services/fuxi/contract.ts';
 import type { ContainersLostSignal, GiveBackSignal, GrantSignal, ResyncSignal } from '../../services/fuxi/master-contract.ts';
 
-/** Queries, updates and signals of `fuxiJob` and `fuxiTask`. */
+/** Queries, updates and signals of `fuxiJob` and `fuxiTask`. A "backup" is a second attempt for a slow instance (speculative execution). */
 
 // ---- from users to a job ----
 export const progressQuery = defineQuery<JobProgress>('progress');
@@ -53,10 +53,11 @@ export interface Control {
   paused?: boolean;
   priority?: number;
   backup?: boolean;
-  /** The instance to start again. */
+  /** The number of an instance to start again. */
   retry?: number;
 }
 
+/** Lost shuffle input was produced again. `generation` counts these repairs. */
 export interface InputsRepaired {
   input: TaskInput;
   generation: number;

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { INSTANCES_MAX, jobSchema } from '../../../services/fuxi/core/document-schema.ts';
 import { sortOptionsSchema } from '../../../services/fuxi/core/sort-options.ts';
 
-/** The JSON Schema of job documents, for editors. It also allows what `job submit` completes: paths without a cluster, local packages, `$schema`. */
+/** The JSON Schema of job documents, for editors. It also allows shorthands of `job submit` (paths without a cluster, local packages) and `$schema`. */
 export function jobJsonSchema(): object {
   const schema = z.toJSONSchema(jobSchema, {
     io: 'input',

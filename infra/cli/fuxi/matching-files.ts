@@ -37,7 +37,7 @@ function matcherOrNone(segment: string): (name: string) => boolean {
 }
 
 function entriesOf(directory: string): { name: string; isDirectory(): boolean }[] {
-  // Patterns are guessed from the words of a job's program, and most are not paths, so errors are ignored.
+  // Errors are ignored: the patterns are guessed from the words of a job's program, and most are not paths.
   return tryOr(() => readdirSync(directory, { withFileTypes: true }).filter(({ name }) => !isLeftOut(name)), []);
 }
 
@@ -46,6 +46,6 @@ export function statFile(path: string): Stats | undefined {
     const found = statSync(path);
     return found.isFile() ? found : undefined;
   } catch {
-    return undefined; // most words in a program are not paths
+    return undefined;
   }
 }

@@ -1,4 +1,4 @@
-/** Builds the document that reruns a job, for `job retry` and `run-again`. `present` tells whether its local programs changed since the upload. */
+/** Builds the document that reruns a job, for `job retry` and `job run-again`. `present` compares the job's local programs with the uploaded ones. */
 import type { WorkflowExecutionDescription } from '@temporalio/client';
 import { FAILED_KEPT_MS } from '../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../services/fuxi/core/document.ts';
@@ -24,7 +24,7 @@ export interface RerunOptions {
 
 const say = (text: string): void => void process.stderr.write(withNpxPrefix(`feitian: ${text}\n`));
 
-/** Continues a failed job. Throws if it still runs, has succeeded, left nothing to continue from, or has an invalid document. */
+/** Prepares a failed job to continue. Throws if it still runs, has succeeded, left nothing to continue from, or has an invalid document. */
 export async function prepareRetry(temporal: Temporal, id: string, { dir, program }: RerunOptions): Promise<PreparedJob> {
   const run = await requireJob(temporal.client, id);
   const refusal = whyNoRetry(id, run.status.name, run.closeTime && Date.now() - run.closeTime.getTime());

@@ -39,7 +39,7 @@ const BY_CONVERTED_TYPE: Readonly<Record<number, ValueType['type']>> = {
 };
 const TIMESTAMP_MILLIS = 9;
 const BY_PHYSICAL_TYPE: Readonly<Record<string, ValueType['type']>> = { int32: 'BIGINT', int64: 'BIGINT', double: 'DOUBLE' };
-/** DuckDB's timestamps count microseconds. */
+/** Multipliers from Parquet's TimeUnit (1: milliseconds, 2: microseconds) to the microseconds of DuckDB's timestamps. */
 const UNIT_FACTORS: Readonly<Record<number, number>> = { 1: 1000, 2: 1 };
 
 interface Element {

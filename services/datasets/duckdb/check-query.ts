@@ -6,14 +6,14 @@ import { quantity } from '../../base/units.ts';
 import { duckDbMessage } from './database.ts';
 import { parseSql } from './syntax-tree.ts';
 
-/** Checks only the syntax, so no table must exist. @returns undefined if the text is exactly one query */
+/** Checks only the syntax, so the tables need not exist. @returns undefined if the text is exactly one query */
 export async function syntaxProblem(connection: DuckDBConnection, sql: string): Promise<string | undefined> {
   const parsed = await parseSql(connection, sql);
   if (parsed.error_type === 'parser') {
     const before = Buffer.from(sql).subarray(0, Number(parsed.position ?? 0));
     return `${parsed.error_message} in line ${String(before).split('\n').length}`;
   }
-  // DuckDB can run a pivot with data-dependent columns, but can't serialise it.
+  // DuckDB can run a pivot with data-dependent columns, but `parseSql` fails for it, because it can't be serialised.
   const isOne = parsed.error ? await isQuery(connection, sql) : parsed.statements?.length === 1;
   return isOne ? undefined : 'it must be one query, such as "select … from input"';
 }

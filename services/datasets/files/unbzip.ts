@@ -1,11 +1,12 @@
 /**
- * Decompresses bzip2, one block at a time. The package's own stream decompresses all the blocks it is given at once, using eight or more bytes of
- * memory per output byte, so a few kilobytes of repetitive input could exhaust memory. A block holds 900 kB, or up to 46 MB if bytes repeat.
+ * Decompresses bzip2, one block at a time. The stream of the package unbzip2-stream decompresses all the blocks it is given at once, using eight or
+ * more bytes of memory per output byte, so a few kilobytes of repetitive input could exhaust memory. A block holds 900 kB, or up to 46 MB if bytes
+ * repeat.
  */
 import { createRequire } from 'node:module';
 import { allocate } from '../core/memory.ts';
 
-/** Reads that many bits; `null` skips to the next byte. */
+/** A bit reader: returns the next `bits` bits; `null` skips to the next byte. */
 interface Bits {
   (bits: number | null): number;
   bytesRead: number;

@@ -4,10 +4,9 @@ import { inParallel } from '../../base/in-parallel.ts';
 import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
 import type { Manifest } from '../core/volume-copy.ts';
 
-/** Concurrency, enough to hide the latency of each request. */
 const AT_ONCE = 8;
 
-/** Restores a copy of a volume from the Pangu directory `from` into a new directory. Its manifest locates each file's blocks in pack files. */
+/** Restores a backup copy of a volume from the Pangu directory `from` into a new directory. The manifest locates each file's blocks in pack files. */
 export async function restoreVolume(options: {
   pangu: PanguClient;
   from: string;

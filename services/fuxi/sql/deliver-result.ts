@@ -22,7 +22,7 @@ const HAS_NEWLINE = 'a value in the result has a newline, which a file of lines 
 const OTHER_FORMAT = 'add "format": "csv" or "json" to the destination';
 const RESULT = 'result_of_the_query';
 
-/** Runs a task's query into the temporary file `path`, and copies that to the attempt's output. `outputs`: where each part of `output` goes. */
+/** Runs a task's query into the temporary file `path`, and copies that file to `output`. `outputs` describes the destination of each of its parts. */
 export async function deliverResult(
   connection: DuckDBConnection,
   sql: string,
@@ -33,7 +33,7 @@ export async function deliverResult(
   let result = `query(${quoted(sql)})`;
   const isPivot = (await connection.extractStatements(sql)).count > 1;
   if (outputs.length > 1 || isPivot) {
-    // Materialise the result once for all outputs, since a query can be non-deterministic. Also, `query()` does not accept a pivot.
+    // Materialise the result once for all outputs, since a query can be non-deterministic. A pivot needs this too: `query()` does not accept one.
     await runQuery(connection, `create temp table ${RESULT} as ${isPivot ? sql : `from ${result}`}`);
     result = RESULT;
   }
@@ -72,7 +72,7 @@ function queryFailure(message: string, cause: unknown): FuxiError {
   return new FuxiError('InvalidJob', `the SQL does not fit the input: ${message}`, { cause });
 }
 
-/** @param columns the column count if the result is written as tab-separated lines, to detect tabs and newlines in values */
+/** Copies the file unchanged. `columns` is set for tab-separated lines, to detect tabs and newlines inside values. */
 async function deliverBytes(path: string, rows: number, output: FilesOutput, columns: number | undefined): Promise<void> {
   const file = await open(path);
   let [lines, tabs] = [0, 0];
@@ -101,7 +101,7 @@ function countTabs(bytes: Uint8Array, end: number): number {
   return tabs;
 }
 
-/** Delivers the file as key-value records. `areLines`: they become lines of files. `keepsTab`: a tab is added to a key with an empty value. */
+/** Copies the file as key-value records. `areLines`: they end up as lines of files. `keepsTab`: append a tab to a key with an empty value. */
 async function deliverPairs(
   path: string,
   output: AttemptOutput,

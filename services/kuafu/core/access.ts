@@ -2,9 +2,9 @@ import type { Access } from '../contract.ts';
 import { type Caller, NOBODY } from '../guard-contract.ts';
 
 /**
- * Decides in two steps whether an RPC is allowed; each `refuse…` function returns a Refusal, or undefined to allow it. What depends only on the
- * caller is checked before the request is parsed, so that unauthenticated callers cost almost nothing. The resources (such as `pangu://local/books`)
- * are checked afterwards, with the same parsed values that the handler gets, so that what is checked is what is used.
+ * Decides in two steps whether an RPC is allowed; each `refuse…` function returns a Refusal, or undefined to allow the call. First the caller alone
+ * is checked, before the request is parsed, so that unauthenticated callers cost almost nothing. Then the resources (such as `pangu://local/books`)
+ * are checked, from the same parsed values that the handler gets, so that the handler can't use other resources than those that were checked.
  */
 export interface Refusal {
   readonly code: 'Unauthenticated' | 'PermissionDenied' | 'Overloaded';
@@ -16,10 +16,10 @@ export interface Refusal {
   readonly retryAfterMs?: number;
 }
 
-/** The resource that is recorded for `identified` and `open` methods, which need no permission. */
+/** The resource that is recorded for methods that need no permission: `open` ones (for anybody) and `identified` ones (for any known caller). */
 export const NO_RESOURCE = '';
 
-/** Checked before the request is parsed. `failure`: why the credentials of the call were refused. */
+/** Step 1. `failure`: why the credentials of the call were rejected, if they were. */
 export function refuseCaller(access: Access | undefined, caller: Caller, failure?: string): Refusal | undefined {
   if (access === undefined) return denied('', NO_RESOURCE, 'the method does not define who may call it');
   if (access === 'open') return undefined;
@@ -28,12 +28,12 @@ export function refuseCaller(access: Access | undefined, caller: Caller, failure
   return { code: 'Unauthenticated', operation: operationOf(access), resource: NO_RESOURCE, reason };
 }
 
-/** Rate-limits a call that names no resources. It is charged to the token's limits for the subsystem: `pangu-chunk.read` to those for `pangu://`. */
+/** Rate-limits a call that names no resources, using the token's limits for its subsystem: `pangu-chunk.read` counts against those for `pangu://`. */
 export function refuseOverSubsystemLimit(access: Access, methodName: string, bytes: number, caller: Caller): Refusal | undefined {
   return access === 'identified' ? refuseOverLimit(methodName.split(/[-.]/, 1)[0]!, [], bytes, caller) : undefined;
 }
 
-/** Checks each of the resources that the method's access rule (`Access.on`) found in the request. */
+/** Step 2: checks each of the resources that the method's access rule (`Access.on`) found in the request. */
 export function refuseResources(operation: string, resources: string | readonly string[], caller: Caller): Refusal | undefined {
   if (typeof resources === 'string') return refuseResource(operation, resources, caller);
   if (resources.length === 0) return denied(operation, NO_RESOURCE, 'the method finds no resource in the request');

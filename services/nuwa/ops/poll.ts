@@ -8,9 +8,8 @@ const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 const MARGIN_MS = 200;
 
 /**
- * The long poll behind watches. It is answered from the state of this server, which may lag behind others. If a watcher has seen a later revision
- * elsewhere, the poll waits until this server has reached it. A server that is cut off from its group returns an error, so that the watcher moves to
- * another one.
+ * The long poll behind watches, answered from this server's state, which may lag behind others. If a watcher has seen a later revision elsewhere, the
+ * poll waits until this server has reached it. A server that is cut off from its group returns an error, so that the watcher moves to another.
  */
 export function pollHandler(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService>['poll'] {
   const { group, watchers } = nuwa;
@@ -39,8 +38,8 @@ export function pollHandler(nuwa: NuwaContext): ServiceHandlers<typeof nuwaServi
 }
 
 /**
- * A revision that this group has not reached comes from another group, or from this one before it was restored from a backup. Waiting for it
- * would skip changes that the watcher does not know. Errors: Compacted, so that the watcher starts again with a snapshot.
+ * A revision that this Raft group has not reached comes from another group, or from this one before it was restored from a backup. Waiting for it
+ * would skip changes that the watcher has not seen. Errors: Compacted, so that the watcher starts again with a snapshot.
  */
 function assertReached(revision: number, afterRevision: number): void {
   if (afterRevision <= revision) return;

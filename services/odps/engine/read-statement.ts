@@ -1,6 +1,6 @@
 /**
  * Parses a statement with DuckDB's parser before it runs, to find the files that it references and to decide whether it may run. Many DuckDB
- * functions read files, so only an allowlist of table functions is accepted, and files can be read only by path.
+ * functions read files, so only an allowlist of table functions is accepted, and a query can read a file only by naming its path as a table.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { type Node, nodesIn, parseSql } from '../../datasets/client.ts';
@@ -24,7 +24,7 @@ export interface Statement extends Omit<NamedTables, 'edits'> {
 }
 
 const TABLE_FUNCTIONS = new Set(['duckdb_functions', 'duckdb_types', 'generate_series', 'json_each', 'json_tree', 'range', 'unnest']);
-/** This function plans another statement, which reads files. */
+/** This function plans another statement, which could read files. */
 const REFUSED_FUNCTIONS = new Set(['json_serialize_plan']);
 
 export async function readStatement(connection: DuckDBConnection, sql: string, options: NamingOptions = {}): Promise<Statement> {

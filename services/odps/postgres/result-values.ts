@@ -24,7 +24,7 @@ export interface OutputColumn extends DescribedColumn {
   binary(value: DuckDBValue, to: ByteWriter): void;
 }
 
-/** `reported` overrides the Postgres type that clients see. */
+/** `reported` is the Postgres type that clients see. */
 export function outputColumn({ name, type }: ResultColumn, reported = postgresTypeOf(type)): OutputColumn {
   return { name, type: reported, modifier: modifierOf(type), ...formatsOf(type, reported) };
 }

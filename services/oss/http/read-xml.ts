@@ -5,7 +5,7 @@ import { S3Error } from '../error.ts';
 /** Generous: S3 request documents are at most four elements deep. */
 const DEPTH_MAX = 20;
 
-/** Entities are left to `decoded`, because the parser counts references against limits that long lists of keys exceed. */
+/** The parser does not decode entities, because it counts them against limits that long lists of keys exceed. `decodeEntities` does it instead. */
 const parser = new XMLParser({
   preserveOrder: true,
   ignoreAttributes: false,

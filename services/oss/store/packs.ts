@@ -71,7 +71,7 @@ export class Packs {
     void this.#pack?.then((current) => {
       if (current !== pack) return;
       this.#pack = undefined;
-      // If the database is unreachable, the size stays unknown.
+      // Ignore errors: if the database is unreachable, the pack's size stays unrecorded.
       void this.#end(pack).catch(() => {});
     });
   }

@@ -1,16 +1,12 @@
 import { assertInvariant } from '../../../base/assert.ts';
 
 /**
- * Tracks which writes of this server have reached the disk. Writes are issued with ascending numbers and finish in that order. Several can be in
- * progress.
- *
- * This is more than a counter because a follower may replace entries whose write is still in progress. When the old write finishes, the disk has
- * entries that are no longer in the log, so it must not count for the new entries with the same indexes. Hence `truncatedFrom` lowers the index
- * that each write in progress will confirm. The new entries are written later, and that write also invalidates the old ones on the disk (see
- * DiskWrite).
- *
- * 1. writtenIndex ≤ last index of the log; up to there the disk has the current log.
- * 2. writes in progress: `seq` ascends, and none confirms an entry that was truncated later.
+ * Tracks which writes of a Raft server have reached the disk. Writes have ascending numbers (`seq`), and finish in that order; several can be in
+ * flight. A counter is not enough, because a follower may replace entries whose write is still in flight. When the old write finishes, the disk has
+ * entries that are no longer in the log, which must not count for the new entries with the same indexes. Hence `truncatedFrom` lowers the index that
+ * each write in flight will confirm. The later write of the new entries invalidates the old ones on the disk (see DiskWrite). Invariants:
+ * 1. `writtenIndex` ≤ last index of the log; up to there the disk has the current log.
+ * 2. No write in flight confirms an entry that was truncated after the write was issued.
  */
 export class Disk {
   /** Numbers of the last issued write, the last finished write, and the last issued write with a hard state (Raft's term and vote). */

@@ -3,7 +3,7 @@ import { mkdir, statfs } from 'node:fs/promises';
 import { ChunkError } from '../../chunk-contract.ts';
 import { toDiskError } from '../disk.ts';
 
-/** How long a measurement of free space is cached. Two journal segments cannot fill up in less time. */
+/** How long a measurement of free space is cached. The spare space, two journal segments, cannot fill up in less time. */
 const MEASURE_MS = 1_000;
 
 /** Keeps `spareBytes` of disk space free for acknowledged writes to random-access files, which are in the journal but not in the chunk files yet. */
@@ -24,7 +24,7 @@ export class SpareSpace {
     return bavail * bsize;
   }
 
-  /** Errors: NoSpace. */
+  /** Throws NoSpace if less than the spare space is free. */
   async assert(): Promise<void> {
     const nowMs = performance.now();
     if (nowMs - this.#measuredAtMs > MEASURE_MS) {
@@ -52,7 +52,7 @@ export class SpareSpace {
     }
   }
 
-  /** Creates the directory if nothing was stored yet. */
+  /** Measures the file system. Creates the directory first, because it does not exist until something is stored. */
   async #statfs(): Promise<StatsFs> {
     try {
       await mkdir(this.#path, { recursive: true });

@@ -1,7 +1,8 @@
 /**
- * The control loop: tasks that exactly one master must do. Nuwa elects this master (`/pangu/control`), and a row in the database fences it
- * (fence.ts). It watches for missing servers, creates missing replicas, removes surplus ones, and compares disks with tables. All of its state is
- * in the tables, so another master can continue. Each decision is checked again under the chunk's lock before it is applied.
+ * Pangu's control loop: the tasks that only one master may run at a time. Nuwa elects this master (`/pangu/control`), and a row in the database
+ * fences it (fence.ts). Its tasks: `mark` advances the storage mark; `watch` detects missing chunk servers; `mend` creates missing replicas and
+ * removes surplus ones; `check` examines servers that have come back; `sweep` compares the disks with the database. All state is in the database, so
+ * another master can continue. Each decision is checked again under the chunk's lock before it is applied.
  */
 import { sql } from 'drizzle-orm';
 import { systemClock } from '../../../base/clock.ts';
@@ -31,26 +32,23 @@ import { recordUnderReplication } from './under-replication.ts';
 export interface ControlOptions {
   /** Interval between checks for missing servers. @default 1_000 */
   watchMs?: number;
-  /** Interval between checks for missing replicas: on average, a repair starts after half of it. @default 5_000 */
+  /** Interval between checks for missing replicas. @default 5_000 */
   repairMs?: number;
-  /** Interval at which the database's generation grows. A database that was restored from a copy older than this is detected. @default 60_000 */
+  /** Interval at which the storage mark's generation grows. A database restored from a copy older than this is detected. @default 60_000 */
   markMs?: number;
 }
 
 export const CONTROL_PATH = '/pangu/control';
 
-/** Maximum number of chunks per query. Copying them takes at least some seconds, finding them takes one query. */
+/** Maximum number of chunks that one query finds for repair. Copying that many takes at least some seconds, far longer than the query. */
 const BATCH = 2_000;
-/** The pause is at least this many times the duration of the query. So on a large cluster it uses a twentieth of one core. */
+/** The pause between repair queries is at least this many times a query's duration, so that they use at most a twentieth of one core. */
 const PAUSE_FACTOR = 19;
 const RETRY_MS = 1_000;
 const TRIM_MS = 5_000;
 const TRIMS_AT_ONCE = 4;
 
-/**
- * `connect`: creates a Nuwa client for one candidacy. Control is bound to the client's session. An expired session cannot be used again, so each
- * candidacy has its own.
- */
+/** `connect` creates a new Nuwa client for each candidacy, because control is bound to a session, and an expired session cannot be reused. */
 export function startControl(
   context: MasterContext,
   { name, connect }: { name: string; connect: () => Promise<NuwaClient> },
@@ -106,7 +104,7 @@ function resetControlMetrics(): void {
   repairMetrics.storageMisfits.reset();
 }
 
-/** While the set of chunk servers is stable and complete, the tables are read only once in this many rounds. */
+/** While no chunk server is missing and the same ones are up, `watch` reads the database only once in this many rounds. */
 const STABLE_ROUNDS = 10;
 
 interface ControlTask {
@@ -170,7 +168,7 @@ function controlTasks(control: ControlContext, { watchMs, repairMs, markMs }: Re
   ];
 }
 
-/** Repeats a task until control ends. If another master has taken control, all tasks end. After any other failure, only this task is repeated. */
+/** Repeats a task until control ends. If another master has taken control, `onLost` ends all tasks. After any other failure, the task is retried. */
 function repeat({ ending, log }: ControlContext, { name, run }: ControlTask, lose: () => void): Promise<void> {
   const round = async (): Promise<number> => {
     try {

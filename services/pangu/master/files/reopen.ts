@@ -8,7 +8,7 @@ import { findInode, INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
 import { busyError, NO_WRITER, takeLease } from './lease.ts';
 import { type ExpectedLease, isAbandoned, type RecoveryOptions, type RecoveryOutcome } from './recovery-claim.ts';
 
-/** Polling for a recovery by another master, which is normally brief. If that master has failed, this one takes over. */
+/** While another master recovers the file, which is normally brief, this one polls. After many attempts it assumes a failure and takes over. */
 const ATTEMPTS_MAX = 20;
 const PAUSE_MS = 100;
 const TAKE_OVER_AT_ATTEMPT = 15;
@@ -24,10 +24,7 @@ interface ReopenSteps<T> {
   opened(tx: Queryable, inode: Inode, epoch: number): Promise<T>;
 }
 
-/**
- * Opens an existing file for a new writer: takes its lease, after closing the file if the last writer has failed. Errors: EISDIR, EBUSY, EIO, those
- * of `findInode` and `check`.
- */
+/** Takes a file's lease for a new writer, after closing it if the last writer failed. Errors: EISDIR, EBUSY, EIO, those of `findInode` and `check`. */
 export async function reopenForWrite<T>(
   context: MasterContext,
   { requestId, path, writer }: { requestId: string; path: string; writer?: string },
