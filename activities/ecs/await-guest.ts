@@ -13,7 +13,7 @@ const SILENT_MS_MAX = 30_000;
 const BOOT_MS_MAX: Record<Engine, number> = { kvm: 5 * 60_000, container: 5 * 60_000, emulation: 20 * 60_000 };
 
 export function createAwaitGuest(services: EcsServices) {
-  /** Polls the guest's keeper until the guest reaches `goal`. @returns its status; null if the keeper doesn't answer during a stop */
+  /** Polls the guest's keeper until `goal`. @returns the status; null if the keeper doesn't answer during a stop. Failures: GuestFailed. */
   return ({ machine: guest, goal }: { machine: Guest; goal: 'running' | 'stopped' }): Promise<KeeperStatus | null> =>
     withHeartbeats(async ({ report: tell, sleep }) => {
       const limitMs = goal === 'running' ? BOOT_MS_MAX[guest.engine] : SHUTDOWN_MS_MAX + SILENT_MS_MAX;

@@ -33,7 +33,6 @@ export type { ClusterStatus, ProcessStatus, Step } from './events.ts';
 export interface StartOptions extends ClusterOptions {
   /** @default FEITIAN_DIR, or `.feitian` */
   dir?: string;
-  /** Called when a step of the start is done. */
   onStep?: (step: Step) => void;
   /** Aborting before the cluster is ready stops everything that was started. */
   signal?: AbortSignal;
@@ -47,7 +46,6 @@ export interface ClusterHandle {
   readonly wasUp: boolean;
   /** Contents of cluster.json when the handle was created. Only the pids in the file change later. */
   readonly info: ClusterInfo;
-  /** Reads cluster.json again. */
   refresh(): Promise<ClusterInfo>;
   /** This and all following methods can fail with NotRunning and LauncherHangs. */
   status(): Promise<ClusterStatus>;
@@ -197,7 +195,7 @@ async function spawnLauncher(dir: string, request: LaunchRequest, env?: StartOpt
   }
 }
 
-/** Waits until the cluster is ready, fails to start, or turns out to have another launcher. The launcher then runs independently. */
+/** Waits until the cluster is ready, fails to start, or turns out to have another launcher (`occupied`). The launcher then runs on its own. */
 async function firstOutcome(
   launcher: ChildProcess,
   dir: string,
@@ -221,8 +219,8 @@ async function firstOutcome(
     });
   } finally {
     signal?.removeEventListener('abort', giveUp);
-    // Neither the launcher nor the channel keeps this process alive. The channel stays open until this process ends, which is how an "attached"
-    // launcher notices the end.
+    // Neither the launcher nor the channel keeps this process alive. The channel stays open until this process ends, so that a launcher with the
+    // option `attached` notices that and stops the cluster.
     launcher.removeAllListeners('message');
     launcher.unref();
     launcher.channel?.unref();

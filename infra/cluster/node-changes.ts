@@ -16,7 +16,6 @@ export interface NodeChangesOptions {
   ports: Set<number>;
   /** Aborts when the cluster goes down. */
   stopping: AbortSignal;
-  /** Called when `cluster.info` has changed. */
   onChange: () => void;
   log: Logger;
 }

@@ -12,8 +12,8 @@ const isRoot = (): boolean => process.getuid?.() === 0;
 export const programsForTarToExt4 = (): Program[] => (isRoot() ? ['mke2fs'] : ['mke2fs', 'fakeroot']);
 
 /**
- * For ECS images: writes the root file system of a tar, or of an archive of Docker or OCI, as ext4 at `offset` of the new file `disk`. Only root can
- * give files to other owners. So this runs in a child process, which fakeroot can wrap.
+ * For ECS images: writes the root file system from a tar, Docker or OCI archive as ext4, at `offset` of the new file `disk`. Only root can set the
+ * owners of files, so this runs in a child process, which fakeroot can wrap.
  */
 export async function tarToExt4(tar: string, disk: string, offset: number, { directory, signal }: Workspace): Promise<void> {
   say('making the file system …');

@@ -10,7 +10,7 @@ export interface DatabaseIdentity {
   segmentBytes: number;
 }
 
-/** Identifies a Postgres server from its data directory. It answers no queries during shutdown, which is when it archives its last WAL. */
+/** Identifies a Postgres server from its data directory, because Postgres answers no queries during shutdown, when it archives its last WAL. */
 export async function readDatabaseIdentity(dataDir: string): Promise<DatabaseIdentity> {
   // The system identifier is the first field of `pg_control` in all versions of Postgres.
   const system = (await readFile(join(dataDir, 'global', 'pg_control'))).readBigUInt64LE(0).toString();

@@ -31,7 +31,7 @@ export interface RemedyPlan {
   risk?: string;
 }
 
-/** Answer of the query `progress`, the result, and the memo `remedy`. */
+/** The answer to the query `progress`. Also the workflow's result, and its memo `remedy`. */
 export interface RemedyProgress {
   alert: string;
   /** `mending`: the action is running. `left`: nothing was done. */

@@ -38,7 +38,6 @@ export interface SqlEdit {
   text: string;
 }
 
-/** Keeps the uploaded files available until `end` is called. */
 export class LocalFiles {
   readonly #odps: Odps;
   readonly #tell: (text: string) => void;

@@ -41,7 +41,7 @@ export interface KeyView {
   problem?: string;
 }
 
-/** `issued`: the issuer's records of tokens, and of revoked keys (with an empty `issuer`). `trusted`: the issuer keys that servers accept. */
+/** `issued`: the issuer's records of tokens, and of revoked keys (with empty `issuer`). `trusted`: the issuer keys that servers accept, if known. */
 export function tokenViewOf(token: string, issued: readonly IssuedRecord[], trusted: readonly TrustedKey[] = []): TokenView {
   const { grant, cluster, links } = decodeToken(token);
   return {

@@ -9,7 +9,6 @@ import { type FirstRow, PREAMBLE_ROWS_MAX, preambleRows } from './preamble.ts';
 
 export interface CsvStart {
   syntax: CsvSyntax;
-  /** Bytes to skip before the table starts. */
   skip: number;
   /** Number of non-blank lines before the table (its preamble). */
   titles: number;
@@ -56,7 +55,7 @@ export function sniffCsv(
     return hasBackslash && plain.problems > 0 ? [plain, tryDialect(table, isWhole, { delimiter, backslash: true }, sniffOptions)] : [plain];
   });
   const regular = tries.filter(({ share, width }) => width > 1 && share > 0.5);
-  // If the rows all differ in length, a header still reveals the delimiter. The rows are refused later, with their numbers.
+  // If the rows all differ in length, a header still reveals the delimiter. Such rows are rejected later, with their row numbers.
   const headed = tries.filter(({ start }) => start.header && start.rows[0]!.length > 1);
   const [best] = (regular.length > 0 ? regular : headed).sort(compareCandidates);
   const plain = best ?? oneColumn(table, isWhole, hasBackslash, sniffOptions);
@@ -73,7 +72,7 @@ function isPadded({ syntax, rows }: CsvStart): boolean {
 interface Candidate {
   start: CsvStart;
   width: number;
-  /** Fraction of the rows that have the most common width. */
+  /** Fraction of the rows that have `width`, the most common number of cells. */
   share: number;
   problems: number;
   /** Commas occur only inside numbers, such as 1,5. */

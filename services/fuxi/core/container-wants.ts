@@ -3,7 +3,7 @@ import type { Container } from '../contract.ts';
 /**
  * Decides when a TaskMaster sends FuxiMaster an exchange (a message with all containers that it wants and holds). Each one is an activity and costs
  * history events. So one is sent only to get more containers, to release some (several at once, if possible), or when there was no answer for so long
- * that the last one may be lost.
+ * that the last one may be lost. In a decision, `tell` is the exchange to send now, and `wakeAtMs` when to decide again.
  */
 
 /** Limit per TaskMaster. With more containers, its workflow history would grow faster than its work. */
@@ -34,7 +34,7 @@ export interface DemandDecision {
 export class ContainerWants {
   #sent: { want: number; avoid: string; atMs: number; repeated: number; acknowledge?: boolean } | undefined;
 
-  /** Call when FuxiMaster may have lost our state, so that the next exchange is sent in any case. */
+  /** Call when FuxiMaster may have lost our state, so that the next decision sends an exchange even if nothing has changed. */
   forget(): void {
     this.#sent = undefined;
   }

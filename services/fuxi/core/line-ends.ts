@@ -6,7 +6,7 @@ const NEWLINE = 0x0a;
 const RETURN = 0x0d;
 
 export class LineEnds {
-  /** The previous block ended with a `\r`. */
+  /** The previous block ended with a `\r`, which is held back until the next byte is known. */
   #held = false;
 
   /** @returns the same block if there is nothing to change. */

@@ -12,7 +12,6 @@ import { loadValueCodecs, type ValueCodec } from './value-codecs.ts';
 export interface ServedFunctions {
   /** Throws the function's own error if that made DuckDB fail. Otherwise rethrows `error`. */
   explain(this: void, error: unknown): Promise<never>;
-  /** Stops the subprocesses. */
   close(): Promise<void>;
 }
 

@@ -51,7 +51,6 @@ export async function* stdinFromFiles(
   }
 }
 
-/** Passes all bytes on unchanged. */
 export async function* bytesOf(pieces: AsyncIterable<InputSlice>, counts: InputCounts): AsyncGenerator<Uint8Array> {
   for await (const { block, start, end } of pieces) {
     counts.bytesIn += end - start;
@@ -101,7 +100,7 @@ export class StdoutRecordParser {
     const cutter = this.#cutter;
     while (cutter.next()) {
       const { buffer, start } = cutter;
-      // The cutter ends a line before its `\r`, so take that back in.
+      // The cutter leaves a line's final `\r` out, but a verbatim line must include it.
       const end = this.#isVerbatim && buffer[cutter.end] === RETURN ? cutter.end + 1 : cutter.end;
       const tab = keyEndOf(buffer, start, end);
       // Keep a trailing tab as part of the key, because `encodeLines` writes no tab before an empty verbatim value.

@@ -16,7 +16,10 @@ const INPUTS = { files: 'files to read', shuffle: 'a shuffle to read', none: 'no
 
 export type LoadedProgram = Partial<MapProgram & ReduceProgram & SourceProgram>;
 
-/** `module`: `<file>#<export>`. `variables`: the job's environment variables. Errors: ProgramNotFound, ProgramFailed, NeedsNewRunner. */
+/**
+ * `module`: `<file>#<export>`. `variables`: the job's environment. `services.fence`: the sandbox, if any. `history` records what kinds of module this
+ * runner has loaded. Errors: ProgramNotFound, ProgramFailed, NeedsNewRunner.
+ */
 export async function loadModule(
   module: string,
   input: TaskInput['kind'],
@@ -74,7 +77,7 @@ async function importAny(
   return exports;
 }
 
-/** The compiled runner can't read TypeScript. It loads the TypeScript loader only for programs that need it, because that takes time. */
+/** Returns a path that Node can import. For TypeScript, strips the types if possible, and only otherwise registers the loader, which is slow. */
 async function loadable(file: string, directory: string): Promise<string> {
   if (!/\.[mc]?tsx?$/.test(file) || process.execArgv.includes('--import')) return file;
   const stripped = await withoutTypes(file, directory);

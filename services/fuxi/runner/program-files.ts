@@ -25,7 +25,6 @@ export interface ProgramDirectories {
 
 const PANGU = 'pangu://';
 
-/** Finds the file of a module such as `wordcount.ts`. */
 export async function findModule(name: string, searchPath: ProgramDirectories, pangu: () => Promise<PanguClient>): Promise<string> {
   if (name.startsWith(PANGU)) return fetchModule(name, searchPath.fetched, await pangu());
   const inside = insidePath(name);
@@ -33,7 +32,7 @@ export async function findModule(name: string, searchPath: ProgramDirectories, p
     throw new FuxiError('ProgramNotFound', `${name}: the path of a module must be relative to its package and must not contain ".."`);
   const directories = directoriesOf(searchPath);
   const [found, ...others] = directories.map((directory) => join(directory, inside)).filter(isFile);
-  // Prefer an identical file in a program directory, because its imports and its compiled code are available there.
+  // Instead of an uploaded file, prefer an identical one in a program directory, where its imports and its compiled code are available.
   if (found) return searchPath.sent === undefined ? found : (others.find((other) => sameContent(found, other)) ?? found);
   const where = searchPath.package === undefined ? directories.join(', ') || 'any program directory' : 'its package';
   throw new FuxiError('ProgramNotFound', `there is no ${name} in ${where}`);

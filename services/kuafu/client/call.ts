@@ -9,13 +9,15 @@ import { parseWith } from '../schema.ts';
 import { byteLength } from '../transports/outbox.ts';
 import type { ClientConnection, PendingCall } from './connection.ts';
 
-/** A connection broke before the reply arrived. */
 export class ConnectionBroken extends Error {}
 
 /** The instance has not responded for a while, and another instance or a direct connection could answer. */
 export class PeerSilent extends Error {}
 
-/** One attempt of an RPC over one connection. It ends with the first of: reply, error, broken connection, deadline (`due`), abort. */
+/**
+ * One attempt of an RPC over one connection. It ends with the first of: reply, error, broken connection, deadline (`due`, at `atMs`), abort. `slot`
+ * names the caller's credentials on the connection. A `patient` call makes the connection's liveness pings rare.
+ */
 export class CallAttempt implements PendingCall, AlarmItem {
   readonly atMs: number;
   readonly promise: Promise<unknown>;

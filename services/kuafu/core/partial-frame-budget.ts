@@ -2,11 +2,11 @@
  * Limits the memory for incomplete (partly received) frames of all connections of a server. Such a frame is not a call yet, so no other limit applies
  * to it, and its sender can claim 64 MiB with a header of 16 bytes.
  *
- * Connections that have not authenticated yet, where this is required, have a limited share. Even with thousands of connections they can only fill
- * this share, so that only their own frames are refused.
+ * If the server requires authentication, connections that have not authenticated yet have a separate, smaller budget. Even thousands of them can only
+ * fill that, so only their own frames are refused.
  *
- * Invariant: `bytes` <= `bytesMax`, and unauthenticated connections stay within their share. Each reservation is released once, when the frame is
- * complete or dropped.
+ * Invariant: authenticated connections reserve at most `bytesMax`, and the others at most UNAUTHENTICATED_SHARE of it on top. Each reservation is
+ * released once, when the frame is complete or dropped.
  */
 export const PARTIAL_FRAME_BYTES_MAX = 512 * 1024 * 1024;
 

@@ -22,7 +22,7 @@ const SAME_IF_DISTINCT = new Set(['any_value', 'arbitrary', 'bit_and', 'bit_or',
 interface UsedAggregate {
   aggregate: Aggregate;
   index: number;
-  /** Undefined for a distinct aggregate, which only the last step computes. */
+  /** The SQL for both steps. Undefined for a distinct aggregate, which only the last step computes. */
   step: PartialAggregate | undefined;
 }
 
@@ -37,7 +37,7 @@ interface PartialResults {
   firstPartial: number;
 }
 
-/** @returns undefined if an aggregate needs all rows of a group at once */
+/** Plans the aggregation in two steps. `needed`: the output columns that are used. @returns undefined if an aggregate needs a whole group at once */
 export function groupInTwoPhases(operator: Grouping, input: Fragment, needed: ReadonlySet<number>, stages: Stages): Fragment | undefined {
   const { groups, expressions, grouping_sets: sets } = operator;
   const used: UsedAggregate[] = [];
@@ -51,7 +51,7 @@ export function groupInTwoPhases(operator: Grouping, input: Fragment, needed: Re
   }
   const hasDistinct = used.some(({ step }) => !step);
   const hasDuplicateSets = new Set(sets.map(String)).size < sets.length;
-  // An empty grouping set yields a row even for empty input.
+  // Give up on duplicate grouping sets, and on distinct aggregates with an empty set, which yields a row even for empty input.
   if (sets.length > 1 && (hasDuplicateSets || (hasDistinct && sets.some((set) => set.length === 0)))) return undefined;
   const found = firstStep(operator, input, used);
   return lastStep(operator, { ...found, rows: stages.colocate(found.rows, groups.length > 0 ? found.keys : []) }, used, needed);

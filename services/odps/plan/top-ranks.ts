@@ -15,7 +15,7 @@ const UPPER_LIMITS = new Set(['COMPARE_EQUAL', 'COMPARE_LESSTHAN', 'COMPARE_LESS
 /** With a higher limit, too few rows are dropped to pay for ranking them twice. */
 const RANK_MAX = 1000;
 
-/** @param conditions of the filter above the window. @returns the highest rank that they keep, if the operator computes only that rank */
+/** The n of a filter `rank <= n` among the `conditions` above a window operator. Undefined unless the operator computes only that rank. */
 export function rankLimit(
   { children, expressions: [window, ...others] }: Extract<Operator, { type: 'LOGICAL_WINDOW' }>,
   conditions: readonly Expression[],

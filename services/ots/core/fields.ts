@@ -13,7 +13,6 @@ export interface Bounds {
 const NAME = /^[a-zA-Z0-9_.-]+$/;
 const TABLE_ARN = /^arn:aws:dynamodb:[^:]*:[^:]*:table\/([^/]+)$/;
 const VIOLATIONS_MAX = 10;
-/** Maximum length of a value quoted in an error message. */
 const SHOWN_MAX = 1_000;
 
 export const isName = (text: string): boolean => text.length >= 3 && text.length <= 255 && NAME.test(text);
@@ -96,7 +95,6 @@ export class Fields {
     return this.list(name, bounds)?.map((each, i) => new Fields(each, `${this.#pathOf(name)}.${i + 1}.member.`, this.#violations));
   }
 
-  /** Reads a field that maps names to objects. */
   entries(name: string): [string, Fields][] | undefined {
     if (!this.has(name)) return undefined;
     const at = (key: string): string => `${this.#pathOf(name)}.${key}.member.`;

@@ -23,7 +23,7 @@ export interface UsageDelta {
   readonly bytes: number;
 }
 
-/** Rows per counter in `usage`. More slots reduce lock contention between writers, but slow down reads. */
+/** Each counter in `usage` is spread over this many rows (slots). More reduce lock contention between writers, but slow down reads. */
 const SLOTS = 16;
 
 export function indexEntryOf(table: Table, index: Index, itemKey: string, item: Item | undefined): IndexEntry | undefined {

@@ -23,7 +23,7 @@ export class ChunkRecords {
   #headerWritten = false;
   /** Written with the header; setting it later has no effect. */
   origin: ChunkOrigin | undefined;
-  /** The newest valid record, the highest sequence number used, and that of the newest record known to be on disk. */
+  /** `#newest`: the newest valid record. `#sequence`: the highest number used. `#protectedSequence`: the newest record known to be on disk. */
   #newest: ChunkRecord | undefined;
   #sequence = 0;
   #protectedSequence = 0;

@@ -24,7 +24,7 @@ const GUARD = `read -r _; kill -KILL -"$1"; for f in */postmaster.pid; do read -
 
 export interface Home {
   readonly real: string;
-  /** A path in the directory that both Postgres and the keeper can use. The path `real` works only for the keeper. */
+  /** The path of an entry of the home that both Postgres and the keeper can use. `real`, the home's actual path, works only for the keeper. */
   at(name: string | number): string;
   /** Directory of Postgres's socket, whose path must be short. Also the working directory of child processes. */
   readonly sockets: string;
@@ -68,7 +68,7 @@ export const hasData = (home: Home, version: number): Promise<boolean> =>
 
 export const removeFromHome = (home: Home, name: string | number): Promise<void> => rm(home.at(name), { recursive: true, force: true });
 
-/** Deletes the files of all other versions. */
+/** Deletes the data directories of all major versions except `versions`. */
 export async function removeOtherVersions(home: Home, versions: readonly (number | undefined)[]): Promise<void> {
   for (const name of await readdir(home.real))
     if (/^\d+(\.new)?$/.test(name) && !versions.includes(Number.parseInt(name, 10))) await removeFromHome(home, name);

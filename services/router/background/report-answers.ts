@@ -10,7 +10,10 @@ import { writeReport } from './write-report.ts';
 
 const REPORT_TTL_MS = 3_000;
 
-/** Publishes each instance's errors and latency in Nuwa while a rollout asks. Empty reports too, because it waits for every router. */
+/**
+ * Publishes in Nuwa the errors and latency ("answers") that this router sees for each instance, while a rollout requests them under
+ * ANSWERS_WANTED_PATH. Empty reports are written too, because the rollout waits for one from every router.
+ */
 export async function reportAnswers(
   nuwa: Pick<NuwaClient, 'follow' | 'set' | 'create' | 'present'>,
   { answers, signal, log }: { answers: RecentResponses; signal: AbortSignal; log: Logger },
@@ -36,7 +39,7 @@ export async function reportAnswers(
     },
   });
   const presence = await nuwa.present(`${ROUTERS_PATH}/${router}`, new Uint8Array());
-  const withdraw = (): Promise<void> => presence.unregister().catch(() => {}); // it also ends with the session
+  const withdraw = (): Promise<void> => presence.unregister().catch(() => {}); // if this fails, the entry ends with the session
   void loop.ended.then(withdraw);
   return { ended: Promise.all([loop.ended, following.ended]) };
 }

@@ -148,7 +148,7 @@ async function getIntoSpecialFile(
   return { bytes, source, target: contentFingerprint(bytes, sum) };
 }
 
-/** Temporary name: short for any file name, and different for each file of a directory. */
+/** The path of the part file for `to`. Its name is short for any file name, and different for each file of a directory. */
 export function partPath(to: string): string {
   return join(dirname(to), `.feitian-part-${createHash('sha256').update(basename(to)).digest('hex').slice(0, 16)}`);
 }

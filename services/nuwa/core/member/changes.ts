@@ -21,13 +21,12 @@ export interface PendingBatch {
   sentTo: ServerId | undefined;
 }
 
-/** A batch ends when either limit is exceeded. All commands of a batch wait for the whole batch, and larger ones save hardly anything. */
+/** A batch ends when it reaches either limit. All commands of a batch wait for the whole batch, and larger batches save hardly anything. */
 const BATCH_COMMANDS_MAX = 1_024;
 const BATCH_BYTES_MAX = 512 * 1024;
 
 export class PendingChanges {
   readonly #origin: string;
-  /** Pending batches by first id, in order of arrival. */
   readonly #batches = new Map<WaitId, PendingBatch>();
   #held = 0;
 
@@ -35,7 +34,6 @@ export class PendingChanges {
     this.#origin = origin;
   }
 
-  /** Adds commands in state `held`. */
   add(firstId: WaitId, commands: readonly Command[], tick: number): void {
     // The server's own commands have negative ids, one each; nobody waits for them individually.
     for (let from = 0; from < commands.length; ) {
@@ -81,7 +79,6 @@ export class PendingChanges {
     return batch;
   }
 
-  /** Removes and returns all batches for which `isLost` is true. */
   removeAll(isLost: (batch: PendingBatch) => boolean): PendingBatch[] {
     const lost: PendingBatch[] = [];
     for (const batch of this.#batches.values()) if (isLost(batch)) lost.push(batch);

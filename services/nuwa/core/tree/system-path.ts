@@ -1,6 +1,6 @@
 import { isUnder } from './path.ts';
 
-/** ZooKeeper clients find fixed content here that is not stored in the tree (zookeeper/system-nodes.ts), so no client can create nodes here. */
+/** ZooKeeper clients see fixed content below `/zookeeper` that is not in the tree (zookeeper/system-nodes.ts), so nobody can create nodes there. */
 export const SYSTEM_NAME = 'zookeeper';
 export const SYSTEM_PATH = `/${SYSTEM_NAME}`;
 

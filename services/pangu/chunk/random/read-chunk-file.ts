@@ -15,7 +15,7 @@ import {
 import { crc } from '../../crc.ts';
 import { closeFile, openFile, pread } from '../disk.ts';
 
-/** Reached by a chunk of 1 GiB. */
+/** The largest size of a region (see `readChunkFile`) in pages of 4 KiB, which a chunk of 1 GiB needs. */
 const MAX_REGION_PAGES = 1 + 256;
 
 interface Region {
@@ -30,9 +30,10 @@ export interface OpenedFile extends Region {
 }
 
 /**
- * Opens the file of a random-access chunk, and reads the newer of its two regions (headers with state and checksums, written in turn). A chunk that
- * is shared with clones has only a small stub there; its checksums and data are at `linkPath`. `base`: the journal has all changes since this
- * checkpoint, so a newer region may be torn. Without it, both must be valid. Errors: NoChunk, BadChecksum, DiskFailed.
+ * Opens the file of a random-access chunk, and reads the newer of its two regions: headers with the state and the checksum `table`, written
+ * alternately. If the chunk is shared with clones, the file has only a small stub; checksums and data are then at `linkPath`. `base`: the checkpoint
+ * since which the journal has all changes, so that a newer region may be torn. Without `base`, both regions must be valid (`whole`). Errors: NoChunk,
+ * BadChecksum, DiskFailed.
  */
 export async function readChunkFile(paths: { path: string; linkPath: string }, chunk: string, base?: number): Promise<OpenedFile> {
   const fd = await openFile(paths.path, constants.O_RDWR);
@@ -51,7 +52,7 @@ export async function readChunkFile(paths: { path: string; linkPath: string }, c
   return readShared(paths.linkPath, stub);
 }
 
-/** Finds the region of a shared file that has the table of this stub. Errors: BadChecksum, DiskFailed. */
+/** Finds the region of a shared file whose checksum table matches this stub. `turn` is that region's index. Errors: BadChecksum, DiskFailed. */
 export async function findTable(fd: number, { chunk, capacityBytes, tableCrc }: Stub): Promise<{ turn: number; table: Uint32Array }> {
   const regions = await readRegions(fd, capacityBytes);
   const [found] = regions

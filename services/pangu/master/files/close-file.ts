@@ -35,7 +35,10 @@ export async function recordChunks(tx: Queryable, inode: Inode, chunks: Request<
     throw new PanguError('EIO', `no replica of chunk ${orphans[0]!.id} is left`, { details: { chunk: orphans[0]!.id } });
 }
 
-/** Closes the file, and moves it to `destination` if given. Its lease epoch stays the same until the next writer. Errors: EINVAL. */
+/**
+ * Closes the file, and moves it to `destination` if given. Its lease epoch stays the same until the next writer. In the SQL, `tiles.whole` means that
+ * all chunks are sealed and cover the file without gaps or overlaps. Errors: EINVAL.
+ */
 export async function closeFile(tx: Queryable, file: string, destination?: { parent: string; name: string }): Promise<Inode> {
   const moved = destination ? sql`, parent = ${destination.parent}, name = ${destination.name}, target = null` : sql``;
   const close = () =>

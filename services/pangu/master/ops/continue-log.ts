@@ -8,10 +8,10 @@ import type { MasterContext, Request } from '../context.ts';
 import { endLogChunk } from '../logs/log-locations.ts';
 import { locateLog } from './open-log.ts';
 
-/** When a chunk ends, all of its writers call at the same time. One call ends the chunk, the others poll. */
+/** When a chunk ends, all of its writers call at the same time. One call claims the chunk and seals it; the others poll at this interval. */
 const PAUSE_MS = 20;
 const ATTEMPTS_MAX = 400;
-/** After this many attempts, the master with the claim counts as failed. */
+/** After this many attempts, the master that claimed the chunk counts as failed, and this call takes over. */
 const TAKE_OVER_AT_ATTEMPT = 300;
 
 /**
@@ -28,9 +28,9 @@ export async function continueLog(
       throw new PanguError('EIO', `no server of chunk ${chunk} answers, and only they have its acknowledged records`, {
         details: { chunk, file },
       });
-    // Do this also for the outcome `moved`: another call may have ended the chunk.
+    // Look for the next chunk whatever the outcome, because another call may have sealed this one.
     const location = await locateLog(context, file, bytes, exclude).catch(async (error) => {
-      // The records of the writer's last call may still be in the log.
+      // Add the mark to the error, because the records of the writer's last call may be in the log nevertheless.
       if (hasCode(error, 'EDQUOT')) Object.assign(error.details, await markOf(context, file, writer));
       throw error;
     });

@@ -6,9 +6,8 @@ import type { MasterContext } from '../context.ts';
 import { findInode } from '../tree/inodes.ts';
 
 /**
- * Counts everything at and below a path in one statement, so the result is consistent. Stored bytes include all replicas, as far as they were
- * reported to masters. It reads a row for each inode, chunk and replica. For a directory that is queried often, set a quota instead: its usage is
- * tracked.
+ * Counts everything at and below a path in one statement, so the result is consistent. Stored bytes include all replicas known to the masters. It
+ * reads a row for each inode, chunk and replica. For a directory that is queried often, set a quota instead, which tracks its usage.
  */
 export async function usage({ db }: MasterContext, { path }: { path: string }): Promise<Usage> {
   const { id } = await findInode(db, path);

@@ -48,7 +48,7 @@ async function longMissingNodes(db: Queryable): Promise<string[]> {
   return missed.map(({ id }) => id);
 }
 
-/** Waits until all locations that clients cached `elapsedMs` ago have expired. */
+/** Waits until all locations that clients cached `sinceMs` milliseconds ago have expired. */
 export async function awaitLocationExpiry(sinceMs = 0): Promise<void> {
   const waitMs = RANDOM_LOCATION_MS * WAIT_FACTOR - sinceMs;
   if (waitMs > 0) await delay(waitMs);
