@@ -7,7 +7,7 @@ import type { Create } from '../../services/ecs/work-contract.ts';
 import { withHeartbeats } from '../heartbeats.ts';
 import type { EcsServices } from './services.ts';
 
-/** Source of a disk clone: a closed file, or the disk of the guest with this name. */
+/** Source of a disk clone: a closed Pangu file, or the disk of the guest with this name. */
 export type DiskSource = { path: string } | { machine: string };
 
 export interface Origin extends DiskLayout {
@@ -59,7 +59,7 @@ export function createDiskActivities(services: EcsServices) {
       };
     },
 
-    /** Does nothing if `to` exists. @returns why a running guest could not sync before the clone, or null. Failures: NotPossible. */
+    /** Clones a disk, unless `to` exists. @returns why a running guest could not sync before the clone, or null. Failures: NotPossible. */
     cloneMachineDisk: ({ source, to, bytesMax }: { source: DiskSource; to: string; bytesMax: number }): Promise<string | null> =>
       withHeartbeats(async ({ sleep }) => {
         for (let tries = 1; ; tries++) {

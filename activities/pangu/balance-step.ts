@@ -12,13 +12,13 @@ const PLAN_BYTES_MAX = 4 * 1024 ** 3;
 
 interface BalanceRequest extends Omit<StepRequest, 'bytesPerSecond'> {
   bytesPerSecond?: number;
-  /** Nodes that were above their target when the balance was planned; only these give replicas away. @default those above it now */
+  /** Nodes that were above their target size when the balance was planned; only these give replicas away. @default those above it now */
   givers?: string[];
 }
 
 /**
- * One step of rebalancing, which makes all nodes equally full. Lists the replicas of overfull nodes page by page and plans moves for each page, until
- * none of its replicas can move. The balance is done after the last page. Under-replicated ("lacking") chunks are left to repair.
+ * One step of rebalancing, which makes all nodes equally full. Lists the replicas of overfull nodes page by page, and plans moves for a page until
+ * none of its replicas can move. The balance is done after the last page. Under-replicated (`lacking`) chunks are left to the repair.
  */
 export function createBalanceStep({ panguMaster }: PanguServices) {
   return async function balanceStep(request: BalanceRequest): Promise<WorkStep> {
@@ -72,7 +72,7 @@ export function createBalanceStep({ panguMaster }: PanguServices) {
         if (left === 0) return { ...step.total, ...progress, done: true };
         if (!step.canContinue()) return { ...step.total, ...progress, done: false };
         const { replicas, advance, over } = await readNextPages(sources);
-        // The remaining difference is less than half a chunk per node, or no other node can take the replicas.
+        // All pages are read: the remaining difference is less than half a chunk per node, or no other node can take the replicas.
         if (over) return { ...step.total, ...progress, bytesLeft: 0, done: true };
         const before = step.total.replicas;
         const moves = planBalanceMoves({ nodes, replicas, missingBytes, moved, givers: allowedSources, bytesMax: PLAN_BYTES_MAX });

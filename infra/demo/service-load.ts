@@ -9,20 +9,14 @@ export interface LoadCounts {
 }
 
 export interface ServiceLoad {
-  /** The counts so far. */
   counts(): LoadCounts;
   /** Resolves when the last requests have been answered. */
   stop(): Promise<LoadCounts>;
 }
 
-/** A request without a reply after this time has failed. */
 const TIMEOUT_MS = 15_000;
 
-/**
- * Puts constant load on a service that is found through Nuwa. Each of several callers sends its next request soon after it got a reply, and takes
- * the instances in turn.
- * Nothing is retried: every reply other than status 200 counts as a failure.
- */
+/** For the demo: puts constant load on a service that is found through Nuwa, round-robin. Nothing is retried: any status but 200 is a failure. */
 export function loadService(resolver: Resolver, address: string, { callers = 4 }: { callers?: number } = {}): ServiceLoad {
   const agent = new Agent({ keepAlive: true });
   const counts: LoadCounts = { requests: 0, failures: [], byVersion: {} };

@@ -2,7 +2,7 @@ import { parseCapability } from '../../services/zhongkui/client.ts';
 import { type Capability, ZhongkuiError } from '../../services/zhongkui/contract.ts';
 import { ROLES } from '../roles/all.ts';
 
-/** Parses a capability (a resource URI and operations) as users type it. Errors: InvalidCapability, also if no role protects its URI scheme. */
+/** Parses a capability (a resource URI and operations) as users type it. Errors: InvalidCapability, also for a URI scheme that no role protects. */
 export function readCapability(text: string): Capability {
   const capability = parseCapability(text);
   const schemes = [...ROLES.values()].flatMap(({ guards }) => (guards ? [`${guards}://`] : []));

@@ -24,7 +24,7 @@ export function startRemedies({ shennong, client, log }: Services): Loop {
     }
     started = new Set(events.map(remedyId));
   };
-  // Expected errors, because a cluster need not have a Shennong.
+  // These errors are expected, because a cluster need not run Shennong.
   const isPassing = (error: unknown): boolean => hasCode(error, 'Unavailable', 'DeadlineExceeded');
   return startLoop({ name: 'remedies', intervalMs: POLL_MS, clock: systemClock, isPassing, log, round });
 }

@@ -1,8 +1,7 @@
 import { z } from 'zod';
 
 /**
- * Types and constants shared by the command line, the build job and app packages.
- *
+ * Types and constants of ACE (web apps), shared by the command line, the build job and app packages.
  * - An *app* is a source directory, such as an Express or a Django project. It becomes a Dayu application with the role `web`.
  * - A *push* uploads, builds and deploys a new version. Its *build* is a Fuxi job that turns the sources into a package.
  */
@@ -15,19 +14,18 @@ export const RUNTIME_VARIABLE = 'FEITIAN_RUNTIME';
 export const RUNTIMES = ['node', 'python', 'other'] as const;
 export type Runtime = (typeof RUNTIMES)[number];
 
-/** Directory of the package for the files that the build adds. */
+/** The directory in an app's package for the files that the build adds. */
 export const APP_DIRECTORY = '.ace';
 
 /** Builds write their package below this Pangu directory. From there it is moved to Dayu's packages. */
 export const BUILDS_DIRECTORY = '/.ace/builds';
 
-/** Pangu path of the output of the last release command that ran beside an instance. */
+/** Pangu path of the output of the last release command (the Procfile's `release`) that ran beside an instance instead of as a job. */
 export const releaseLogPath = (app: string): string => `${BUILDS_DIRECTORY}/${app}-release.log`;
 
-/** The workflow type of one run of a command, which a Temporal Schedule starts. */
+/** The workflow type that runs an app's scheduled command once. A Temporal Schedule starts it. */
 export const CRON_WORKFLOW_TYPE = 'aceCron';
 
-/** Input of the `aceCron` workflow. */
 export const cronSchema = z.strictObject({
   cluster: z.string().min(1),
   application: z.string().min(1),
@@ -44,7 +42,6 @@ export const PUSH_WORKFLOW_TYPE = 'acePush';
 /** One workflow id per app, so that only one push of it runs at a time. */
 export const pushId = (app: string): string => `push-${app}`;
 
-/** Input of the `acePush` workflow. */
 export const pushSchema = z.strictObject({
   cluster: z.string().min(1),
   app: z.string().min(1),
@@ -65,7 +62,7 @@ export type Push = z.output<typeof pushSchema>;
 
 export const PUSH_PHASES = ['building', 'releasing', 'deploying', 'done', 'failed', 'cancelled'] as const;
 
-/** Answer of the query `progress`. */
+/** Result of the workflow query `progress`. */
 export interface PushProgress {
   phase: (typeof PUSH_PHASES)[number];
   /** The steps that have started, in order. */

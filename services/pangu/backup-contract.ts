@@ -12,10 +12,8 @@ export type DeletionHold = z.infer<typeof holdSchema>;
 
 export const backupMethods = {
   /**
-   * Keeps the chunks of removed files on disk for the next `forMs`. When this returns, no master is deleting chunk files; it waits up to 30
-   * seconds for running deletions. The hold expires by itself. The same holder can renew it, or end it with 0. Deletions continue when there is
-   * no hold left.
-   * @returns all holds
+   * Keeps the chunks of removed files on disk for the next `forMs`, and waits up to 30 seconds for running deletions to end. The same holder can
+   * renew the hold, or end it with 0. Deletions continue when all holds have ended or expired. @returns all holds
    */
   holdDeletions: idempotentMethod({
     request: z.object({ holder: z.string().min(1).max(255), forMs: z.int().min(0).max(HOLD_MS_MAX) }),

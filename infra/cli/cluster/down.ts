@@ -46,7 +46,7 @@ async function down({ dir, json, deleteData = false }: Flags): Promise<void> {
     throw new Error(
       `${directory}/cluster.json describes a cluster that was not started with "feitian up": stop its processes where they run. Nothing was ${stopped ? 'deleted' : 'changed'}`,
     );
-  // A cluster that has ever started has its own database here, or a link to it, unless it uses an external one.
+  // A cluster that has ever started has a directory `postgres` here, or a link to one, unless it uses an external database.
   const isDatabaseElsewhere = existsSync(clusterLayoutOf(directory).homeFile) && !readdirSync(directory).includes('postgres');
   const otherFiles = deleteData ? await deleteClusterData(directory) : [];
   const ms = Math.round(performance.now() - startedMs);

@@ -12,7 +12,7 @@ export class CsvRows {
   /** The start of a row that continues in the next block. */
   #rest: Uint8Array[] = [];
   #restBytes = 0;
-  /** A long, incomplete row is parsed again only once its buffered length has doubled. */
+  /** The length of the incomplete row at the last try. It is parsed again only once the buffered length has doubled. */
   #triedBytes = 0;
 
   /** @param onRow called for each row, with the bytes that `cells` refers to */
@@ -21,7 +21,7 @@ export class CsvRows {
     this.#onRow = onRow;
   }
 
-  /** @returns false if a row is longer than `ROW_BYTES_MAX` */
+  /** Adds a block, and calls `onRow` for each complete row. @returns false if a row is longer than `ROW_BYTES_MAX` */
   push(block: Uint8Array, start = 0, end = block.length, isLast = false): boolean {
     if (start < end) this.#rest.push(block.subarray(start, end));
     this.#restBytes += end - start;

@@ -1,6 +1,6 @@
 /**
  * Detects whether all values of a column are numbers in one locale format (*spelling*), such as `1.234,50`. Every format starts as a candidate, and
- * each value rules some out. `1,234` alone leaves two that mean different numbers, which makes the column ambiguous.
+ * each value rules some out. A value such as `1,234` leaves formats in which it means different numbers, which makes the column ambiguous.
  */
 import type { NumberSpelling } from '../contract.ts';
 import { DECIMAL, DECIMAL_DIGITS_MAX, decimalsOf, digitsOf, INTEGER } from './value-kinds.ts';
@@ -37,7 +37,7 @@ export interface SpelledNumbers {
 
 export class NumberSpellings {
   #candidates: Candidate[] = SPELLINGS.map((_, index) => ({ index, digits: 0, decimals: 0 }));
-  /** Most digits of a plain integer, which fits every format. */
+  /** The most digits of any plain integer so far. Plain integers fit every format. */
   #digits = 0;
 
   /** @param kinds the bit set of types that the value fits (`kindsOf`), which lets most plain numbers skip the regular expressions */

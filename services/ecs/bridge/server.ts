@@ -47,7 +47,7 @@ export const start: StartRole = async (config) => {
   });
 };
 
-/** The host's address in the guest network, reserved in Nuwa for good, so that connections survive a restart of its bridge. */
+/** Returns the host's address in the guest network. It is reserved in Nuwa permanently, so that connections survive a restart of the bridge. */
 async function reserveBridgeAddress(nuwa: NuwaClient, host: string): Promise<string> {
   for (;;) {
     const taken = await childrenOf(nuwa, BRIDGES_PATH);

@@ -5,7 +5,7 @@ import { GUEST_MAC } from './addresses.ts';
 export const QEMU = 'qemu-system-x86_64';
 
 export interface QemuPaths {
-  /** Unix sockets on which the keeper listens. */
+  /** Unix sockets on which the keeper listens: NBD for the disk, QMP for control. */
   disk: string;
   control: string;
   /** The VNC unix socket, which QEMU creates. */
@@ -14,11 +14,13 @@ export interface QemuPaths {
   seed: string;
 }
 
-/** QEMU's named CPU models are slower to emulate, and on the Intel models the guest would enable Meltdown mitigations. */
+/** The emulated CPU. QEMU's named models are slower to emulate, and on the Intel models the guest would enable Meltdown mitigations. */
 const X86_64_V2 = 'qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt';
-/** RHEL 10 and its rebuilds need this level. QEMU emulates it since 7.2, and drops features that it lacks. Linux needs `xsaveopt` for XSAVE. */
+/**
+ * RHEL 10 and its rebuilds need x86-64-v3. QEMU emulates it since 7.2; older ones drop the features that they lack. Linux needs `xsaveopt` for XSAVE.
+ */
 const X86_64_V3 = `${X86_64_V2},+avx,+avx2,+bmi1,+bmi2,+f16c,+fma,+abm,+movbe,+xsave,+xsaveopt`;
-/** Suffix of an emulated VM's model. A VM without it was booted by an earlier version of Feitian, and keeps x86-64-v2 when it migrates. */
+/** Suffix of an emulated VM's CPU `model`. A VM without it was booted by an earlier version of Feitian, and keeps x86-64-v2 when it migrates. */
 export const V3_MODEL_SUFFIX = ', x86-64-v3';
 
 /** QEMU's accelerator and CPU arguments. `tb-size` limits the cache of translated code, which could otherwise take 1 GiB. */

@@ -10,7 +10,7 @@ export interface Instance {
   lastAttempt: number;
   /** Running attempts, by number. */
   live: Map<number, LiveAttempt>;
-  /** Numbers of failures: those that use up `maxAttempts` (probably the program's fault), and all others (the cluster's). */
+  /** Failure counts: `counted` ones use up `maxAttempts` (probably the program's fault); `uncounted` ones are the cluster's fault. */
   counted: number;
   uncounted: number;
   /** Error message of the program's last failure. */

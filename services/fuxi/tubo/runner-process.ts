@@ -1,4 +1,7 @@
-/** Tubo's handle on a runner: the process that runs a container's attempts, one at a time. It leads a process group, which is killed as a whole. */
+/**
+ * Tubo's handle on a runner: the process that runs a container's attempts, one at a time. It leads a process group, which is killed as a whole. Its
+ * stdout and stderr go to a pipe (`PrintedPipe`) that the runner drains into the attempt's log; Tubo does so if the runner is blocked or dead.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
@@ -16,14 +19,14 @@ const START_TIMEOUT_MS = 30_000;
 const HEAP_SHARE = 0.5;
 const HEAP_MIB_MIN = 64;
 /**
- * Incremental marking is turned off from this container size on. With it, V8 runs a full GC after each 15 MiB of buffers, a fifth of a sort's time.
- * Without it, that is 64 MiB, which a small container can't spare, and which could get a sandboxed one killed.
+ * From this container size on, V8's incremental marking is turned off. With marking, V8 runs a full GC after each 15 MiB of buffers, which takes a
+ * fifth of a sort's time. Without, it does so after 64 MiB, which a small container can't spare, and which could get a sandboxed one killed.
  */
 const RARE_COLLECTION_MIB_MIN = 256;
-/** How long to wait for the end of the other processes of a dead runner's group. */
+/** After a runner has died, how long to wait for the other processes of its group to end. */
 const GROUP_ENDS_MS = 1_000;
 
-/** A runner reports progress every half second. One that is silent for this long is not draining its pipe either. */
+/** A runner reports progress every half second. If it is silent for this long, it is blocked, and is not draining its output pipe either. */
 const SILENT_MS = 3_000;
 const COPY_MS = 100;
 
@@ -56,7 +59,6 @@ export class RunnerProcess {
   #ended = false;
   #pending: Pending | undefined;
   readonly #printed: PrintedPipe;
-  /** When the runner last reported progress. */
   #lastMessageAtMs = 0;
   #copying: Promise<void> | undefined;
   /** The tail of the output that Tubo has read from the pipe, for failure messages. */
@@ -68,7 +70,7 @@ export class RunnerProcess {
     this.pid = child.pid!;
     this.#printed = printed;
     child.on('message', (message: RunnerMessage) => this.#handle(message));
-    // 'close' comes after 'exit', when the group's guard shell has ended too, unless a process that left the group holds its pipe open.
+    // 'close' comes after 'exit', once the guard (a watchdog shell in the group) has ended too, unless an escaped process holds its pipe open.
     const ended = new Promise<void>((resolve) =>
       child.once('exit', () => {
         this.#ended = true;
@@ -161,7 +163,7 @@ export class RunnerProcess {
     while (!this.#ended && performance.now() - this.#lastMessageAtMs > SILENT_MS) if (!(await this.#copyNext(logFile))) return;
   }
 
-  /** @returns false if there is nothing to copy */
+  /** Copies one read of the output pipe to the log. @returns false if there is nothing to copy */
   async #copyNext(logFile?: string): Promise<boolean> {
     const bytes = await this.#printed.read();
     this.#outputTail = Buffer.concat([this.#outputTail, bytes]).subarray(-STDERR_TAIL_BYTES);
@@ -199,7 +201,7 @@ export class RunnerProcess {
     pending?.resolve(result);
   }
 
-  /** The process has ended, so its attempt failed. */
+  /** Fails the running attempt, because the process has ended. */
   #fail(): void {
     if (!this.#pending) return;
     const { order: assignment, startedAtMs, resolve } = this.#pending;
@@ -222,10 +224,7 @@ export class RunnerProcess {
   }
 }
 
-/**
- * Arguments that start the runner. In a build, this is the compiled runner, which starts twice as fast as its source through tsx. Paths must be
- * absolute, because the runner's working directory is the container's.
- */
+/** Node's arguments for the runner, with absolute paths. The compiled runner of a build starts twice as fast as the source through tsx. */
 function runnerArguments(): string[] {
   const build = process.env.FEITIAN_BUILD;
   if (build) return [join(build, 'runner.js')];

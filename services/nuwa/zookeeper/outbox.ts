@@ -3,10 +3,10 @@ import type { FlowControl } from './flow.ts';
 import { replyHeader } from './protocol.ts';
 import { Writer } from './wire.ts';
 
-/** Answers are sent at the end of a turn or above this size, so that a client that doesn't read is noticed before more are made for it. */
+/** Replies are sent at the end of a turn, or as soon as this much is buffered, so that a client that doesn't read is noticed early. */
 const FLUSH_BYTES = 128 * 1024;
 
-/** The outgoing side of a ZooKeeper client's connection: one write for all answers of an event-loop turn; stalls if the client does not read. */
+/** The outgoing side of a ZooKeeper client's connection: one write for all replies of an event-loop turn. It *stalls* if the client does not read. */
 export class Outbox {
   readonly #socket: Socket;
   readonly #flow: FlowControl;
@@ -16,10 +16,10 @@ export class Outbox {
   /** How much of `socket.writableLength` was reported to the flow control. */
   #countedBytes = 0;
   #stalledAtMs: number | undefined;
-  /** Size of the watch events since the client stopped getting answers. */
+  /** Size of the watch events since the stall began. */
   #eventBytes = 0;
 
-  /** `drained`: the client has read everything and gets answers again. */
+  /** `drained` is called when a stall ends, because the client has read everything. */
   constructor(socket: Socket, flow: FlowControl, drained: () => void) {
     this.#socket = socket;
     this.#flow = flow;
@@ -32,7 +32,7 @@ export class Outbox {
     });
   }
 
-  /** Since when answers are withheld, because the client has too many unread bytes. */
+  /** Since when replies are withheld, because the client has too many unread bytes. */
   get stalledAtMs(): number | undefined {
     return this.#stalledAtMs;
   }
@@ -52,7 +52,7 @@ export class Outbox {
     this.#written();
   }
 
-  /** @returns false if the client has too many unread events */
+  /** Sends a watch event, even during a stall. @returns false if the client has too many unread events */
   event(packet: Buffer): boolean {
     this.#writer.raw(packet);
     this.#written();

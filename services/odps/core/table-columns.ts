@@ -7,7 +7,7 @@ export interface TableColumn {
   type: string;
   /** The column's name in the files, if it differs: the column was renamed, or an earlier column had the same name. */
   key?: string;
-  /** `not null`. */
+  /** The column is `not null`. */
   isRequired?: true;
   comment?: string;
 }

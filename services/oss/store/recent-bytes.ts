@@ -1,7 +1,7 @@
 import type { Extent } from '../store-contract.ts';
 
 const BYTES_MAX = 32 * 1024 * 1024;
-/** Larger entries would evict too many small ones. */
+/** Size limit of one entry. Larger entries would evict too many small ones. */
 const PIECE_BYTES_MAX = 64 * 1024;
 
 /** LRU cache of small objects' bytes, by extent (range of a Pangu file). Stored bytes never change, so entries need no invalidation. */

@@ -93,7 +93,7 @@ interface ScannedItem {
   readonly shown: Item;
 }
 
-/** @returns `isCut` if a limit ended the page, even if no item follows */
+/** Reads the items of one page, before filtering. `isCut`: a limit ended the page, even if no item follows. */
 async function readPage(
   { store }: Call,
   source: Source,

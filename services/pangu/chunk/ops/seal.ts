@@ -2,14 +2,14 @@ import { hasCode } from '../../../base/errors.ts';
 import { ChunkError } from '../../chunk-contract.ts';
 import type { ChunkServerContext, Request } from '../context.ts';
 
-/** Seals a chunk, so that it takes no more appends. For a log it also returns each writer's last call; `forget` then drops that index. */
+/** Seals a chunk, so that it takes no more appends. For a log, also returns each writer's last append; with `forget`, that record is then dropped. */
 export async function seal(context: ChunkServerContext, request: Request<'seal'>) {
   const { node, store, logs, draining } = context;
   try {
     return await store.use(request.chunk, async (file) => {
       await file.seal(request.length, request.durable).catch((error) => {
-        // A full disk has no space to record that the chunk is empty. That is fine: the file takes no more bytes, and without a header it does not
-        // count as a chunk when it is opened again.
+        // On a full disk, sealing an empty chunk can fail. That is fine: its file takes no more bytes, and without a header it is no chunk when
+        // reopened.
         if (file.length > 0 || !hasCode(error, 'NoSpace')) throw error;
       });
       const records = await logs.recordsOf(file);

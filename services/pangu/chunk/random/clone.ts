@@ -3,7 +3,7 @@ import { inParallel } from '../../../base/in-parallel.ts';
 import { ChunkError } from '../../chunk-contract.ts';
 import type { ChunkServerContext, Request } from '../context.ts';
 
-/** Chunks that are cloned at the same time share the syncs of their directories. */
+/** Chunks are cloned concurrently, so that they share the fsyncs of their directories. */
 const AT_ONCE = 32;
 
 /** Clones chunks of a random-access file on this server, copy-on-write. A chunk that cannot be cloned does not stop the others. */

@@ -7,7 +7,7 @@ import { trashRetentionMs } from '../settings.ts';
 import { emptyTrash } from '../tree/trash.ts';
 
 export interface TrashOptions {
-  /** A tenth of the ten minutes that each directory of the trash covers. @default 60_000 */
+  /** Interval between checks. The default is a tenth of the ten minutes that each directory of the trash covers. @default 60_000 */
   intervalMs?: number;
 }
 

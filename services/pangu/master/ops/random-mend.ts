@@ -10,8 +10,8 @@ import { findRandomAccessChunk, type RandomChunkRow, toRandomLocation, withWrite
 import { stillDeadNodes } from '../replicas/dead-nodes.ts';
 
 /**
- * Repairs a chunk of an open random-access file by adding a replica. Its writer calls twice: without `target` to begin the copy, then with it to
- * commit (random/random-copy.ts). `place`: the chunk's new location.
+ * Repairs a chunk of an open random-access file by adding a replica. The file's writer calls twice: without `target` to begin the copy, then with it
+ * to commit (random/random-copy.ts). The reply's `place` is the chunk's new location.
  */
 export async function randomMend(context: MasterContext, { target, ...request }: Request<'randomMend'>): Promise<Reply<'randomMend'>> {
   const row = withWriterStamp(await chunkOfFile(context, request), request.stamp);
@@ -25,10 +25,7 @@ export async function randomMend(context: MasterContext, { target, ...request }:
   return committed ? { place: toRandomLocation(context, committed) } : {};
 }
 
-/**
- * Lists under-replicated chunks of a random-access file; replicas on draining or dead servers do not count. Returns a limited number, those with the
- * fewest replicas first; the caller asks again after it has repaired them.
- */
+/** Lists some under-replicated chunks of a file, fewest replicas first, not counting draining or dead servers. The caller repeats it after repairs. */
 export async function randomShort(context: MasterContext, { file }: { file: string }): Promise<{ indexes: number[] }> {
   const { db, chunkServers } = context;
   const servers = chunkServers.list();
@@ -47,12 +44,12 @@ export async function randomShort(context: MasterContext, { file }: { file: stri
   return { indexes: short.map(({ index }) => index) };
 }
 
-/** Called by the writer after a replica failed: keeps only the `survivors` and raises the chunk's version, which fences the others. */
+/** Called by the writer after a replica failed: keeps only the `survivors` and raises the chunk's version, which fences the other replicas. */
 export async function bumpVersion(context: MasterContext, request: Request<'bumpVersion'>): Promise<RandomLocation> {
   await chunkOfFile(context, request);
   if (request.quorum) await assertQuorum(context.db, context.chunkServers);
   let kept = await keepOnlyReplicas(context, request);
-  // The writer's next write would miss the replicas that did not get the version.
+  // Also drop survivors that did not get the new version, because the writer's next write would miss them.
   while (kept.current.length < kept.row.nodes.length)
     kept = await keepOnlyReplicas(context, { ...request, version: kept.row.version, survivors: kept.current.map(({ node }) => node) });
   return toRandomLocation(context, kept.row);

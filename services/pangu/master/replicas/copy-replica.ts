@@ -1,11 +1,10 @@
 /**
- * Copies one replica of a chunk to another node. With `from`, the old replica is removed in the same transaction in which the new one is added, so
- * that a chunk never has fewer replicas than before.
- * 1. A row in `copies` names the file that will be created (tables.ts, invariants 7 and 8). If there is already one, this call joins that copy.
+ * Copies one replica of a chunk to another node. With `from`, one transaction adds the new replica and removes the old, so the count never drops.
+ * 1. A row in `copies` reserves the target node (tables.ts, invariants 7 and 8). If the chunk already has such a row, this call joins that copy.
  * 2. The target copies the bytes from a replica. A damaged replica is reported, and another one is used.
- * 3. One transaction, with the chunk's row locked, checks whether the copy is still wanted and still belongs to this call. Then rows change;
- *    otherwise the copy becomes garbage.
- * If the master fails in between, the row in `copies` remains. The next call continues with it, or it expires.
+ * 3. One transaction, with the chunk's row locked, checks that the copy is still wanted and reserved, and records the new replica; otherwise the
+ *    copied file is queued for deletion. If the master fails before that, the next call continues with the row in `copies`, or the row expires.
+ * The outcome `gone` means that no copy is needed any more, and `open` that the chunk is still being written.
  */
 import { sql } from 'drizzle-orm';
 import { inTransaction, type Queryable, rows } from '../../../base/database.ts';
@@ -30,10 +29,10 @@ import { nodesConfirmingChunk, verifyReplica } from './verify-replica.ts';
 
 export interface CopyRequest {
   chunk: string;
-  /** This replica will be removed. @default create an additional one */
+  /** The node whose replica the copy replaces. @default create an additional replica */
   from?: string;
   to?: string;
-  /** The preferred source. */
+  /** The node to copy from, if possible. */
   source?: string;
   /** @default no limit */
   bytesPerSecond?: number;
@@ -49,7 +48,7 @@ const COPY_MS_MIN = 15_000;
 /** Time allowed between the end of the copy and its transaction. */
 const COMMIT_MS = 15_000;
 const SEAL_TIMEOUT_MS = 10_000;
-/** Each attempt that finds the chunk changed means that another copy has completed. */
+/** An attempt is repeated only if another copy of the chunk has completed meanwhile, so few are needed. */
 const ATTEMPTS_MAX = 10;
 
 /** Errors caused by the source; all others are faults of the target or the network. */
@@ -79,7 +78,7 @@ export async function copyReplica(context: MasterContext, options: CopyRequest):
   }
 }
 
-/** `moved`: the chunk was moved since it was read, so the decision must be repeated. */
+/** `moved`: the chunk's replicas changed since they were read, so the caller must try again. */
 async function copyOnce(context: MasterContext, options: CopyRequest): Promise<CopyOutcome | 'moved'> {
   const { from } = options;
   const chunk = await readChunk(context, options.chunk);
@@ -169,13 +168,13 @@ async function dropIfEnough(context: MasterContext, { id, state, length, wanted,
   });
 }
 
-/** Prefers the replica to be removed, because its server has little else to do. For an open chunk, only that one is surely long enough. */
+/** The servers to copy from, `first` first. That is normally the leaving one, which is idle. For an open chunk, only its replica is surely complete. */
 function sourcesOf({ chunkServers }: MasterContext, { nodes, state }: Chunk, first: string | undefined): ChunkServerInfo[] {
   const order = state === 'open' ? [first!] : [...nodes].sort((a, b) => Number(b === first) - Number(a === first));
   return order.flatMap((node) => chunkServers.get(node) ?? []);
 }
 
-/** Chooses the target of the copy and stores it. */
+/** Chooses the target of the copy, and reserves it in `copies` for `ms`. */
 async function reserveTarget(
   context: MasterContext,
   chunk: Chunk,
