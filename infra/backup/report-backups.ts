@@ -20,7 +20,7 @@ export interface BackupSchedule {
   madeAtMs: number;
 }
 
-/** Undefined if there is neither a backup nor a schedule. */
+/** The values of the backup metrics; undefined if there is neither a backup nor a schedule. */
 export function backupSamples(
   last: LastBackup | undefined,
   schedule: BackupSchedule | undefined,
@@ -66,7 +66,7 @@ async function findSchedule(client: Client): Promise<BackupSchedule | undefined>
   try {
     const { spec, info, state } = await client.schedule.getHandle(BACKUP_SCHEDULE_ID).describe();
     const everyMs = spec.intervals?.[0]?.every;
-    // The user who paused the schedule knows that no backups are made.
+    // A paused schedule counts as none: the user who paused it knows that no backups are made.
     if (everyMs === undefined || state.paused) return undefined;
     return { everyMs: Number(everyMs), madeAtMs: info.createdAt.getTime() };
   } catch (error) {

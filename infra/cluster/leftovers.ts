@@ -1,9 +1,9 @@
 /**
- * Cleans up processes that a cluster left running when its launcher died, and checks after every stop that nothing is left.
- *
- * Processes are found in three ways, because each finds some that the others miss: the launcher's record of the processes it started; the pid files
- * of Tubo's containers and Dayu's services, which have their own process groups; and on Linux a marker variable in the environment (`killProcessesWithEnv`),
- * which shows all descendants that kept the launcher's id, and everything that programs of jobs started, in any process group.
+ * Cleans up processes that a cluster left running when its launcher died, and checks after every stop that nothing is left. Processes are found in
+ * three ways, because each finds some that the others miss:
+ * - the launcher's record of the processes that it started;
+ * - the pid files of Tubo's containers and Dayu's services, which have their own process groups;
+ * - on Linux, a marker variable in the environment, which shows descendants of the launcher and of jobs' programs, in any process group.
  */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -23,7 +23,6 @@ import type { LauncherRecord } from './launcher-record.ts';
 import type { ClusterLayout } from './layout.ts';
 import { awaitPortsFree } from './ports.ts';
 
-/** Grace period for a process to exit before it is killed. */
 export const GRACE_MS = 10_000;
 
 export const LAUNCH_ID_VARIABLE = 'FEITIAN_LAUNCH_ID';
@@ -71,7 +70,7 @@ async function containers(layout: ClusterLayout, onlyNode?: string): Promise<Pro
   return found;
 }
 
-/** Errors: Leftovers, with each process and port. */
+/** Throws Leftovers, naming each process and port, if any of the cluster's is still in use. */
 export async function verifyNothingLeft(layout: ClusterLayout, record: LauncherRecord): Promise<void> {
   const known: ProcessIdentity[] = [...record.processes, ...(await containers(layout))];
   const left = await waitForExit(known, EXIT_MS_MAX);

@@ -4,7 +4,6 @@ import { basename, extname } from 'node:path';
 
 /** The input of the demo's word count: the files to copy to Pangu, one after the other. Each is read while it is copied. */
 export interface Texts {
-  /** Total size, for a progress bar. */
   bytes: number;
   files(): AsyncIterable<{ name: string; pieces: AsyncIterable<Buffer> }>;
 }
@@ -14,7 +13,7 @@ const BYTES_MIN = 100e6;
 const FILE_BYTES = 16 * 1024 * 1024;
 /** Number of small files to read at once, because opening one takes longer than reading it. */
 const READ_AHEAD = 32;
-/** Prefers prose and code. The other extensions are only used if there is not enough. */
+/** File extensions in order of preference: prose and code first. The later groups are used only if there is not enough text. */
 const EXTENSIONS = [['.md', '.ts', '.js'], ['.mjs', '.cjs', '.mts', '.cts', '.txt', '.json'], ['.map']];
 
 /** Real text that every clone has: 100 MB from the packages below `directory`, joined into files of about 16 MiB. */
@@ -34,7 +33,7 @@ export async function packageTexts(directory: string): Promise<Texts> {
   };
 }
 
-/** The given files, unchanged. Fails before anything starts if one cannot be read. */
+/** The files that the user named, unchanged. Fails before anything starts if one cannot be read. */
 export async function namedTexts(paths: readonly string[]): Promise<Texts> {
   let bytes = 0;
   for (const path of paths) {
@@ -67,7 +66,7 @@ async function textFilesBelow(directory: string): Promise<string[]> {
   return EXTENSIONS.flatMap((extensions) => ofKind(extensions).sort());
 }
 
-/** If few packages are installed, the same text is repeated. */
+/** Repeats the paths endlessly, in case too few packages are installed. */
 function* forEver(paths: readonly string[]): Generator<string> {
   for (;;) yield* paths;
 }

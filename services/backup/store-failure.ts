@@ -21,7 +21,7 @@ export function storeFailure(location: string, cause: unknown): BackupError {
   });
 }
 
-/** Whether the error suggests a wrong directory rather than a temporary problem. */
+/** Whether the error suggests that the backup directory is the wrong one, rather than a temporary problem. */
 export function isWrongLocation({ cause }: BackupError): boolean {
   return ['EACCES', 'EPERM', 'EROFS', 'ENOTDIR'].includes((cause as NodeJS.ErrnoException | undefined)?.code ?? '');
 }

@@ -12,7 +12,6 @@ export class OpenConnections {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   readonly #sessions = new Set<ServerHttp2Session>();
-  /** The responses of requests that are still running. */
   readonly #responses = new Set<ServerResponse>();
 
   constructor(server: Server) {
@@ -34,7 +33,7 @@ export class OpenConnections {
 
   /** Stops accepting connections, and closes the open ones when their requests are answered, or after `graceMs`. */
   async close(graceMs: number): Promise<void> {
-    // The close method of HTTP servers would cut idle connections at once.
+    // Uses `net.Server`'s close, because that of HTTP servers would cut idle connections at once.
     const closed = new Promise((resolve) => NetServer.prototype.close.call(this.#server, resolve));
     // Tells clients to send their next request on another connection.
     for (const response of this.#responses) response.shouldKeepAlive = false;

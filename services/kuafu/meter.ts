@@ -13,19 +13,18 @@ export class CallMeter {
   readonly side: Side;
   readonly service: string;
   readonly method: string;
-  /** Successful calls, by far the most common case. */
   ok = 0;
   readonly failures = new Map<string, number>();
   /** Failures that never reached a handler, by code. Only servers count them. */
   readonly refusals = new Map<string, number>();
   readonly durations = new DurationHistogram();
-  /** Sizes of bodies and attachments, from this side. */
+  /** Bytes of bodies and attachments that this side has received and sent. */
   bytesIn = 0;
   bytesOut = 0;
   /** Messages received and sent. Only streams have any. */
   messagesIn = 0;
   messagesOut = 0;
-  /** Sends that are waiting for credit, those that have waited, and their total waiting time. */
+  /** Stream sends that are waiting for flow-control credit, those that have waited, and their total waiting time. */
   creditWaiting = 0;
   creditWaits = 0;
   creditWaitedMs = 0;

@@ -4,7 +4,6 @@ import type { Capability } from '../zhongkui/contract.ts';
 import type { StageProgress } from './contract.ts';
 import type { PlannedQuery, PlanRequest } from './query-contract.ts';
 
-/** The user who runs a query, with their rights. */
 export interface SqlUser {
   readonly name: string;
   readonly capabilities: readonly Capability[];
@@ -50,7 +49,7 @@ export interface PrepareOptions {
 
 export type IsolationLevel = 'read committed' | 'repeatable read' | 'serializable';
 
-/** Covers all of a session's statements until it ends. They must run one at a time. */
+/** A transaction, which covers all of its session's statements until it ends. They must run one at a time. */
 export interface SqlTransaction {
   /** @returns a function that undoes all later changes */
   savepoint(): () => void;
@@ -62,7 +61,7 @@ export interface SqlTransaction {
 export interface SqlSession {
   /** Starts a transaction and takes its snapshot. Outside a transaction, each statement autocommits. */
   begin(isolation: IsolationLevel): Promise<SqlTransaction>;
-  /** The signal aborts the sampling of files. Errors: SqlError, with the position in the text. */
+  /** Prepares a statement. The signal aborts the sampling of files. Errors: SqlError, with the position in the text. */
   prepare(sql: string, signal?: AbortSignal, options?: PrepareOptions): Promise<PreparedSql>;
   /** Rolls back an open transaction. */
   close(): Promise<void>;

@@ -80,7 +80,7 @@ export const otsService = defineService(OTS_SERVICE, {
       response: z.object({ answer: z.string() }),
       access: 'identified',
     }),
-    /** Needs `admin` on the table, or on all tables for a key. Errors: AccessDeniedException, ResourceNotFoundException. */
+    /** Sets a rate limit. Needs `admin` on the table, or on all tables for an access key. Errors: AccessDeniedException, ResourceNotFoundException. */
     setLimit: idempotentMethod({ request: limitSchema, access: 'identified' }),
     /** Lists the limits that the caller is allowed to set. */
     limits: idempotentMethod({ response: z.object({ limits: z.array(limitSchema) }), access: 'identified' }),

@@ -28,13 +28,13 @@ export class RdsError extends FeitianError<(typeof RDS_CODES)[number]> {
   static readonly codes = RDS_CODES;
 }
 
-/** Below `/dayu`, which ZooKeeper clients can't reach. */
+/** Root of RDS's data in Nuwa. It is below `/dayu`, which ZooKeeper clients can't reach. */
 const RDS_PATH = '/dayu/rds';
 /** Directory of the databases' records, by name. */
 export const DATABASES_PATH = `${RDS_PATH}/databases`;
 /** Records of removed databases whose backups are still kept, by id. */
 export const REMOVED_PATH = `${RDS_PATH}/removed`;
-/** The key from which all passwords of a database are derived. */
+/** Path of the key from which all passwords of a database are derived. */
 export const keyPath = (id: string): string => `${RDS_PATH}/keys/${id}`;
 export const lockPath = (name: string): string => `${RDS_PATH}/locks/${name}`;
 /** Directory in Pangu for backups, by id. */
@@ -73,7 +73,6 @@ export const sizeFields = {
 export const SIZE_DEFAULT = { instances: 1, cpu: 0.25, memoryMiB: 512, diskBytes: 10 * GIB, pool: false, keepMs: 7 * 86_400_000 };
 export const majorVersion = z.int('must be a major version, such as 18').min(15, 'must be 15 or newer');
 
-/** The location of a database's backups. */
 const backupsSchema = z.object({
   id: z.string(),
   /** A directory or an S3 address. If absent, the backups are in Pangu. */
@@ -108,7 +107,7 @@ export const databaseSchema = backupsSchema.extend({
   nextPrimary: z.string().optional(),
   /** Incremented to let the keepers choose another Postgres build (installation of its binaries). Until then each keeps its own. */
   build: z.int(),
-  /** A major upgrade, during which only `node` runs. Once `begun`, it stops too, and creates the new data directory next to the old one. */
+  /** A major upgrade, during which only the instance on `node` runs. Once `begun`, it stops too, and creates the new data directory beside the old. */
   upgrade: z.object({ to: majorVersion, node: z.string(), begun: z.boolean() }).optional(),
   /** The previous major version, whose data directory is kept until the new one has a backup. */
   oldVersion: z.int().optional(),

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 /** Bodies up to this size are buffered until there is a response. */
 const KEPT_BYTES_MAX = 65_536;
 
-/** A replayable request body: while it is small, each iteration starts from the beginning, for a retry. Reads with backpressure. */
+/** A request body that can be replayed for a retry: while it is small, each iteration starts from the beginning. Reads with backpressure. */
 export class ReplayableBody implements AsyncIterable<Buffer> {
   readonly #request: IncomingMessage;
   /** All chunks so far, or only the last one if the body is too large to keep. */

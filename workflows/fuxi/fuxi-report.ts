@@ -1,6 +1,6 @@
 /**
- * Delivers the record of a job's outcome to Shennong, independently of the job. A job with a deadline (`due`) starts this workflow to report it as
- * late, and cancels it if the job ends in time. A job that ends while Shennong is down starts it to keep retrying.
+ * Delivers the record of a job's outcome to Shennong, independently of the job. A job with a deadline (`due`) starts this workflow to be reported as
+ * late, and cancels it on ending in time. A job that ends while Shennong is down starts it to keep retrying the delivery.
  */
 import { CancellationScope, isCancellation, proxyActivities, sleep } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';

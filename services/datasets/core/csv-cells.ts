@@ -1,8 +1,7 @@
 import { allocate } from './memory.ts';
 
 /**
- * Splits CSV into rows and cells.
- *
+ * The dialect of a CSV file, which `CsvCells` splits into rows and cells.
  * - A cell can be quoted. Inside quotes, `""` is a quote; with `backslash`, so is `\"`, as Spark, Hive and MySQL write it.
  * - A row ends at `\n`, `\r\n` or `\r`, even if a file mixes them. Blank lines are skipped, and so are lines with only delimiters, which spreadsheets
  *   write for empty rows.
@@ -32,7 +31,7 @@ export class CsvCells {
   escaped = new Uint8Array(16);
   /** Why the row is invalid CSV, and in which cell. */
   problem: { cell: number; message: string } | undefined;
-  /** Blank lines precede the row. */
+  /** Whether blank lines precede the row. `hasEmptyRows`: whether any line with only delimiters was skipped so far. */
   isBelowBlank = false;
   hasEmptyRows = false;
   textEnd = 0;

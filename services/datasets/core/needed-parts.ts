@@ -40,7 +40,7 @@ export function hasNeededRows(group: RowGroup, columns: Columns, { filters }: Ta
   return filters.some((byColumn) =>
     [...byColumn].every(([name, filter]) => {
       const indexes = columnIndexesOf(columns, name);
-      // If the file lacks the column, its values are null and have no statistics to filter by, so keep the row group.
+      // If the file lacks the column, its values are null and there is no minimum or maximum to filter by, so keep the row group.
       return indexes.length !== 1 || canPass(filter, group.chunks[indexes[0]!]!, columns[indexes[0]!]!.values);
     }),
   );

@@ -16,7 +16,7 @@ export interface NodeFacts {
 const INHERITED_VARIABLES = ['PATH', 'HOME', 'LANG', 'TZ'];
 /** The launcher of a local cluster uses this variable to find all processes that it started. */
 const LAUNCH_ID = 'FEITIAN_LAUNCH_ID';
-/** Set only for the process of an instance, to identify it. */
+/** The variable that identifies the process of an instance. It is set for no other process. */
 export const INSTANCE_ID = 'FEITIAN_INSTANCE_ID';
 
 export interface InstanceFacts {

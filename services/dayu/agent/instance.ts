@@ -39,7 +39,7 @@ const RESTART = { firstMs: 500, maxMs: 30_000 };
 const STABLE_RUN_MS = 60_000;
 /** Time limit for deregistering an instance from Nuwa. If Nuwa is down longer than a session lasts, the entry expires anyway. */
 const DEREGISTER_MS = 5_000;
-/** Least time that in-flight requests get to finish before SIGTERM, which makes most web servers abort them. Many clients wait no longer anyway. */
+/** Least time for in-flight requests before SIGTERM, at which most web servers abort them. Many clients and proxies would wait no longer anyway. */
 const REQUESTS_MS_MIN = 30_000;
 /** Shorter time limits for when Tubo is shutting down, which has ten seconds in total. The AbortSignal `hurry` announces that shutdown. */
 const HURRIED = { leaveMs: 1_000, drainMs: 500, graceMs: 4_000 };

@@ -14,7 +14,7 @@ export class Routes {
     return await this.#read(application, 'shares');
   }
 
-  /** Undefined ends the traffic split. */
+  /** Sets the share of requests that each version gets. Undefined ends the traffic split. */
   async setShares(application: string, shares: Shares | undefined): Promise<void> {
     await this.#write(application, 'shares', shares);
   }

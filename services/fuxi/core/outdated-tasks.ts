@@ -16,7 +16,7 @@ export function outdatedTasks(job: Job, { planned, done }: FinishedTasks, presen
 }
 
 function whyChanged({ program }: Task, before: Fingerprints | undefined, present: Fingerprints): string | undefined {
-  // The files of a query's stage are in the plan of the query, and are checked when they are opened.
+  // A SQL stage has no fingerprints: its files are in the query's plan, and are checked only when they are opened.
   const isStage = 'operator' in program && program.operator === 'query';
   const changed = Object.keys(present).filter((source) => before?.[source] !== present[source]);
   if (isStage || (!before && changed.length > 0)) return 'it is not known whether its input has changed';

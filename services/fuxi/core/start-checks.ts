@@ -33,7 +33,7 @@ export const cronWorkflowProblems = (document: Fields): Problem[] =>
     ? [{ path: '', message: 'uses its date, which is unknown in a workflow with a "cronSchedule"; start it with a Temporal Schedule' }]
     : [];
 
-/** Whether a second run in an hour that a clock change repeats would duplicate work. A job that merely refreshes data runs both times. */
+/** Whether the job must run only once in an hour that a clock change repeats, to avoid duplicate work. A job that merely refreshes data runs twice. */
 export function runsOncePerDate(document: Fields): boolean {
   const { cron } = timetableOf(document);
   return mentionsHour(document) || (cron !== undefined && cron.hours.length < 24);

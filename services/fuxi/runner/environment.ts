@@ -20,11 +20,11 @@ export function passedEnvironment(env: NodeJS.ProcessEnv): Record<string, string
   return passed;
 }
 
-/** Selects the job's date and parameter variables. Others, such as `LD_PRELOAD`, could subvert the programs that set up the sandbox. */
+/** Selects the job's date and parameter variables. Any other variable, such as `LD_PRELOAD`, could subvert the programs that set up the sandbox. */
 export const jobVariables = ({ variables = {} }: AttemptAssignment): Record<string, string> =>
   Object.fromEntries(Object.entries(variables).filter(([name]) => /^FEITIAN_(DATE|HOUR|PARAMETER_\w+)$/.test(name)));
 
-/** The environment of a command. */
+/** The environment of a task's command. `directories.sent` has the programs that were uploaded with the job. */
 export function programEnvironment(assignment: AttemptAssignment, services: RunnerServices): Record<string, string> {
   return {
     ...passedEnvironment(process.env),

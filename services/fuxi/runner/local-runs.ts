@@ -10,7 +10,7 @@ import { NO_BYTES } from '../../datasets/core/memory.ts';
 import { FuxiError } from '../contract.ts';
 import { RunCursor } from '../core/sorted-run.ts';
 
-/** Limits on the size of one read. Between them, all runs share the available memory. */
+/** Limits on the size of one read. Within these limits, the runs share the available memory equally. */
 const READ_BYTES_MIN = 16 * 1024;
 const READ_BYTES_MAX = 256 * 1024;
 

@@ -40,7 +40,6 @@ export interface BatchServices {
   pangu: PanguClient;
   workflows: WorkflowPort;
   table: AttemptTable;
-  /** Counts every attempt that ends. */
   metrics?: AttemptMetrics;
   health?: NodeHealth;
   /** Absent if the cluster does not authenticate callers. */
@@ -205,7 +204,7 @@ class Batch {
     }
   }
 
-  /** Retries until the signal is delivered or the batch is over. The TaskMaster ignores duplicate results, but a missing one would be lost. */
+  /** Sends `partial` until it is delivered or the batch is over. The TaskMaster ignores duplicate results, but a missing one would be lost. */
   async #sendPartial(): Promise<void> {
     const { workflows, log } = this.#services;
     const { container, batch, taskWorkflowId, taskRunId } = this.#request;

@@ -43,9 +43,9 @@ export class Container {
   readonly #options: ContainerOptions;
   #runner: RunnerProcess | undefined;
   #group: ControlGroup | undefined;
-  /** A batch of the task whose files are currently in the container. */
+  /** The request of the last batch, whose task's files are currently in the container. */
   #served: BatchRequest | undefined;
-  /** What the runner has run so far. `onlyUser` is undefined once it has served more than one user. */
+  /** What the runner has run so far: whether any user's module, and for which user (undefined once it has served more than one). */
   #past: { hadModule: boolean; onlyUser: string | undefined } = { hadModule: false, onlyUser: undefined };
   #image: ImageOfTask | undefined;
   #idle: NodeJS.Timeout | undefined;
@@ -107,7 +107,7 @@ export class Container {
     return runner;
   }
 
-  /** Puts the files of a task into the working directory, and removes those of the task before it. */
+  /** Puts a task's files into the working directory, and removes those of the previous task. */
   async #fill(request: BatchRequest): Promise<void> {
     const work = join(this.directory, 'work');
     for (const directory of [work, join(this.directory, 'scratch'), join(this.directory, 'tmp')]) {
@@ -137,12 +137,11 @@ export class Container {
     return this.#image;
   }
 
-  /** The uid of the container's programs, if they run in a sandbox. */
   get uid(): number | undefined {
     return this.#options.fence?.uid;
   }
 
-  /** The container's memory limit, and a way to stop its processes when they exceed a limit. */
+  /** What the limit monitor needs: the container's memory limit, and a way to stop its processes when they exceed a limit. */
   get limited(): MonitoredContainer {
     return {
       directory: this.directory,
@@ -161,7 +160,7 @@ export class Container {
     return this.#runner?.isTidy ?? false;
   }
 
-  /** Call when a batch has ended. The runner waits a little for the next one. */
+  /** Call when a batch has ended. If no other batch comes within IDLE_MS, the container is ended, and `ended` is called. */
   rest(ended: () => void): void {
     this.#idle = setTimeout(() => void this.end().then(ended), IDLE_MS);
     this.#idle.unref();
@@ -185,7 +184,7 @@ export class Container {
     const runner = this.#runner;
     this.#runner = undefined;
     await runner?.kill();
-    // Processes that started their own session are not in the killed group. Find them by their user, or by their environment, which they can change.
+    // Processes in their own session escape the group kill. Find them by their user, or else by their environment (which they could change).
     if (runner && this.#options.fence) await killUser(this.#options.fence.uid);
     else if (runner) await killProcessesWithEnv(containerEnvEntry(this.directory));
     await this.#group?.remove();

@@ -1,9 +1,7 @@
 /**
- * Checks a MessagePack body before it is decoded. A few bytes can claim four billion elements, nest a thousand arrays, or name an extension that
- * a decoder would execute. Checking the tokens first costs little and prevents this.
- *
- * Strings must be valid UTF-8, because decoders replace other bytes by U+FFFD, and then the checked value would differ from the sent one.
- *
+ * Checks a MessagePack body before it is decoded, which is cheap. Otherwise a few bytes could claim four billion elements, nest a thousand arrays, or
+ * name an extension that a decoder would execute. Strings must be valid UTF-8, because decoders replace other bytes by U+FFFD, and then the checked
+ * value would differ from the sent one.
  * Allowed: nil, booleans, integers, floats, strings, binaries, arrays, maps with string or integer keys, and the timestamp extension (type -1).
  */
 export const NESTING_MAX = 64;
@@ -138,7 +136,7 @@ export function isUtf8(bytes: Uint8Array, from: number, to: number): boolean {
   return true;
 }
 
-/** Almost all text is ASCII, and checking four bytes at a time costs a fifth of checking single bytes. */
+/** From this length on, text is checked four bytes at a time: almost all of it is ASCII, and that costs a fifth of checking single bytes. */
 const WIDE_BYTES_MIN = 16;
 let view: DataView = new DataView(new ArrayBuffer(0));
 

@@ -1,4 +1,4 @@
-/** Raft messages as a stream. A call costs about twice as much, because of its reply, its deadline and the check of its caller. */
+/** Sends Raft messages to a peer over one stream (a "pipe"). A call per batch costs about twice as much: a reply, a deadline and a caller check. */
 import { KuafuError, type ServiceClient, type StreamCall, type StreamContext } from '../../kuafu/contract.ts';
 import { type DeliveryPiece, type nuwaPeerService, PIECE_BYTES_MAX } from '../peer-contract.ts';
 
@@ -8,7 +8,6 @@ type Opening = Parameters<Peer['pipe']>[0];
 /** Maximum pieces per delivery (one encoded batch of Raft messages): enough for the largest request of a client. */
 const PIECES_MAX = 16;
 
-/** The sending side of a stream of Raft messages. */
 export class Pipe {
   /** Whether the peer has begun to read. */
   readonly opened: Promise<boolean>;
@@ -27,7 +26,7 @@ export class Pipe {
       );
   }
 
-  /** Sends one delivery; call it once at a time. `voter`: our log has the peer as a voter. Resolves when flow control allows more. */
+  /** Sends one delivery; calls must not overlap. `voter`: the peer is a voter in this server's log. Resolves when flow control allows more. */
   async send(messages: Uint8Array, voter: boolean): Promise<void> {
     for (let at = 0; at < messages.length; at += PIECE_BYTES_MAX) {
       const end = at + PIECE_BYTES_MAX;

@@ -15,7 +15,7 @@ import {
   writeInSession,
 } from './context.ts';
 
-/** Maximum duration of a round. `ready` belongs to no session, because the party that created it may crash during the round. */
+/** Maximum duration of a round: the TTL of the node `ready`. That node is not ephemeral, because its creator may crash during the round. */
 const ROUND_MS_MAX = 7 * 24 * 3600 * 1000;
 
 /**
@@ -44,7 +44,7 @@ export class DoubleBarrier implements Barrier {
   readonly #context: RecipeContext;
   readonly #path: string;
   readonly #parties: number;
-  /** Our node, and the revision that started the round, while we are inside. */
+  /** This party's node, and the revision that started the round, between `enter` and `leave`. */
   #inside: { path: string; round: number } | undefined;
 
   constructor(context: RecipeContext, path: string, parties: number) {

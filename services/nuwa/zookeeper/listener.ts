@@ -20,7 +20,6 @@ export interface ListenerShared {
   readonly flow: FlowControl;
   readonly slicer: TimeSlicer;
   readonly latency: Latency;
-  /** Total numbers of packets received and sent. */
   received: number;
   sent: number;
   opened(connection: Connection): void;
@@ -34,7 +33,7 @@ export interface ListenerOptions {
   log: Logger;
   /** @default linearizable */
   reads?: 'linearizable' | 'local';
-  /** Further connections are closed at once. @default 20_000 */
+  /** The connection limit; further connections are closed at once. @default 20_000 */
   connectionsMax?: number;
   /** @default FLOW_BOUNDS */
   flow?: Partial<FlowBounds>;
@@ -134,7 +133,6 @@ export async function startZookeeperListener(options: ListenerOptions): Promise<
   };
 }
 
-/** Errors: not a valid host and port. */
 export function parseListen(listen: string): { host: string; port: number } {
   const at = listen.lastIndexOf(':');
   const port = Number(listen.slice(at + 1));

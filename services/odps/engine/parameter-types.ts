@@ -3,8 +3,8 @@ import type { TableColumn } from '../core/table-columns.ts';
 import { typesByName } from './types-by-name.ts';
 
 /**
- * Gives each parameter that is assigned to a column that column's type, because some clients send only the type that the server describes.
- * @param columns by parameter index
+ * Gives a parameter that is assigned to a column the column's type, since some clients send only the type that the server describes. @param columns
+ * by parameter index
  */
 export async function withColumnTypes(
   connection: DuckDBConnection,

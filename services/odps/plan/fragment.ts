@@ -35,7 +35,7 @@ export type Spread =
 
 export const SINGLE_INSTANCE: Spread = { kind: 'whole', once: true };
 
-/** Builds a fragment from others in the same stage. @param size @default that of the largest input */
+/** Builds a fragment from others in the same stage. `size` defaults to that of the largest input. */
 export const combineFragments = (inputs: readonly Fragment[], rows: Rows, spread: Spread, size?: number): Fragment => ({
   ...rows,
   spread,

@@ -59,7 +59,7 @@ export function holdSnapshot<T>(db: Database, { begin, isNeeded, onLost }: Snaps
   });
 }
 
-/** Runs `read` in a transaction that imports the snapshot. Errors: SnapshotLost. */
+/** Runs `read` in a transaction that imports the snapshot. `sees` (the visible transactions) detects a reused id. Errors: SnapshotLost. */
 export function inSnapshot<T>(db: Database, { id, sees }: Snapshot, read: (tx: Queryable) => Promise<T>): Promise<T> {
   assertInvariant(/^[\w-]+$/.test(id), 'the id of a snapshot needs no escapes');
   return db.transaction(async (tx) => {

@@ -16,12 +16,12 @@ const WINDOW_BYTES = 8 * TRANSFER_BYTES_MAX;
 const RELEASE_TIMEOUT_MS = 10_000;
 /** How long a failed node is avoided. By then a killed server has restarted, and one that hangs has lost its registration. */
 const AVOID_MS = 3_000;
-/** Attempts to open or create a file: between the two calls, another client may create and remove it. */
+/** Attempts of `append` to open or else create a file: between those two calls, another client may create and remove it. */
 const APPEND_TRIES = 5;
 
 /**
- * An append-only file that is being written. Bytes are collected into pieces of up to 1 MiB. Each chunk-sized range of the file is a "run", whose
- * pieces one `ChunkRangeWriter` sends to the chunk servers. Chunks are reported to a master only at `sync` and `close`.
+ * An append-only file that is being written. Bytes are collected into *pieces* of up to 1 MiB. A *run* is the `ChunkRangeWriter` that sends the
+ * pieces of one chunk-sized range of the file to the chunk servers. Chunks are reported to a master only at `sync` and `close`.
  */
 export class FileWriter implements PanguFile, ChunkRangeOwner {
   readonly path: string;
@@ -38,7 +38,7 @@ export class FileWriter implements PanguFile, ChunkRangeOwner {
   #filled = 0;
   #run: ChunkRangeWriter | undefined;
   #runs: ChunkRangeWriter[] = [];
-  /** The end of the current run's range. */
+  /** The file offset at which the current run's range ends. */
   #runEnd: number;
   /** The run whose chunk was last reported to a master. */
   #reportedRun: ChunkRangeWriter | undefined;
@@ -57,7 +57,7 @@ export class FileWriter implements PanguFile, ChunkRangeOwner {
   #stat: Promise<FileStat> | undefined;
   /** Fencing number of the writer's lease: masters refuse requests with an older one (master/files/lease.ts). */
   readonly #epoch: number;
-  /** `a`: the file existed before. `w`: the file is invisible until it is closed. */
+  /** `a`: the file existed before. `w`: the file is invisible until it is closed. `wx`: it is new, and visible at once. */
   readonly #mode: 'a' | 'w' | 'wx';
 
   private constructor(
@@ -96,7 +96,6 @@ export class FileWriter implements PanguFile, ChunkRangeOwner {
     return created;
   }
 
-  /** Opens an existing file to append, or creates it. */
   static async append(context: ClientContext, path: string, options: WriteOptions = {}): Promise<FileWriter> {
     const writer = await context.presence.writer();
     for (let tries = 1; ; tries++) {
@@ -197,7 +196,7 @@ export class FileWriter implements PanguFile, ChunkRangeOwner {
     this.#allocateAhead();
   }
 
-  /** `seal`: end the chunk here. */
+  /** Makes all bytes durable and reports the chunks to a master. With `seal`, the current chunk also ends here. */
   async #sync(finish: 'sync' | 'seal' = 'sync'): Promise<void> {
     const run = this.#run;
     if (run) this.#dispatch(this.#position === this.#runEnd ? 'seal' : finish);
@@ -252,7 +251,7 @@ export class FileWriter implements PanguFile, ChunkRangeOwner {
     }
   }
 
-  // Implementation of `ChunkRangeOwner`.
+  // The methods from here to `failed` implement `ChunkRangeOwner`. `full`: the servers that reported a full disk.
 
   async refreshAllocation(index: number): Promise<Allocation> {
     try {
@@ -293,7 +292,7 @@ export class FileWriter implements PanguFile, ChunkRangeOwner {
     }
   }
 
-  /** All servers reported being full, but a server with several disks reports that for just one. So try all once more before believing it. */
+  /** All servers reported a full disk, but a server may have other disks with space. So try all servers once more before giving up. */
   #onOtherDisks(error: unknown, request: (avoid: readonly string[]) => Promise<Allocation>): Promise<Allocation> {
     if (!hasCode(error, 'EIO') || this.#triedOtherDisks) throw error;
     this.#triedOtherDisks = true;
@@ -353,10 +352,7 @@ export class FileWriter implements PanguFile, ChunkRangeOwner {
     this.#runs = this.#unacknowledgedPieces === 0 ? [this.#run] : [...this.#runs, this.#run];
   }
 
-  /**
-   * Allocates the next chunk when the current one has as much space left as a full window. Earlier allocations would more often be useless,
-   * because the file ends before.
-   */
+  /** Allocates the next chunk once the current one has only WINDOW_BYTES left. An earlier allocation would more often go unused. */
   #allocateAhead(): void {
     const left = this.#runEnd - this.#position;
     if (!this.#run || this.#nextAllocation || left > Math.min(this.chunkBytes / 2, WINDOW_BYTES)) return;

@@ -1,12 +1,10 @@
 /**
- * The writer's side of one chunk of a random-access file.
- * Each write is sent to all replicas in parallel, and is complete when all have it. Such files have mostly small writes, and this way each waits for
- * one round trip and the slowest disk, not for a chain of them, and it is clear which replica failed.
- * A failed write may still reach its server later. So it is not simply repeated: first a master gives the chunk a new version without the failed
- * replicas (master/random/random-replicas.ts), and all servers refuse late writes with the old version. Then the write is sent to the remaining
- * replicas.
- * Each attempt carries a stamp, a sequence number that is higher than that of all earlier attempts. A replica has every write that was acknowledged
- * up to its stamp, so a request can name the minimum stamp that it needs (core/random-replicas.ts).
+ * The writer's side of one chunk of a random-access file. Each write is sent to all replicas in parallel, and is complete when all have it. So a
+ * small write waits for one round trip and the slowest disk, not for a chain of them, and it is clear which replica failed.
+ * A failed write may still reach its server later, so it is not simply repeated. First a master gives the chunk a new *version* without the failed
+ * replicas (master/random/random-replicas.ts), and all servers refuse late writes with the old one. Then the write is sent to the others.
+ * Each attempt carries a *stamp*, a sequence number higher than that of all earlier attempts. A replica has every write that was acknowledged up to
+ * its stamp, so a request can name the minimum stamp that it needs (core/random-replicas.ts).
  */
 import { hasCode, messageOf } from '../../base/errors.ts';
 import type { ServiceClient } from '../../kuafu/contract.ts';
@@ -28,7 +26,6 @@ export interface RandomOwner {
   epoch(): number;
   /** Returns the chunk with the current locations of its replicas; creates it if it does not exist. */
   allocate(index: number): Promise<RandomLocation>;
-  /** Called when the replicas of a chunk have changed. */
   moved(index: number): void;
   /** Called when a server did not answer; other chunks may have replicas there. */
   suspect(node: string): void;
@@ -56,7 +53,7 @@ const PROBE_TIMEOUT_MS = 2_000;
 const PAUSE_MS = 250;
 /** Each retry follows a change of the chunk: the loss of one of at most 16 replicas, or a change made by another process. */
 const TRIES_MAX = 40;
-/** A server answers `Copying` after a second of copy-on-write for a cloned chunk. Many concurrent copies may take this many retries. */
+/** Retries for `Copying`, which a server answers after a second of copy-on-write for a cloned chunk. Many concurrent copies can need this many. */
 const COPYING_TRIES_MAX = 120;
 /** A new writer starts this far above the recorded stamp, and so above the stamps of writes that a failed writer had in flight. */
 const STAMP_GAP = 2 ** 20;
@@ -141,7 +138,7 @@ export class RandomChunkWriter {
     if (this.#stamp === stamp) this.#unsynced.clear();
   }
 
-  /** Sets new replicas. Call it only when no write is in progress. */
+  /** Switches to new replicas. Call it only when no write is in progress. */
   moveTo(location: RandomLocation): void {
     this.#location = { ...location, ticket: location.ticket ?? this.#location?.ticket };
     this.#failedReplicas.clear();
@@ -149,8 +146,8 @@ export class RandomChunkWriter {
   }
 
   /**
-   * Called when a node did not answer for another chunk. The next write gets the addresses from a master again, and so does not wait for a server
-   * that is known to be down. The replica is dropped only then, since it has missed nothing before.
+   * Called when a node did not answer for another chunk. Forgets the location, so that the next write asks a master again instead of waiting for a
+   * server that is known to be down. The replica is dropped only at that write, since it has missed nothing before.
    */
   suspect(node: string): void {
     if (this.#running === 0 && !this.#recovering && this.#location?.replicas.some((each) => each.node === node)) this.#location = undefined;
@@ -160,7 +157,7 @@ export class RandomChunkWriter {
   async #change(durable: boolean, send: Send): Promise<void> {
     let accepted = await this.#onAll(send);
     const stampsBefore = accepted.replies.flatMap(({ stampBefore }) => stampBefore ?? []);
-    // A disk snapshot from before the chunk's first stamp can only be detected by its version, so raise the version.
+    // A replica that had no stamp yet could be rolled back by a disk snapshot unnoticed, unless its version differs. So raise the version.
     if (stampsBefore.includes(0) && this.#location === accepted.location) await this.#startRecovery(accepted.location, undefined);
     // A later write has overtaken this one, so the stamp does not prove that a replica has both. Send an empty write with a new stamp.
     if (stampsBefore.some((before) => before >= accepted.stamp)) {
@@ -230,7 +227,7 @@ export class RandomChunkWriter {
     if (this.#location !== location) return;
     if (hasCode(error, 'BadRange', 'InvalidRequest')) throw error;
     if (hasCode(error, 'NoTicket')) this.#ticketRefused = true;
-    // A master updates a replica that has another version or is stale.
+    // StaleVersion is no failure of the replica: a master updates a replica that has another version or is stale.
     else if (!hasCode(error, 'StaleVersion')) this.#failedReplicas.set(node, { guilty: hasCode(error, ...BROKEN_REPLICA_CODES) });
     this.#owner.context.log.warn(
       { chunk: location.chunk, node, version: location.version, error: messageOf(error) },
@@ -278,7 +275,7 @@ export class RandomChunkWriter {
     }
   }
 
-  /** Clears the failure of a server that is back at another address, so that it keeps its replica. The master checks that it is complete. */
+  /** Clears the failure of a server that is back at another address, so that it keeps its replica. The master checks that the replica is complete. */
   async #keepRestarted(location: RandomLocation): Promise<void> {
     const silent = location.replicas.filter(({ node }) => this.#failedReplicas.get(node)?.guilty === false);
     if (silent.length === 0) return;
@@ -298,7 +295,6 @@ export class RandomChunkWriter {
     let giveUpAtMs = context.clock.monotonicMs() + patienceMs;
     let isEnough = false;
     for (;;) {
-      // Get their current addresses.
       const current = await this.#owner.allocate(this.#index);
       await Promise.all(
         current.replicas.filter(isAwaited).map(async (replica) => {

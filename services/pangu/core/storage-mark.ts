@@ -1,8 +1,8 @@
 /**
- * The storage mark detects parts of a cluster's state that do not belong together. The parts are Nuwa, Temporal and every disk. Each has a copy of
- * the database's mark: an id and a generation. The database increases the generation every minute and then sends it to the parts. So if a part has a
- * higher generation than the database, the database was restored from an older copy. If a part has a lower generation than it has confirmed, the part
- * was restored from an older copy.
+ * The storage mark detects parts of a cluster's state (Nuwa, Temporal and every disk) that do not belong to its database. The mark is an id and a
+ * generation. The database increases the generation every minute, and sends the mark to the parts, which store and confirm it. So a part with a
+ * higher generation than the database shows that the database was restored from an older copy. A part with a lower generation than it once confirmed
+ * was itself restored from an older copy.
  */
 import { z } from 'zod';
 

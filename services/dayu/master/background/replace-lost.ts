@@ -42,7 +42,7 @@ export function replaceLost(context: MasterContext, clock = systemClock): Loop {
 
     const replace = async (application: Application): Promise<void> => {
       const { application: name, rollout } = application;
-      // A rollout's workflow may have ended without recording its end.
+      // A rollout recorded as running may have ended without recording it, so ask Temporal.
       if (rollout?.state === 'running' && (await context.workflows.isRunning(rollout.workflowId, rollout.runId))) return;
       const release = releaseToStart(application, new Set([...lost, ...(await wipedOf(application))]));
       if (!release) return void attempts.delete(name);

@@ -7,7 +7,7 @@ interface PlacementRequest {
   failedStarts?: Record<string, number> | undefined;
 }
 
-/** FuxiMaster's method `placeServices`: chooses nodes for the instances of a Dayu service. `present`: those that already run, by node. */
+/** FuxiMaster's method `placeServices`: chooses nodes for a Dayu service's instances. `present` (running instances) and `failedStarts` are by node. */
 export function createPlaceServices({ pool }: FuxiMaster) {
   return async ({ roles, present, failedStarts }: PlacementRequest) => placeServices(pool, roles, present, failedStarts);
 }

@@ -1,6 +1,6 @@
 import type { GroupConfig, GroupMember, MemberChange, ServerId } from './types.ts';
 
-/** Functions on the configuration of a Raft group: its list of members, each a voter or a learner (which gets the log but does not vote). */
+/** Finds a server in a Raft group's configuration: the list of members, each a voter or a learner (which gets the log but does not vote). */
 export function memberOf(config: GroupConfig, id: ServerId): GroupMember | undefined {
   return config.members.find((member) => member.id === id);
 }

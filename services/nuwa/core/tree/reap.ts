@@ -5,9 +5,9 @@ import { isReapable, reapableAtMs } from './reap-index.ts';
 import { nodeAt, type TreeState } from './state.ts';
 
 /**
- * Automatic deletion ("reaping") of Nuwa's TTL nodes and empty container nodes, as in ZooKeeper. The tree cannot notice that time passes without
- * commands. So the leader regularly checks which nodes are due and adds a command to the log for each. Until that is applied, the node may have been
- * set, got children, or been created again. So the command contains what the leader saw, and all servers check again when they apply it.
+ * Automatic deletion ("reaping") of Nuwa's TTL nodes and empty container nodes, as in ZooKeeper. The tree cannot notice that time passes, so the
+ * leader regularly calls this function, and logs a command for each node that is due. Before the command is applied, the node may be set, get
+ * children, or be created again. So the command contains the revisions that the leader saw, and all servers check again when they apply it.
  */
 export function dueForReaping(state: TreeState, nowMs: number): Reap[] {
   return state.reapable.due(nowMs, { dueMax: REAPS_MAX, checksMax: CHECKS_MAX }).map((path) => {
@@ -16,9 +16,9 @@ export function dueForReaping(state: TreeState, nowMs: number): Reap[] {
   });
 }
 
-/** Limit per check. A million nodes that are due at once are deleted over many checks, between other changes. */
+/** Most nodes deleted per round. A million nodes that are due at once are deleted over many rounds, between other changes. */
 export const REAPS_MAX = 1_000;
-/** Checking this many nodes takes some milliseconds. */
+/** Most nodes examined per round, which takes some milliseconds. */
 const CHECKS_MAX = 20_000;
 
 /** Deletes the node, unless it has changed or got children since the leader found it due. */

@@ -12,7 +12,7 @@ export const valueAt = (item: Item | undefined, path: readonly Step[]): Value | 
 
 export const formatPath = (path: Path): string => `[${path.map((step) => (typeof step === 'number' ? `[${step}]` : step)).join(', ')}]`;
 
-/** List indexes are compared numerically. */
+/** Orders paths step by step; list indexes are compared numerically. */
 export function comparePaths(a: Path, b: Path): number {
   const at = a.findIndex((step, i) => step !== b[i]);
   if (at < 0 || at >= b.length) return a.length - b.length;

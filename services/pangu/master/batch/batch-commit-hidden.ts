@@ -19,9 +19,9 @@ interface ResolvedFile extends HiddenFile {
 }
 
 /**
- * Closes a batch of small hidden files (written in mode `w`, invisible so far) and moves them to their paths, replacing existing files: the steps of
- * `commit`, each done for all files, in one transaction. Rows are locked in a fixed order. A file that needs special handling is left out
- * (undefined). If something changes meanwhile, the batch fails, and each file is then committed separately.
+ * Closes a batch of small hidden files (written in mode `w`, invisible so far) and moves them to their paths, replacing existing files. It does each
+ * step of `commit` for all files, in one transaction, and locks rows in a fixed order. The result is undefined for a file that needs special
+ * handling. If something changes meanwhile, the batch fails, and each file is then committed separately.
  */
 export function commitHiddenInBatch(db: Database, requests: readonly CloseRequest[]): Promise<(Inode | undefined)[]> {
   return db.transaction(async (tx) => {

@@ -15,8 +15,8 @@ interface Page {
 }
 
 /**
- * Lists a node's chunk files that have no row. Rows are written before chunk files are created, and deleted after them. So this reads the file names,
- * then the tables, then the headers: a chunk that is created or removed meanwhile does not count as unknown.
+ * Lists a node's chunk files that have no row in Postgres. Rows are written before chunk files are created, and deleted after them. So this reads the
+ * file names, then the tables, then the files' headers: a chunk that is created or removed meanwhile does not count as unknown.
  */
 export async function unknownChunks(context: MasterContext, { node, after, limit }: Request<'unknownChunks'>): Promise<Page> {
   const server = context.chunkServers.get(node);
