@@ -134,6 +134,7 @@ export interface WriteOptions {
   quorum?: boolean;
   /** `false`: a power failure may lose the bytes. For temporary data that can be created again. @default true */
   sync?: boolean;
+  /** Create missing parent directories. @default false */
   parents?: boolean;
 }
 
@@ -145,6 +146,7 @@ export interface ReadOptions {
 }
 
 export interface CloneOptions {
+  /** Create missing parent directories. @default false */
   parents?: boolean;
 }
 
