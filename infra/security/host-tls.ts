@@ -7,8 +7,8 @@ import type { SecurityConfig } from '../../services/zhongkui/contract.ts';
 import { type CertificateAnswer, joinService, type RenewRequest, ZHONGKUI_JOIN_SERVICE } from '../../services/zhongkui/join-contract.ts';
 
 /**
- * The host's TLS certificate, for all connections that this process serves or opens. It is loaded first, because no other process can be reached
- * without it, not even Nuwa, through which it is renewed. So renewal begins only later, when `renewBy` supplies the function for it.
+ * The host's TLS certificate, for all connections of this process. It is loaded first, because no other process can be reached without it. Renewal
+ * needs a connection to Nuwa, so it begins only later, when `renewBy` supplies the function for it.
  */
 export interface HostTlsHandle {
   renewBy(renew: Renew): void;
@@ -44,7 +44,7 @@ export async function openHostTls(files: NonNullable<SecurityConfig['tls']>, { l
   };
 }
 
-/** Renews through the role `zhongkui`, which is found in Nuwa. Creates new clients each time, because this happens once a day. */
+/** Renews through the role `zhongkui`, which is found in Nuwa. Connects anew each time, because renewal happens only once a day. */
 export function renewThroughNuwa(options: {
   cluster: string;
   nuwa: readonly string[];

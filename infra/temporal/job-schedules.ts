@@ -36,7 +36,7 @@ export function scheduleOptions(document: Fields, memo: Fields = {}): ScheduleOp
   const { overlap, catchUp } = scheduleSchema.parse(document.schedule);
   return {
     scheduleId: PREFIX + name,
-    // From last year on, so that a backfill in the Web UI has the right times too.
+    // Lists clock changes from last year on, so that a backfill in the Web UI has the right times too.
     spec: periodCalendars(cronOf(document), new Date().getUTCFullYear() - 1),
     action: {
       type: 'startWorkflow',

@@ -1,9 +1,7 @@
 /**
- * Translates a cron expression into the calendars of a Temporal `ScheduleSpec`.
- *
- * Temporal can parse cron expressions itself, but differs from cron: if both day fields are restricted, it requires both to match. At clock changes,
- * it drops skipped local times, and runs once or twice at repeated ones, depending on the time zone. These calendars give a skipped or repeated hour
- * exactly one run, at the end of that hour.
+ * Translates a cron expression into the calendars of a Temporal `ScheduleSpec`. Temporal can parse cron expressions itself, but differs from cron: if
+ * both day fields are restricted, it requires both to match. At clock changes (daylight saving time), it drops skipped local times, and runs once or
+ * twice at repeated ones, depending on the time zone. These calendars give a skipped or repeated hour exactly one run, at the end of that hour.
  */
 
 import { type ClockChange, clockChanges } from './clock-changes.ts';
@@ -31,8 +29,8 @@ export interface CronCalendars {
 }
 
 /**
- * An interval that stands for a single instant. Intervals count from 1970, so one whose length is a timestamp first fires at that timestamp.
- * Calendars can't distinguish the two instants of a repeated local time. The interval fires again more than 50 years later, far beyond `YEARS`.
+ * An interval that stands for a single instant, because calendars can't distinguish the two instants of a repeated local time. Intervals count from
+ * 1970, so one whose length is a timestamp first fires at that timestamp. It fires again more than 50 years later, far beyond `YEARS`.
  */
 interface Interval {
   every: number;
@@ -41,7 +39,7 @@ interface Interval {
 /** Number of years ahead for which clock changes are listed. */
 const YEARS = 30;
 
-/** `year` is the current year. */
+/** The calendars for `cron`, with the clock changes from `year` on. */
 export function cronCalendars(cron: Cron, year: number): CronCalendars {
   const changes = clockChanges(cron.timeZone, { year, years: YEARS });
   const deduplicated = cron.hours.length === 24 ? [] : changes.filter((change) => runsInOrBefore(cron, change));
@@ -63,11 +61,11 @@ export function periodCalendars(cron: Cron, year: number): CronCalendars & { int
   };
 }
 
-/** Also checks the hour before the change: east of Greenwich, Temporal mistakes that hour for the repeated one, and repeats its runs an hour later. */
+/** Whether `cron` runs during a clock change or in the hour before, which Temporal mistakes for the repeated hour in zones east of Greenwich. */
 const runsInOrBefore = (cron: Cron, change: ClockChange): boolean =>
   timesWithin(cron, { ...change, fromMs: change.fromMs - HOUR_MS }).length > 0;
 
-/** Expresses an hourly schedule in UTC, which is equivalent for whole-hour changes, because Temporal may skip a run in a repeated hour. */
+/** Expresses an hourly schedule in UTC, because Temporal may skip a run in a repeated local hour. Undefined if that would not be equivalent. */
 function hourlyInUtc({ minutes, hours, days, months, weekdays }: Cron, changes: readonly ClockChange[]): CronCalendars | undefined {
   const isHourly = hours.length === 24 && days.length === 31 && months.length === 12 && weekdays.length === 7;
   const [aheadMs, ...others] = new Set(changes.map(({ offsetMs }) => (offsetMs + DAY_MS) % HOUR_MS));
@@ -125,7 +123,7 @@ function timeOf({ fromMs, untilMs }: Span): Pick<Calendar, 'minute' | 'hour'> {
   return { minute: allOr(minutes, 60), hour: [first.getUTCHours()] };
 }
 
-/** One calendar for each day of the year, with the years in which clocks change on that day. */
+/** Calendars for these spans: one per day of the year and time, listing the years in which it occurs. */
 function onDates(spans: readonly Span[], timeOf: (span: Span) => Pick<Calendar, 'minute' | 'hour'>, comment: string): Calendar[] {
   const calendars = new Map<string, Calendar & { year: number[] }>();
   for (const span of spans) {

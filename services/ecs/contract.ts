@@ -1,6 +1,5 @@
 /**
  * ECS runs *guests*: VMs and system containers, with their disks in Pangu. Stored fields, error codes and activity names say `machine`.
- *
  * - A guest's *record* in Nuwa holds its desired state.
  * - Its *keeper* is a process that Dayu runs on the guest's node. It serves the disk and the network, and runs the VM or container.
  * - An *image* is a disk from which new guests are cloned.
@@ -30,7 +29,7 @@ export class EcsError extends FeitianError<(typeof ECS_CODES)[number]> {
   static readonly codes = ECS_CODES;
 }
 
-/** Below `/dayu`, which ZooKeeper clients can't reach. */
+/** The root of ECS's data in Nuwa. It is below `/dayu`, which ZooKeeper clients can't reach. */
 const ECS_PATH = '/dayu/ecs';
 /** Directory of the guests' records, by name. */
 export const GUEST_RECORDS_PATH = `${ECS_PATH}/machines`;
@@ -105,7 +104,7 @@ export const guestSchema = z.object({
   address: z.string(),
   /** Inbound rules: open TCP ports. `from` lists guests, groups and `NODES`. With `routerPort`, all clients of the router may connect. */
   ports: z.array(z.object({ port: portNumber, from: z.array(z.string()), routerPort: portNumber.optional() })),
-  /** Outbound rules: otherwise blocked addresses that the guest may reach. `network` is an IPv4 address, or a range such as `10.1.0.0/16`. */
+  /** Outbound rules: addresses that the guest may reach although they are blocked by default. `network` is an IPv4 address or a CIDR range. */
   reaches: z.array(z.object({ network: z.string(), port: portNumber })),
   /** Absent once the guest is created. While it is `creating` or `removing`, its disk may not exist. */
   phase: z.enum(['creating', 'removing']).optional(),

@@ -26,8 +26,8 @@ export function implement<S extends ServiceContract>(contract: S, handlers: Serv
 }
 
 /**
- * Wraps the handlers of a service whose calls are all idempotent, and reports an outage of its `dependency` as `Unavailable`. It does not matter
- * whether such a call ran, so `notRun` is set to let callers retry until their deadline.
+ * Returns a wrapper for the handlers of a service whose calls are all idempotent, which reports an outage of its `dependency` as `Unavailable`. It
+ * does not matter whether such a call ran, so `notRun` is set to let callers retry until their deadline.
  */
 export function unavailableWhile(isOutage: (error: unknown) => boolean, dependency: string) {
   return <Request, Reply>(handle: (request: Request) => Promise<Reply>) =>
@@ -44,7 +44,7 @@ export function unavailableWhile(isOutage: (error: unknown) => boolean, dependen
     };
 }
 
-/** Above these limits, a server refuses calls with `Overloaded` instead of queueing them, because the caller can use the time better. */
+/** Above these limits, a server refuses calls with `Overloaded` instead of queueing them, so that callers can go elsewhere or back off. */
 export interface ServerLimits {
   /** Concurrent calls per connection, so that one peer cannot use the whole server. @default 2_048 */
   callsPerConnectionMax?: number;
@@ -52,11 +52,11 @@ export interface ServerLimits {
   callsMax?: number;
   /** Total size of the requests of running calls. @default 512 MiB */
   requestBytesMax?: number;
-  /** Unread messages of all streams. Above this, windows shrink and no streams are opened; at twice this size, streams are ended. @default 256 MiB */
+  /** Stream messages that handlers have not read. Above this, windows shrink and no streams open; at twice this, streams end. @default 256 MiB */
   unreadBytesMax?: number;
   /** Memory for incomplete frames. A frame that does not fit is read, dropped, and refused. @default 512 MiB */
   halfReadBytesMax?: number;
-  /** Replies and messages that peers have not read. Above this, each connection gets little more, and no streams are opened. @default 256 MiB */
+  /** Data that peers have not read. Above this, each connection may queue only a little, and no streams are opened. @default 256 MiB */
   unsentBytesMax?: number;
   /** An idle connection uses about 9 KB. Clusters with more processes than this use proxies. @default 20_000 */
   connectionsMax?: number;
@@ -68,7 +68,7 @@ export interface ServeOptions {
   implementations: readonly Implementation[];
   /** Decides which calls are allowed. Required, so that no server is unprotected by mistake; `none`: everybody may call everything. */
   guard: Guard | 'none';
-  /** The cluster of the resources, for which callers must prove their identity; required with a guard. */
+  /** The name of the cluster for which callers must prove their identity. Required with a guard. */
   cluster?: string;
   limits?: ServerLimits;
   log?: Logger;
@@ -80,9 +80,9 @@ export interface ServeOptions {
   strangers?: boolean;
 }
 
-/** How long a call can continue after its caller's credentials expire. Each check is almost free, and revocations take longer to spread. */
+/** Interval for rechecking the credentials of running calls, which can outlive them by this long. Revocations take longer than that to spread. */
 const CALLERS_CHECK_MS = 10_000;
-/** Interval of log entries that count repeated violations. */
+/** Interval of the log entries that sum up repeated protocol violations and refused connections. */
 const REPEATS_FLUSH_MS = 10_000;
 /** The pause suggested to a refused caller: about the time in which a full server completes many of its calls. */
 const RETRY_AFTER_MS = 50;

@@ -26,7 +26,7 @@ import { listenWithRetry, type RetryingListener } from './zookeeper/retrying-lis
 
 export const start: StartRole = (config) => startNuwa(config);
 
-/** Waiting polls are ended first, so the remaining calls are short. */
+/** Grace period for running calls at shutdown. Long polls are ended first, so the remaining calls are short. */
 const CLOSE_GRACE_MS = 2_000;
 /** Every watcher has a pending long poll, and there are many. The limits are high so that they never cause calls from peers to be refused. */
 const LIMITS = { callsPerConnectionMax: 16_384, callsMax: 131_072 };
@@ -43,8 +43,8 @@ export interface NuwaOptions {
 }
 
 /**
- * Starts a Nuwa server: opens its files, serves clients and peers, joins its Raft group, and opens the ZooKeeper port if configured. With new files
- * (`birth` is their identity), an initial member first asks the others whether it may vote (`founder`).
+ * Starts a Nuwa server: opens its files, serves clients and peers, joins its Raft group, and opens the ZooKeeper port if configured. An initial
+ * member whose files are new first asks the others whether it may vote (`GroupBootstrapper`), because it may have lost earlier files.
  */
 export async function startNuwa(
   config: Pick<RoleConfig, 'cluster' | 'dataDir' | 'listen' | 'nuwaServer' | 'guard' | 'identity'>,
@@ -134,7 +134,7 @@ export async function startNuwa(
   return { address: server.address, group, over: untilRefused(group.leaving), stop: () => (stopped ??= stop()) };
 }
 
-/** The initial group of a server without files. */
+/** The members that a server assumes when it starts without files. */
 function firstConfig({ listen, nuwaServer }: Pick<RoleConfig, 'listen' | 'nuwaServer'>, id: string): GroupConfig {
   const members = nuwaServer?.members ?? [{ id, address: listen }];
   return { members: members.map(({ id, address }) => ({ id, address, role: 'voter' as const })).sort((a, b) => (a.id < b.id ? -1 : 1)) };

@@ -1,8 +1,7 @@
 /**
  * Chooses the *volume set* (numbered group of persistent directories) for an instance of a role. The set's record in Nuwa names the node with the
- * newest directory and the instance that uses it. Only that instance may record *copies*, the set's backups in Pangu. So a partitioned instance can
- * keep writing to its own disk, but none of that reaches the copies, and the next holder starts from the last copy.
- *
+ * newest directory and the instance that uses it. Only that instance may record *copies*, the set's backups in Pangu. So an instance that is cut off
+ * from the cluster can keep writing to its own disk, but none of that reaches the copies, and the next user starts from the last copy. In the record:
  * 1. `generation` increases whenever the set starts on another disk. A directory whose generation differs from the record is outdated.
  * 2. If `inUse` is false, the copies are complete.
  * 3. `node` is absent if the set was removed. The record stays, because nodes that are down may still have a directory.
@@ -15,7 +14,7 @@ export const volumeSetSchema = z.object({
   instance: z.string(),
   inUse: z.boolean(),
   generation: z.int(),
-  /** Nuwa revision of the node's registration at the time when the instance took the set. */
+  /** The Nuwa revision of the node's registration when the instance took the set. It differs from the current one if the node has been away since. */
   registration: z.int().optional(),
   /** The last copy of each volume. */
   copies: z.record(
@@ -51,11 +50,11 @@ export const volumeSetPath = (application: string, role: string, number: number)
 export const copiesDirectory = (application: string, id: string): string => `/.dayu/volumes/${application}/${id}`;
 
 /**
- * How long to wait for the sets of a node that has just come back. It needs a few seconds to learn that its instances run elsewhere, and more to stop
- * them. Less than the time that a rollout gives an instance to become healthy.
+ * How long to wait for a node that has just come back to release its sets. It needs a few seconds to learn that its instances run elsewhere, and more
+ * to stop them. This is less than the time that a rollout gives an instance to become healthy.
  */
 const RETURNING_MS = 20_000;
-/** A released set is reserved this long, because an instance that is replaced by a newer version releases its set briefly. */
+/** A released set is reserved for this long, because an instance that is replaced by a newer version releases its set briefly. */
 const RESERVED_MS = 5_000;
 
 export interface VolumeFacts {
@@ -64,7 +63,7 @@ export interface VolumeFacts {
   node: string;
   instance: string;
   sets: readonly { number: number; set: VolumeSet /** Time since the record last changed. */; unchangedMs: number }[];
-  /** The generations of the directories on this node, by number. */
+  /** The generation of each set's directory on this node, by set number. */
   directories: ReadonlyMap<number, number>;
   /** The nodes that are up. */
   nodes: ReadonlyMap<string, { registration: number; upMs: number }>;
@@ -72,7 +71,7 @@ export interface VolumeFacts {
 
 export type VolumeChoice = { kind: 'take'; number: number } | { kind: 'wait'; why: string };
 
-/** Prefers the set that the instance had, then one whose directory is here, then one that has a copy and no user, then a new one. */
+/** Prefers the set that the instance had, then one whose directory is on this node, then one that has a copy and no user, then a new one. */
 export function chooseVolumeSet({ role, node, instance, sets, directories, nodes }: VolumeFacts): VolumeChoice {
   if (!nodes.has(node)) return { kind: 'wait', why: `${node} to be registered in Nuwa` };
   type Known = (typeof sets)[number];

@@ -1,6 +1,7 @@
 /**
  * Reconciles the guest on this node with its record (its desired state in Nuwa): boots it, reboots it after a crash, shuts it down, or kills it if it
- * has moved. Each boot or incoming migration is a `Run`, which may write the disk only while its fencing token is the record's `owner`.
+ * has moved. Each boot or incoming migration is a `Run`, which may write the disk only while its fencing token is the record's `owner`. The `Run` of
+ * an incoming migration is `arriving` until the source keeper has made it the owner.
  */
 import { EventEmitter, once } from 'node:events';
 import { backoffMs } from '../../base/backoff.ts';
@@ -47,7 +48,7 @@ export class Keeper {
   #applying: Promise<unknown> = Promise.resolve();
   #applied = { revision: 0, links: [] as string[] };
   #last: Pick<KeeperStatus, 'failures' | 'problem' | 'wasCutOff'> = { failures: 0 };
-  /** Owner token of the migrated-in run that has already been resumed. */
+  /** The `owner` token of the last incoming migration whose guest was resumed, so that it is resumed only once. */
   #resumed: string | undefined;
   #stayDownTimer: NodeJS.Timeout | undefined;
   #outgoingMigration: { done: Promise<void>; cancel: AbortController; sentBytes: number } | undefined;
@@ -104,7 +105,7 @@ export class Keeper {
     void this.run?.shutDown({ isHurried: true });
   }
 
-  /** Shuts the guest down while Pangu is still up, and keeps it down for `STAY_DOWN_MS`. Resolves when it has stopped. */
+  /** For a cluster that is stopping: shuts the guest down while Pangu is still up, and keeps it down for `STAY_DOWN_MS`. Resolves when it is down. */
   async rest(): Promise<void> {
     clearTimeout(this.#stayDownTimer);
     this.#stayDownTimer = setTimeout(() => {

@@ -1,7 +1,6 @@
 /**
  * Leader election among FuxiMasters. Standbys health-check the leader twice a second, and take over when it does not answer. With Nuwa's own
- * election, a killed leader would stay leader until its session expires, which takes 5 s without any grants.
- *
+ * election, a killed leader would stay leader until its session expires, and no containers would be granted for those 5 s.
  * The node `/fuxi/epoch` in Nuwa names the leader. Its version is the epoch: it increases with each leader, and only one of several candidates can
  * set it. The epoch is a fencing token: each container id and each grant carries it, and TaskMasters reject grants of an earlier epoch. So a
  * suspended leader that has not noticed its replacement can do no harm.
@@ -20,7 +19,7 @@ import { FUXI_MASTER_SERVICE } from '../contract.ts';
 const EPOCH_PATH = '/fuxi/epoch';
 const HEALTH_CHECK_INTERVAL_MS = 500;
 const ANSWER_MS_MAX = 1_000;
-/** Health checks after which a live leader is replaced if it is not registered in Nuwa, where clients find it. Registering takes milliseconds. */
+/** A live leader is replaced if this many health checks find it not registered in Nuwa, where clients look for it. Registering takes milliseconds. */
 const UNREGISTERED_MAX = 10;
 
 export interface CandidateOptions {

@@ -1,6 +1,6 @@
 /**
- * Creates the DuckDB tables that one stage of a distributed query reads: this instance's part of stored tables, and rows from upstream stages. A
- * Parquet table is *sparse*: only the columns and row groups that the query needs are fetched.
+ * Creates the DuckDB tables that one stage of a distributed query reads: this instance's part of stored tables, and rows from upstream stages. Other
+ * tables are loaded whole (`fill`), but a Parquet table is *sparse*: `choose` picks the columns and row groups that the query needs.
  */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';

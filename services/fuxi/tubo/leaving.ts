@@ -1,12 +1,10 @@
 import { access, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** An empty file that exists once this node was told to leave the cluster. */
 const MARKER = 'leaving';
 
 /**
- * Whether this node is leaving the cluster for good. This is stored in a file, because Tubo may restart meanwhile and must not register
- * for new work again. A removed node can rejoin only with an empty data directory.
+ * Remembers that this node is leaving the cluster. It is a file, so that a restarted Tubo takes no new work. Rejoining needs an empty data directory.
  */
 export class LeavingMarker {
   readonly #path: string;

@@ -7,11 +7,11 @@ import { bytesOf, type QueryTable, type TableSource } from '../engine/open-sourc
 
 export interface AssignedTable {
   plan: QueryTablePlan;
-  /** Estimated. */
+  /** The estimated number of rows. */
   rows: number;
 }
 
-/** Every instance reads a smaller table whole, which costs less than shuffling its rows. */
+/** A table below this size is read whole by every instance, which costs less than shuffling its rows. */
 const SPLIT_BYTES_MIN = 16 << 20;
 /** Assumed size of a row in a text file. Only the join order depends on it. */
 const ROW_BYTES = 100;

@@ -3,10 +3,10 @@ import { type Queryable, rows } from '../../base/database.ts';
 import { HEALING_DEFAULTS, type HealingSettings, healingSchema } from '../core/healing.ts';
 import { TRASH_RETENTION_MS_DEFAULT } from '../core/trash.ts';
 
-/** Stored in a table, because all masters must use the same value. */
+/** Names a row of `pangu.settings`. Settings are stored in the database, because all masters must use the same values. */
 const TRASH_RETENTION = 'trash-retention-ms';
 
-/** 0: removed files do not go to the trash. */
+/** How long removed files stay in the trash. 0: they are deleted at once. */
 export async function trashRetentionMs(db: Queryable): Promise<number> {
   const [row] = await rows<{ value: string }>(db, sql`select value from pangu.settings where name = ${TRASH_RETENTION}`);
   return row ? Number(row.value) : TRASH_RETENTION_MS_DEFAULT;

@@ -4,7 +4,7 @@ import { replaceFile as replaceAny } from '../../base/replace-file.ts';
 import { ZhongkuiError } from '../contract.ts';
 import { assertReplaceable } from '../keys/private-file.ts';
 
-/** Errors: KeyUnsafe, if the path is not a regular file. */
+/** Replaces the file atomically. Errors: KeyUnsafe, if the path is not a regular file. */
 export async function replaceFile(path: string, content: string): Promise<void> {
   await assertReplaceable(path);
   await replaceAny(path, content);

@@ -11,7 +11,7 @@ export async function setDomains(
 ): Promise<Reply<'setDomains'>> {
   await inTransaction(db, async (tx) => {
     await assertApplication(tx, application);
-    // A table lock, so that two applications can't take the same custom host name.
+    // Lock the table, so that two applications can't take the same custom host name.
     await tx.execute(sql`lock table ${applications} in share row exclusive mode`);
     for (const { name } of await tx.select({ name: applications.name }).from(applications).where(ne(applications.name, application))) {
       const own = domains.find((domain) => `.${domain}`.endsWith(`.${name}.localhost`));

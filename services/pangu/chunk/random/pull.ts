@@ -13,8 +13,8 @@ const BLOCKS_MAX = RANDOM_TRANSFER_BYTES_MAX / RANDOM_BLOCK_BYTES;
 const INCOMPLETE_VERSION = 0;
 
 /**
- * Brings a replica of a random-access chunk up to date from another: compares their checksums, then fetches the differing blocks and writes them
- * through the journal. So it resumes an interrupted pull, and quickly repairs a replica that only lacks a failed writer's last writes.
+ * Brings a replica of a random-access file's chunk up to date from another replica: compares their checksums, then fetches the differing blocks and
+ * writes them through the journal. So it can resume an interrupted pull, and quickly repairs a replica that only lacks a failed writer's last writes.
  */
 export async function pull({ node, random: store, draining, chunkServerAt }: ChunkServerContext, request: Request<'randomPull'>) {
   const { chunk, capacityBytes, from, stampMin = 0, ownVersion } = request;
