@@ -8,10 +8,7 @@ import { type RoleName, roleOf } from './roles/all.ts';
 import { COMMON_SETTINGS, endpointSettings } from './settings.ts';
 import { type Environment, temporalFromEnvironment } from './temporal-config.ts';
 
-/**
- * The settings of a role, from the environment and from the options of `feitian run`, which take precedence. They are read and validated once, so
- * that a role either starts with everything that it needs or reports all problems at once.
- */
+/** Reads a role's settings from the options of `feitian run`, or else the environment. Validates them up front, and reports all problems at once. */
 
 /** Flag values, keyed as the `commander` package names them: `nuwaId` for `--nuwa-id`. */
 export type RoleFlags = Readonly<Record<string, string | boolean | undefined>>;
@@ -121,7 +118,7 @@ function securityOf({ identity, trust, insecure, tlsCertificate, tlsKey }: Setti
   return { identityFile: resolve(identity), trustFile: resolve(trust), ...(tls ? { tls } : {}) };
 }
 
-/** The address and certificate at which a role serves external clients. */
+/** The address and certificate with which a role serves external clients. */
 function endpointOf(
   endpoint: Endpoint | undefined,
   read: (declared: Readonly<Record<string, Setting>>) => Record<string, unknown>,
@@ -168,7 +165,7 @@ function isLoopback(address: string): boolean {
   return /^tcp:\/\/(127\.\d+\.\d+\.\d+|\[::1\]|localhost):/.test(address);
 }
 
-/** Undefined for a group of a single server without settings. Errors: BadConfig. */
+/** The settings of this process's Nuwa server; undefined for a lone server that needs none. Errors: BadConfig. */
 function nuwaServerOf(
   { nuwaId: id, nuwaMembers: members, zookeeper, nuwaLeaseReads, listen }: Settings,
   scheme: Scheme,

@@ -37,7 +37,7 @@ export interface DatabaseFacts {
 export function createNodeActivities(services: RdsServices) {
   const { nuwa, kuafu, pangu, dayuMaster, fuxiMaster, nuwaServers } = services;
   return {
-    /** `before`: the resources of each current instance. Failures: NoRoom; ProgramMissing, if Patroni could not reach Nuwa. */
+    /** Chooses nodes for missing instances. `before`: each current instance's size. Failures: NoRoom; ProgramMissing if Patroni can't reach Nuwa. */
     async chooseDatabaseNodes({ before, ...wanted }: NodeRequest & { before: { cpu: number; memoryMiB: number } }): Promise<string[]> {
       const { staying, leaving, cpu, memoryMiB } = wanted;
       const { nodes } = await fuxiMaster.nodes({});
@@ -89,7 +89,7 @@ export function createNodeActivities(services: RdsServices) {
       return descriptor.version;
     },
 
-    /** Failures: NoRoom. */
+    /** Checks that the routers could open the database's ports. Failures: NoRoom. */
     async checkDatabasePorts({ name }: { name: string }): Promise<void> {
       const [closed] = await new Routes(nuwa).closedPorts(applicationOf(name));
       if (closed)

@@ -48,7 +48,7 @@ export interface PlannedProcess {
   node?: { id: string; rack: string };
 }
 
-/** All processes except Nuwa's: those that exist once per cluster, and those that exist once per node. Zhongkui only runs in a cluster with TLS. */
+/** All processes except Nuwa's: one per role, or with `shape.together` one for all masters and one per node. Zhongkui runs only with TLS. */
 export function planProcesses(shape: ClusterShape): PlannedProcess[] {
   const isEnabled = (role: RoleName): boolean =>
     role !== 'nuwa' &&
@@ -61,7 +61,7 @@ export function planProcesses(shape: ClusterShape): PlannedProcess[] {
       const planned = { name: role, roles: [role] };
       return roleOf(role).needs.node ? shape.nodes.map((node) => ({ ...planned, node })) : [planned];
     });
-  // Separate processes: Zhongkui has the key of the certificate authority, and the ECS bridge may be unable to restart.
+  // These keep their own process: Zhongkui has the key of the certificate authority, and the ECS bridge may be unable to restart.
   const isolated: RoleName[] = roles.filter((role) => role === 'zhongkui' || role === 'ecs-bridge');
   const masters = roles.filter((role) => !roleOf(role).needs.node && !isolated.includes(role));
   const nodeRoles = roles.filter((role) => roleOf(role).needs.node);
@@ -83,7 +83,7 @@ export function plannedSpec(input: PlanInput, { name, roles, node }: PlannedProc
   const scheme = schemeOf(input);
   const [role] = roles;
   const onlyRole = roles.length === 1 ? role : undefined;
-  // In a process with several roles, each role has a subdirectory, which is the same as when it runs alone, and any free port.
+  // In a process with several roles, each role gets any free port, and the same subdirectory as when it runs alone.
   const data = onlyRole ? layout.dataOf(onlyRole, node?.id) : node ? layout.nodeDirectory(node.id) : layout.dir;
   const port = onlyRole ? ports.get(processName(name, node?.id)) : 0;
   return {

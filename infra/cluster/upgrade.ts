@@ -1,8 +1,7 @@
 /**
- * Replaces the processes of a running cluster with those of this version. If one fails, `rollBack` restores the previous version.
- *
- * The launcher plans an upgrade like a start (start.ts), so that new roles and settings take effect. Only processes whose command line and build are
- * unchanged keep running: normally Postgres and Temporal.
+ * Replaces the processes of a running cluster with those of this version; if one fails, `rollBack` restores the previous version. The launcher plans
+ * an upgrade like a start (start.ts), so that new roles and settings take effect. Only processes whose command line and build are unchanged keep
+ * running: normally Postgres and Temporal.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../services/base/errors.ts';
@@ -30,7 +29,7 @@ export class Upgrade {
   readonly #interrupted = new AbortController();
   readonly #interruption: Promise<never>;
   readonly #planned = new Set<string>();
-  /** Processes replaced so far, newest first. `before` is absent for a process that the previous version lacked. */
+  /** Processes replaced so far, newest first. `before` is the previous specification, absent for a process that the previous version lacked. */
   readonly #changed: { name: string; before?: ProcessSpec }[] = [];
 
   constructor(options: UpgradeOptions) {
@@ -45,7 +44,7 @@ export class Upgrade {
     this.#interrupted.abort(new ClusterError('StartFailed', 'the upgrade was interrupted'));
   }
 
-  /** Resolves when the process runs as this version plans it, and is ready. Errors: StartFailed. */
+  /** Starts or replaces a process, unless it already runs as `spec` says. Resolves when it is ready. Errors: StartFailed. */
   async start(spec: ProcessSpec): Promise<void> {
     this.#interrupted.signal.throwIfAborted();
     const { supervisor } = this.#options;

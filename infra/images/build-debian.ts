@@ -50,7 +50,7 @@ export async function buildDebian({ suite, include = [], mirror }: DebianOptions
   return disk;
 }
 
-/** mmdebstrap mounts /dev and /proc in its own temporary directory, which must stay outside the workspace, because that is removed recursively. */
+/** Runs mmdebstrap. It mounts /dev and /proc in its own temporary directory, which must stay outside the workspace: that is removed recursively. */
 async function mmdebstrap(args: string[], signal: AbortSignal): Promise<void> {
   const errors: string[] = [];
   const onLine = (line: string): void => {
@@ -59,7 +59,7 @@ async function mmdebstrap(args: string[], signal: AbortSignal): Promise<void> {
     if (line.startsWith('E: ')) errors.push(line.slice('E: '.length));
   };
   await runImageTool('mmdebstrap', args, { signal, onLine }).catch((error) => {
-    // Later errors follow from the first. Unless the first is about finding packages, only the program's last output explains it.
+    // Later errors follow from the first. If that is not about finding packages, rethrow, since only the program's last output explains it.
     if (!/locate|candidate|fetch|Release file|held broken/.test(errors[0] ?? '')) throw error;
     const advice = 'check --suite, --include and --mirror, and that this host reaches the mirror';
     throw new Error(`Debian could not be installed: ${errors[0]!.replace(/\.$/, '')}; ${advice}`, { cause: error });

@@ -11,7 +11,7 @@ const EXIT_LEAKS = 3;
 
 const damaged = (reason: string): EcsError => new EcsError('BadImage', `this qcow2 file is cut off or damaged (${reason}); copy it again`);
 
-/** Validates a qcow2 disk image. Call it before qemu-img sees the file: it would open any local file that the header names. Errors: BadImage. */
+/** Validates a qcow2 disk image. Call it before running qemu-img, which would open any local file that the header names. Errors: BadImage. */
 export function checkQcow2Header(head: Buffer): void {
   if (head.length < HEADER_OFFSETS.end) throw damaged('its header is incomplete');
   const refuse = (what: string): never => {

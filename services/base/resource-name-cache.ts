@@ -43,7 +43,7 @@ function slotOf(path: string): number {
   return (last + 7 * length + 13 * path.charCodeAt(length >> 1)) & (SLOTS - 1);
 }
 
-/** Shorter than all limits on paths and names. */
+/** Length limit of a plain path. It is below all limits on paths and names, so these need no check. */
 const CHARACTERS_MAX = 255;
 const SLASH = 0x2f;
 const DOT = 0x2e;

@@ -1,6 +1,6 @@
 /**
  * Date arithmetic for jobs with a cron schedule. A job's *date* is the local time, such as `2026-03-29T02:15`, that names the period of data that one
- * run processes. An hour repeated by a clock change (daylight saving time) is one period, and a skipped hour is none.
+ * run processes. An hour that a clock change (daylight saving time) repeats is one period, and a skipped (`missing`) hour is no period.
  */
 
 import { type ClockChange, clockChanges, utcOffsetOf } from './clock-changes.ts';

@@ -3,7 +3,7 @@ import { TUBO_SERVICE } from '../fuxi/contract.ts';
 import { type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../nuwa/contract.ts';
 import { keeperName } from './contract.ts';
 
-/** Short, because a keeper answers from memory. */
+/** Timeout of a status call. Short, because a keeper answers from memory. */
 const STATUS_MS_MAX = 3_000;
 
 /** Reads the registered keepers of RDS or ECS once. @returns a function that gives the keepers of a database or a guest, by its id */

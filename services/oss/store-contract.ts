@@ -1,7 +1,6 @@
 /**
- * What the S3 protocol (http/, ops/) needs from the storage (store/). The storage knows nothing of HTTP, XML or access rights. Its errors are S3Errors.
- *
- * Keys are any text of 1 to 1,024 bytes in UTF-8, without a meaning as a path.
+ * What the S3 protocol (http/, ops/) needs from the storage (store/). The storage knows nothing of HTTP, XML or access rights, but its errors are
+ * S3Errors. Object keys are any text of 1 to 1,024 bytes in UTF-8, and are not interpreted as paths.
  */
 import type { Readable } from 'node:stream';
 
@@ -179,7 +178,7 @@ export interface ObjectStore {
    * `condition` gets the version that would be removed or hidden.
    */
   remove(bucket: string, key: string, options?: { versionId?: string | undefined; condition?: Condition | undefined }): Promise<Removed>;
-  /** Changes what is stored beside the bytes. Errors: NoSuchKey, NoSuchVersion. */
+  /** Changes an object version's metadata. Errors: NoSuchKey, NoSuchVersion. */
   changeDetails(
     bucket: string,
     key: string,
@@ -190,7 +189,7 @@ export interface ObjectStore {
   listVersions(bucket: string, options: ListOptions & { afterVersion?: string | undefined }): Promise<VersionPage>;
 
   startUpload(upload: Pick<Upload, 'bucket' | 'key' | 'owner' | 'details'>): Promise<Upload>;
-  /** Errors: NoSuchUpload, as for all methods that name one. */
+  /** Finds a multipart upload. Errors: NoSuchUpload, as for all methods that take an upload. */
   upload(bucket: string, key: string, id: string): Promise<Upload>;
   /** Replaces a part with the same number. */
   putPart(upload: Upload, part: Omit<Part, 'modifiedAtMs'>): Promise<Part>;

@@ -21,7 +21,7 @@ export interface ApplicationStatus extends ListedApplication {
   silent: string[];
   /** Progress of the running rollout; absent when no worker answers. */
   progress?: RolloutProgress;
-  /** How or when the workflow ended, such as TERMINATED, if it did not report its end to the master. */
+  /** Set if the rollout's workflow ended without reporting that to the master: how or when it ended, such as TERMINATED. */
   endedUnsaid?: string;
 }
 
@@ -52,7 +52,7 @@ export function describeApplication(status: ApplicationStatus, nowMs: number): s
 const problemLines = (applications: readonly ListedApplication[]): string[] =>
   applications.flatMap(({ problems }) => problems.map((line) => pc.yellow(withNpxPrefix(sanitizeLine(line)))));
 
-/** Such as `GREETING=hi` and `PASSWORD=(encrypted)`. */
+/** The configuration as text, such as `GREETING=hi` and `PASSWORD=(encrypted)`. */
 export function variablesOf({ values, secrets }: Application['configuration']): string[] {
   return Object.entries({ ...values, ...secrets }).map(([name, value]) => `${name}=${value}`);
 }

@@ -56,7 +56,7 @@ export async function runUnderLock({ command, held, interrupted, graceMs }: Lock
   const terminate = async (): Promise<void> => {
     await signalAll('SIGTERM');
     await delay(graceMs, undefined, { signal: exited.signal }).catch(() => {});
-    // Also when the command itself has ended, because its child processes may still run.
+    // Send SIGKILL even if the command itself has ended, because its child processes may still run.
     await signalAll('SIGKILL');
   };
   let termination: Promise<void> | undefined;

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 
-/** A `preAction` hook that rejects the `dependent` options unless `other` is given too. Otherwise they would be silently ignored. */
+/** A `preAction` hook that rejects the `dependent` options unless `required` is given too. Otherwise they would be silently ignored. */
 export function requiresOption(other: string, ...dependent: string[]): (_: Command, command: Command) => void {
   return (_, command) => {
     const isGiven = (flag: string): boolean => {

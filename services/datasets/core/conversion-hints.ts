@@ -1,6 +1,6 @@
 /**
- * Hints for columns of dates or numbers that are text because of a non-SQL format or a stray word. Comparing them as text would silently give wrong
- * answers, so the user is told how to convert them.
+ * Hints for columns of dates or numbers that were inferred as text because of a non-SQL format or a stray word. Comparing them as text would silently
+ * give wrong answers, so the user is told how to convert them. `because` says why a column is text, as in `"1,5" in /a.csv, row 2`.
  */
 import type { TableColumn } from '../contract.ts';
 import { sqlName } from './sql-name.ts';
@@ -16,18 +16,18 @@ const MONTHS = ['January', 'February', 'March', 'April', 'May', 'June', 'July', 
 
 interface ConversionHint {
   is: string;
-  /** SQL conversions for the user to write, with `?` for the column; several if the format is ambiguous. `is` describes the value. */
+  /** SQL conversions for the user to write, with `?` for the column; several if the format is ambiguous. `is` continues a sentence about the value. */
   write: string[];
 }
 
 /** Placeholders for missing values, and labels of total rows. */
 const NO_VALUE = /^(#?n[/.]?a\.?|#\w+[!?/]*\w*|null|none|nil|unknown|missing|[-?.]+|(grand |sub)?total:?|sum|summe|gesamt|合计|总计)$/i;
 
-/** Stands in `because` (why a column is text), instead of an example value, for a column such as `1.000`. */
+/** The value of `because`, instead of an example, for a column with values such as `1.000`. */
 export const AMBIGUOUS_DOTS = 'its dots, which can separate thousands or decimals in a table with decimal commas';
 const DOTS_HINT: ConversionHint = { is: '', write: ["replace(?, '.', '')::double", '?::double'] };
 
-/** @param because why the column is text, as in `"1,5" in /a.csv, row 2` @param before the type of the values before that one */
+/** A note that tells the user how to convert a text column, if there is a way. `earlierType` is the type of the values before the example. */
 export function conversionNote(column: string, because: string, before?: 'DOUBLE' | 'TIMESTAMP'): string | undefined {
   if (because === AMBIGUOUS_DOTS) return `${column}: text, because of ${because}; to compare it, write ${conversionsOf(column, DOTS_HINT)}`;
   const value = exampleIn(because);
@@ -49,7 +49,7 @@ export function explainTextColumn({ name, because = '' }: TableColumn, wanted: '
 const conversionsOf = (column: string, { write }: ConversionHint): string =>
   write.map((conversion) => conversion.replace('?', () => sqlName(column))).join(' or ');
 
-/** Extracts the example value. @param because a quoted value and its location */
+/** Extracts the quoted example value from `because`. */
 export const exampleIn = (because: string): string => valueIn(because).trim();
 
 function valueIn(because: string): string {

@@ -1,6 +1,6 @@
 /**
- * A table over Parquet files that fetches only the columns and row groups that a query needs, which the footers suffice to choose. They are fetched
- * as *pieces*: sparse local copies of a few row groups each (parquet-pieces.ts).
+ * A table over Parquet files that fetches only the columns and row groups that a query needs, chosen from the files' footers. They are fetched as
+ * *pieces*: sparse local copies of a few row groups each (parquet-pieces.ts).
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { inParallel } from '../../base/in-parallel.ts';
@@ -28,7 +28,7 @@ export interface NeededParts {
   bytes: number;
   /** Fetches the parts and creates the view. */
   fetch(): Promise<void>;
-  /** Creates the view without fetching rows. */
+  /** Creates the view without fetching rows, for planning the query. */
   plan(): Promise<void>;
 }
 
@@ -40,7 +40,7 @@ export interface NeededGroup {
 }
 
 interface SparseOptions {
-  /** The query's hold on the local file cache. Its files must stay while it reads the table. */
+  /** The cached local files that the query uses. They must not be evicted while it reads the table. */
   used: UsedFiles;
   /** Restricts the table to these row groups: `[file index, first group, number of groups]`. @default all */
   rowGroups?: SplitsFile['instances'][number];

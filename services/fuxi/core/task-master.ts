@@ -1,8 +1,9 @@
 /**
  * The logic of a TaskMaster: which attempt runs in which container, what is retried, when a backup (a second attempt for a slow instance) starts, how
- * many containers are needed. It is pure. Events come in with the current time (`grant`, `lose`, `partial`, …), and `decide(nowMs)` returns what the
- * workflow should do now. A batch is a list of attempts that run in turn in one container; its `open` ones have no result yet. A repair reruns
- * upstream instances whose output was lost. An exchange tells FuxiMaster what the task wants and holds. Invariants:
+ * many containers are needed. It is pure: events come in with the current time (`grant`, `lose`, `partial`, …), and `decide(nowMs)` returns what the
+ * workflow should do now. A batch is a list of attempts that run in turn in one container; its `open` ones have no result yet, and it is `alone` if
+ * only one is left. An instance's `live` attempts are its running ones. A repair reruns upstream instances whose output was lost; `generation` counts
+ * the repairs. An exchange tells FuxiMaster what the task wants and holds. Only `counted` failures use up `maxAttempts`. Invariants:
  * - an instance is `waiting`, `running` (at least one attempt is running), `awaiting-repair` or `done` (exactly one winner, which never changes);
  * - a container runs at most one batch;
  * - attempt numbers of an instance are never reused, so no two attempts share an output path;
@@ -46,8 +47,8 @@ export interface TaskMasterOptions {
   /** Whether a missing program fails the task at once. Called only when one is missing. @default it is retried like any failure */
   missingProgramIsFatal?: () => boolean;
   /**
-   * Whether new attempts are held back while a lost input is reproduced, because most instances read that input too, and the repair needs the
-   * containers. Called only while an instance awaits a repair. @default instances that have not hit the lost input still start
+   * Whether new attempts wait during a repair, since most instances read the lost input too, and the repair needs the containers. Called only while
+   * an instance awaits a repair. @default instances that have not hit the lost input still start
    */
   waitsForRepair?: () => boolean;
   /** Whether the same error message twice fails the task. Called only when that happens. @default all attempts are used */
@@ -129,7 +130,7 @@ export class TaskMaster {
     }
   }
 
-  /** Results of a batch that is still running. The instances in `released` were not started and wait again. */
+  /** Records the results so far of a batch that is still running. The instances in `released` were not started and wait again. */
   partial(batchId: number, results: AttemptResult[], released: number[], nowMs: number): void {
     const batch = this.#batches.get(batchId);
     if (!batch) return;
@@ -156,7 +157,7 @@ export class TaskMaster {
     this.#wants.forget(); // FuxiMaster counts the container as ours until the next exchange
   }
 
-  /** Lost inputs were produced again. `generation` counts these repairs. */
+  /** A repair has produced the lost inputs again. */
   repaired(generation: number): void {
     this.#generation = generation;
     for (const instance of this.#instances.values()) if (instance.state === 'awaiting-repair') instance.state = 'waiting';
@@ -172,7 +173,7 @@ export class TaskMaster {
     this.#wants.acknowledge();
   }
 
-  /** No node of the cluster is large enough at present. The task waits, because larger nodes may be added. */
+  /** Records why the task waits: no node of the cluster is large enough at present. It does not fail, because larger nodes may be added. */
   waitsFor(reason: string, nowMs: number): void {
     if (this.progress.waits === reason) return;
     this.progress.waits = reason;
@@ -291,7 +292,7 @@ export class TaskMaster {
     }
   }
 
-  /** Attempts that run alone in their batch and have no backup, each with the age at which it counts as a straggler, if that is known. */
+  /** Attempts that run alone in their batch and have no backup. `limitMs` is the age at which one counts as a straggler; without one, it is omitted. */
   #backupCandidates(nowMs: number): { batch: RunningBatch; instance: Instance; limitMs: number; overdue: boolean }[] {
     const view = { rule: this.#backup, instances: this.#instances.size, done: this.#done, timings: this.#timings };
     return [...this.#batches.values()].flatMap((batch) => {

@@ -31,14 +31,13 @@ import { encodeWrites, splitIntoFrames } from './record.ts';
 import { loadSnapshot, readSnapshotMetadata, writeSnapshot } from './snapshot-file.ts';
 import { reportingSyncFailures } from './sync-failures.ts';
 
-/** Log size that triggers a snapshot. Replaying 32 MiB takes well under a second, and snapshotting a small tree costs little next to writing it. */
+/** Log size that triggers a snapshot. Replaying 32 MiB takes well under a second, and a small tree's snapshot costs little next to so much log. */
 const LOG_BYTES_MAX = 32 * 1024 * 1024;
-/** A segment ends at this size even if no snapshot was made at half of it, because a starting server reads whole segments into memory. */
+/** A segment is closed at this size even without a snapshot, because a starting server reads whole segments into memory. */
 const SEGMENT_BYTES_MAX = 2 * LOG_BYTES_MAX;
 /**
- * The open segment is preallocated with zeros. A sync is faster when the file size does not change, because the file system's journal needs no
- * update: 0.28 ms instead of 0.43 ms with three servers on one disk. Preallocation happens in steps of a quarter of this size, so only few writes
- * pay for it.
+ * The open segment is preallocated with this many zeros (`aheadBytes`), in steps of a quarter, so only few writes pay for it. A sync is faster when
+ * the file size does not change, because the file system's journal needs no update: 0.28 ms instead of 0.43 ms with three servers on one disk.
  */
 const PREALLOCATED_BYTES = 2 * 1024 * 1024;
 
@@ -147,7 +146,7 @@ class StorageFiles implements Storage {
   #sealAtBytes: number;
   #hardState: HardState = { term: 0, vote: undefined };
   #failure: Error | undefined;
-  /** Runs writes, rotations and installations one at a time. */
+  /** The tail of the queue that runs writes, segment rotations and snapshot installations one at a time. */
   #turn: Promise<unknown> = Promise.resolve();
   readonly #closing = new AbortController();
   #making: Promise<unknown> = Promise.resolve();
@@ -209,8 +208,7 @@ class StorageFiles implements Storage {
     this.#salt = last.salt;
     this.#file = await this.#files.open(join(this.#dir, segmentFile(this.#open.number)), 'r+');
     await this.#file.truncate(last.endOffset);
-    // If only the process had crashed, the data that was just read may not have been synced. From now on this server confirms it, so it must be on
-    // disk.
+    // After a crash of the process alone, the data just read may not be synced. This server will now confirm it, so it must be on disk.
     await this.#file.sync();
     this.#zerosUpTo = last.endOffset;
     await this.#reached.note(this.#open.number);
@@ -281,8 +279,8 @@ class StorageFiles implements Storage {
   }
 
   /**
-   * The order of the steps makes a crash safe at any time: first the file is completely written and checked under a temporary name, then the next
-   * segment is created. Finally, one rename makes the snapshot current and, through the segment in its name, the old log obsolete.
+   * Installs a snapshot from another server, in a crash-safe order: write and check the file under a temporary name, then create the next segment.
+   * Finally, one rename makes the snapshot current, and the old log obsolete, because the file's name says which segment follows.
    */
   async installSnapshot(
     index: number,
@@ -330,7 +328,7 @@ class StorageFiles implements Storage {
     return result;
   }
 
-  /** Writes frames that are small enough for the readers. Each is synced before the next, so a crash can damage only the last one. */
+  /** Appends the writes in frames of limited size. Each frame is synced before the next, so a crash can damage only the last one. */
   async #append(writes: readonly DiskWrite[]): Promise<void> {
     try {
       for (const portion of splitIntoFrames(writes)) {
@@ -384,7 +382,7 @@ class StorageFiles implements Storage {
 
   /** Makes a complete snapshot the current one, and deletes what it replaces. The rename is the point of no return. */
   async #become(name: SnapshotName, term: number, bytes: number, temporaryName: string): Promise<void> {
-    // Meanwhile a snapshot from another server may have replaced the log that this one continues with.
+    // A snapshot from another server may have been installed meanwhile, and replaced the log that follows this snapshot.
     if (name.index <= this.#newest.index || name.segment < this.#newest.segment)
       throw new Error(`a snapshot of ${name.index} is older than the current one of ${this.#newest.index}`);
     const replaced = this.#newest;

@@ -39,7 +39,7 @@ export interface SplitQuery {
   notes: string[];
 }
 
-/** @param plan the output of `json_serialize_plan` */
+/** Splits `plan`, the output of DuckDB's `json_serialize_plan`. `query.partitions` is the number of instances of a parallel stage. */
 export function splitPlan(plan: string, query: PlannedQuery): SplitQuery {
   if (query.partitions === 1) return { stages: [singleStage(query)], notes: [] };
   try {

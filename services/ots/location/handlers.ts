@@ -10,13 +10,13 @@ import { isTransientFailure, type LocationFollower, type LocationServices } from
 import { readLocationSetting } from './locate.ts';
 import { switchLocation } from './switch-location.ts';
 
-/** RPC handlers behind `feitian ots use`: they report and switch the database (`own` or one of RDS) that stores the OTS tables. */
+/** RPC handlers behind `feitian ots use`: they report and switch the database that stores the OTS tables, the cluster's (`own`) or one of RDS. */
 export function locationHandlers(services: LocationServices, follower: LocationFollower): ServiceHandlers<typeof otsLocationService> {
   const { cluster, nuwa, own, log } = services;
   const status = async (): Promise<LocationStatus> => {
     const { location } = await readLocationSetting(nuwa);
     await follower.refresh().catch(() => {}); // the store reports the error below
-    // This can happen after restoring the cluster's own database to a time before the switch.
+    // Tables that remain in the cluster's own database although RDS is in use, as after a restore to a time before the switch.
     const hidden = location ? (await tableNames(own.db)).length : 0;
     const problems = hidden > 0 ? [`the cluster's own database also has ${quantity(hidden, 'table')}, which no client sees`] : [];
     try {

@@ -51,7 +51,7 @@ export class SortedRuns<T> {
   }
 
   async #spill(): Promise<void> {
-    // More entries may be added meanwhile.
+    // Swap the list out first, because more entries may be added while this one is written.
     const entries = this.#entries;
     this.#entries = [];
     const directory = await mkdtemp(join(tmpdir(), 'feitian-sort-'));
@@ -73,7 +73,7 @@ function sorted<T>(entries: Entry<T>[]): Entry<T>[] {
   return entries.sort((a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0));
 }
 
-/** JSON does not escape U+2028 and U+2029, but they also end a line. */
+/** JSON does not escape U+2028 and U+2029, but `readline` would take them for line ends. */
 function lineOf(entry: unknown): string {
   return JSON.stringify(entry).replaceAll('\u2028', '\\u2028').replaceAll('\u2029', '\\u2029');
 }

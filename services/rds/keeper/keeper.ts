@@ -1,6 +1,6 @@
 /**
  * The keeper of one Postgres instance. From the database's record (its desired state) it derives a duty: run Postgres, keep it stopped (`rest`), or
- * upgrade it. It carries that out, and starts over if the duty changes or fails. A build is an installation of Postgres.
+ * upgrade it. It carries that out, and starts over if the duty fails or changes; a change aborts `over`. A build is an installation of Postgres.
  */
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
@@ -28,7 +28,7 @@ import { revertUnstartable } from './startable-settings.ts';
 import { pauseSubscriptions } from './subscriptions.ts';
 import { type Upgrade, upgradeData } from './upgrade-data.ts';
 
-/** Restart delays: after a first failure, after repeated ones, and after killing the instance, when a standby needs time to take over. */
+/** Restart delays: after a first failure, after repeated ones, and (`gaveUp`) after killing the instance, so that a standby can take over. */
 const RESTART_DELAY_MS = { first: 200, later: 3_000, gaveUp: 8_000 };
 const PRIMARY_POLL_MS = 500;
 
@@ -42,7 +42,7 @@ export class Keeper {
   running: RunningInstance | undefined;
   readonly #options: KeeperOptions;
   readonly #routes: InstanceRoutes;
-  /** Settings that apply only when the keeper restarts, so that the instances change one after the other. */
+  /** The settings as of the keeper's start. Changes apply only when it restarts, so that the instances change one after the other. */
   readonly #atStart: Pick<Database, 'pool'>;
   readonly #builds: Builds;
   readonly #stopping = new AbortController();
@@ -182,7 +182,7 @@ export class Keeper {
     await this.running.run().finally(() => (this.running = undefined));
   }
 
-  /** A standby gets its data from Patroni. Lost data is never replaced by an empty database. @returns the build to run the data with */
+  /** Finds, creates or restores the data; Patroni copies a standby's. Never replaces lost data by an empty database. @returns the build to run */
   async #ensureData(signal: AbortSignal): Promise<PostgresBuild> {
     const { context, pangu } = this.#options;
     const { home, node, key } = context;
@@ -211,7 +211,7 @@ export class Keeper {
     return build;
   }
 
-  /** Pauses subscriptions, which would write before the indexes are known to match the build. They are resumed after that check. */
+  /** Prepares existing data. Pauses subscriptions, which would write before the indexes are checked against the build; they resume after that. */
   async #prepareStart(signal: AbortSignal): Promise<PostgresBuild> {
     const { context } = this.#options;
     const { version, nodes, isReplicated } = this.#database;
@@ -233,7 +233,7 @@ export class Keeper {
     }
   }
 
-  /** Waits for a primary, which Patroni polls for only every 10 s. Then removes the remains of an interrupted copy, which would stall Patroni. */
+  /** Prepares Patroni's copy: waits for a primary, which Patroni polls for only every 10 s, and removes an interrupted copy, which would stall it. */
   async #prepareCopy(signal: AbortSignal): Promise<PostgresBuild> {
     const { version } = this.#database;
     const { home, output } = this.#options.context;

@@ -1,11 +1,7 @@
 /**
- * Quota groups form a tree by their names: `research/nlp` is a child of `research`. A group can have
- * - a minimum, which it reclaims from other groups as soon as it needs it;
- * - a maximum;
- * - a weight, by which sibling groups share the resources that no minimum claims;
- * - nodes that are reserved for it.
- *
- * Jobs of a group that is not configured belong to `default`.
+ * Quota groups form a tree by their names: `research/nlp` is a child of `research`. A group can have a minimum, which it reclaims from other groups
+ * as soon as it needs it; a maximum; a weight, by which sibling groups share the resources that no minimum claims; and nodes that are reserved for
+ * it. Jobs of a group that is not configured belong to `default`.
  */
 import type { Resources } from '../../contract.ts';
 import { type Amounts, DEFAULT_GROUP, type GroupSettings } from '../../groups-contract.ts';
@@ -43,9 +39,9 @@ export class Group {
    * group's share of the cluster, divided by its weight.
    */
   rank = 0;
-  /** When the group last received a container. Among equal ranks the smallest value is next. */
+  /** When the group last received a container. Among groups of equal rank, the one with the smallest value is served next. */
   turn = 0;
-  /** A waiting request for which the group keeps the rest of its maximum, until enough containers end. Later requests get nothing meanwhile. */
+  /** A waiting request for which the group reserves the rest of its maximum, until enough containers end. Later requests get nothing meanwhile. */
   savesFor: Requester | undefined;
   readonly #min: Load;
   readonly #max: Load;

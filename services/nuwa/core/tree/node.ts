@@ -4,8 +4,8 @@ import type { Directory } from './directory.ts';
 
 /**
  * A node of Nuwa's tree, like a ZooKeeper znode. There can be millions, so properties that few nodes have are in separate objects: `directory` for
- * nodes that had children, `rare` for ephemeral nodes, ACLs and similar. A plain leaf takes about 200 bytes besides its value (`packed`): its fields,
- * two timestamps, its name, and its entry in the parent.
+ * nodes that had children, `rare` for ephemeral nodes, ACLs and similar. Besides its value (stored in `packed`), a plain leaf takes about 200 bytes:
+ * its fields, two timestamps, its name, and its entry in the parent.
  */
 export class TreeNode {
   packed: PackedValue;

@@ -59,8 +59,8 @@ async function writeLocal(
 }
 
 /**
- * Columns are matched by name, or by position if the file has no header. The file is opened twice: to see its columns, then with types that keep the
- * values exact. Of a file's column, `written` and `alsoWritten` mean locale-formatted numbers, and `also` is their numeric type.
+ * Prepares `copy … from`. Columns are matched by name, or by position if the file has no header. The file is opened twice: to see its columns, then
+ * with types that keep the values exact. A file's column has `written` or `alsoWritten` if its numbers are locale-formatted; `also` is their type.
  */
 export async function prepareCopyFrom(context: ChangeContext, change: ChangeOf<'copy from'>): Promise<PreparedChange> {
   const { table, columns } = change;

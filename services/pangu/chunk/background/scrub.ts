@@ -1,8 +1,8 @@
 /**
  * Data on disks can decay unnoticed, until the other replicas are lost too. So each chunk server continuously reads all its chunks, slowly enough
- * that readers do not notice, and reports damaged ones. A master verifies the damage, finds a good replica, and replaces the bad one.
- * A round goes through the chunks by id from a random position, so that a server that restarts often does not always check the same ones. Open chunks
- * are read up to their current length, because the last chunk of an idle log stays open. Chunks of random-access files (the store `random`) are never
+ * that readers do not notice, and reports damaged ones. A master verifies the damage and replaces the replica from a good one. A round goes through
+ * the chunks by id; the first starts at a random position, so that a server that restarts often does not always check the same ones. Open chunks are
+ * read up to their current length, because the last chunk of an idle log stays open. Chunks of random-access files (the store `random`) are never
  * sealed and come at the end of a round.
  */
 import { setTimeout as delay } from 'node:timers/promises';
@@ -18,14 +18,14 @@ import type { ChunkStore } from '../chunk-store.ts';
 import type { RandomStore } from '../random/random-store.ts';
 
 export interface ScrubOptions {
-  /** Read rate; 4 MiB/s read 4 TiB in twelve days. @default 4 MiB */
+  /** Read rate; at the default, 4 TiB take twelve days. @default 4 MiB */
   bytesPerSecond?: number;
   /** Delay before the first chunk, and between rounds. @default 60_000 */
   pauseMs?: number;
 }
 
 const MIB = 1024 * 1024;
-/** Size of one read: how long another reader may have to wait. */
+/** Size of one read, which limits how long another reader may have to wait. */
 const STEP_BYTES = 8 * BLOCK_BYTES;
 const PAGE = 1_000;
 const metrics = createMetrics(PANGU_SCRUB_METRICS);

@@ -3,8 +3,8 @@ import type { MasterContext } from '../context.ts';
 import { sealOpenLogChunks } from './end-open-logs.ts';
 
 /**
- * Seals open chunks of logs that got a quota while they were being written. Masters do not know the length of an open chunk, and its writers
- * could fill it completely. Sealing determines its length, and the next chunk is limited by the quota.
+ * Seals the open chunks of logs that came under a quota while they were being written. Masters do not know the length of an open chunk, so its
+ * writers could fill it completely. Sealing determines its length, and the next chunk is limited by the quota.
  */
 export function sealLogsUnderNewQuota(context: MasterContext): Promise<void> {
   const limited = sql`
