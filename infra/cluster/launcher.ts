@@ -137,7 +137,7 @@ class Launcher {
   async run(): Promise<number> {
     this.#stopOnSignals();
     const control = await serveControl(this.#layout.controlSocket, (request, signal) => this.#handle(request, signal));
-    keepFresh(this.#layout.controlSocket);
+    keepFresh(this.#layout.controlSocket); // protects the socket from the system's cleanup of /tmp
     let exitCode = 0;
     try {
       await this.#start().catch((error) => this.#rollBack(error));
@@ -202,6 +202,7 @@ class Launcher {
       launchId: this.#launchId,
       ports: this.#ports,
       step: (name, work, detail) => this.#step(name, work, detail),
+      // Reports an optional step that was skipped because something is missing.
       note: (step, detail) => {
         this.#log.info({ step, detail }, 'cluster.left_out');
         notifyParent({ kind: 'step', step, ms: 0, detail, leftOut: true });
