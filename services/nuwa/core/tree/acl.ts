@@ -12,7 +12,7 @@ import type { TreeState } from './state.ts';
 export const ACL_ENTRIES_MAX = 128;
 const ACL_ID_BYTES_MAX = 255;
 
-/** Whether the node's ACL gives this permission to one of the `scheme:id` identities; undefined skips the check. `rare` has a node's optional fields. */
+/** Whether the node's ACL gives this permission to one of the `scheme:id` identities; undefined skips the check. `rare`: its optional fields. */
 export function nodeAllows(node: TreeNode, permission: number, identities: readonly string[] | undefined): boolean {
   if (identities === undefined || node.rare?.acl === undefined) return true;
   return aclGrants(node.acl, permission, identities);
