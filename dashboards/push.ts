@@ -11,8 +11,8 @@ export interface GrafanaEndpoint {
 }
 
 /**
- * Creates or updates the folder, the data source and all dashboards in a running Grafana. Manual changes to these dashboards are overwritten; other
- * dashboards are not changed. @returns the URLs of the dashboards. Errors: one sentence with the reason and what to do.
+ * Creates or updates the folder, the data source and all dashboards in a running Grafana. Manual changes to these dashboards are overwritten; others
+ * are not touched. Errors say what to do. @returns the URLs of the dashboards
  */
 export async function pushDashboards(grafana: GrafanaEndpoint, dashboards: readonly Dashboard[], prometheusUrl: string): Promise<string[]> {
   const request = (method: string, path: string, body?: object) => requestGrafana(grafana, method, path, body);

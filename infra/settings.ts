@@ -11,13 +11,12 @@ const hostAndPort = z.string().regex(/^[^/\s]+:\d{1,5}$/, 'must be host:port');
 /** An address without a scheme uses TLS if the process has a certificate (config.ts). */
 const address = z.string().regex(/^((tcp|tls):\/\/)?[^/\s]+:\d{1,5}$/, 'must be tcp://host:port or tls://host:port');
 
-/** Comma-separated values. */
 const list = z
   .string()
   .default('')
   .transform((text) => text.split(',').filter((part) => part.trim() !== ''));
 
-/** A flag of the command, or `on` or `off` in a variable. */
+/** A boolean: a command-line flag, or `on` or `off` in a variable. */
 const flag = z.union([z.boolean(), z.enum(['on', 'off']).transform((text) => text === 'on')]).default(false);
 
 /** `nuwa-1=tcp://host:port,nuwa-2=…` */

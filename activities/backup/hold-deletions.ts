@@ -1,6 +1,6 @@
 import type { BackupServices } from './services.ts';
 
-/** Duration of a hold, during which Pangu keeps deleted chunks. Longer than any backup step, and than a paused backup's renewal interval. */
+/** Duration of a hold, during which Pangu keeps deleted chunks. Longer than any backup step, and than the time between renewals in a pause. */
 export const HOLD_MS = 3_600_000;
 
 /** Name under which Pangu's masters record the hold of a backup. `set` is the backup's id. */

@@ -15,7 +15,7 @@ export const zhongkuiAlerts: AlertGroup = {
     {
       name: 'RevocationsStale',
       expression: `${series(ZHONGKUI_METRICS.revocationsAgeSeconds)} > ${REVOCATIONS_AGE_SECONDS_MAX}`,
-      // An election in Nuwa takes less time.
+      // Outlasts an election in Nuwa.
       for: '15s',
       severity: 'critical',
       summary: '{{ $labels.role }} at {{ $labels.instance }} has had no update of revocations for {{ $value }} s',

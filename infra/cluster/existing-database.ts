@@ -9,7 +9,7 @@ import type { ClusterShape } from './options.ts';
 
 /** The leading Pangu master rewrites the storage mark (id and generation) each minute. An older mark means that no cluster uses the database. */
 const MARK_MS_MAX = 3 * 60_000;
-/** Time for sessions of commands that have just ended, such as `feitian restore`, to disappear. */
+/** How long to wait for the Postgres sessions of a command that has just ended, such as `feitian restore`, to disappear. */
 const SESSIONS_MS_MAX = 1_000;
 const OWN_SERVER_HINT = 'unset FEITIAN_DATABASE_URL to start a cluster with a Postgres of its own, or name an empty database';
 
@@ -21,7 +21,7 @@ export async function checkExistingDatabase(url: string, layout: ClusterLayout, 
   const databaseUse = await readDatabaseUse(url);
   if (!databaseUse) return;
   const marks = (await findDisks(layout, shape)).flatMap(({ mark }) => mark ?? []);
-  // Ours if a disk has the same storage id. The disks get theirs within a minute after the first start; until then, any earlier start counts.
+  // The database is ours if a disk has its storage id. Disks get that within a minute of the first start; until then, any earlier start counts.
   const isOurs = marks.length > 0 ? marks.some(({ id }) => id === databaseUse.storage) : existsSync(layout.homeFile);
   const original = copiedFrom(layout);
   if (isOurs && original === undefined) return;

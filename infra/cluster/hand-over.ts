@@ -23,7 +23,7 @@ const processSchema = z.object({
   env: z.record(z.string(), z.string()),
   runAs: z.object({ uid: z.int(), gid: z.int() }).optional(),
   log: z.string(),
-  /** Absent if the launcher polls for readiness instead. */
+  /** `message`: the process reports its readiness by a message. Absent if the launcher polls for readiness. */
   ready: z.literal('message').optional(),
   stopSignal: signal,
   restartSignal: signal.optional(),
@@ -45,7 +45,7 @@ const handOverSchema = z.object({
 export type HandOver = z.output<typeof handOverSchema>;
 type HandedOverProcess = HandOver['processes'][number];
 
-/** Takes the cluster over from its current launcher, with SIGKILL, which leaves its processes running. Errors: NotRunning, Leftovers. */
+/** Takes over from the cluster's current launcher by killing it with SIGKILL, which leaves its processes running. Errors: NotRunning, Leftovers. */
 export async function takeOverFromLauncher({ controlSocket, lockFile, dir }: ClusterLayout): Promise<HandOver> {
   const handOver = handOverSchema.parse(await callLauncher(controlSocket, { method: 'handOver' }));
   const { launcher } = handOver;

@@ -11,8 +11,8 @@ export type OnReplaced = (name: string, revoked: string) => void;
 
 /**
  * The keys of a local cluster: an issuer that all processes trust, and a key pair with a token for each process and for the administrator. They are
- * made at the first start and checked regularly. A token that is past half of its lifetime, is not valid yet, or does not match the rights of its
- * role, is replaced in its file, and its process reloads it. A revoked key is replaced too, and reported.
+ * made at the first start and checked regularly. A token that is past half of its lifetime, is not valid yet, or does not match its role's rights is
+ * replaced in its file, which its process reloads. A revoked key is replaced too, and reported.
  */
 export class Identities {
   readonly #keys: KeyDirectory;
@@ -26,7 +26,7 @@ export class Identities {
     this.#onReplaced = onReplaced;
   }
 
-  /** With `upgrades`, the administrator's token stays unchanged until `ensureAdmin`, because the previous version may not know new rights. */
+  /** In an upgrade, the administrator's token stays unchanged until `ensureAdmin`, because the previous version may not know new rights. */
   static async open(directory: string, cluster: string, onReplaced: OnReplaced, { upgrades = false } = {}): Promise<Identities> {
     const keys = keyDirectory(directory);
     const issuer = await withKeysLock(directory, () => ensureIssuer(keys, cluster));

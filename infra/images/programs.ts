@@ -18,9 +18,9 @@ const DEBIAN_PACKAGES = {
 };
 export type Program = keyof typeof DEBIAN_PACKAGES;
 
-/** Debian has these only in the PATH of root. */
+/** Also searched, because Debian has these only in root's PATH. */
 const SYSTEM_DIRECTORIES = ['/usr/sbin', '/sbin'];
-/** How much of a program's last output an error shows. */
+/** Number of a program's last output lines that an error shows. */
 const ERROR_LINES = 8;
 
 export function findProgram(name: string): string | undefined {

@@ -10,7 +10,7 @@ import { publicDirectory } from './postgres.ts';
 const COMPLETE = '.complete';
 const INSTALL_MS_MAX = 15 * 60_000;
 
-/** Directory for the programs that RDS installs, such as Postgres and Patroni. If we are root, other users can enter it, because one runs them. */
+/** Directory for the programs that RDS installs, such as Postgres and Patroni. Under root it is public, because another user runs them. */
 export async function installationsDirectory(): Promise<string> {
   const directory = join(process.getuid!() === 0 ? await publicDirectory() : await cacheDirectory(), 'databases');
   await mkdir(directory, { recursive: true });

@@ -1,7 +1,4 @@
-/**
- * Finds Temporal, in this order: the server at TEMPORAL_ADDRESS, `temporal` on PATH, the cache, and then the first download that works. Only the
- * download needs a network.
- */
+/** Finds Temporal, in this order: the server at TEMPORAL_ADDRESS, `temporal` on PATH, the cache, and the first download that works. */
 import { join } from 'node:path';
 import { runProgram } from '../../services/base/run-program.ts';
 import { ClusterError } from '../errors.ts';

@@ -69,7 +69,7 @@ export function createMaintenanceRound(services: Services): (nowMs: number) => P
   };
 }
 
-/** Drops the external backup location of a database that came with a restore, so that its purge spares the backups of the original cluster. */
+/** If a database record came from a restore of the cluster, drops its backup location, so that a purge spares the original cluster's backups. */
 function withoutInheritedBackups(database: Database, restoredAt: string | undefined): Database {
   const isOriginals = restoredAt !== undefined && database.createdAtMs < Date.parse(restoredAt);
   return isOriginals ? { ...database, backups: undefined } : database;

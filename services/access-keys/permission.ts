@@ -16,7 +16,6 @@ export const isAllowed = (caller: Caller, operation: string, resource: string): 
 export const mayManageKey = (caller: Caller, { capabilities }: Pick<AccessKey, 'capabilities'>): boolean =>
   capabilities.every(({ resource }) => isAllowed(caller, 'admin', resource));
 
-/** Throws PermissionDenied. */
 export function assertMayManageKey(caller: Caller, key: AccessKey): void {
   if (!mayManageKey(caller, key))
     throw new KuafuError('PermissionDenied', `${caller.name} has no admin right on all that ${key.accessKeyId} can reach`);

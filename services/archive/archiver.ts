@@ -1,6 +1,5 @@
 /**
- * Continuous archiving of one Postgres server: stores each WAL file that Postgres hands over, makes a base backup every day, and removes data past
- * the retention period.
+ * Continuous archiving of one Postgres server: stores each finished WAL file, makes a base backup every day, and removes expired data.
  *
  * While the archive is unwritable, Postgres keeps its WAL and retries, so its disk fills. The archiver reports this in its status at once. When the
  * disk is nearly full, it lets Postgres drop WAL that was never stored, because a gap in the archive is better than a stopped database. It then
@@ -86,7 +85,7 @@ export class Archiver {
   /** Serializes base backups. */
   #queue: Promise<void> = Promise.resolve();
   #quiet: QuietSince;
-  /** Current failures, which are independent: storing WAL (`log`), reaching the database or the store (`look`), base backups (`base`). */
+  /** Current failures by kind: storing WAL (`log`), polling the database or the store (`look`), making a base backup (`base`). */
   readonly #problems = new Map<ProblemKind, NonNullable<ArchiveStatus['problem']>>();
   /** WAL was dropped, so the next stored file starts a new series. */
   #hasGap = false;
@@ -117,7 +116,7 @@ export class Archiver {
   /** Resolves when everything that was committed so far is in the archive. */
   async flush(): Promise<void> {
     const series = await this.#open();
-    // Without a write, Postgres would not switch the segment, whose modification time marks how far the archive reaches.
+    // Write something first, or Postgres would not switch to a new segment. The last segment's modification time marks the archive's end.
     await this.#sql`select pg_logical_emit_message(false, 'feitian', '')`;
     const [closed] = await this.#sql`select pg_walfile_name(pg_switch_wal() - 1) as segment`;
     await this.#untilStored(series, closed!.segment as string);
@@ -214,7 +213,7 @@ export class Archiver {
     this.#hasGap = false;
     this.#quiet = undefined;
     this.#options.log.info({ series: id }, 'archive.series_began');
-    this.#pollNow.abort(); // make a base backup now: without one, nothing of the new series can be restored
+    this.#pollNow.abort(); // Poll now, to make a base backup: without one, the new series cannot be restored.
     return (this.#series = { id, ...identity, bases: [], log: new Map() });
   }
 

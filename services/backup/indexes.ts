@@ -30,7 +30,7 @@ export async function storeLines(
   return await storeFile(store, name, gzipped(text()));
 }
 
-/** Errors: Damaged, which may be thrown only after the last entry. */
+/** Errors: Damaged, which may be detected only after the last entry was yielded. */
 export async function* readLines<T>(store: BackupStore, file: StoredFile): AsyncGenerator<T> {
   let rest = '';
   const decoder = new TextDecoder();

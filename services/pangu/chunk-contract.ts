@@ -1,8 +1,6 @@
 /**
- * The service of a chunk server. Pangu's client calls it to write and read, other chunk servers to forward writes along a chain, masters to
- * verify and delete.
- * Every request names the node that it is meant for. If another server now uses the old port, it answers `WrongNode` and does not write or delete
- * the wrong node's data.
+ * The service of a chunk server. Pangu's client calls it to write and read, other chunk servers to forward writes along a chain, masters to verify
+ * and delete. Every request names its node, so that a server that has taken over another's port answers `WrongNode` and changes nothing.
  */
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
@@ -39,11 +37,8 @@ export class ChunkError extends FeitianError<ChunkCode> {
 
 /** Maximum size of one append: large enough to make the cost of the call small, small enough to be pipelined through a chain. */
 export const TRANSFER_BYTES_MAX = 1024 * 1024;
-/** Maximum size of one read. */
 export const READ_BYTES_MAX = 4 * TRANSFER_BYTES_MAX;
-/** Maximum number of chunks in one `delete`. */
 export const DELETE_MAX = 1_000;
-/** Maximum number of chunks in one `inspect`. */
 export const INSPECT_MAX = 2_000;
 export const CHUNK_SERVICE = 'pangu-chunk';
 
@@ -211,10 +206,7 @@ export const chunkServerService = defineService(CHUNK_SERVICE, {
       access: PEER,
     }),
     ...logChunkMethods,
-    /**
-     * Writes the database's id and generation (core/storage-mark.ts) to the disks, and returns which of them belong to another database or have seen
-     * a newer generation.
-     */
+    /** Writes the storage mark (core/storage-mark.ts) to the disks. The reply shows which belong to another database or a newer generation. */
     mark: idempotentMethod({
       request: z.object({
         node: nodeSchema,

@@ -20,11 +20,10 @@ export const LOG_CALL_BYTES_MAX = 1024 * 1024;
 
 export const logChunkMethods = {
   /**
-   * Sent to the primary of a log's chunk. Appends the attachment, some records of one writer, to the end of the chunk on all replicas, as one
-   * contiguous piece. The reply means that it is on all their disks. A writer has one call in progress at a time; if it repeats the call, it gets
-   * the same answer.
-   * Errors: Sealed (the chunk is full, a replica failed, or this server was restarted: a master allocates the next chunk), ChainBroken, BadRange
-   * (no longer the writer's last call), NoSpace, DiskFailed.
+   * Sent to the primary of a log's chunk. Appends the attachment, some records of one writer, contiguously to the chunk on all replicas, and replies
+   * once it is on all their disks. A writer has one call in progress at a time; a repeated call gets the same answer. Errors: Sealed (the chunk is
+   * full, a replica failed, or this server was restarted: a master allocates the next chunk), ChainBroken, BadRange (no longer the writer's last
+   * call), NoSpace, DiskFailed.
    */
   appendRecords: method({
     request: z.object({
@@ -113,9 +112,8 @@ export const logMethods = {
     access: BY_FILE_ID,
   }),
   /**
-   * Sent by the primary when the first records of a chunk, `length` bytes, are on all disks. The reply says whether it may acknowledge them. From
-   * now on, a replica with fewer bytes has lost data.
-   * If this never arrived before the chunk is sealed, the replicas may not know the chunk at all.
+   * Sent by the primary when the first records of a chunk, `length` bytes, are on all disks. It may acknowledge them only if the reply says `open`.
+   * After this call, a replica with fewer bytes has lost data; before it, a replica may simply not know the chunk yet.
    */
   confirmLogChunk: idempotentMethod({
     request: z.object({ chunk: idSchema, length: bytesSchema }),

@@ -1,8 +1,8 @@
 import { readPrivateFile } from '../zhongkui/client.ts';
 
 /**
- * The token that HTTP clients must send, such as Prometheus, Alertmanager and curl, because they can't use Zhongkui's keys. It is one random token for the
- * whole cluster, in a file that only its owner may read. It is read only at the start, so a process must be restarted to use a new one.
+ * Reads the bearer token that HTTP clients such as Prometheus and curl must send, because they can't use Zhongkui's keys. It is one random token for
+ * the whole cluster, in a file that only its owner may read. A process reads it only at its start.
  */
 export async function readHttpToken(path: string): Promise<string> {
   const token = (await readPrivateFile(path)).trim();

@@ -1,4 +1,4 @@
-/** Answers whether the job that another names in `after` has succeeded for a date prefix (`span`), from its runs in Postgres and Temporal. */
+/** Checks a dependency in a job's `after`: has the named job succeeded for a date prefix (`span`), such as a day? Reads Postgres and Temporal. */
 import type { z } from 'zod';
 import type { Database } from '../base/database.ts';
 import { evaluateSpan, type SpanVerdict } from './core/ledger.ts';
@@ -8,7 +8,7 @@ import type { earlierJobSchema, JobRunsPort } from './jobs-contract.ts';
 export interface Ledger {
   db: Database;
   jobRuns: JobRunsPort;
-  /** Records the runs that Temporal has ended by now. */
+  /** Stores the runs that have ended in Temporal in the database. */
   recordEnds(): Promise<void>;
 }
 
@@ -23,7 +23,7 @@ export async function succeededJob({ db, jobRuns, recordEnds }: Ledger, request:
   await recordEnds();
   const all = [...(await endedRuns(db, name, days)), ...unrecorded.filter(({ date }) => date.startsWith(days))];
 
-  // A cluster has one schedule per job name. If the asking group has no job of this name, the scheduled one is meant.
+  // A cluster has one schedule per job name. If the caller's quota group (`ownGroup`) has no job of this name, the scheduled one is meant.
   const isOwn = async (group: string): Promise<boolean> =>
     unrecorded.some(({ quotaGroup }) => quotaGroup === group) || (await hasRunIn(db, name, group));
   const group = request.group ?? (ownGroup === undefined || !scheduled || (await isOwn(ownGroup)) ? ownGroup : scheduled.quotaGroup);

@@ -1,10 +1,10 @@
 /**
- * The audit log records who called, with which key, which operation, and whether it was allowed or why not. It never contains tokens, proofs or keys, only
- * fingerprints.
+ * The audit log records who called, with which key, which operation, and whether it was allowed or why not. It never contains tokens, proofs or keys,
+ * only fingerprints.
  *
- * Its size is limited, however many calls there are. Refusals are written at once; repeated ones are also counted ("and 312 more"). Allowed calls are only
- * written with the log level `debug`, because the processes of an idle cluster call each other all the time. They are counted by caller, method, operation and
- * prefix of the capability that allowed them, and written once per interval. If an interval has too many lines, the rest is summed up in a single line.
+ * Its growth is bounded. A refusal is written at once, and its repeats are counted ("and 312 more"). Allowed calls are written only at the log level
+ * `debug`, because even an idle cluster's processes call each other all the time. They are counted by caller, method, operation and the prefix of the
+ * allowing capability, and written once per interval. If an interval has too many lines, the rest is summed up in one line.
  */
 import { type Clock, systemClock } from '../base/clock.ts';
 import type { Logger } from '../base/log.ts';

@@ -1,6 +1,6 @@
 /**
- * An authenticated RPC client, as the guard of a server sees it. Each call checks that its token is still valid and allows the operation. Both
- * results are cached.
+ * An authenticated RPC client, as the guard of a server sees it. Each call checks that its token is still valid, and gets a *verdict* on whether the
+ * token allows the operation. Both results are cached.
  *
  * The cached validity holds until a known time (the token's expiry, a future revocation, or the maximum age of the revocation data), or until the
  * version of the revocations or trusted keys changes. So each call only compares two numbers and the time, and needs no timers.
@@ -33,11 +33,11 @@ export interface GuardState {
   readonly limiter: Limiter;
 }
 
-/** Cached verdicts per caller, in each of the cache's two generations. Programs with more resources usually name each once, so more would not help. */
+/** Cached verdicts per caller and cache generation. More would not help: a program that uses more resources usually names each only once. */
 const VERDICTS_MAX = 128;
 /** Verdicts for longer resource names are not cached, to limit the memory. */
 const CACHED_NAME_LENGTH_MAX = 256;
-/** Calls compare only the monotonic clock. The wall clock may be adjusted, so validity is rechecked against it after this time. */
+/** Each call reads only the monotonic clock. The wall clock may be adjusted, so the token's validity is rechecked after this time. */
 const RECHECK_MS = 1_000;
 
 interface Verdict {
@@ -66,10 +66,10 @@ export class GuardedCaller implements Caller {
   #seenTrust = -1;
   #seenRevocations = -1;
   readonly #verdicts = new GenerationCache<Verdict>(VERDICTS_MAX);
-  /** The last result, because the audit log usually asks for it again. */
+  /** The last verdict and its resource, because the audit log usually asks for that verdict again. */
   #lastResource = '';
   #last: Verdict | undefined;
-  /** The limits for calls that name no resource, by scheme (such as `pangu`). */
+  /** The limits for calls that name no resource, by scheme (such as `pangu`). A server has few schemes, so the map stays small. */
   readonly #unnamed = new Map<string, readonly (readonly Allowance[])[]>();
 
   constructor({ grant, links }: VerifiedToken, sources: GuardState) {
@@ -99,7 +99,6 @@ export class GuardedCaller implements Caller {
     return this.#sources.limiter.charge(needed, bytes);
   }
 
-  /** There is one entry per scheme of this server's services, so the map stays small. */
   #resourcelessLimits(scheme: string): readonly (readonly Allowance[])[] {
     let allowances = this.#unnamed.get(scheme);
     if (!allowances) this.#unnamed.set(scheme, (allowances = allowancesForUnnamed(this.grant.limitedBy, scheme)));
@@ -114,7 +113,7 @@ export class GuardedCaller implements Caller {
     return this.end()?.code === 'RevocationsStale';
   }
 
-  /** Why the token is no longer valid, if so. `RevocationsStale` is temporary (`undecided`): the token may become valid again. */
+  /** Why the token is no longer valid, if so; `ended` returns only the text. `RevocationsStale` is temporary, which `undecided` reports. */
   end(): Refusal | undefined {
     if (this.#isCachedValid()) return undefined;
     const { clock, trust, revocations, trustStale } = this.#sources;

@@ -145,7 +145,7 @@ async function applyFile(file: string, options: ScheduleOptions, withTimes: Docu
     const before = await findSchedule(client, name);
     if (before) await assertMayControl(cluster, `the schedule of ${name}`, before.document);
     const { leftOut = [], repeated, kept = [] } = before ? await planScheduleChange(client, before, sent.document) : {};
-    // Report runs skipped by a pause before the change, because Temporal cannot list the times of the old schedule afterwards.
+    // If the schedule is paused, report its skipped runs now, because Temporal cannot list the old schedule's times after the change.
     if (before?.described.state.paused) await reportSkippedRuns(client, before);
     const memo = { source: sent.source, ...(kept.length > 0 ? { leftOut: kept } : {}) };
     await applySchedule(client, await withUser(sent.document, cluster, false), memo);

@@ -57,7 +57,7 @@ export async function resolveHolder(keys: KeyDirectory, who: string): Promise<Ho
   return { holder: keyPair, file: path, ...(isPath(who) ? {} : { name: qualifiedName(who) }) };
 }
 
-/** Resolves what to revoke: the key of a name or file, a key by its fingerprint, or a token by its id. */
+/** Resolves what to revoke. `of` is a token's id or a key's fingerprint. A record with an empty `issuer` only notes a revocation. */
 export async function revocationTarget(keys: KeyDirectory, who: string): Promise<{ of: string; name?: string; expiresAtMs?: number }> {
   const issued = await keys.store.list();
   const token = issued.find(({ id, issuer }) => id === who && issuer !== '');

@@ -23,14 +23,10 @@ const YEAR = /^(19|20)\d\d$/;
 
 /** Number of rows compared with the first one. */
 export const ROWS_COMPARED = 100;
-/** With fewer values, all could differ from the first row's by chance. */
+/** Minimum number of values for comparing a column with its first cell. Fewer could all differ from that cell by chance. */
 const VALUES_MIN = 10;
 
-/**
- * @param first the candidate row
- * @param below the following rows; the first few suffice
- * @param named the columns that the query references, in lowercase
- */
+/** Whether `first` is a header for the rows `below`; a few suffice. `named`: the columns that the query references, in lowercase. */
 export function isHeader(first: readonly string[], below: readonly (readonly string[])[], named: ReadonlySet<string>): boolean {
   const cells = first.map((cell) => cell.trim());
   if (cells.some((cell) => named.has(cell.toLowerCase()))) return true;

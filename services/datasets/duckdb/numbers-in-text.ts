@@ -8,7 +8,7 @@ export interface NamedTable {
   columns: readonly TableColumn[];
 }
 
-/** Whether a text column has an alternative type (`also`) that the query has not switched to. For locale formats, see regional-uses.ts. */
+/** Whether a text column has a numeric or date alternative type (`also`) that the query does not use yet. Locale formats: regional-uses.ts. */
 export const hasNumbersInText = ({ also, alsoWritten, isNeeded }: TableColumn): boolean => also !== undefined && !alsoWritten && !isNeeded;
 
 /** @returns a function that resolves a reference such as `['a', 'price']` to its column, if that column certainly holds numbers as text */

@@ -14,18 +14,14 @@ interface CastColumn {
   to: string;
 }
 
-/**
- * Builds a query that casts the columns of a result. Column names may be duplicates.
- * @param rows a table expression for `from`
- * @returns undefined if no type changes
- */
+/** Builds a query that casts the columns of `rows`, a table expression whose column names may repeat. Undefined if no type changes. */
 export function castQuery(rows: string, columns: readonly CastColumn[]): string | undefined {
   if (columns.every(({ from, to }) => from === to)) return undefined;
   const values = columns.map(({ name, from, to }, i) => `${from === to ? `c${i}` : `cast(c${i} as ${to})`} as ${quotedName(name)}`);
   return `select ${values.join(', ')} from ${rows} as result(${columns.map((_, i) => `c${i}`).join(', ')})`;
 }
 
-/** @param rows a table expression for `from`. @returns the same rows, with types that Parquet stores exactly */
+/** Returns a table expression with the same rows as the expression `rows`, but with types that Parquet stores exactly. */
 export async function exactRows(connection: DuckDBConnection, rows: string): Promise<string> {
   const described = (await connection.runAndReadAll(`describe from ${rows}`)).getRows();
   const columns = described.map(([name, type]) => ({ name: String(name), from: String(type), to: exactInParquet(String(type)) }));

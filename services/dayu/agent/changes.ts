@@ -12,9 +12,8 @@ export class Changes {
   }
 
   /**
-   * Resolves with the first result of `check` that is not undefined. `check` is called at once and after each change, and may throw.
-   *
-   * @returns undefined if `withinMs` has passed.
+   * Resolves with the first result of `check` that is not undefined, or with undefined after `withinMs`. `check` is called at once and after each
+   * change, and may throw.
    */
   until<T>(check: () => T | undefined, { signal, withinMs }: { signal: AbortSignal; withinMs: number }): Promise<T | undefined> {
     return new Promise((resolve, reject) => {

@@ -1,6 +1,6 @@
 /**
- * Part of a rollout's gate, the check after each wave: compares the error rate and latency ("answers") of new instances with those of old ones, from
- * reports that the routers write to Nuwa. It fails without reports from all routers.
+ * Part of a rollout's gate: compares the error rate and latency ("answers") of new instances with those of old ones, from reports that the routers
+ * write to Nuwa. The gate fails unless all routers report.
  */
 import { basename } from 'node:path';
 import { z } from 'zod';
@@ -35,7 +35,7 @@ interface Verdict {
 interface WatchOptions {
   /** Time since the rollout began. If undefined, nothing is evaluated. */
   rolloutMs: number | undefined;
-  /** Aborts when the bake time, for which the gate watches new instances, is over. */
+  /** Aborts when the gate's bake time is over. */
   baked: AbortSignal;
   /** Aborts when the verdict is not needed any more. */
   signal: AbortSignal;
@@ -44,8 +44,8 @@ interface WatchOptions {
 }
 
 /**
- * Compares the instances of one application on this node with those that ran when the rollout began, until the bake time is over or a role is worse.
- * @returns the last verdict on each role
+ * Compares an application's new instances on this node with those that ran when the rollout began, until the bake time is over or a role responds
+ * worse. @returns the last verdict on each role
  */
 export async function watchResponses(nuwa: Nuwa, all: readonly RoleInstance[], options: WatchOptions): Promise<Verdict[]> {
   const { rolloutMs, baked, signal, reportsWithinMs = REPORTS_WITHIN_MS } = options;
@@ -75,7 +75,7 @@ export async function watchResponses(nuwa: Nuwa, all: readonly RoleInstance[], o
       await pause(ANSWERS_EVERY_MS, isLast ? signal : baked);
     }
   } finally {
-    await reportRequest?.unregister().catch(() => {}); // the next gate replaces it
+    await reportRequest?.unregister().catch(() => {}); // If this fails, the next gate replaces the entry.
   }
 }
 

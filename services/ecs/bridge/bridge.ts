@@ -62,7 +62,7 @@ export class Bridge {
 
   /** Deletes the device explicitly. The kernel would do so too, but later, perhaps after a new bridge has started. */
   async close(): Promise<void> {
-    await this.sandbox.run(['ip', 'link', 'delete', 'computer']).catch(() => {}); // the sandbox has ended
+    await this.sandbox.run(['ip', 'link', 'delete', 'computer']).catch(() => {}); // This fails if the sandbox has ended.
     await this.sandbox.close();
   }
 }

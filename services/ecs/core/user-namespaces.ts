@@ -9,7 +9,7 @@ export const USER_NAMESPACE_SETTINGS = {
   'user.max_user_namespaces': { forbids: '0', allows: '10000', cause: 'user namespaces are switched off' },
 };
 
-/** `values`: the current values of the settings that this kernel has. @returns the cause and how to fix it; undefined if none forbids them */
+/** Why user namespaces are forbidden, with the fix; undefined if they are not. `values`: the current values of this kernel's settings. */
 export function whyNoUserNamespaces(values: Readonly<Record<string, string | undefined>>): string | undefined {
   const found = Object.entries(USER_NAMESPACE_SETTINGS).find(([name, { forbids }]) => values[name]?.trim() === forbids);
   if (!found) return undefined;

@@ -15,7 +15,7 @@ const OPTION = { abort: 2, info: 6, go: 7 };
 const OPTION_REPLY = { ack: 1, info: 3, unsupported: 0x80000001 };
 const COMMAND = { read: 0, write: 1, disconnect: 2, flush: 3, trim: 4 };
 const [EINVAL, ENOSPC] = [22, 28];
-/** Fixed newstyle, no zeros. */
+/** NBD_FLAG_FIXED_NEWSTYLE and NO_ZEROES. */
 const HANDSHAKE_FLAGS = 1 | 2;
 /** NBD_FLAG_HAS_FLAGS, SEND_FLUSH, SEND_FUA and SEND_TRIM. */
 const EXPORT_FLAGS = 1 | 4 | 8 | 32;

@@ -18,7 +18,7 @@ export function connectPipes(document: UsableDocument, tasks: Record<string, Tas
     const [, name, port] = INPUT_ACCESS_POINT.exec(accessPoint)!;
     const fits = (port === 'output') === (side === 'output');
     if (!fits) refuse(path, `must be "<task>:${side}", not "${accessPoint}"`);
-    // If `tasks` itself is invalid, that is already reported.
+    // The empty task name stands in for an invalid `tasks` field, which is already reported.
     else if (!Object.hasOwn(document.tasks, name!) && !names.includes(''))
       refuse(path, `there is no task "${name}"; the tasks are ${names.join(', ')}`);
     return fits && Object.hasOwn(tasks, name!) ? tasks[name!] : undefined;

@@ -4,7 +4,7 @@ import { SHUFFLES, tableOptionsSchema } from '../contract.ts';
 import { ATTEMPTS_DEFAULT } from './failure-policy.ts';
 import { RUN_FIELDS, timeSchema } from './run-fields.ts';
 
-// This file has the Zod schema of job documents. It runs in workflows, which may not compile code at run time, so use Zod's interpreter.
+// The Zod schema of job documents. It runs in workflows, which may not compile code at run time, so Zod's JIT is off.
 z.config({ jitless: true });
 
 export const INSTANCES_MAX = 100_000;

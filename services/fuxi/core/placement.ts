@@ -3,8 +3,8 @@ import { type Instance, mayRunOn } from './instance.ts';
 import type { Timings } from './timings.ts';
 
 /**
- * Chooses the waiting instances for a TaskMaster's next batch (the attempts that one container runs in turn) on `node`: first those whose input is
- * stored there. An instance with failures (`counted` > 0) runs alone, so that another failure does not affect other instances.
+ * Chooses the waiting instances for a TaskMaster's next batch on `node`, preferring those whose input is stored there. An instance that has failed
+ * before (`counted` > 0) runs alone, so that another failure does not affect other instances.
  */
 export function chooseInstances(
   waiting: readonly Instance[],

@@ -9,19 +9,19 @@ import type { SqlFunction } from '../query-contract.ts';
 /** Evaluates a function for a batch of rows. An error that it throws becomes the message of DuckDB's error. */
 export type EvaluateRows = (udf: SqlFunction, rows: DuckDBDataChunk, results: DuckDBVector) => void;
 
-/** DuckDB tries to constant-fold calls during planning, and defers them to execution if that throws. */
+/** Prevents constant folding: DuckDB tries to evaluate calls during planning, and defers them to execution if that throws. */
 const refuseToEvaluate: EvaluateRows = () => {
   throw new Error('functions only run in containers');
 };
 
-/** @param evaluate @default throws, so the functions can only be used for planning */
+/** Without `evaluate`, the functions can only be used for planning. */
 export async function declareFunctions(
   connection: DuckDBConnection,
   functions: readonly SqlFunction[],
   evaluate: EvaluateRows = refuseToEvaluate,
 ): Promise<void> {
   if (functions.length === 0) return;
-  const { DuckDBScalarFunction } = await import('@duckdb/node-api'); // already loaded, since there is a connection
+  const { DuckDBScalarFunction } = await import('@duckdb/node-api'); // Cheap: with a connection open, it is already loaded.
   for (const udf of functions) {
     const [returnType, ...parameterTypes] = await typesOf(connection, udf);
     const declared = DuckDBScalarFunction.create({

@@ -1,9 +1,8 @@
 /**
  * The `emit` function with which a user's JavaScript module outputs records. It encodes text into a reused buffer.
  *
- * Each attempt gets an `emit` of its own, which is revoked when the module returns, so a late call can't write to the output of another attempt. That
- * function only checks that its `lease` is valid and calls the shared ones below: V8 inlines those into the program's loop, which makes a word count
- * a third faster.
+ * Each attempt gets its own `emit`, which is revoked when the module returns, so a late call can't write to another attempt's output. It only checks
+ * its `lease` and calls the shared functions below: V8 inlines those into the program's loop, which makes a word count a third faster.
  */
 
 import { NO_BYTES } from '../../datasets/core/memory.ts';
@@ -39,14 +38,14 @@ export function revokeEmit(): WeakRef<object> {
   return new WeakRef(revoked);
 }
 
-/** Does not throw, because the module could catch the error and go on. */
+/** Records a call of a revoked `emit`. It does not throw, because the module could catch the error and go on. */
 function recordLate(attempt: number, called: (...args: never[]) => void): void {
   if (lateCall) return;
   lateCall = { attempt, error: new Error(`${LATE}; ${AWAIT_IT}`) };
   Error.captureStackTrace(lateCall.error, called);
 }
 
-/** Throws if a revoked `emit` was called. If its attempt has already succeeded, the error is InvalidJob, which fails the job: no retry restores that record. */
+/** Throws if a revoked `emit` was called. If its attempt has already succeeded, no retry can restore the record, so InvalidJob fails the job. */
 export function assertNoLateEmit(): void {
   if (!lateCall) return;
   if (lateCall.attempt === attempts) throw lateCall.error;

@@ -4,14 +4,12 @@ import { ownPids } from './guard.ts';
 
 /** Number of scans. A process may have started another one just before it was killed. */
 const ROUNDS_MAX = 5;
-/** Within this time, pids can't wrap around to the same number. */
+/** During a command shorter than this, pids can't wrap around to the same number, so /proc need not be listed. */
 const QUICK_MS = 200;
 
 /**
- * Kills the processes that a task's command left running in the background: members of this runner's process group, other than the runner and its
- * helpers. On a system without /proc, such processes end with the container.
- *
- * Reading /proc does not wait for a disk, so this is synchronous, which takes a tenth of the processor time.
+ * Kills the processes that a task's command left in the background: members of this runner's process group, other than the runner and its helpers.
+ * Without /proc, they end with the container. Reading /proc never waits for a disk, and synchronous reads take a tenth of the CPU time.
  */
 export function killLeftoverProcesses(commandPid: number, ranMs: number): void {
   for (let round = 0; round < ROUNDS_MAX; round++) {
@@ -43,11 +41,11 @@ function read(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch {
-    return ''; // the process has ended, or the system has no /proc
+    return ''; // The process has ended, or the system has no /proc.
   }
 }
 
-/** /proc also has a directory for each thread, although it does not list them. */
+/** A candidate pid may be a thread of this runner: /proc has unlisted directories for threads too. */
 const isOwnThread = (id: number): boolean => existsSync(`/proc/self/task/${id}`);
 
 function isInOwnGroup(stat: string): boolean {

@@ -34,7 +34,7 @@ export class InitialFiles {
   }
 }
 
-/** Directories always count as unchanged, because programs keep caches in them. */
+/** The change time (ctime) of each entry. Directories get 0, so they always count as unchanged: programs keep caches in them. */
 function changeTimes(directory: string): Map<string, number> {
   return new Map(
     readdirSync(directory).map((name) => {

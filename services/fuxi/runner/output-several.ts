@@ -24,7 +24,7 @@ class SeveralOutputs implements AttemptOutput {
     for (const part of this.parts) await part.drain();
   }
 
-  /** Returns the counts of the first output, which is the published one, if there is one. */
+  /** Returns the counts of the first output. If one of the outputs is published as files, it is the first. */
   async close(): Promise<OutputCounts> {
     const counts: OutputCounts[] = [];
     for (const part of this.parts) counts.push(await part.close());

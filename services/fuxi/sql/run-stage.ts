@@ -25,7 +25,7 @@ import { deliverResult } from './deliver-result.ts';
 import { sendPartitions, storePartitions, writeSettings } from './send-rows.ts';
 import { makeStageTables } from './stage-tables.ts';
 
-/** The context of one instance of a stage. */
+/** The context of one instance of a stage. `order` is the attempt's assignment. */
 export interface StageRun {
   plan: QueryPlan;
   stage: QueryStage;
@@ -68,13 +68,13 @@ export async function runStage(
     const written = isLast
       ? await publishRows(connection, stage.sql, output, result, file).catch(functions.explain)
       : await sendPartitions(file, sent);
-    // After a failure, the whole container is removed.
+    // Only success needs this cleanup: after a failure, the whole container is removed.
     await functions.close();
     database.close();
     await rm(directory, { recursive: true });
     return { ...counts, ...written };
   } catch (error) {
-    await file.abort().catch(() => {}); // report the first error
+    await file.abort().catch(() => {}); // Best effort: the original error matters more.
     throw error;
   }
 }

@@ -3,11 +3,11 @@ import { FRAME_BYTES_MAX, HEADER_BYTES } from './frame.ts';
 const LENGTH_BYTES = 4;
 
 /**
- * Finds frame boundaries in a byte stream by reading only the frames' lengths. At a boundary a proxy can insert its own go-away frame before it
- * closes. Reads four bytes of each frame; nothing is stored, copied or decoded.
+ * Finds frame boundaries in a byte stream by reading only each frame's four-byte length; nothing is stored, copied or decoded. At a boundary, a proxy
+ * can insert its own go-away frame before it closes.
  */
 export class FrameBoundary {
-  /** Missing bytes of the current frame, if its length is known. */
+  /** Remaining bytes of the current frame, if its length is known. */
   #leftBytes = 0;
   /** The length prefix read so far, if it is split across chunks. */
   #length = 0;
@@ -19,7 +19,7 @@ export class FrameBoundary {
     return !this.#lost && this.#leftBytes === 0 && this.#lengthFilled === 0;
   }
 
-  /** Consumes the next chunk of the stream. Returns the offset at which its last frame ends; -1 if none does, and always after an invalid frame. */
+  /** Consumes the next chunk of the stream. Returns the offset at which its last frame ends; -1 if none does, or after any invalid frame. */
   pass(chunk: Buffer): number {
     let last = -1;
     let at = 0;

@@ -11,7 +11,7 @@ import { StreamSide } from './stream-side.ts';
 
 /** If the remote proxy has not reached the process within this time, it is bypassed. A caller's own timeout is 3 s. */
 const REACH_TIMEOUT_MS = 1_000;
-/** How long a proxy that could not help is bypassed. The next channel after that tries it again. */
+/** How long a remote proxy is bypassed after it failed. The next connection after that tries it again. */
 const AVOID_MS = 1_000;
 
 export interface DialerOptions {
@@ -26,13 +26,13 @@ export interface DialerOptions {
 }
 
 /**
- * The outgoing half of a host's RPC proxy. Connects to a target process through the proxy of its host, over one connection that all channels (proxied
- * connections) to that host share. Without a working proxy there it connects directly: reaching the process matters more than saving connections.
+ * The outgoing half of a host's RPC proxy. Connects to a target process through the proxy of the target's host, over one connection that all channels
+ * (proxied connections) to that host share. If that proxy fails, it connects directly, at the cost of one more connection.
  */
 export class Dialer {
   readonly #options: DialerOptions;
   readonly #clock: Clock;
-  /** Proxies that could not help, by address, and until when they are bypassed. */
+  /** Until when each failed proxy is bypassed, by address. */
   readonly #avoidedUntilMs = new Map<string, number>();
 
   constructor(options: DialerOptions) {

@@ -32,8 +32,7 @@ interface SharedFeed {
 
 /**
  * A client's watches. They are long polls, which any server can answer. All watchers of a path share one poll, a `Feed`, in which each has a
- * `Follower` (its queue and revision). The servers keep the changes, so nothing is missed or repeated, whichever server answers and however often a
- * connection breaks.
+ * `Follower` (its queue and revision). The servers keep the changes, so a broken connection or a new server neither loses nor repeats any.
  */
 export class Watches {
   readonly #rpc: NuwaRpc;
@@ -69,7 +68,7 @@ export class Watches {
         : this.#begin(path, recursive, signal).then((revision) =>
             revision === undefined ? undefined : Math.max(revisionAtCall, revision),
           );
-    begin.catch(() => {}); // whoever iterates gets the error
+    begin.catch(() => {}); // The iterator reports the error.
     return {
       [Symbol.asyncIterator]: () =>
         new WatchIterator({
@@ -95,7 +94,6 @@ export class Watches {
     }, MOVE_MS).unref();
   }
 
-  /** Callers that ask for the same snapshot at the same time share it. */
   snapshot(path: string, depth: Depth): Promise<NodesSnapshot> {
     const key = `${depth} ${path}`;
     const known = this.#snapshots.get(key);
@@ -166,7 +164,7 @@ export class Watches {
       while (!stopping.signal.aborted) {
         const batch = await this.#wait(path, recursive, feed.revision!, stopping.signal);
         if (batch) feed.publish(batch, wake);
-        this.#endIfUnused(key, shared); // all followers may have been too slow
+        this.#endIfUnused(key, shared); // The feed may have dropped its last follower for being too slow.
       }
     } catch {
       // Each watcher then polls by itself and gets the error in its own loop.
@@ -203,7 +201,7 @@ export class Watches {
     for (let tries = 1; !until.aborted && !this.closing.aborted; tries++) {
       try {
         const snapshot = await this.snapshot(path, depth);
-        // A shared snapshot that started too early is useless. But if the group never reached `position`, every snapshot is older than it.
+        // Retry if a shared snapshot predates `position`, unless this Nuwa group never reached `position`, so that every snapshot does.
         if (snapshot.revision < position && !notOfThisGroup) continue;
         const reason = notOfThisGroup
           ? `revision ${position} does not belong to this group`

@@ -4,33 +4,33 @@ import type { ServerId } from './raft/types.ts';
  * Decides when a server with new files may vote.
  *
  * Raft relies on a server never forgetting what it acknowledged and whom it voted for. A server that lost its files and comes back under the same
- * name has forgotten both. In a group of three, it could form a majority with one other server that missed a change, and elect a leader without
- * that change, although the change had been acknowledged. Nobody would notice. The server's options are the same as at the first start of its
- * group, and its empty directory looks the same too. So the other servers must remember.
+ * name has forgotten both. In a group of three, it could form a majority with one other server that missed an acknowledged change, and elect a leader
+ * without that change. The server cannot detect this itself, because its options and its empty directory look as at the first start of its group. So
+ * the other servers must remember.
  *
- * **A birth** is a random id that is created with a server's files and stored in them. A birth may vote only when it is certain that no other
- * birth of the same name has ever voted. How this is ensured depends on how the server joined its group:
+ * **A birth** is a random id that is created with a server's files and stored in them. A birth may vote only when it is certain that no other birth
+ * of the same name has ever voted. How this is ensured depends on how the server joined its group:
  *
- * 1. *An initial member* claims its name at all other initial members: it sends its birth and gets theirs. When all have answered, it stores
- *    their births and the fact that it may vote. From then on it only accepts claims of these births and refuses all others, because its group
- *    now exists. Until then it accepts any claim and is passive: it does not vote, run for leader or acknowledge entries.
- * 2. *A server that is added later* starts without members as a learner and receives no vote requests. Before the leader promotes it, it asks for
- *    the server's consent. The consent is on the server's disk before the promotion is in any log. A server whose log has it as a voter, but
- *    which never consented, is not the one that was promoted, so it stops.
+ * 1. *An initial member* claims its name at all other initial members: it sends its birth and gets theirs. When all have answered, it stores their
+ *    births and the fact that it may vote. From then on it only accepts claims of these births and refuses all others, because its group now exists.
+ *    Until then it accepts any claim and is passive: it does not vote, run for leader or acknowledge entries.
+ * 2. *A server that is added later* starts without members as a learner and receives no vote requests. Before the leader promotes it, the leader asks
+ *    for the server's consent, which is on the server's disk before the promotion is in any log. A server whose log has it as a voter, but which
+ *    never consented, is not the one that was promoted, so it stops.
  * 3. *A single server* follows rule 1 with nobody to ask.
  *
- * Why rule 1 is safe: suppose that two births a and b of the same name may both vote, and b is the later one. Every server that took part
- * together with a has stored a as the birth of that name. b was created after a was lost, so that server refuses b, and without its answer b
- * never votes. Hence, as long as one server that took part still has its files, no name can be reused, however many others lost their files and
- * in whatever order they return.
+ * Why rule 1 is safe: suppose that two births a and b of the same name may both vote, and b is the later one. Every server that took part together
+ * with a has stored a as the birth of that name. b was created after a was lost, so that server refuses b, and without its answer b never votes.
+ * Hence, as long as one server that took part still has its files, no name can be reused, however many others lost their files and in whatever order
+ * they return.
  *
- * Why rule 2 is safe: for its group, a server that receives no vote requests looks like one whose messages are lost, which Raft allows. What it
- * acknowledges in place of its predecessor counts, correctly, because it is on its disk. It makes no claim about what its predecessor
- * acknowledged, and it never helps to elect a leader without those entries.
+ * Why rule 2 is safe: for its group, a server that receives no vote requests looks like one whose messages are lost, which Raft allows. The entries
+ * that it acknowledges are on its disk, so they rightly count. It makes no claim about what its predecessor acknowledged, and it never helps to elect
+ * a leader without those entries.
  *
- * The cost: a new group starts only when all of its servers have been up together once, not just a majority.
- * What this cannot detect: a directory that was restored from a copy, which is an older state with the same birth. And a server that once was a
- * group of one, before others were added: if it is started again without its files and with its first options, it knows nobody to ask.
+ * The cost: a new group starts only when all of its servers, not just a majority, have been up together once. Two cases stay undetected: a directory
+ * that was restored from a copy, which is an older state with the same birth; and a server that began as a group of one, and is started again without
+ * its files and with its first options, so that it knows nobody to ask.
  */
 export interface Claim {
   readonly from: ServerId;
@@ -82,7 +82,6 @@ export class FoundingProgress {
     else this.#refusal ??= { by: from, answer };
   }
 
-  /** The servers that have not answered yet. */
   get waitsFor(): ServerId[] {
     return this.others.filter((id) => !this.births.has(id));
   }

@@ -21,7 +21,7 @@ export interface RecipeContext {
   readonly log: Logger;
 }
 
-/** Runs a change in our session and repeats it until there is a reply, so that we know of every node that we own. Errors: NoSession. */
+/** Runs a change in our session and retries it until there is a reply, so that we never own a node without knowing. Errors: NoSession. */
 export function writeInSession<T>(context: RecipeContext, call: (id: RequestId) => Promise<T>): Promise<T> {
   return context.session.writeUntilAnswered(call);
 }
@@ -38,9 +38,8 @@ export async function ensureContainerNode(context: RecipeContext, path: string):
 }
 
 /**
- * All children, or none if the directory does not exist. Retries until a server answers. A large directory is read in pages. So the result may
- * include a child that was deleted meanwhile, whose deletion comes after `revision`. A child that was created meanwhile has a higher
- * `createRevision`.
+ * Lists all children; none if the directory does not exist. Retries until a server answers. A large directory is read in pages, so the result may
+ * include a child that was deleted after `revision`, or one that was created after it (with a higher `createRevision`).
  */
 export async function childrenOf(
   context: RecipeContext,
@@ -59,9 +58,9 @@ export async function childrenOf(
   }
 }
 
-/** Waits for the next deletion of the node after this revision. Rejects with the reason of `until`. */
+/** Waits for the next deletion of the node after this revision. Rejects if `signal` aborts. */
 export async function untilDeleted(context: RecipeContext, path: string, afterRevision: number, until: AbortSignal): Promise<void> {
-  // If changes were missed: the node no longer exists, or it was created again later.
+  // If events were missed, a snapshot decides: the node was deleted if it is absent, or was created again later.
   await untilEvent(context, path, 'deleted', afterRevision, until, (nodes) =>
     nodes.every(({ createRevision }) => createRevision > afterRevision),
   );
@@ -93,10 +92,7 @@ async function untilEvent(
   }
 }
 
-/**
- * Calls `work` with a signal that aborts at the end of the session or with the caller's signal. Removes its listeners afterwards, because
- * otherwise each lock would leak some.
- */
+/** Calls `work` with a signal that aborts when the session ends or the caller's signal aborts. Leaves no listeners behind on either. */
 export async function withinSession<T>(
   context: RecipeContext,
   signal: AbortSignal | undefined,

@@ -2,10 +2,9 @@ import { columnsIn } from './expression-sql.ts';
 import type { Expression } from './plan-format.ts';
 
 /**
- * An `asof` join's predicate filters the match after it is chosen, as in `l.at - r.at < 5`. Written after `on`, a comparison between the two sides or
- * a condition on the right side alone would instead affect which row matches.
- * @param width column count of the left side
- * @returns whether DuckDB would parse its SQL as a predicate again
+ * Whether an `asof` join's predicate keeps its meaning when written after `on`. A predicate, such as `l.at - r.at < 5`, filters the match after it is
+ * chosen. But DuckDB would use a comparison between the two sides, or a condition on the right side alone, to choose the match. `width` is the column
+ * count of the left side.
  */
 export function staysPredicate(predicate: Expression, width: number): boolean {
   const hasRight = (part: Expression): boolean => columnsIn(part).some((index) => index >= width);

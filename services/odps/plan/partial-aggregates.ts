@@ -19,7 +19,7 @@ const COUNTS = new Set(['count', 'count_star']);
 const SUMS = new Set(['count_if', 'countif', 'sum', 'sum_no_overflow']);
 const NUMBER = /^(DECIMAL|DOUBLE|FLOAT|U?(TINY|SMALL|BIG|HUGE)?INT(EGER)?$)/;
 
-/** @returns undefined for aggregates that need all rows of a group at once */
+/** Splits an aggregate into the two steps. @returns undefined if it needs all rows of a group at once */
 export function partialAggregate(aggregate: Aggregate): PartialAggregate | undefined {
   const { name, children, order_bys: order } = aggregate;
   if (order?.orders.length || children.length > 1) return undefined;

@@ -14,7 +14,7 @@ export interface SelectItem {
   type: string;
 }
 
-/** @param columns by index in the plan @param source the rest of the query, starting with `from` */
+/** Builds a subquery. `columns` are keyed by their index in the plan; `source` is the rest of the query, starting with `from`. */
 export function selectRows(columns: ReadonlyMap<number, SelectItem>, source: string, distinct = ''): Rows {
   const list = [...columns].map(([index, { sql }]) => (/^[a-z]+\.(c\d+)$/.exec(sql)?.[1] === `c${index}` ? sql : `${sql} as c${index}`));
   return {
@@ -31,10 +31,7 @@ export function selectFrom(input: Rows, columns: ReadonlyMap<number, SelectItem>
   return selectRows(columns, `from ${input.sql} r${rest}`, distinct);
 }
 
-/**
- * Lists the columns of a relation aliased `alias`.
- * @param needed keeps only these result indexes @param first the result index of the relation's first column
- */
+/** Lists the columns of a relation aliased `alias`, numbered from `first`. If `needed` is given, keeps only those numbers. */
 export const columnsOf = ({ types }: Rows, alias: string, needed?: ReadonlySet<number>, first = 0): [number, SelectItem][] =>
   [...types]
     .filter(([index]) => !needed || needed.has(first + index))

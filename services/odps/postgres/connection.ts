@@ -61,7 +61,7 @@ export class Connection {
   #abort = new AbortController();
   #isBusy = false;
   #isStopping = false;
-  /** After an error, messages up to the next sync are skipped. */
+  /** After an error, messages are skipped up to the next Sync message. */
   #isSkipping = false;
 
   private constructor(options: ConnectionOptions, session: ClientSession, settings: SessionSettings) {
@@ -118,7 +118,7 @@ export class Connection {
     while (!this.#isStopping) {
       const message: ClientMessage = readAhead ?? (await this.#receive());
       if (message.kind === 'terminate') return;
-      // Read ahead, since only the next message shows whether this statement ends its transaction. A client can't expect a reply before it sends one.
+      // Read ahead: only the next message shows whether this statement ends its transaction. A client can't expect a reply before sending one.
       readAhead = message.kind === 'execute' && !this.#isSkipping ? await this.#receive() : undefined;
       if (this.#isSkipping && message.kind !== 'sync') continue;
       this.#isBusy = true;
@@ -147,7 +147,7 @@ export class Connection {
     return frame ? readClientMessage(frame.type, frame.body) : { kind: 'terminate' };
   }
 
-  /** @param isLast a sync follows */
+  /** `isLast`: a Sync message follows. */
   async #answer(message: ClientMessage, isLast: boolean): Promise<void> {
     const { outbox } = this.#options;
     const { transaction } = this.#session;
@@ -162,7 +162,7 @@ export class Connection {
       await transaction.fail();
       writeError(outbox, reported);
       this.#isSkipping = message.kind !== 'query';
-      // A client may wait for the error before it sends a sync.
+      // A client may wait for the error before it sends Sync.
       await outbox.flush();
     } finally {
       if (this.#abort.signal.aborted) this.#abort = new AbortController();

@@ -1,7 +1,7 @@
 /** The settings that Postgres clients can `set` and `show`. Each accepts only values for which the server really behaves like Postgres. */
 import { DEFAULT_GROUP } from '../../fuxi/groups-contract.ts';
 
-/** Clients choose their catalogue queries by this version. Queries for later versions need more than the engine supports. */
+/** Clients choose their catalogue queries by this version. The queries for later versions use features that DuckDB lacks. */
 const VERSION = '14.0';
 export const SERVER_VERSION = `PostgreSQL ${VERSION} (Feitian)`;
 
@@ -36,7 +36,7 @@ const oneOf = (...names: string[]): AcceptedValues => ({
   hint: `Use one of: ${names.join(', ')}.`,
 });
 
-/** @param spellings accepted spellings of the only supported value */
+/** A setting with one supported value: `show` displays it as `shown`, and `spellings` matches the accepted ways to write it. */
 const only = (shown: string, spellings: RegExp, hint = `Only "${shown}" is supported.`): AcceptedValues => ({
   parse: (value) => (spellings.test(value) ? shown : undefined),
   hint,
@@ -64,7 +64,7 @@ const DURATION: AcceptedValues = {
 };
 
 const ENCODING: AcceptedValues = {
-  // With SQL_ASCII, Postgres converts nothing either. psql requests it in the C locale.
+  // SQL_ASCII means no conversion, which is what this server does anyway. psql requests it in the C locale.
   parse: (value) => ({ utf8: 'UTF8', unicode: 'UTF8', sqlascii: 'SQL_ASCII' })[value.toLowerCase().replace(/[\W_]/g, '')],
   hint: 'Only UTF8 is supported. For psql, set PGCLIENTENCODING=UTF8.',
   isSubset: true,
@@ -131,7 +131,7 @@ export const SETTINGS: readonly Setting[] = [
   { name: 'idle_session_timeout', value: '0', values: DURATION },
   // Open transactions hold no locks, so no statement waits for one.
   { name: 'lock_timeout', value: '0', values: DURATION },
-  // These three only permit something: row-level security, JIT compilation, and replying before a commit is durable.
+  // These three can be ignored, since they only permit something: row-level security, JIT, and replying before a commit is durable.
   { name: 'row_security', value: 'on', values: BOOLEAN },
   { name: 'jit', value: 'off', values: BOOLEAN },
   {
@@ -144,7 +144,7 @@ export const SETTINGS: readonly Setting[] = [
 
 const BY_NAME = new Map(SETTINGS.map((setting) => [setting.name.toLowerCase(), setting]));
 
-/** A name with a dot is a custom setting of the client. @param name in lowercase */
+/** Finds a setting by its lowercase name. A name with a dot is a custom setting of the client. */
 export const findSetting = (name: string): Setting | undefined =>
   BY_NAME.get(name) ?? (name.includes('.') ? { name, value: '', values: TEXT } : undefined);
 

@@ -15,7 +15,7 @@ export interface VersionInfo {
   isKept: boolean;
 }
 
-/** Reads a current or past version of a table, which errors and `table_states` call a *state*. Errors: UnknownTable, UnknownState. */
+/** Reads a current or past version of a table. Error codes and `table_states` call a version a *state*. Errors: UnknownTable, UnknownState. */
 export async function readTableAt(db: Queryable, name: string, choice: VersionChoice): Promise<StoredTable> {
   const [table] = await rows<TableRow>(db, sql`select ${TABLE_ROW_SQL} from odps.tables where name = ${name}`);
   if (!table) throw new SqlError('UnknownTable', `there is no table ${name}`);
@@ -47,7 +47,7 @@ export const readVersions = (db: Queryable, id: string): Promise<VersionInfo[]> 
       from odps.table_states where table_id = ${id} order by version`,
   );
 
-/** Looks the table up by id, since another table may have taken its name meanwhile. */
+/** The files of a table's version. Takes the table's id, since another table may have taken its name meanwhile. */
 export async function filesAt(db: Queryable, id: string, version: number): Promise<StoredTable['files']> {
   const [found] = await rows<Pick<StoredTable, 'files'>>(
     db,

@@ -9,7 +9,7 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import { TABLES_DIRECTORY } from './store-files.ts';
 import { textRowsSql } from './text-list.ts';
 
-/** A version is readable for a day, and a query that starts at the end gets another hour to fetch its files. */
+/** A superseded version is readable for a day, and a query that starts just before then gets another hour to fetch its files. */
 const PAST_VERSION_MS = 25 * HOUR_MS;
 /** Longer than any query takes between storing a file and publishing it. */
 const UNPUBLISHED_MS = 24 * HOUR_MS;

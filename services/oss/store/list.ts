@@ -55,8 +55,8 @@ async function latestIn(db: Queryable, bucket: number, range: Range, max: number
 }
 
 /**
- * Lists with a delimiter by a skip scan: at the first key below a common prefix, it jumps to the end of that prefix. So the cost depends on the page
- * size and not on the number of keys below the prefixes.
+ * Lists with a delimiter by a skip scan: from the first key below a common prefix, it jumps to the end of that prefix, so the cost depends only on
+ * the page size. `cut` is the 1-based position of the delimiter after `prefix`, or 0 if the key has none.
  */
 async function groupedIn(
   db: Queryable,
@@ -157,7 +157,7 @@ export async function listUploads(
   };
 }
 
-/** Reads entries and rolls them up into common prefixes. @returns `last`: the page's last entry or prefix, if there are more */
+/** Reads a page of entries and rolls them up into common prefixes. `last`, set if more follow, is the page's last entry or prefix. */
 async function grouped<Entry extends Pick<ObjectVersion | Upload, 'key'>>(
   options: ListOptions,
   read: (range: Range, max: number) => Promise<Entry[]>,

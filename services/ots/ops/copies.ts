@@ -1,4 +1,4 @@
-/** Helpers shared by the calls that export and import tables. Each such *copy* is a task: a row in Postgres that a workflow then works off. */
+/** Helpers shared by the calls that export and import tables. Each such *copy* is a task: a row in Postgres that a workflow then carries out. */
 import { hash, randomUUID } from 'node:crypto';
 import { hasCode } from '../../base/errors.ts';
 import { keyResource } from '../../oss/files-contract.ts';
@@ -13,7 +13,7 @@ import { type Call, may, type Right, requireRight } from './call.ts';
 const NAMES = { export: 'Export', import: 'Import' } as const;
 const CLIENT_TOKEN_KEPT_MS = 8 * 3_600_000;
 const PAGE_MAX = 25;
-/** The errors of a failed import quote parts of its items, so `write` is not enough. */
+/** Rights to view a task. `write` is not enough, because the errors of a failed import quote parts of its items. */
 const VIEW_RIGHTS: readonly Right[] = ['read', 'admin'];
 
 /** Requires a right on the object `key` and everything below it. */
@@ -36,7 +36,7 @@ export const translateStorageError =
     throw cause;
   };
 
-/** Starts a task once per caller and `ClientToken`, from which its id derives. `insert` creates the task, unless that id exists. */
+/** Starts a task at most once per caller and `ClientToken`, from which the task's id is derived. `insert` creates the task's row. */
 export async function startOnce<State extends CopyState>(
   call: Call,
   kind: CopyKind,

@@ -65,8 +65,8 @@ export interface FsckChunk {
 }
 
 /**
- * Finds the problems of one chunk. `dead`: nodes whose replicas no longer count. The writer of an open chunk manages its replicas, so for such a
- * chunk only problems that affect readers are reported, and synced data with too few replicas.
+ * Finds the problems of one chunk. `dead`: nodes whose replicas no longer count. An open chunk's writer manages its replicas, so only problems that
+ * affect readers are reported for it, and synced data with too few replicas.
  */
 export function findChunkProblems(chunk: FsckChunk, servers: readonly FsckServer[], dead: readonly string[]): Finding[] {
   const { state, length, wanted, reports = [] } = chunk;

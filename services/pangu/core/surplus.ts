@@ -1,6 +1,6 @@
 /**
- * Chooses which replicas of a chunk to remove if there are too many, because a dead server came back or its file wants fewer. The remaining ones are
- * on servers that are up and not draining, as many as wanted, in as many different racks as possible. On a tie, the one on the emptier disk stays.
+ * Chooses which replicas of a chunk to remove if there are too many, because a dead server came back or its file wants fewer. The wanted number
+ * stays, on servers that are up and not draining, in as many racks as possible. On a tie, the replica on the emptier disk stays.
  */
 export interface SurplusNode {
   id: string;

@@ -37,7 +37,7 @@ export function explainUpgradeFailure({ output, lists, logs }: UpgradeOutput): s
 }
 
 function adviceFor(error: string, object: string | undefined): string {
-  // For example `pg_attver`, a column option that recent minor versions add.
+  // For example the column option `pg_attver`, which recent minor versions add.
   if (/^unrecognized parameter/.test(error))
     return 'The present build has written an option that the build of the new version does not know yet. Install the newest minor release of the new version on all its nodes, from the same source as the present one, and upgrade again';
   if (/configuration parameter|for parameter/.test(error))

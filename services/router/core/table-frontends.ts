@@ -1,8 +1,8 @@
-/** To the router, the OTS (key-value) servers, or frontends, are a nameless service. It gets DynamoDB requests whose host names no other. */
+/** The router treats the OTS frontends as a service without an application. It gets the DynamoDB requests whose host names no other service. */
 import type { ServiceName } from './host.ts';
 import type { InstanceRegistration } from './services.ts';
 
-/** No application has the empty name. */
+/** The empty name cannot clash with a real application. */
 export const TABLE_FRONTENDS = { application: '', role: 'ots' } as const satisfies ServiceName;
 
 /** @param target the header `X-Amz-Target` */

@@ -10,10 +10,10 @@ import { isJoinTokenId } from '../core/join-token.ts';
 import { replaceFile } from './durable-file.ts';
 
 /**
- * The certificate authority's records of join tokens and hosts (called `machine` in stored fields). They contain no secrets: only the public key of a
- * join token is stored. Nothing is cached, so a running server sees tokens that the command line has created on the same host.
+ * The certificate authority's records of join tokens and hosts (`machine` in stored fields). They contain no secrets, only a join token's public key.
+ * Nothing is cached, so a running server sees tokens that the command line has created on the same host.
  *
- * Invariants: a token is used at most once, even if several processes claim it at the same time; records survive a crash once a method has returned.
+ * Invariants: a token is used at most once, even if processes claim it concurrently; records are durable once a method has returned.
  */
 export interface JoinStore {
   add(token: TokenRecord): Promise<void>;

@@ -40,7 +40,6 @@ export interface HostRecord {
   readonly barred?: string | undefined;
 }
 
-/** The contents of a certificate request. */
 export interface CsrContents {
   /** The host's name, from the subject's common name. */
   readonly machine: string;

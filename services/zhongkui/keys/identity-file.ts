@@ -86,7 +86,7 @@ export interface FileIdentity extends HeldIdentity {
   close(): void;
 }
 
-/** The identity in a file. When the file changes, the new key and token are used. Errors: those of readKeyFile, and NoSuchKey if there is no token. */
+/** Opens the identity in a file, and reloads it when the file changes. Errors: those of readKeyFile, and NoSuchKey if there is no token. */
 export async function openIdentity(path: string, options: { log?: Logger; watch?: boolean } = {}): Promise<FileIdentity> {
   const { log = silentLogger, watch = true } = options;
   let current = identityOf(await readKeyWithToken(path));

@@ -22,7 +22,7 @@ export function createExec(
       throw new DayuError('StartFailed', `${command[0]} could not be started: ${error.message}`);
     });
     const closed = once(child, 'close') as Promise<[number | null, NodeJS.Signals | null]>;
-    closed.catch(() => {}); // `started` has the error
+    closed.catch(() => {}); // A spawn error is reported by `started`.
     await started;
     const forwardOutput = async (output: Readable, isError: boolean): Promise<void> => {
       for await (const chunk of output) await send({ isError }, chunk as Buffer);

@@ -13,10 +13,10 @@ export function createLogs(servicesDirectory: string): ServiceHandlers<typeof da
   };
 }
 
-/** Returns an instance's log since its last rotation; empty for an unknown instance. Marks say when, and by which version, it was written. */
+/** Returns an instance's log since its last rotation; empty for an unknown instance. `marks` say when, and by which version, its parts were written. */
 export function createLog(servicesDirectory: string, agent: Pick<Agent, 'marksOf'>): ServiceHandlers<typeof dayuAgentService>['log'] {
   return async ({ application, role, offset, length, withMarks }) => {
-    // Encode the role, because the request may contain a path instead of a name.
+    // `role` names the instance. Encode it, so that it cannot be a path.
     const file = applicationPaths(servicesDirectory, application).log(encodeURIComponent(role));
     const [totalBytes, attachment] = [await fileBytes(file), await readBytes(file, offset, length)];
     if (!withMarks) return { body: { totalBytes }, attachment };

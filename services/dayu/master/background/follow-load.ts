@@ -12,7 +12,7 @@ export class RouterLoads {
   readonly #closing = new AbortController();
   readonly #following: Promise<void>;
 
-  /** `onNews`: called when a router's report changes. */
+  /** `onNews` is called when a router's report changes. */
   constructor(nuwa: Pick<NuwaClient, 'follow'>, { onNews, log }: { onNews(): void; log: Logger }) {
     this.#following = keepFollowing(nuwa, LOAD_PATH, {
       recursive: true,
@@ -47,5 +47,5 @@ export class RouterLoads {
 }
 
 function parsed(value: Uint8Array): RouterLoad | undefined {
-  return tryOr(() => routerLoadSchema.parse(JSON.parse(Buffer.from(value).toString())), undefined); // a node that no router wrote
+  return tryOr(() => routerLoadSchema.parse(JSON.parse(Buffer.from(value).toString())), undefined); // Ignore a Nuwa node that no router wrote.
 }

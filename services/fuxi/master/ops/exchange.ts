@@ -7,7 +7,7 @@ import type { FuxiMaster } from '../master.ts';
 
 /**
  * FuxiMaster's method `exchange`: receives all containers that a TaskMaster wants and holds. An immediate grant is in the reply; later grants are
- * signals. `never` explains why the present cluster can't meet the request at all.
+ * signals. The reply's `never` is the reason why the present cluster can never satisfy the request, if so.
  */
 export function createExchange(master: FuxiMaster) {
   return async (exchange: FullExchange): Promise<{ epoch: string; held: number; waiting: number; grant?: GrantSignal; never?: string }> => {

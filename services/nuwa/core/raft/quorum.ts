@@ -1,8 +1,8 @@
 import type { ServerId } from './types.ts';
 
 /**
- * Majorities. Any two majorities of the same voters have a server in common. So do a majority of some voters and a majority of the same voters
- * plus or minus one (Raft dissertation, section 4.1, figure 4.3). All of Raft's safety depends on that common server.
+ * The size of a majority. Any two majorities of the same voters have a server in common, even if one server was added or removed in between (Raft
+ * dissertation, section 4.1, figure 4.3). All of Raft's safety depends on that common server.
  */
 export function majorityOf(voters: number): number {
   return (voters >> 1) + 1;

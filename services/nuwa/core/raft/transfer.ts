@@ -31,14 +31,14 @@ export function maybeHandOver(server: Server, { transfer: wanted, progress }: Le
   if (wanted && progress.get(wanted.to)?.matchIndex === server.log.lastIndex) sendTimeoutNow(server, wanted.to);
 }
 
-/** Repeated with each heartbeat, because messages may be lost. */
+/** Ends a transfer that has timed out. Otherwise repeats `timeoutNow` with each heartbeat, because messages may be lost. */
 export function tickTransfer(server: Server, leading: LeaderState): void {
   if (!leading.transfer) return;
   if (server.tick - leading.transfer.sinceTick >= server.timing.electionTicks) leading.transfer = undefined;
   else if (leading.heartbeatElapsedTicks === 0) maybeHandOver(server, leading);
 }
 
-/** Called when a leader leaves. Makes the voter with the most entries campaign at once, so that the group need not wait for an election timeout. */
+/** Called when a leader leaves. Makes the voter with the most entries campaign at once, to spare the group an election timeout. */
 export function nameSuccessor(server: Server, { progress }: LeaderState): void {
   let best: ServerId | undefined;
   for (const voter of server.voters) {

@@ -10,7 +10,7 @@ import { isUnder } from './path.ts';
  */
 export interface RingBounds {
   eventsMax: number;
-  /** Size of the values. The tree has most of them anyway, so this mainly limits values that were overwritten since. */
+  /** Limit for the total size of the events' values. Most are shared with the tree, so this mainly limits values that were overwritten since. */
   bytesMax: number;
 }
 
@@ -33,7 +33,6 @@ export class EventRing {
   #bytes = 0;
   #revision: number;
 
-  /** `revision`: the revision of the tree when the ring starts. */
   constructor(bounds: RingBounds, revision = 0) {
     this.#bounds = bounds;
     this.#revision = revision;

@@ -17,7 +17,7 @@ import { readStorageMark, writeStorageMark } from './storage-file.ts';
 const PROBE_FILE = 'probe';
 /** A disk that does not answer a health check within this time counts as failed; a busy one takes seconds. */
 const CHECK_MS_MAX = 60_000;
-/** Time in which a healthy disk answers a `stat`, if an I/O thread is free. */
+/** Timeout of the `stat` that tests whether other disks answer. A healthy disk is faster than this, if an I/O thread is free. */
 const OTHERS_MS_MAX = 5_000;
 
 /** Errors that are already attributed to a disk. */
@@ -43,7 +43,7 @@ export class ChunkDisk {
   readonly id: string;
   readonly path: string;
   readonly calls: DiskCalls;
-  /** Running operations. */
+  /** Number of running operations. */
   busy = 0;
   /** Number of chunk files; undefined until they have been counted in the background. */
   files: number | undefined;
@@ -219,7 +219,7 @@ export class ChunkDisk {
 
   fail(reason: string): void {
     if (this.failed) return;
-    this.#failure = reason; // its descriptors stay open until running operations have ended
+    this.#failure = reason; // Descriptors stay open until running operations have ended.
     this.#onFailed(this);
   }
 
@@ -250,7 +250,7 @@ export class ChunkDisk {
     if (problem !== undefined) this.fail(problem);
   }
 
-  /** Whether a timed-out check is this disk's fault. File operations share a few threads, so it may not be if `/` does not answer either. */
+  /** Why a timed-out check fails this disk. Undefined if `/` does not answer either: the few I/O threads may be stuck on another disk. */
   async #timeoutReason(): Promise<string | undefined> {
     const elsewhere = stat('/').then(() => `it has not answered for ${CHECK_MS_MAX / 1000} s, while other disks do`);
     const timeout = this.#clock.sleep(OTHERS_MS_MAX, undefined, { ref: false }).then(() => undefined);

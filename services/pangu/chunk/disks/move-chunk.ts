@@ -10,7 +10,7 @@ import { type ChunkDisk, removeQuietly, removeStaged } from './chunk-disk.ts';
 
 const PIECE_BYTES = 1024 * 1024;
 
-/** Limits the average rate of all moves that use it. */
+/** A rate limiter that several moves can share. */
 export interface Pace {
   /** Resolves when this many more bytes may be copied; rejects when the loop is stopped. */
   take(bytes: number): Promise<void>;

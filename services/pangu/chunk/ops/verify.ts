@@ -1,6 +1,6 @@
 import type { ChunkServerContext, Request } from '../context.ts';
 
-/** Reads a replica and checks its checksums. One of a random-access file must also have all writes up to the sequence number `stampMin`. */
+/** Reads a replica and verifies its checksums. A replica of a random-access file must also have all writes up to the stamp `stampMin`. */
 export async function verify(context: ChunkServerContext, request: Request<'verify'>) {
   if (await context.random.has(request.chunk)) {
     await context.random.assertComplete(request.chunk, request.stampMin);

@@ -16,9 +16,9 @@ const OPEN_MAX = 256;
 export class OpenRandomChunks {
   readonly #path: string;
   readonly #files: SharedFiles;
-  /** The open chunks, in order of last use. */
+  /** The chunks that are open or being opened, in order of last use. */
   readonly #opening = new Map<string, Promise<RandomChunk>>();
-  /** Chunks from `#opening` whose promise has resolved. */
+  /** The chunks from `#entries` that have finished opening. */
   readonly #open = new Map<string, RandomChunk>();
   /** During journal replay: for each chunk, the sequence number of the checkpoint before its first record. */
   readonly #bases = new Map<string, number>();
@@ -39,7 +39,7 @@ export class OpenRandomChunks {
   /** Errors: NoChunk. */
   async moveToQuarantine(chunk: string, nowMs: number): Promise<boolean> {
     await this.use(chunk, async (file) => {
-      await file.unshare(); // the quarantine keeps one file for each chunk
+      await file.unshare(); // The quarantine needs a chunk in a single file, with no blocks shared with a clone.
       this.forget(file);
     });
     return (await this.quarantine?.add(chunk, nowMs)) ?? false;

@@ -5,7 +5,7 @@ import type { NodeStores } from './node-stores.ts';
 
 type Content = () => AsyncIterable<Uint8Array>;
 
-/** Restores a chunk of a random-access file from a backup, with the first version, on nodes that lack it. @returns whether anything was written */
+/** Restores a chunk of a random-access file from a backup, as FIRST_VERSION, on nodes that lack it. @returns whether anything was written */
 export async function putRandom(nodes: readonly NodeStores[], stored: StoredChunk, content: Content): Promise<boolean> {
   const { chunk, length, capacityBytes } = stored;
   const version = FIRST_VERSION;
@@ -26,7 +26,7 @@ export async function putRandom(nodes: readonly NodeStores[], stored: StoredChun
     }
     for (const { random } of lacking) await random.setEnd(chunk, { version, end: length });
   } catch (error) {
-    for (const { random } of lacking) await random.delete(chunk).catch(() => {}); // report the first error
+    for (const { random } of lacking) await random.delete(chunk).catch(() => {}); // Best effort: the original error matters more.
     throw error;
   }
   return lacking.length > 0;

@@ -3,11 +3,11 @@
  * 1. Claim, in one transaction: the lease's `epoch` increases, so that requests of the old writer or of an earlier recovery are refused. A hidden
  *    file (not yet at its path) is removed at once, because only its writer knew it.
  * 2. Freeze: seal open chunks at their current length on every replica that answers. An append needs all replicas, so no more are acknowledged.
- * 3. Plan: core/recovery.ts determines the file from the lengths of the replicas, which do not change any more.
+ * 3. Plan: core/recovery.ts decides which chunks to keep, and at what length, from the lengths of the frozen replicas.
  * 4. Seal: longer replicas are truncated to the planned length.
  * 5. Record, in one transaction and if the epoch is unchanged: chunks, replicas, state `closed`, no writer.
- * Every step can be repeated. If a master fails during this, its claim expires. The next master starts again with a higher epoch. As long as nothing
- * was recorded, it finds the same chunks, or shorter ones. The outcome `missing` means that it must wait for chunk servers.
+ * Every step can be repeated. If a master fails, its claim expires, and the next master starts again with a higher epoch. Until step 5, that master
+ * finds the same chunks, or shorter ones. The outcome `missing` means that the recovery must wait for chunk servers.
  */
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
@@ -57,7 +57,7 @@ export async function recoverFile(
     return await finishRecovery(context, claimed, found);
   } catch (error) {
     if (!quotaRefusal(error)) throw error;
-    // What was reported to a master is already counted. Anything more exceeds the quota, and was never acknowledged.
+    // The recovered bytes exceed a quota. Keep only the lengths that a master had recorded and counted; the rest was never acknowledged.
     return await finishRecovery(context, claimed, { ...found, chunks: found.chunks.map(asRecorded) });
   }
 }

@@ -9,8 +9,8 @@ import { lockQuotasForMove, lockTree } from './quotas.ts';
 import { detachInode, makeDirectories, moveInode } from './tree.ts';
 
 /**
- * Moves an inode to `/.trash/<user>/<time>/…`; for a directory, call `lockTree` first. Files in the trash only count for quotas of the trash's own
- * directories and of the root. A file with the name of a trash directory is moved out of the way.
+ * Moves an inode to `/.trash/<user>/<time>/…`; for a directory, call `lockTree` first. Files in the trash count only for the quotas of the root and
+ * of the trash. A file that occupies the name of a trash directory is renamed. A "bucket" here is one `<time>` directory.
  */
 export async function moveToTrash(tx: Queryable, inode: Inode, names: readonly string[], owner: string, nowMs: number): Promise<void> {
   const paths = trashPaths(owner, nowMs, names, newId());
@@ -24,7 +24,7 @@ export async function moveToTrash(tx: Queryable, inode: Inode, names: readonly s
   // The last path has a new id, so it can only exist if a user created it on purpose.
   const chosen = free === -1 ? paths.length - 1 : free;
   const path = paths[chosen]!;
-  // Often another file of the same directory was removed in these ten minutes, so the parent already exists.
+  // A bucket covers ten minutes, so the parent often exists already, from another file of the same directory.
   const ready = found[chosen]![path.length - 1];
   const parent = ready?.id ?? (await makeDirectories(tx, path.slice(0, -1), owner));
   if (inode.type === 'directory') await lockQuotasForMove(tx, inode.parent, parent);
@@ -37,10 +37,7 @@ interface Bucket {
   name: string;
 }
 
-/**
- * Detaches everything that was moved to the trash before `beforeMs`, for one user or for all. The garbage loop deletes it afterwards. @returns the
- * number of removed time directories
- */
+/** Detaches the buckets from before `beforeMs`, of one user or of all, for garbage collection to delete. @returns their number */
 export async function emptyTrash(context: MasterContext, { user, beforeMs }: { user?: string; beforeMs: number }): Promise<number> {
   const { db } = context;
   const [[, trash]] = (await walkPaths(db, [[TRASH_NAME]])) as [Inode[]];
@@ -57,7 +54,7 @@ export async function emptyTrash(context: MasterContext, { user, beforeMs }: { u
     const removed = await inTransaction(db, async (tx) => {
       await lockTree(tx);
       const bucket = (await walkPaths(tx, [[TRASH_NAME, owner, name]]))[0]![3];
-      if (bucket?.id !== id) return undefined; // another master has removed it, or a user has moved it out
+      if (bucket?.id !== id) return undefined; // Another master has removed it, or a user has moved it out.
       await lockQuotasForMove(tx, bucket.parent, null);
       await detachInode(tx, bucket);
       return bucket;
