@@ -27,7 +27,7 @@ const ADVICE: Record<PartName, Advice> = {
   },
 };
 
-/** The error of `feitian up` when the database, Nuwa, Temporal and disks do not belong together: the findings, the fix, the cost of going on. */
+/** The error of `feitian up` when the database, Nuwa, Temporal and disks do not belong together: the findings, the fix, and what `--accept` loses. */
 export function mismatchMessage(mismatches: readonly PartMismatch[], layout: ClusterLayout): string {
   const parts = mismatches.map(({ part }) => part);
   return [

@@ -1,13 +1,13 @@
-/** Removes the services from a node that leaves the cluster: deletes their assignments to it (`place`), and stops them gracefully. */
+/** Removes the services from a node that leaves the cluster: deletes their placements on it (activity `place`), and stops them gracefully. */
 import { ActivityFailure, ApplicationFailure, log, patched, sleep, workflowInfo } from '@temporalio/workflow';
 import { activitiesOnNode, describeAgentFailure } from './agent-requests.ts';
 import { longActivities, shortActivities } from './nodes-run.ts';
 
-/** Shrinks that began before this patch poll every 5 s for the end of a rollout, which fills the history in a day. */
+/** A workflow patch. Older runs poll every 5 s for the end of a rollout, which fills their history in a day. */
 const WAITS_FOR_ROLLOUTS = 'shrink-waits-for-rollouts';
 const ROLLOUT_PAUSE_MS = 5_000;
 
-/** Waits for applications that a running rollout has locked. `onWaiting` gets the reason for the wait, and '' when the wait ends. */
+/** Waits while a running rollout has an application locked. `onWaiting` gets the reason for the wait, and '' when the wait ends. */
 export async function removeApplications(node: string, onWaiting: (waiting: string) => void): Promise<void> {
   const { workflowId, runId } = workflowInfo();
   for (;;) {

@@ -1,4 +1,4 @@
-/** Adds or removes a firewall rule of a guest. Its source is another guest, a group, NODES (the cluster's hosts) or OUTSIDE (the router). */
+/** Adds or removes a firewall rule of a guest. Traffic can come from another guest, a group, NODES (the cluster's hosts) or OUTSIDE (the router). */
 import { EcsError, NODES, OUTSIDE } from '../../services/ecs/contract.ts';
 import { isLoopback, SLIRP } from '../../services/ecs/core/addresses.ts';
 import { hasRule } from '../../services/ecs/core/rules.ts';

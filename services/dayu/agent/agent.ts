@@ -195,7 +195,7 @@ export class Agent implements DayuAgent {
       removeEntry: async (instance) => {
         const path = `${SERVICES_PATH}/${serviceName(name, roleIn(instance))}/${this.#entryName(instance)}`;
         await nuwa.delete(path).catch((error) => {
-          if (!hasCode(error, 'NoNode')) log.warn({ error, path }, 'instance.entry_not_removed'); // it expires by itself
+          if (!hasCode(error, 'NoNode')) log.warn({ error, path }, 'instance.entry_not_removed'); // the entry expires by itself
         });
       },
       changes: this.#changes,

@@ -1,6 +1,6 @@
 /**
  * One application in a node's agent. A request first writes the desired deployment (release and configuration) to disk, then waits until `#converge`
- * has made the node match it. So even if the agent dies or the request is cancelled, the node ends up with the last one written.
+ * has made the node match it. So the node reaches the last saved deployment even if the agent dies or the request is cancelled.
  */
 import { rm } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -37,7 +37,7 @@ export interface ApplicationOptions {
   node: string;
   paths: ApplicationPaths;
   pangu: PanguClient;
-  /** Creates an instance. `record` saves the facts that the agent needs after a restart. */
+  /** Creates an instance. The callback `record` saves the instance's state, which the agent needs after a restart. */
   createInstance(
     name: InstanceName,
     deployment: Deployment,
@@ -252,7 +252,7 @@ export class Application {
           const { hurry } = this.#options;
           const { name } = instance;
           if (instance.canOverlap) {
-            await this.#leaving.get(name)?.stop(hurry); // no more than two processes at a time
+            await this.#leaving.get(name)?.stop(hurry); // at most two processes per instance name
             await instance.leave(hurry);
             const { [name]: record, ...instances } = this.#state.instances;
             this.#state = { ...this.#state, instances, leaving: { ...this.#state.leaving, ...(record ? { [name]: record } : {}) } };
@@ -280,7 +280,7 @@ export class Application {
     await Promise.all([...this.#leaving.values()].map((instance) => instance.stop(this.#options.hurry)));
   }
 
-  /** Errors: StartFailed, Unhealthy, the signal's reason. */
+  /** Waits until all instances serve requests. Errors: StartFailed, Unhealthy, the signal's reason. */
   async #untilServing(withinMs: number, signal: AbortSignal): Promise<void> {
     const instances = [...this.#instances.values()];
     const exitsBefore = new Map(instances.map((instance) => [instance, instance.exitCount]));

@@ -14,12 +14,12 @@ export interface Attempt {
 
 /** A node counts as lost after this time, so that a brief outage does not move its instances. */
 export const LOST_MS = 3_000;
-/** The pause after an attempt doubles, because each one locks the application against its owner's rollouts. */
+/** Backoff between attempts, because each attempt locks the application against its owner's rollouts. */
 const RETRY = { firstMs: 5_000, maxMs: 5 * 60_000 };
 
 /**
- * The version and configuration of the instances to start, or undefined if none are missing or an operator has to decide, as for one that is `held`
- * after a restore. `lost`: nodes that are down, or have lost their disk. `placements`: what each node is assigned to run.
+ * The version and configuration of the instances to start. Undefined if none are missing or an operator has to decide, as for an application that is
+ * `held` after a restore. `lost`: nodes that are down or have lost their disk.
  */
 export function releaseToStart(application: Application, lost: ReadonlySet<string>): Desired | undefined {
   const { placements, releases, scale, desired, stopped, held } = application;
@@ -38,7 +38,7 @@ function chooseRelease({ placements, rollout }: Application, desired: Desired, l
     placement.version === release.version && placement.configuration === release.configuration;
   const live = placements.filter(({ node }) => !lost.has(node));
   const [first] = placements;
-  // A rollout that could not be rolled back on a lost node leaves a version there that has not proved healthy (is not `settled`).
+  // A failed rollout can leave an unproven version (`settled` is false) on a lost node, where it could not be rolled back.
   const isTrusted = placements.every(({ settled }) => settled !== false) && (live.length > 0 || rollout?.state !== 'failed');
   if (first && isTrusted && placements.every(runs(first))) return { version: first.version, configuration: first.configuration };
   return live.every(runs(desired)) ? desired : undefined;

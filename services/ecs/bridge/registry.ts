@@ -1,4 +1,4 @@
-/** Service discovery for bridges, which link each host to the guests' network: how they find each other, and how a keeper finds its host's. */
+/** Service discovery for bridges, which link each host to the guests' network. Bridges find each other, and a keeper finds its host's bridge. */
 import { readFile, readlink } from 'node:fs/promises';
 import type { Logger } from '../../base/log.ts';
 import { followService } from '../../nuwa/client.ts';
@@ -8,7 +8,7 @@ export const BRIDGE_SERVICE = 'ecs-bridge';
 
 export interface BridgeEntry {
   host: string;
-  /** Tells a keeper whether it runs on the bridge's host; see `hostIdentity`. */
+  /** The `hostIdentity` of the bridge's host. It tells a keeper whether it runs on that host. */
   computer: string;
   /** Pid of the init process of the bridge's sandbox. */
   sandbox: number;

@@ -50,7 +50,7 @@ export function overlappingRules(
 
 const RULES_MAX = 100;
 
-/** Adds or removes a rule. For `outside`, the caller must have chosen `routerPort`. Errors: NotPossible. */
+/** Adds or removes a rule. For OUTSIDE, the caller must have chosen `routerPort`. Errors: NotPossible. */
 export function withRule({ ports, reaches }: Rules, rule: Omit<Rule, 'machine' | 'user'>): Rules {
   const { allow, port, from, to } = rule;
   if (allow && !hasRule({ ports, reaches }, rule) && ports.length + reaches.length >= RULES_MAX)

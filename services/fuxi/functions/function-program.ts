@@ -21,7 +21,7 @@ const INTERPRETER_HINTS: Readonly<Record<SqlFunction['language'], string>> = {
 /** A response from the subprocess. */
 interface Answer {
   values?: unknown[];
-  /** A result that has the wrong type. */
+  /** Set if the function returned a value of the wrong type: that value. */
   wrong?: string;
   /** The error that the function threw. */
   error?: string;
@@ -47,7 +47,7 @@ export class FunctionProgram {
     return values;
   }
 
-  /** Replaces the error with the subprocess's exit status, if it has exited. The status arrives only after this process stops blocking on the pipe. */
+  /** If the subprocess has exited, replaces `error` with its exit status, which arrives only after this process stops blocking on the pipe. */
   async explain(error: unknown, log: AttemptLog): Promise<unknown> {
     if (!this.#hasEnded) return error;
     const exitStatus = await this.#program.exited;

@@ -7,7 +7,7 @@ export type ReadRequest = { request: RequestBody } | { violation: string } | { r
 
 export function readRequest(frameBody: Buffer): ReadRequest {
   const body = tryDecodeBody(frameBody);
-  // An unpaired surrogate in a caller's string is encoded as invalid UTF-8.
+  // Not a violation, because an unpaired surrogate in a caller's string is encoded as invalid UTF-8.
   if (body.problem === NO_UTF8) return { refusal: NO_UTF8 };
   if (body.problem !== undefined) return { violation: `a request that is no MessagePack: ${body.problem}` };
   const request = parseRequest(body.value);

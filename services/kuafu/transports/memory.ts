@@ -6,7 +6,7 @@ import { FrameParser } from '../core/frame-parser.ts';
 import type { Channel, ChannelEvents, Listener, OutgoingFrame, Transport } from '../transport.ts';
 import { Outbox } from './outbox.ts';
 
-/** The fate of one frame: a delay in milliseconds for each copy that arrives. Empty if the frame is lost. */
+/** What happens to one frame: a delay in milliseconds for each copy that arrives. Empty if the frame is lost. */
 export type DeliveryDelays = number[];
 
 /** The faults of a simulated network, as a parameter of the in-memory transport. `from` and `to` are the names of the two ends. */
@@ -19,8 +19,8 @@ export interface Faults {
 const noFaults: Faults = { fate: () => [0], reachable: () => true };
 
 /**
- * Channels within one process, for tests. Frames are encoded as for a socket, and arrive in a later turn of the event loop, at the times that
- * `faults` determines: without faults, in order and at once.
+ * Channels within one process, for tests. Frames are encoded as for a socket, and arrive in a later turn of the event loop. They arrive in order,
+ * unless `faults` delays, drops or duplicates them.
  */
 export class MemoryNetwork {
   readonly #listeners = new Map<string, (channel: Channel) => void>();
@@ -72,7 +72,7 @@ class MemoryChannel implements Channel {
   readonly peer: string;
   receivedBytes = 0;
   readonly mayDuplicate = true;
-  /** Everything that is sent is delivered at once. */
+  /** Always 0, because nothing is buffered before sending. */
   readonly unsentBytes = 0;
   readonly #faults: Faults;
   readonly #clock: Clock;

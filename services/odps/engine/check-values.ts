@@ -11,7 +11,7 @@ export interface AssignedColumn {
   type: string;
 }
 
-/** Checks rows before they are written to a table. Throws InvalidSql for a null in a `not null` column or a lossy cast, such as 7.5 to an integer. */
+/** Checks `rows` (a SQL relation) before a write. Throws InvalidSql for a null in a `not null` column or a lossy cast, such as 7.5 to an integer. */
 export async function checkValues(connection: DuckDBConnection, rows: string, given: readonly AssignedColumn[]): Promise<void> {
   const checks = given.flatMap(({ to, name, type }) => {
     const value = quotedName(name);
@@ -36,7 +36,7 @@ export async function checkValues(connection: DuckDBConnection, rows: string, gi
   }
 }
 
-/** Throws InvalidSql for an interval that Parquet can't store exactly. It holds whole, non-negative milliseconds in 32 bits. */
+/** Throws InvalidSql for an interval that Parquet can't store exactly. Parquet stores whole, non-negative milliseconds in 32 bits. */
 export async function checkIntervals(
   connection: DuckDBConnection,
   rows: string,
@@ -74,7 +74,7 @@ function isLossySql(value: string, from: string, to: string): string {
 const isLossyListSql = (texts: string, to: string): string =>
   `list_bool_or(list_transform(${texts}, lambda item: ${isLossySql('item', 'VARCHAR', to.slice(0, -2))}))`;
 
-/** The same condition for a castable string. Formatting doesn't matter, so 7.5 fits two decimals, but leading zeros (007) are refused. */
+/** Like `isLossySql`, for a string that DuckDB can cast. Formatting doesn't matter, so 7.5 fits two decimals, but leading zeros (007) are refused. */
 function isLossyTextSql(text: string, to: string): string {
   const cast = `try_cast(${text} as ${to})`;
   const matches = (pattern: string): string => `regexp_matches(${text}, '${pattern}', 'i')`;

@@ -22,7 +22,7 @@ const STARTUP_MS_MAX = 60_000;
 const STOP_MS_MAX = 8_000;
 const CANCEL_KEY_BYTES = 8;
 
-/** The listen address and TLS files come from the role's `endpoint`. */
+/** The base type, the role's `endpoint`, supplies the listen address and the TLS files. */
 export interface PostgresServerOptions extends NonNullable<RoleConfig['endpoint']> {
   engine: SqlEngine;
   /** The user name is the id of an access key, and the password is its secret. */

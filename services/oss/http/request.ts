@@ -9,7 +9,7 @@ export interface Incoming {
   readonly id: string;
   readonly method: string;
   readonly headers: IncomingHttpHeaders;
-  /** As sent, still encoded: signatures cover them. `rawQuery` has no question mark. */
+  /** The path and query as sent, still encoded, because signatures cover that form. `rawQuery` has no question mark. */
   readonly rawPath: string;
   readonly rawQuery: string;
   /** Decoded query parameters. For a repeated name, the first value. */
@@ -30,7 +30,7 @@ export interface Body extends AsyncIterable<Buffer> {
   readonly checksum?: Checksum;
   /** The algorithm of the checksum that the client sends, in a header or a trailer. */
   readonly checksumAlgorithm?: ChecksumAlgorithm;
-  /** Call it before reading if a checksum is needed and the client sends none. */
+  /** Makes the body compute a checksum. Call this before reading if one is needed and the client sends none. */
   calculate(algorithm: ChecksumAlgorithm): void;
 }
 

@@ -68,7 +68,7 @@ async function rowOf(
   return row;
 }
 
-/** Deletes one version permanently. If it was the latest, the previous one becomes the latest. */
+/** Deletes one version permanently. If it was the latest, the previous one becomes the latest. `shard` picks a row of the bucket's usage counter. */
 export function removeVersion(
   db: Database,
   id: ObjectId,

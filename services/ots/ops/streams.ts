@@ -92,7 +92,7 @@ export const getShardIterator: Operation = async (call, fields) => {
   if (number === undefined) throw invalidParameter('SequenceNumber cannot be null');
   const sequence = parseSequence(number);
   if (sequence === undefined) throw invalid('Invalid SequenceNumber for the shard');
-  // The shard's `StartingSequenceNumber` belongs to no record.
+  // The shard's `StartingSequenceNumber` belongs to no record, so handle it separately.
   if (sequence === stream.trimmed + 1 && type === 'AT_SEQUENCE_NUMBER') return { ShardIterator: iteratorOf(stream, stream.trimmed) };
   const after = type === 'AT_SEQUENCE_NUMBER' ? await positionBefore(call.store.db, stream.id, sequence) : sequence;
   if (after === undefined) throw lostPositionError(stream, sequence);

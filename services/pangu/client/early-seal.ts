@@ -1,16 +1,16 @@
 import type { Clock } from '../../base/clock.ts';
 import { pause } from '../../base/pause.ts';
 
-/** How long an under-replicated chunk stays open at first: enough for a server to restart. */
+/** How long an under-replicated chunk stays open, before any backoff: enough for a server to restart. */
 const UNDER_REPLICATED_MS = 5_000;
 const UNDER_REPLICATED_MS_MAX = 3_600_000;
-/** How long an idle chunk stays open: the time until a server that is down counts as dead. */
+/** How long an idle chunk stays open. Equal to the time after which a server that is down counts as dead. */
 const IDLE_MS = 600_000;
 
 /**
- * Decides when a writer seals its open chunk before it is full. Masters only re-replicate sealed chunks, so an under-replicated chunk is sealed soon:
- * then its replicas can be created, and the next chunk may get all of its servers. If it does not, as in a cluster of two nodes, the delay doubles
- * with each such chunk. A chunk that is idle for a while is sealed too, so that later failures can be repaired.
+ * Decides when a writer seals its open chunk before it is full. Masters only re-replicate sealed chunks, so an under-replicated chunk is sealed soon,
+ * and the next chunk may get all of its replicas. If that one is under-replicated too, as in a cluster of two nodes, the delay doubles each time. A
+ * chunk that is idle for a while is sealed too, so that later failures can be repaired.
  */
 export class EarlySealTimer {
   readonly #clock: Clock;
@@ -30,7 +30,7 @@ export class EarlySealTimer {
     if (underReplicated && this.#lacking) return;
     if (!underReplicated) this.#delayMs = UNDER_REPLICATED_MS;
     this.#dueMs = this.#clock.monotonicMs() + (underReplicated ? this.#delayMs : IDLE_MS);
-    if (this.#waiting && underReplicated === this.#lacking) return; // the timer checks again when it ends
+    if (this.#waiting && underReplicated === this.#lacking) return; // the running timer rereads `#dueMs` when it fires
     this.#lacking = underReplicated;
     this.#waiting?.abort();
     this.#waiting = new AbortController();

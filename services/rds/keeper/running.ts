@@ -1,7 +1,8 @@
 /**
  * One run of Postgres under its keeper. Once a second it polls Postgres, and reconciles settings, users, routes and backups with the database's
  * record (its desired state) and the role (primary or standby). If Postgres, Patroni or the disk hangs, it kills the instance, so that a standby can
- * take over. The `guard` keeps clients out until the build (the installed binaries) matches the inventory (what the data needs from them).
+ * take over. The `engine` starts Postgres, directly or through Patroni. The `guard` keeps clients out until the build (the installed binaries)
+ * matches the inventory (what the data needs from them).
  */
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -45,7 +46,7 @@ const READS_WITHOUT_PRIMARY_MS = 30_000;
 const CHECKPOINT_EVERY_MS = 10_000;
 const ASK_STANDBYS_EVERY_MS = 3_000;
 
-/** The keeper has killed the instance, so that another one can take over. */
+/** The error for an instance that its keeper has killed, so that another instance can take over. */
 export class InstanceKilled extends Error {
   constructor(why: string) {
     super(`the instance was killed, because ${why}`);
@@ -164,7 +165,7 @@ export class RunningInstance {
     return problem;
   }
 
-  /** Ignores a failed inventory, which must not fail a backup. */
+  /** Stores a description of the build with the backups. Ignores a failed inventory, which must not fail a backup. */
   async #storeBuild(): Promise<void> {
     await this.takeInventory().catch(() => {});
     if (this.guard.record) await this.backups.storeBuild(this.guard.record);
@@ -212,7 +213,7 @@ export class RunningInstance {
     }
   }
 
-  /** Does no disk I/O before it has released the leader lock, because the disk may hang. */
+  /** Kills all processes. Does no disk I/O before it has released the leader lock, because the disk may hang. */
   async #killAll(pooler: Child | undefined): Promise<void> {
     const { context, routes } = this.#options;
     this.engine?.kill();
@@ -269,7 +270,7 @@ export class RunningInstance {
   async #checkIsolation(): Promise<void> {
     const { instances } = this.#options.database();
     if (!this.#isPrimary || !isIsolated(this.#replies!, this.#standbys, instances, this.#sampledAtMs)) return;
-    // Give up only if the standbys are alive and can take over.
+    // A primary that has lost contact with its standbys kills itself only if they are alive and can take over.
     if ((await this.#options.keepersAlive()) >= instances) this.#isolated.abort();
   }
 
@@ -330,18 +331,18 @@ export class RunningInstance {
   async #enforce(database: Database, sample: PostgresSample): Promise<void> {
     const isFull = !sample.isStandby && refusesWrites(this.#disk.now?.level ?? 'ok');
     const isClosed = this.#isClosed(database);
-    // Checks `isStreaming`, because Patroni starts a primary as a standby too, but without an upstream.
+    // Test `isStreaming`, not `isStandby`, because Patroni starts a primary as a standby too, but without an upstream.
     const hasOldSlots = sample.isStreaming && sample.logicalSlots > 0;
     if (this.#loaded === this.#written && !isFull && !isClosed && !hasOldSlots) return;
     await withSql(this.socket, async (sql) => {
       const isNew = this.#loaded !== this.#written;
       if (isNew) await sql`select pg_reload_conf()`;
       this.#loaded = this.#written;
-      // Ends sessions that are already writing. Later transactions write only if they ask for it explicitly, for example to drop a table.
+      // Ends client sessions; on a full disk only the writing ones. Later transactions can still ask to write, for example to drop a table.
       if (isClosed || (isFull && isNew))
         await sql`select pg_terminate_backend(pid) from pg_stat_activity
           where backend_type = 'client backend' and usename not in (${ADMIN}, ${REPLICATOR}) and (${isClosed} or backend_xid is not null)`;
-      // Drops slots left from being the primary. After another promotion, their clients would silently get changes twice, or miss some.
+      // Drops replication slots left from being the primary. After another promotion, their clients would silently repeat or miss changes.
       if (hasOldSlots)
         await sql`select pg_drop_replication_slot(slot_name) from pg_replication_slots where slot_type = 'logical' and not active`;
       // A checkpoint frees obsolete WAL.

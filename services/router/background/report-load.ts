@@ -21,7 +21,7 @@ export interface LoadReporter {
   stop(): Promise<void>;
 }
 
-/** Publishes in Nuwa, for Dayu's autoscaler, the requests in flight (`underWay`) and per second of the services that are scaled by them. */
+/** Publishes in Nuwa, for Dayu's autoscaler, the requests in flight (`underWay`) and per second of each service that scales on requests. */
 export function reportLoad(nuwa: Pick<NuwaClient, 'set' | 'create'>, { services, log }: { services: Services; log: Logger }): LoadReporter {
   const path = `${LOAD_PATH}/${newId('router')}`;
   const seen = new Map<Service, { atMs: number; requests: number; perSecond: number; underWay: number }>();

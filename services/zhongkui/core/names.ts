@@ -1,8 +1,7 @@
 /**
  * Names identify callers in logs, for users and for accounting: `user/alice`, `service/pangu-master`, `attempt/<run>/<task>/<instance>/<attempt>`.
- *
- * Only an issuer can give the name of a user or a service. A delegated token keeps the name, extends it (`user/alice/laptop`: on behalf of alice), or
- * names an attempt of a job. So the holder of a token can't create one with somebody else's name.
+ * Only an issuer can assign a user's or service's name, so a token's holder can't impersonate anybody else. A delegated token keeps the name, extends
+ * it (`user/alice/laptop`: on behalf of alice), or names an attempt of a job.
  */
 
 export const NAME_CHARACTERS_MAX = 512;

@@ -61,5 +61,5 @@ export class Directory {
   }
 }
 
-/** Sorting this many names takes a fifth of a millisecond, which is acceptable for a listing. */
+/** A directory of this size keeps its names sorted. Sorting fewer takes at most 0.2 ms, which is acceptable for each listing. */
 const ORDERED_FROM = 1_024;

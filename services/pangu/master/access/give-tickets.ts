@@ -4,7 +4,7 @@ import type { TicketOperation } from '../../core/ticket.ts';
 import type { LocatedChunk } from '../../master-contract.ts';
 import type { MasterContext } from '../context.ts';
 
-/** Adds a ticket (signed permission, which chunk servers demand) to the location of a chunk. The caller's permission was checked before. */
+/** Returns a function that adds a ticket (the signed permission that chunk servers demand) to a chunk's location. Check permissions first. */
 function ticketFor({ tickets }: MasterContext, { caller }: CallContext, operation: TicketOperation) {
   return <T extends { chunk: string }>(location: T): T & { ticket?: string } =>
     tickets

@@ -6,8 +6,8 @@ import type { MasterContext, Request } from '../context.ts';
 import { resolveLogLength } from '../logs/resolve-log-length.ts';
 
 /**
- * Returns the current locations of a file's chunks, by file id, for a reader that already has it open. `settle`: a log's open chunk whose length the
- * reader could not get from its primary replica; `settled` says whether the master has determined it.
+ * Returns the current locations of a file's chunks, for a reader that has the file open. `settle` names a log's open chunk whose length the reader
+ * could not get from its primary replica. `settled` in the reply says whether the master has determined that length.
  */
 export async function locate(context: MasterContext, { file, near, settle }: Request<'locate'>) {
   const inodes = await rows(context.db, sql`select id from pangu.inodes where id = ${file}`);

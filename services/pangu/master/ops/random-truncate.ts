@@ -14,10 +14,10 @@ interface Lease {
 }
 
 /**
- * Shortens a random-access file. One transaction sets the size, deletes the rows of chunks after the end, and stores in the row of the last chunk
- * where it must still be cut. The writer does this now, or a recovery of the file does it later. Until then those bytes are not read, because they
- * are after the end. The lease's epoch increases, so that delayed reports of a larger size are refused. The deleted chunks are removed from their
- * servers before this returns, so that clients with cached locations cannot read them.
+ * Shortens a random-access file. One transaction sets the size, deletes the rows of chunks after the end, and records in the last chunk's row where
+ * to cut that chunk. The writer then cuts it, or a later recovery does; until then, nobody reads beyond the end. The lease's epoch increases, so that
+ * delayed reports of a larger size are refused. The deleted chunks are removed from their servers before this returns, so that clients with cached
+ * locations cannot read them.
  */
 export async function randomTruncate(
   context: MasterContext,
@@ -62,7 +62,7 @@ export async function randomTruncate(
     return { epoch: inode.epoch + 1, cutting: cut.length > 0, gone: discarded, again: false };
   });
   await Promise.all(done.gone.map(({ chunk, nodes }) => retireReplicas(context, chunk, nodes)));
-  // The first attempt may still be removing the chunks from their servers.
+  // This is a retry, and the first attempt may still be removing the chunks. So wait until clients' cached locations have expired.
   if (done.again) await awaitLocationExpiry();
   return { epoch: done.epoch, cutting: done.cutting };
 }

@@ -13,10 +13,7 @@ interface CopyRequest {
 
 const TIMEOUT_MS = 10_000;
 
-/**
- * Deletes the too short replicas `to` of a sealed chunk and copies them again, one at a time, so that there is always a second replica. Returns the
- * nodes where this succeeded.
- */
+/** Replaces the too short replicas on the nodes `to`, one at a time so that a second replica always exists. @returns the repaired nodes */
 export async function recopyShortReplicas(context: MasterContext, { chunk, chunkBytes, length, from, to }: CopyRequest): Promise<string[]> {
   const { chunkServers, chunkServerAt, log } = context;
   const whole: string[] = [];

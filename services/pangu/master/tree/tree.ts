@@ -1,7 +1,4 @@
-/**
- * Changes to the directory tree that several operations share. All run in a transaction that is retried on conflict, and check that the given inode
- * is still where it was.
- */
+/** Shared changes to the directory tree. Each runs in a transaction that is retried on conflict, and checks that its inode has not moved. */
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows, TransactionConflict } from '../../../base/database.ts';
 import { newId } from '../../../base/ids.ts';
@@ -10,8 +7,8 @@ import { formatPath } from '../../core/path.ts';
 import { type Inode, walkPaths } from './inodes.ts';
 
 /**
- * Removes an inode with everything below it from the tree, by changing a single row. The garbage loop deletes it (background/garbage.ts) after a
- * grace time, so that clients that have it open can read on for a while.
+ * Removes an inode and everything below it from the tree, by changing a single row. background/garbage.ts deletes the inode after a grace period, so
+ * that clients that have it open can keep reading for a while.
  */
 export async function detachInode(tx: Queryable, inode: Inode): Promise<void> {
   const changed = await rows(
@@ -37,8 +34,7 @@ export const IS_REACHABLE = sql.raw(`
 
 /** Removes a directory, which must be empty. Its row is deleted, so that no child can be added. Errors: ENOTEMPTY. */
 export async function removeEmptyDirectory(tx: Queryable, directory: Inode, path: string): Promise<void> {
-  // The lock waits for transactions that are adding children (their foreign key locks the row in share mode), so that the next statement sees these
-  // children.
+  // The lock waits for transactions that are adding children (their foreign key share-locks the row), so the next statement sees these.
   const locked = await rows(
     tx,
     sql`select id from pangu.inodes where id = ${directory.id} and parent = ${directory.parent} and name = ${directory.name} for update`,
@@ -67,7 +63,7 @@ export async function makeDirectories(tx: Queryable, names: readonly string[], o
   return parent;
 }
 
-/** Changes the parent and name of one row, whatever is below it. */
+/** Moves an inode, with everything below it, by changing the parent and name in its row. */
 export async function moveInode(tx: Queryable, inode: Inode, parent: string, name: string): Promise<void> {
   const moved = await rows(
     tx,
