@@ -3,7 +3,7 @@ import { mkdir, statfs } from 'node:fs/promises';
 import { ChunkError } from '../../chunk-contract.ts';
 import { toDiskError } from '../disk.ts';
 
-/** How long a measurement of free space is cached. The spare space, two journal segments, cannot fill up in less time. */
+/** How long a measurement of free space is cached. Writes cannot fill two segments of the journal in less time. */
 const MEASURE_MS = 1_000;
 
 /** Keeps `spareBytes` of disk space free for acknowledged writes to random-access files, which are in the journal but not in the chunk files yet. */
