@@ -58,7 +58,7 @@ export async function childrenOf(
   }
 }
 
-/** Waits for the next deletion of the node after this revision. Rejects if `signal` aborts. */
+/** Waits for the next deletion of the node after this revision. Rejects if `cancellation` aborts. */
 export async function untilDeleted(context: RecipeContext, path: string, afterRevision: number, until: AbortSignal): Promise<void> {
   // If events were missed, a snapshot decides: the node was deleted if it is absent, or was created again later.
   await untilEvent(context, path, 'deleted', afterRevision, until, (nodes) =>
