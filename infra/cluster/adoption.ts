@@ -1,8 +1,7 @@
 /**
- * Takes over the processes that a dead launcher has left running, so that the cluster's users notice nothing.
- *
- * The new launcher plans the cluster as a start does, with the options and settings of the old one. It adopts each planned process that still runs, and starts
- * the others.
+ * Takes over the processes that a dead launcher has left running, so that the cluster's users notice nothing. The new launcher plans the cluster as a
+ * start does, adopts each planned process that still runs, and starts the others. It uses the old launcher's options and settings, which are in
+ * `record.ready` once that launcher's cluster has been ready.
  */
 import { isSameProcess, killProcessGroup } from '../../services/base/process.ts';
 import type { LauncherRecord } from './launcher-record.ts';

@@ -1,10 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 
-/**
- * Atomically replaces a file that only its owner can read. Synchronous, so that two writes cannot be reordered, and a new process is recorded before
- * anything else happens.
- */
+/** Atomically replaces a file that only its owner can read. Synchronous, so that writes keep their order, and the launcher's record is never late. */
 export function writePrivateFile(path: string, content: string): void {
   const temporary = `${path}.${randomBytes(4).toString('hex')}`;
   try {

@@ -1,4 +1,4 @@
-/** The people and chats that get alerts (`feitian events --notify`), as receivers in Alertmanager's configuration, next to Shennong's. */
+/** The people and chats that get alerts (`feitian events --notify`). They become a receiver in Alertmanager's configuration, next to Shennong's. */
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
 import { ignoreErrno } from '../../services/base/errno.ts';
@@ -32,7 +32,7 @@ export async function readAlertRecipients(file: string): Promise<AlertRecipients
   return text === undefined ? undefined : notifySchema.parse(JSON.parse(text));
 }
 
-/** @returns the configuration with its recipients replaced by these */
+/** Returns Alertmanager's configuration with its recipients replaced by those in `notify`. */
 export function withRecipients(
   { route, receivers, ...others }: AlertmanagerConfig,
   notify: AlertRecipients | undefined,

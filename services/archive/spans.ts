@@ -1,9 +1,8 @@
 /**
- * Computes which points in time an archive can restore, and from which files.
- *
- * A restore needs a base backup and the WAL from there on. So each base backup starts a *span* of restorable time, from the end of the backup to the
- * first gap in the WAL. A *series* is what one database wrote during a period of uninterrupted archiving; the WAL of one series cannot continue
- * another. Within a series, a span follows the newest timeline (timelines.ts).
+ * Computes which points in time an archive can restore, and from which files. A restore needs a base backup and the WAL (`log`) from there on. So
+ * each base backup starts a *span* of restorable time, from the end of the backup to the first gap in the WAL. A *series* is what one database wrote
+ * during a period of uninterrupted archiving; the WAL of one series cannot continue another. Within a series, a span follows the newest timeline
+ * (timelines.ts).
  */
 import { formatTime } from '../base/units.ts';
 import { ArchiveError } from './contract.ts';
@@ -20,7 +19,7 @@ export interface BaseBackup {
 }
 
 export interface LogFile {
-  /** `file` is the name in `pg_wal`; `name` is the name in the store. */
+  /** `file` is the WAL file's name in `pg_wal`; `name` is its name in the store. */
   file: string;
   /** When Postgres last wrote to the file. Everything that was committed before is in this file or in earlier ones. */
   writtenMs: number;

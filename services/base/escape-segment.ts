@@ -1,7 +1,7 @@
 /**
- * Escapes file names and Nuwa node names for use as segments of resource names (the URIs that permissions refer to). Those may not contain `%`, `\`,
- * control characters, direction marks, or text that is not in Unicode's normal form C. These are written as their UTF-8 bytes, as `%XX` with capital
- * letters. The mapping is one to one:
+ * Escapes file names and Nuwa node names for use as segments of resource names (the URIs that permissions refer to). A segment may not contain
+ * ambiguous characters (`\`, control characters, direction marks), or text that is not in Unicode's normal form C. These are written as their UTF-8
+ * bytes, as `%XX` with capital letters. The mapping is one to one:
  * 1. Ambiguous characters and `%` are escaped, and no others.
  * 2. If the result is not in normal form C, all characters that are not ASCII are escaped. This is checked after rule 1, because an escape may end
  *    with a letter that would combine with a following accent.
@@ -47,7 +47,7 @@ export function unescapeSegment(segment: string): string | undefined {
   }
 }
 
-/** Escapes a path with valid names. */
+/** Escapes each segment of a path, whose names must be valid. */
 export const escapePath = (path: string): string => path.split('/').map(escapeSegment).join('/');
 
 const PERCENT = 0x25;

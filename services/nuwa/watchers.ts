@@ -33,7 +33,7 @@ export class Watchers {
     });
   }
 
-  /** Wakes each matching poll once. It then reads all its events. */
+  /** Wakes each matching poll once. The poll then reads all its events itself. */
   notify(events: readonly NuwaEvent[]): void {
     for (const event of events) for (const { watcher: wake } of this.#index.matching(event)) wake(event.revision - 1);
   }

@@ -29,7 +29,7 @@ export function countingAudit(audit: Audit): Audit {
       audit.rejected(error);
     },
     refused(caller, method, operation, resource, reason) {
-      // Label cardinality is bounded: calls to unknown services never get here. An anonymous caller has no key; `ended`: its token is invalid.
+      // `service` has few values, since calls to unknown services never get here. An anonymous caller has no key; `ended` means an invalid token.
       const code = caller.key === '' || caller.ended() !== undefined ? 'Unauthenticated' : 'PermissionDenied';
       refusals.inc({ service: method.slice(0, method.lastIndexOf('.')), code });
       audit.refused(caller, method, operation, resource, reason);
@@ -44,7 +44,7 @@ export function reportRevocations(view: RevocationView, clock: Pick<Clock, 'mono
     collectOnScrape(revocations, () => [{ value: view.revocations.size }]),
     collectOnScrape(revocationsAgeSeconds, () => {
       const confirmedAtMs = view.freshUntilMs - REVOCATION_FRESH_MS;
-      // Nuwa's servers start before they can get any revocations.
+      // No sample before the first revocation list: Nuwa's servers start before they can get one.
       return Number.isFinite(confirmedAtMs) ? [{ value: Math.max(0, clock.monotonicMs() - confirmedAtMs) / 1000 }] : [];
     }),
   ];

@@ -40,7 +40,7 @@ export async function panguDrain(document: unknown): Promise<WorkResult> {
   };
   const undo = async (): Promise<void> => {
     if (!run.state.plan) return;
-    // A node that has failed meanwhile must not block this. It keeps its draining state until an administrator changes it.
+    // A node that has failed meanwhile must not block the undo. It keeps its draining state until an administrator changes it.
     const options = (node: string) => ({ summary: `${node} accepts new data again`, retry: { maximumAttempts: UNDO_TRIES } });
     await Promise.allSettled(
       liveNodes().map((node) => shortActivities.setDraining.executeWithOptions(options(node), [{ node, draining: false }])),

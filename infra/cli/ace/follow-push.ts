@@ -22,7 +22,7 @@ export async function followPush(handle: WorkflowHandle, push: Push, services: S
     if (lastStep?.kind !== 'releaseBeside') return;
     const path = releaseLogPath(push.app);
     const output = await services.pangu.readFile(path).catch(() => '');
-    // The output may contain secrets.
+    // Delete the log at once, because the output may contain secrets.
     await services.pangu.rm(path, { force: true, skipTrash: true });
     for (const line of `${output}`.trimEnd().split('\n')) services.say(`  ${line}`);
   };

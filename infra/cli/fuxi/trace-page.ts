@@ -1,4 +1,4 @@
-/** The page that `feitian job trace` writes: one line for each container, one bar for each attempt. It needs no network and runs no scripts. */
+/** The HTML page that `feitian job trace` writes: one lane for each container, one bar for each attempt. It needs no network and runs no scripts. */
 import type { Decision } from '../../../services/fuxi/contract.ts';
 import { formatBytes, formatCount, formatMs, quantity } from '../../terminal/units.ts';
 import type { TracedAttempt } from './job-trace.ts';

@@ -77,7 +77,7 @@ async function list({
   return await withClusterConnection(dir, async (member) => {
     const shennong = shennongOf(member);
     const { jobs } = await shennong.jobTroubles({ sinceMs: 0, limit }).catch((error) => {
-      // An older cluster does not have this method. It lists failed and late jobs; `isMended` marks one that has succeeded since.
+      // An older cluster lacks `jobTroubles`, which lists failed and late jobs; `isMended` marks one that has succeeded since.
       if (hasCode(error, 'Unimplemented')) return { jobs: [] };
       throw error;
     });

@@ -72,7 +72,7 @@ export class ColumnKinds {
   #hasPlain = false;
   #hasZeros = false;
 
-  /** @param kinds the next value's result of `kindsOf`: its kind bits, packed with its counts of digits and decimal places */
+  /** Adds a value. `kinds` is its result of `kindsOf`: its kind bits, packed with its counts of digits and decimal places. */
   add(kinds: number): void {
     const kindsBefore = this.values++ === 0 ? 0 : this.#kinds;
     this.#kinds &= kinds;
@@ -114,13 +114,13 @@ export class ColumnKinds {
     return this.#kinds === 0;
   }
 
-  /** Whether the same integer may appear in two formats. */
+  /** Whether the same integer may appear in two formats, such as 5 and 5.0. */
   get isMixed(): boolean {
     return this.#hasPlain && this.#hasZeros;
   }
 
   get type(): ColumnType {
-    // An empty column may also be numeric, so that a query that sums it works on a day without data.
+    // A column without values gets a numeric alternative type, so that a query that sums it works on a day without data.
     if (this.values === 0) return { type: 'VARCHAR', also: 'DOUBLE' };
     const decimals = this.#decimals || this.#zeros;
     const fits = this.#digits + decimals <= DECIMAL_DIGITS_MAX;
@@ -133,8 +133,8 @@ export class ColumnKinds {
 }
 
 /**
- * Returns a check that a value fits its column's type, which may come from samples. Types that inference never produces are left to DuckDB.
- * @param isAlternative whether `type` is the column's alternative type (`also`), which values need not round-trip through
+ * Returns a check that a value fits its column's type, which may come from samples; undefined for types that inference never produces, which DuckDB
+ * checks. With `isAlternative`, `type` is the column's alternative type (`also`), so values only have to parse, not round-trip.
  */
 export function typeCheckOf(type: string, isAlternative: boolean): ((kinds: number) => boolean) | undefined {
   const kind = (isAlternative ? ALTERNATIVE_TYPES : ROUND_TRIP_TYPES).find(([, name]) => name === type)?.[0];

@@ -12,7 +12,7 @@ export interface HealthContext {
   cwd: string;
   /** The environment of the instance. Only checks by command need it. */
   env(): Promise<Record<string, string>>;
-  /** Output: how long the instance asks to be left unhealthy before it is killed, from KILL_AFTER_HEADER of each response; 0 without it. */
+  /** Set by an HTTP check, from KILL_AFTER_HEADER: how long the instance asks to be left unhealthy before it is killed; 0 without the header. */
   killAfterMs?: number;
 }
 

@@ -14,7 +14,7 @@ export interface ScheduleChange {
   repeated?: string;
 }
 
-/** @param lastRun the date of the old schedule's last run */
+/** Compares the schedules `before` and `after` a change at `nowMs`. `lastRun` is the date of the old schedule's last run. */
 export function scheduleChange(before: Timetable, after: Timetable, nowMs: number, lastRun: string | undefined): ScheduleChange {
   const [nowBefore, nowAfter] = [before.dateAt(nowMs), after.dateAt(nowMs)];
   const [earlier, later] = [nowBefore, nowAfter].sort();

@@ -66,10 +66,7 @@ const configSchema = z.object({ config: z.object({ Env: z.array(z.string()).null
 /** OCI's architecture names, where they differ from Node's `process.arch`. */
 const ARCHITECTURES: Record<string, string> = { x64: 'amd64', ia32: '386' };
 
-/**
- * Finds the image for this architecture. `read` returns the JSON of a file in the archive, or undefined if there is none.
- * @returns undefined if the archive is a plain root file system. Throws if the image is invalid.
- */
+/** Finds the image for this architecture; undefined for a plain root file system. `read` returns an archived file's JSON, if any. Throws if invalid. */
 async function findSavedImage(read: (file: string) => Promise<unknown>, arch: string): Promise<SavedImage | undefined> {
   const docker = dockerSchema.safeParse(await read('manifest.json')).data;
   if (docker) {

@@ -50,7 +50,7 @@ export class SendCredit {
     this.#sentBytes += costBytes;
   }
 
-  /** Adds a grant. Returns a description of the error if it is invalid. */
+  /** Applies a grant of `totalBytes` since the start of the stream. Returns a description of the error if it is invalid. */
   grant(totalBytes: unknown): string | undefined {
     if (!Number.isSafeInteger(totalBytes) || (totalBytes as number) < 0) return 'credit that is no number of bytes';
     const total = totalBytes as number;

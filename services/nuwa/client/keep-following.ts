@@ -12,9 +12,8 @@ interface FollowingOptions {
 
 /**
  * Follows the children of a directory, or with `recursive` all nodes below it, in the background, and calls `take` with the first snapshot and all
- * later changes. Outages and compaction are handled by `follow`. A permanent error, such as BadPath or an error of `take`, ends the watch. It goes to
- * `onError`; without that, it is thrown for the first snapshot and logged later.
- *
+ * later changes. `follow` handles outages and compaction. A permanent error, such as BadPath or an error of `take`, ends the watch. The error goes to
+ * `onError`; without that, it is thrown if it comes before the first snapshot, and logged if it comes later.
  * @returns after `take` has handled the first snapshot, or the watch has ended; `ended` resolves when the watch has ended.
  */
 export function keepFollowing(

@@ -6,9 +6,9 @@ import { orAbort, type RecipeContext, withinSession, writeInSession } from './co
 import { acquireLockNode, GrantedLock, modeOf } from './lock.ts';
 
 /**
- * Leader election for Nuwa's clients. An election is the exclusive lock of its path (lock.ts), with the lock's fencing tokens, order and failures;
- * `lock` and `elect` on one path exclude each other. The holder is the leader, and the value of its node is public, for example its address. The
- * leader is the node with the lowest `createRevision`. Observers only read and create no nodes.
+ * Leader election for Nuwa's clients. An election is the exclusive lock of its path (lock.ts), with the same fencing tokens, order and failures, so
+ * `lock` and `elect` on one path exclude each other. Each candidate has a node, and the one with the lowest `createRevision` holds the lock and
+ * leads. The value of its node, for example its address, is public. Observers only read, and create no nodes.
  */
 export async function elect(
   context: RecipeContext,

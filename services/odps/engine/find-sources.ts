@@ -36,7 +36,7 @@ export interface FoundSources {
 
 type Services = Pick<QueryServices, 'cluster' | 'database' | 'files' | 'store' | 'ots'>;
 
-/** @param target the table that an `update` or `delete` changes, which the query reads as TARGET_TABLE. Errors: all of SqlError. */
+/** `target` is the table that an `update` or `delete` changes, which the query reads as TARGET_TABLE. Errors: all of SqlError. */
 export async function findSources(services: Services, user: SqlUser, sql: string, target?: string): Promise<FoundSources> {
   const { database, files, store } = services;
   const statement = await readStatement(database.connection, sql, { target });
@@ -74,7 +74,7 @@ export async function findSources(services: Services, user: SqlUser, sql: string
   };
 }
 
-/** Reads all definitions from one Postgres snapshot. A transaction can commit between two reads, so if views add tables, all are read again. */
+/** Reads all definitions in one query, so from one Postgres snapshot. If views lead to more tables, it starts over with all of them. */
 async function findInOneSnapshot(services: Services, user: SqlUser, statement: Statement, known: readonly string[]): Promise<Finder> {
   const found = new Finder(services, user);
   await found.load([...known, ...statement.names.map(catalogueName)]);

@@ -91,7 +91,7 @@ function functionSql(call: FunctionCall, values: string[]): string {
   return `${name === 'position' ? quotedName(name) : name}(${values.join(', ')})`;
 }
 
-/** @returns an empty string if there is no sort key. Constant keys are dropped, because DuckDB rejects them */
+/** The `order by` clause, or an empty string if there is no sort key. Constant keys are dropped, because DuckDB rejects them. */
 export function orderBySql(orders: readonly Order[], column: ColumnSql): string {
   const sorted = orders.filter(({ expression }) => expression.expression_class !== 'BOUND_CONSTANT');
   const list = sorted.map(

@@ -28,7 +28,7 @@ export class SessionSettings {
       try {
         this.#setAtStart(name.toLowerCase(), value);
       } catch (error) {
-        // Only warn: JDBC always sends its JVM's zone under this name, and then uses the zone that the server reports.
+        // Only warn about a bad time zone: JDBC always sends its JVM's zone as `TimeZone`, and then uses the zone that the server reports.
         if (name !== 'TimeZone') throw error;
         warnings.push(error as PostgresError);
       }
@@ -67,13 +67,13 @@ export class SessionSettings {
     throw new PostgresError(isSubset ? 'featureNotSupported' : 'invalidParameterValue', message, { hint });
   }
 
-  /** Keeps the modes of the open transaction. */
+  /** For `reset all`. The modes of the open transaction, such as its isolation level, are kept. */
   resetAll(): void {
     this.#session = new Map();
     this.#local = new Map([...this.#local].filter(([name]) => isTransactionMode(name)));
   }
 
-  /** Later changes of the defaults don't affect this transaction. */
+  /** Copies the default transaction modes, so that later changes of the defaults don't affect this transaction. */
   startTransaction(): void {
     this.#local = new Map(TRANSACTION_MODES.map((name) => [name, this.get(name)]));
   }

@@ -4,7 +4,7 @@ import type { Incoming } from './request.ts';
 
 type Texts = Iterable<readonly [name: string, text: string]>;
 
-/** Adds headers that came in form fields or the query. They go into `rawHeaders` too, from which metadata is read. */
+/** Adds headers that came in form fields or the query string. They go into `rawHeaders` too, from which object metadata is read. */
 export function withHeaders(incoming: Incoming, texts: Texts): Incoming {
   const headers: IncomingHttpHeaders = { ...incoming.headers };
   const rawHeaders = [...incoming.message.rawHeaders];
@@ -29,7 +29,7 @@ function headerValue(name: string, text: string): string {
 /** Headers that a presigned URL may carry in its query. Checksums are excluded: some clients sign the checksum of an empty body. */
 const IN_QUERY = /^x-amz-(meta-.+|tagging|object-lock-.+|website-redirect-location)$/;
 
-/** Turns query parameters into headers. Signers move headers into the URL, so that its user need not send them. */
+/** Turns query parameters into headers. Signing libraries move headers into a presigned URL, so that whoever uses it need not send them. */
 export function withHeadersOfQuery(incoming: Incoming): Incoming {
   const texts = [...incoming.query]
     .map(([name, text]) => [name.toLowerCase(), text] as const)

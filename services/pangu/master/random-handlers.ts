@@ -15,7 +15,7 @@ import { randomCutDone, randomTruncate } from './ops/random-truncate.ts';
 type Operation<Request, Reply> = (context: MasterContext, request: Request) => Promise<Reply>;
 type Handler<Request, Reply> = (request: Request, call: CallContext) => Promise<Reply>;
 
-/** The functions of handlers.ts that turn operations into handlers. `handleAs` passes the caller's name; `handleFile` checks its permission. */
+/** The functions of handlers.ts that turn operations into handlers. `handleAs` passes the caller's name; `handleFile` checks the file's permission. */
 interface HandlerFactories {
   handle<Request, Reply>(op: Operation<Request, Reply>): Handler<Request, Reply>;
   handleAs<Request, Reply>(op: (context: MasterContext, request: Request, owner: string) => Promise<Reply>): Handler<Request, Reply>;
@@ -36,7 +36,7 @@ export function randomHandlers(context: MasterContext, { handle, handleAs, handl
     randomDiscard: handleFile('write', randomDiscard),
     randomClonePrepare: async (request: RequestOf<'randomClonePrepare'>, call: CallContext) => {
       await permissionCheck('read')({ file: request.file }, call);
-      // Only the writer may clone an open file. It identifies itself by its lease's epoch, but that is easy to guess.
+      // Only the writer may clone an open file. It identifies itself by its lease's epoch, which is easy to guess, so require write permission too.
       if (request.epoch !== undefined) await permissionCheck('write')({ file: request.file }, call);
       return handleAs(randomClonePrepare)(request, call);
     },

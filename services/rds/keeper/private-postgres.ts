@@ -15,14 +15,14 @@ export interface DataDirectory extends ChildContext {
   signal: AbortSignal;
 }
 
-/** These ports only name the unix socket; `trial` is the directory of a test restore. No instance has such a low port. */
+/** These ports only name the unix socket, and no instance has such a low one. `trial` is for the data directory of a test restore. */
 const PORTS = { trial: 5_431, other: 5_432 };
 export const privateSocket = ({ home, directory }: Pick<DataDirectory, 'home' | 'directory'>): PostgresSocket => ({
   sockets: home.sockets,
   port: directory === 'trial' ? PORTS.trial : PORTS.other,
 });
 
-/** These go on the command line, because `alter system` overrides the configuration file. */
+/** Settings that keep the server private. They also go on the command line, because `alter system` overrides the configuration file. */
 function isolatingSettings(files: DataDirectory): Settings {
   const { sockets, port } = privateSocket(files);
   return {

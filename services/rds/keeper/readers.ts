@@ -2,9 +2,9 @@
  * The privileges of read-only users. Postgres's `pg_read_all_data` would also open the system catalogs, with the password verifiers and the passwords
  * of subscriptions and foreign servers. So these users are members of a role that is granted each schema and table.
  *
- * Default privileges cover what the record's users create, even in new databases, which inherit them from `template1`. The keeper periodically grants
- * the rest: databases made from `template0`, revoked privileges, and the objects of roles created by SQL, which could not be dropped if they had
- * default privileges.
+ * Default privileges cover what the users in the database's record create, even in new databases, which inherit them from `template1`. The keeper
+ * periodically grants the rest: databases made from `template0`, revoked privileges, and the objects of roles that were created by SQL. Those roles
+ * get no default privileges, because they could then not be dropped.
  */
 import { ADMIN, type Database } from '../contract.ts';
 import { inEachDatabase, type PostgresSocket, type Sql } from './connect.ts';
@@ -13,7 +13,7 @@ import { inEachDatabase, type PostgresSocket, type Sql } from './connect.ts';
 export const READERS = 'feitian_readers';
 
 const CHECK_EVERY_MS = 30_000;
-/** Grants per transaction, each of which holds a lock. */
+/** Maximum number of grants per transaction, since each grant holds a lock. */
 const STATEMENTS_MAX = 200;
 
 type Users = Pick<Database, 'users'>;
@@ -43,13 +43,13 @@ export async function grantToReaders(socket: PostgresSocket, { users }: Users): 
 }
 
 async function grantMissing(sql: Sql, creators: readonly string[]): Promise<void> {
-  // The owner may have set a role for all sessions of the database. A grant waits for transactions that alter its table.
+  // Reset the role, since the owner may have set one for all sessions. Limit lock waits: a grant waits for transactions that alter its table.
   await sql.unsafe(`set role none; set lock_timeout = '5s'`);
   const statements = (await sql.unsafe(MISSING_GRANTS, [creators.join(' ')])).map(({ statement }) => statement as string);
   while (statements.length > 0) await sql.unsafe(statements.splice(0, STATEMENTS_MAX).join('; '));
 }
 
-/** @returns a function for the primary to call often. It grants every CHECK_EVERY_MS, and at once when `databases` has changed. */
+/** Returns a function for the primary to call often. It grants every CHECK_EVERY_MS, and at once when the list `databases` has changed. */
 export function keepReadersGranted(socket: PostgresSocket): (database: Users, databases: string) => Promise<void> {
   let last = { databases: '', atMs: 0 };
   return async (database, databases) => {

@@ -13,8 +13,8 @@ const slotsOf = (socket: PostgresSocket) =>
   );
 
 /**
- * Checks that no inactive slot has unread changes; connected clients catch up when Postgres stops. `isStopped`: writes have stopped, so slots are
- * advanced past WAL that has no rows for them, which pg_upgrade would also reject. Errors: PostgresFailed.
+ * Checks that no inactive slot has unread changes; connected clients catch up when Postgres stops. With `isStopped` (writes have stopped), it also
+ * advances each slot past WAL without rows for it, because pg_upgrade rejects any unread WAL. Errors: PostgresFailed.
  */
 export async function prepareSlots(socket: PostgresSocket, version: number, isStopped: boolean): Promise<void> {
   const slots = await slotsOf(socket);
@@ -39,7 +39,7 @@ export async function prepareSlots(socket: PostgresSocket, version: number, isSt
   }
 }
 
-/** Reads a temporary copy of the slot, with a plugin that needs no publication. */
+/** Checks a temporary copy of the slot for changes, with a plugin that needs no publication. */
 async function hasUnreadChanges(sql: Sql, slot: string): Promise<boolean> {
   await sql`select pg_copy_logical_replication_slot(${slot}, 'feitian_unread', true, 'test_decoding')`;
   try {

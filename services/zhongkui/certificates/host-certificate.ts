@@ -18,7 +18,7 @@ export interface HostCertificate extends Validity {
   readonly roots: readonly string[];
 }
 
-/** `bundle`: the certificate, followed by the roots. `keys`: private keys, one of which must match the certificate. Errors: KeyMalformed. */
+/** Parses and verifies `bundle`: a certificate, followed by the roots. One of the private `keys` must match it. Errors: KeyMalformed. */
 export function readHostCertificate(bundle: string, keys: readonly string[]): HostCertificate {
   const [certificate, ...roots] = certificatesIn(bundle);
   if (certificate === undefined || roots.length === 0)
@@ -60,7 +60,7 @@ export function certifiedHost(certificate: X509Certificate, cluster: string): { 
   return { machine, addresses };
 }
 
-/** Node formats names as `DNS:a, IP Address:10.0.0.1`, and quotes unusual values. The authority never issues such values, so they are rejected. */
+/** The subject alternative names. Node writes `DNS:a, IP Address:10.0.0.1`, and quotes unusual values, which our authority never issues. */
 function namesOf(certificate: X509Certificate): { type: string; value: string }[] {
   const text = certificate.subjectAltName ?? '';
   if (text.includes('"')) return [];

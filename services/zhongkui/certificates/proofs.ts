@@ -28,7 +28,7 @@ const answerText = (cluster: string, csr: Uint8Array, { certificate, roots }: Om
 
 // ---- signatures with the key of a join token ----
 
-/** The bytes before the 32 bytes of an Ed25519 seed in PKCS#8, and of a public key in SPKI (RFC 8410). */
+/** The DER prefixes that turn the 32 bytes of an Ed25519 seed into PKCS#8, and those of a public key into SPKI (RFC 8410). */
 const SEED_PREFIX = Buffer.from('302e020100300506032b657004220420', 'hex');
 const PUBLIC_PREFIX = Buffer.from('302a300506032b6570032100', 'hex');
 

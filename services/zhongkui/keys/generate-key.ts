@@ -4,8 +4,8 @@ const publicKeyEncoding = { type: 'spki', format: 'der' } as const;
 const privateKeyEncoding = { type: 'pkcs8', format: 'der' } as const;
 
 /**
- * Generates a private key as DER, and imports that. A KeyObject that comes straight from `generateKeyPairSync` shares a mutex with the job that made it. Node 20
- * deadlocks if the garbage collector destroys that job while an export of the key holds the mutex.
+ * Generates a private key, by way of DER. A KeyObject that comes straight from `generateKeyPairSync` shares a mutex with Node's internal key
+ * generation job, and Node 20 deadlocks if the garbage collector destroys that job while an export of the key holds the mutex.
  */
 export function generatePrivateKey(type: 'ed25519' | 'P-256'): KeyObject {
   const { privateKey } =
