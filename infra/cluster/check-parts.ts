@@ -1,7 +1,7 @@
 /**
- * Checks at each start that the parts of a cluster (database, Nuwa, Temporal, disks) belong together. Each keeps a storage mark: the storage's id,
- * and a generation that rises over time. The first check runs before anything is started, so that a missing database is not silently replaced by an
- * empty one. The second runs when the database, Nuwa and Temporal answer, before any role that would change them. judge-parts.ts has the rules.
+ * Checks at each start that the parts of a cluster (database, Nuwa, Temporal, disks) belong together, by the rules in judge-parts.ts. Each part keeps
+ * a storage mark: the storage's id, and a generation that rises over time. The first check runs before anything is started, so that a missing
+ * database is not silently replaced by an empty one. The second runs when the parts answer, before any role could change them.
  */
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -118,7 +118,7 @@ function throwUnlessAccepted(mismatches: readonly PartMismatch[], accepted: read
   if (refused.length > 0) throw new ClusterError('PartsDiffer', mismatchMessage(refused, layout), { details: { parts: refused } });
 }
 
-/** The disks of all nodes. A disk that cannot be read is reported by its chunk server. */
+/** Finds the disks of all nodes. Read errors are ignored here, because a disk's chunk server reports them. */
 export async function findDisks(layout: ClusterLayout, shape: ClusterShape): Promise<FoundDisk[]> {
   const found = new Map<string, FoundDisk>();
   for (const { id: node } of shape.nodes) {
@@ -175,8 +175,8 @@ async function recordAcceptedParts(
         insert into pangu.parts (name, storage, generation) values ('database', ${id}, ${generation})
         on conflict (name) do update set storage = excluded.storage, generation = excluded.generation, at = now()`);
     }
-    // This database's list of chunks to delete may come from another history. So a chunk that it still knows is only deleted after another replica
-    // was read back completely (`spare`). All others become unknown chunks, which are left alone or moved to quarantine.
+    // This database's list of chunks to delete may come from another history. So known chunks become `spare`: they are deleted only after another
+    // replica was verified. The others become unknown chunks, which are left alone or moved to quarantine.
     if (parts.includes('postgres') || parts.includes('disks')) {
       await tx.execute(sql`delete from pangu.garbage g where not exists (select from pangu.chunks c where c.id = g.chunk)`);
       await tx.execute(sql`update pangu.garbage set spare = true`);

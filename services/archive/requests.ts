@@ -20,7 +20,7 @@ export const REQUESTS_DIRECTORY = 'log-requests';
 /** The answer when the archive does not have the requested file. Any other text except `ok` is an error. */
 export const ABSENT = 'absent';
 
-/** Timeout in tenths of a second. It is needed because Postgres waits for the command when it shuts down. */
+/** Timeout of the shell command, in tenths of a second. It is needed because Postgres waits for the command when it shuts down. */
 const WAIT_TENTHS_MAX = 600;
 
 /** Postgres distinguishes two failures when it fetches WAL: exit code 1 means that the WAL ends here, and a code above 125 aborts recovery. */

@@ -1,7 +1,4 @@
-/**
- * Connection draining: while a router has requests in flight to a deregistered instance, it keeps a Nuwa node below this path. An agent stops the
- * instance once no such node is left.
- */
+/** Connection draining: a router keeps a Nuwa node here while it has requests in flight to a deregistered instance, which delays its stop. */
 export const REQUESTS_PATH = '/dayu/requests';
 
 interface Address {

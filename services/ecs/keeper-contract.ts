@@ -29,7 +29,7 @@ export const keeperStatusSchema = z.object({
   /** Boots in a row that have failed or crashed. */
   failures: z.int(),
   problem: z.string().optional(),
-  /** Set while Pangu fails the disk's requests. */
+  /** Set while Pangu fails the disk's I/O requests. */
   diskWait: z.object({ sinceMs: z.number(), why: z.string() }).optional(),
   /** Set if the guest's last run ended without a clean shutdown. */
   wasCutOff: z.boolean().optional(),

@@ -6,7 +6,7 @@ export interface AttemptId {
   attempt: number;
 }
 
-/** The parts of the id of the capability token with which an attempt accesses files. So it can be revoked without having seen the token. */
+/** The parts of the id of an attempt's access token. The id is predictable, so that the token can be revoked without having been seen. */
 export const attemptTokenParts = ({ runId, task, instance, attempt }: AttemptId): string[] => [
   'attempt',
   runId,

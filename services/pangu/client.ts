@@ -56,10 +56,7 @@ export { pathResource } from './core/resources.ts';
 export interface PanguOptions {
   cluster: string;
   kuafu: KuafuClient;
-  /**
-   * The Nuwa session holds the leases of files that are open for writing. Without `nuwa` there are no leases: another writer may open such a file,
-   * which closes it for the first one.
-   */
+  /** Holds the leases of files open for writing. Without it, another writer may open such a file, which closes it for the first writer. */
   nuwa?: NuwaClient;
   /** The node on which this process runs: first replicas are written there, and reads prefer it. */
   node?: string;
@@ -270,7 +267,7 @@ class Client implements PanguClient {
     await this.#masters.publish({ publishId, publications: wanted }, { timeoutMs: MASTER_TIMEOUT_MS + count * PUBLISH_MS_PER_FILE });
   }
 
-  /** Leaves the connections open: they belong to the Kuafu client, and its owner closes it. Masters close files that are still open for writing. */
+  /** Leaves the connections open, because they belong to the Kuafu client. Masters close the files that are still open for writing. */
   close(): Promise<void> {
     this.#context.local.close();
     return this.#context.presence.leave();

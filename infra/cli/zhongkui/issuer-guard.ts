@@ -1,13 +1,12 @@
 /**
- * Protects `feitian key revoke` against revoking the issuer's key by mistake. That ends every token that it signed, so within half a minute all
- * processes refuse each other. It is refused while tokens depend on the key, with the steps to replace it first. Also finds such lockouts for
- * `status`.
+ * Stops `feitian key revoke` from revoking the issuer's key while tokens depend on it, and lists the steps to replace the key first. Otherwise all
+ * processes would refuse each other within half a minute. Also detects such lockouts for `feitian status`.
  */
 import { hasCode } from '../../../services/base/errors.ts';
 import { type IssuedRecord, type KeyDirectory, keyDirectory, readTrustFile, type TrustedKey } from '../../../services/zhongkui/client.ts';
 import { keyViews } from './key-view.ts';
 
-/** Returns why revoking `of` (a key's fingerprint) would lock others out, or undefined. A trusted key with `untilMs` is a previous issuer key. */
+/** Why revoking the key with this fingerprint would lock others out, or undefined. A trusted key with `untilMs` is a previous issuer key. */
 export async function issuerRevocationWarning(keys: KeyDirectory, of: string, nowMs: number): Promise<string | undefined> {
   const trusted = (await trustedKeys(keys)).find(({ fingerprint }) => fingerprint === of);
   if (!trusted) return undefined;
@@ -59,7 +58,7 @@ export async function invalidatedIdentities(
   const views = await keyViews(keys, await keys.store.list(), await trustedKeys(keys));
   return views.flatMap(({ name = '', token, revoked = token?.revoked }) => {
     if (name === 'issuer' || !token || token.expiresAtMs <= nowMs) return [];
-    // The issuer's current key is revoked. That affects all tokens and has a different fix, which `revokedIssuer` leads to.
+    // The issuer's current key is revoked. That affects all tokens and has a different fix, so `revokedIssuer` reports it instead.
     if (revoked?.of === token.issuer && token.issuerUntilMs === undefined) return [];
     if (revoked)
       return revoked.fromMs <= nowMs && (revoked.reason.startsWith(REPLACED) || needed.includes(name))

@@ -1,7 +1,4 @@
-/**
- * An LRU cache of parts of remote files on the local disk, shared by queries. Each part is fetched once, even if several queries request it
- * concurrently. Files that a query is using are never evicted.
- */
+/** An LRU disk cache of parts of remote files, shared by queries. Each part is fetched once, and files in use are never evicted. */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { newId } from '../../base/ids.ts';
@@ -10,15 +7,12 @@ type Part = string | number;
 
 export interface LocalFile {
   readonly path: string;
-  /**
-   * Waits until all these parts are on disk.
-   * @param fetch downloads the missing parts and returns their size in bytes. The first call creates the file
-   */
+  /** Waits until all these parts are on disk. `fetch` downloads the missing parts and returns their bytes; its first call creates the file. */
   complete(parts: readonly Part[], fetch: (missing: Part[]) => Promise<number>): Promise<void>;
 }
 
 export interface UsedFiles {
-  /** One query's hold on cached files, until `end`. `key` identifies the content; `isShared`: it means the same content for all queries. */
+  /** Keeps a cached file for this query until `end`. `key` identifies the content; `isShared`: the key means the same for all queries. */
   use(key: string, isShared: boolean): LocalFile;
   end(): Promise<void>;
 }

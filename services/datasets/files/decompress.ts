@@ -11,8 +11,8 @@ type Bytes = AsyncIterable<Uint8Array>;
 const SLICE_BYTES = 64 * 1024;
 
 /**
- * In all three formats a file may have several concatenated members. Corrupt files throw the library's error. For zstd, checksums are not verified,
- * so corruption that still decompresses is not detected.
+ * Decompresses gzip, zstd or bzip2, including concatenated members. Corrupt files throw the library's error. For zstd, checksums are not verified, so
+ * corruption that still decompresses is not detected.
  */
 export function decompress(compressed: Bytes, compression: Compression): Bytes {
   if (compression === 'gzip') return gunzip(compressed);

@@ -1,7 +1,4 @@
-/**
- * Releases (versions of an application) on this node's disk. Dayu's agent fetches them from Pangu, checks them, and unpacks them next to each other.
- * Releases that are no longer needed for a rollback are removed.
- */
+/** Fetches releases (versions of an application) from Pangu, checks and unpacks them on this node, and removes those not needed for a rollback. */
 
 import { createWriteStream } from 'node:fs';
 import { mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';

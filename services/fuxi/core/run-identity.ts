@@ -1,6 +1,6 @@
 /**
- * The key under which Shennong records a run of a job: quota group, job name, parameters, and the period of data that the run is for. It comes from
- * the job document, so even a run that has not started has one. A *dated* document is one that uses dates or parameters.
+ * The key under which Shennong records a run of a job: quota group, job name, parameters, and the period of data that the run is for. The key comes
+ * from the job document, so even a run that has not started has one. A *dated* document is one that uses dates or parameters.
  */
 import { dateOf, localMsOf, type Timetable, timetableOf } from '../../base/timetable.ts';
 import { type Fields, isDated } from './job-dates.ts';

@@ -1,8 +1,7 @@
 /**
  * A user's JavaScript module writes its output by calling `emit`, and can return before its work is done, as with `rows.forEach(async …)`. Its
- * attempt must not succeed without those late records. So the runner waits while the module has pending work and something still refers to `emit`.
- * The second condition spares modules that keep a connection pool or a timer between attempts: if the garbage collector frees `emit`, nothing can
- * call it.
+ * attempt must not succeed without those late records. So the runner waits while the module has pending work and the garbage collector cannot free
+ * `emit`. The second condition avoids waiting for modules that only keep a connection pool or a timer between attempts.
  */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
@@ -28,7 +27,7 @@ export async function awaitLateEmits(waitMsMax = WAIT_MS_MAX): Promise<void> {
   await nextTurn();
   for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(PAUSE_MS_MAX, 2 * pauseMs)) {
     assertNoLateEmit();
-    // Read before the garbage collection, which can block overdue timers until after the deadline.
+    // Read the clock before the garbage collection, which could delay overdue timers past the deadline.
     const isLate = performance.now() > deadlineMs;
     const pending = pendingWork();
     if (pending.length === 0 || !isReachable(lease)) return;

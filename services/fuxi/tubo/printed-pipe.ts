@@ -1,4 +1,4 @@
-/** Tubo's side of the named pipe that is the stdout and stderr of a runner (a container's process). Tubo reads it when the runner is too busy. */
+/** Tubo's side of the named pipe for the stdout and stderr of a runner (a container's process). Tubo reads it when the runner is too busy to. */
 import { execFile } from 'node:child_process';
 import { constants } from 'node:fs';
 import { chown, type FileHandle, mkdir, open, readdir, stat } from 'node:fs/promises';

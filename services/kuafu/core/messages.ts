@@ -35,13 +35,10 @@ export function windowOf(body: unknown): number | undefined {
   return Number.isInteger(windowBytes) && windowBytes >= 0 && windowBytes <= HELLO_WINDOW_BYTES_MAX ? windowBytes : undefined;
 }
 
-/**
- * Service, method, milliseconds that the caller will still wait, request (nil if there is none but a trace follows), W3C traceparent (omitted if
- * there is none).
- */
+/** `remainingMs`: how long the caller will still wait. `request` is nil if only a trace follows. `trace`: an optional W3C traceparent. */
 export type RequestBody = [service: string, method: string, remainingMs: number, request?: unknown, trace?: string];
 
-/** Some languages send numbers like 2^63, which arrive as BigInt. They are not valid times. */
+/** Describes an invalid remaining time. Clients in some languages send numbers like 2^63, which arrive as BigInt. */
 export function remainingProblem(remainingMs: number): string | undefined {
   if (Math.abs(remainingMs) <= Number.MAX_SAFE_INTEGER) return undefined;
   return `malformed: ${remainingMs} as the milliseconds that are left; they are less than 2^53, and 2^48 is no deadline`;
@@ -66,8 +63,8 @@ export interface ErrorBody {
 }
 
 /**
- * Converts a handler's error for the wire. Typed errors are sent as they are. Any other error is hidden, because the caller may be untrusted: it gets
- * only `logged`, the id of the entry in the server's log.
+ * Converts a handler's error for the wire. Typed errors are sent as they are. Any other error is hidden from the caller, who may be untrusted and
+ * gets only `logged`, the id of the entry in the server's log.
  */
 export function errorToBody(error: unknown, logged: string): ErrorBody {
   if (error instanceof FeitianError) return { name: error.name, code: error.code, reason: error.reason, details: error.details };

@@ -17,9 +17,9 @@ export function changeMembers(nuwa: NuwaContext): ServiceHandlers<typeof nuwaSer
   };
 }
 
-/** Gets a learner's consent to its promotion, after a linearizable read has confirmed that this server leads and so has the current configuration. */
+/** Asks a learner to consent to its promotion. A linearizable read first confirms that this server leads, so its configuration is current. */
 async function obtainConsent(nuwa: NuwaContext, id: string): Promise<void> {
-  if (nuwa.group.leader !== nuwa.group.id) return; // changeMembers refuses it with NotLeader
+  if (nuwa.group.leader !== nuwa.group.id) return; // changeMembers will refuse with NotLeader
   await readTree(nuwa, false, () => {});
   await askConsent(nuwa.group, id);
 }
@@ -41,10 +41,7 @@ function parseMemberChange(kind: MemberChange['kind'], id: string, address: stri
 
 const CONSENT_TIMEOUT_MS = 2_000;
 
-/**
- * Before a learner is promoted, it must consent: record on disk that it may vote (core/founding.ts). Call this only on a confirmed leader, because
- * other servers may have an outdated configuration. Errors: BadMembers.
- */
+/** Makes a learner record on disk that it may vote (core/founding.ts). Call this only on a confirmed leader. Errors: BadMembers. */
 async function askConsent(group: Group, learnerId: ServerId): Promise<void> {
   const peer = group.peer(learnerId);
   if (!peer || memberOf(group.config, learnerId)?.role !== 'learner') return; // changeMembers will refuse this change

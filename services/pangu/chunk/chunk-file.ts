@@ -41,7 +41,7 @@ export class ChunkFile {
   #accepted = 0;
   #sealed = false;
   #completeness: 'all' | 'synced' | 'cut' = 'all';
-  /** The newest record of a chunk that was truncated when it was opened. */
+  /** If recovery had to truncate a sealed chunk: its newest record, which `read` may still apply. */
   #unverified: ChunkRecord | undefined;
   /** A seal is queued, and no more appends are accepted. */
   #sealing = false;
@@ -74,9 +74,8 @@ export class ChunkFile {
   }
 
   /**
-   * How complete the chunk is. `all`: it was written since this server started, and has everything it ever had. `synced`: it was opened from
-   * disk, and has at least everything that was synced. `cut`: fewer bytes were valid than its record says; either they were never synced, or the
-   * disk has damaged them.
+   * How complete the chunk is. `all`: written since this server started, so nothing is missing. `synced`: opened from disk, with at least all synced
+   * bytes. `cut`: fewer bytes were valid than its record says, because they were never synced or the disk has damaged them.
    */
   get completeness(): 'all' | 'synced' | 'cut' {
     return this.#completeness;
@@ -190,14 +189,13 @@ export class ChunkFile {
   }
 
   /**
-   * Reads bytes [offset, offset + length) with the CRC32C of each piece. Verifies every block; with `receiverVerifies`, only partly requested blocks,
-   * because the receiver checks whole blocks against the checksums that are sent along. `blocks` is the underlying buffer, which the caller may
-   * return for reuse (`recycleAttachment`). Errors: BadRange, BadChecksum, DiskFailed.
+   * Reads bytes [offset, offset + length), with one CRC32C per block or partial block. Verifies every block, or with `receiverVerifies` only the
+   * partly requested ones. `blocks` is the underlying buffer, for `recycleAttachment`. Errors: BadRange, BadChecksum, DiskFailed.
    */
   async read(offset: number, length: number, receiverVerifies = false): Promise<{ bytes: Buffer; crcs: number[]; blocks: Buffer }> {
     if (this.#lost) throw this.#lost;
-    // A caller that knows this length learned from a master that the chunk was sealed with it. So all of it was on disk once, and damage is found
-    // block by block.
+    // A caller reads beyond the truncation only if a master says that the chunk was sealed with this length. So all of it was on disk once: accept
+    // the record, and detect damage block by block.
     if (this.#unverified && offset + length > this.#length && offset + length <= this.#unverified.length)
       this.#applyRecord(this.#unverified);
     const known = this.#length;
@@ -322,7 +320,7 @@ export class ChunkFile {
       this.#applyRecord({ ...newest, sealed: false, length: (await this.#verifiedBlocks(newest)) * BLOCK_BYTES, tailCrc: 0 });
     if (valid !== newest && newest?.sealed) this.#unverified = newest;
     if (trusted) return;
-    // The bytes that were read may still be only in the kernel's memory, and the next record overwrites one of the two existing ones.
+    // Sync, because the verified bytes may be only in the page cache, and the next record will overwrite one of the two existing ones.
     await this.#sync();
     if (!this.#sealed) return;
     // Write the record to both slots, so that the next open need not verify the whole chunk.

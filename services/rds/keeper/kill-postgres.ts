@@ -6,7 +6,7 @@ const PROGRAMS = /^(postgres|postmaster|pg_\w+|initdb)\n$/;
 
 /**
  * Kills every Postgres process that works in an instance's directories, including frozen ones and those of an earlier keeper. On Linux it only reads
- * /proc, synchronously, so that it works while the disk hangs. A process that is stuck in the kernel dies before it does anything else.
+ * /proc, synchronously, so that it works while the disk hangs. A process that is stuck in the kernel dies as soon as it returns.
  */
 export function killPostgres(home: Pick<Home, 'real' | 'sockets'>): void {
   for (const pid of postgresProcesses(home)) sendSignal(pid, 'SIGKILL');
@@ -30,7 +30,7 @@ function workingIn(directories: readonly string[]): number[] {
     .map(Number);
 }
 
-/** Postgres's other processes exit with the postmaster. A stale pid file may name any process, so only those newer than the keeper count. */
+/** Finds only postmasters, whose children exit with them. A stale pid file may name any process, so only those newer than the keeper count. */
 function fromPidFiles(directory: string): number[] {
   return readdirSync(directory).flatMap((name) => {
     try {

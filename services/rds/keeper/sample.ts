@@ -8,11 +8,11 @@ export interface PostgresSample extends Required<Pick<DatabaseInstance, 'standby
   /** Standby only: whether it receives WAL, and how much of that it has not replayed. */
   isStreaming: boolean;
   lagBytes: number;
-  /** Primary only: changes with each reply of a standby. */
+  /** Primary only: a value that changes with each reply of a standby. */
   replies: string | null;
   logicalSlots: number;
   transactions: number;
-  /** Changes when a database is created or dropped. */
+  /** A value that changes when a database is created or dropped. */
   databases: string;
 }
 

@@ -21,7 +21,7 @@ export interface EndOptions {
 
 const keyOf = ({ fingerprint, startsAtMs }: Anomaly): string => `${fingerprint} ${startsAtMs}`;
 
-/** A loop that resolves stored alerts ("anomalies") that Prometheus no longer has: a restarted Alertmanager never reports their end. */
+/** A loop that resolves stored alerts ("anomalies") that Prometheus no longer has, because a restarted Alertmanager never reports their end. */
 export function resolveEndedAlerts({ prometheus, store, clock, log, signal }: EndOptions): Promise<void> {
   let absentSinceMs = new Map<string, number>();
   const round = async (): Promise<void> => {

@@ -16,7 +16,7 @@ export interface SentRequest {
   readonly trustedRoots: readonly string[];
 }
 
-/** Errors: CertificateRefused. */
+/** Returns the host's new certificate if the answer passes all checks. Errors: CertificateRefused. */
 export function verifyCertificateAnswer(answer: CertificateAnswer, sent: SentRequest, nowMs: number): HostCertificate {
   const { cluster, machine, csr, keyPem, trustedRoots } = sent;
   let received: HostCertificate | undefined;

@@ -20,6 +20,7 @@ export interface RootTimes {
 
 /** Lifetime of a host certificate, which limits the use of a stolen one. Renewal starts after two thirds, so the authority may be down for a third. */
 export const CERTIFICATE_LIFE_MS = 24 * 3_600_000;
+/** Certificates are backdated by this much, so that hosts with slow clocks accept them at once. */
 export const CERTIFICATE_BACKDATE_MS = 5 * 60_000;
 /** Time between announcing a root and its first signature: a certificate's lifetime, plus an hour for clock differences and slow answers. */
 export const ANNOUNCED_MS = CERTIFICATE_LIFE_MS + 3_600_000;

@@ -13,7 +13,7 @@ export function signProof(token: string, { privateKey }: KeyPair, challenge: Cha
   return sign(null, proofText({ ...challenge, tokenDigest: tokenDigest(token) }), privateKey);
 }
 
-/** Errors: WrongHolder. */
+/** Verifies that `holder`'s key signed the challenge and the token's `digest`. Errors: WrongHolder. */
 export async function checkProof(proof: unknown, digest: Uint8Array, holder: PublicKey, challenge: Challenge): Promise<void> {
   if (!(proof instanceof Uint8Array) || proof.length !== PROOF_BYTES || !isChallenge(challenge)) throw notTheHolder();
   const text = proofText({ ...challenge, tokenDigest: digest });

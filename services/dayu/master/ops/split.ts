@@ -1,7 +1,7 @@
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { assertApplication, releasesOf, unknownVersion } from '../store.ts';
 
-/** Sets the traffic shares of versions. They need not run yet: a rollout sets the canary's share before starting it. */
+/** Sets each version's share of the traffic. A version need not run yet: a rollout sets the canary's share before starting it. */
 export async function split({ db, routes, log }: MasterContext, { application, shares }: Request<'split'>): Promise<Reply<'split'>> {
   await assertApplication(db, application);
   const releases = await releasesOf(db, application);

@@ -1,4 +1,4 @@
-/** Evaluates condition expressions on an item. A missing attribute equals nothing, and has no order. */
+/** Evaluates condition expressions on an item. A missing attribute is not equal to, less than or greater than any value. */
 import type { Item, Value } from '../../contract.ts';
 import { bytesOf, compare, isEqual, isSetType, typeOf } from '../value.ts';
 import { type Path, valueAt } from './path.ts';

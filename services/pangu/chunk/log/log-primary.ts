@@ -9,7 +9,7 @@ import type { LogChunk } from './log-chunk.ts';
 /** A replica that does not answer for this long has failed. All writers of the log wait for it meanwhile. */
 const BATCH_TIMEOUT_MS = 3_000;
 
-/** Delay before reporting a new acknowledged length to a master, which uses it to detect a replica's disk rolled back to a snapshot. */
+/** Delay before reporting a new acknowledged length to a master, which uses it to detect replicas on disks that were rolled back. */
 const REPORT_MS = 500;
 
 interface Call {
@@ -21,8 +21,8 @@ interface Call {
 }
 
 /**
- * The primary replica of a log file's open chunk: orders the records of all writers. Records that arrive during a write form the next batch, so one
- * sync serves them all. A batch is acknowledged when all replicas have it on disk. If one fails, the chunk takes no more records.
+ * The primary replica of a log file's open chunk. It orders the records of all writers. Records that arrive during a write form the next batch, so
+ * one sync serves them all. A batch is acknowledged when all replicas have it on disk. If a replica fails, the chunk takes no more records.
  */
 export class LogPrimary {
   readonly #chunk: LogChunk;
@@ -54,7 +54,7 @@ export class LogPrimary {
     return this.#acknowledgedLength;
   }
 
-  /** Resolves to the offset of the bytes in the chunk. */
+  /** Appends one writer's records, and resolves to their offset in the chunk. A repeated `sequence` gets the first call's result. */
   append(writer: string, sequence: number, bytes: Uint8Array): Promise<number> {
     const last = this.#last.get(writer);
     if (last?.sequence === sequence) return last.done;
@@ -117,7 +117,7 @@ export class LogPrimary {
       ),
       this.#chunk.append(offset, bytes, calls, crcs),
     ]);
-    // A master that sealed the chunk before these bytes found no records in it. So ask whether it is still open, and only then acknowledge.
+    // A master may have sealed the chunk as empty before this first batch. So acknowledge only after it confirms that the chunk is still open.
     if (offset === 0 && !(await this.#confirm(bytes.length).catch(() => false)))
       throw new ChunkError('Sealed', `the log does not continue in chunk ${chunk}`);
     let at = offset;

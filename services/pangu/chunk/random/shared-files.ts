@@ -26,9 +26,7 @@ import type { SpareSpace } from './spare-space.ts';
 const COPY_BLOCKS = 256;
 const NEW_FILE = constants.O_RDWR | constants.O_CREAT | constants.O_EXCL;
 
-/**
- * A chunk whose blocks are all in its file. `isDeleted` is checked in the same tick in which that file is replaced, so a deleted chunk stays deleted.
- */
+/** A chunk whose blocks are all in its file. `isDeleted` is checked in the tick that replaces the file, so a deleted chunk stays deleted. */
 export interface StoredChunk {
   state: RandomState;
   table: Uint32Array;
@@ -186,7 +184,7 @@ export class SharedFiles {
     );
   }
 
-  /** Reuses the shared file for its last user. Writes the state to both regions in turn, so that after a crash the stub finds its table in one. */
+  /** Reuses the shared file for its last user. Rewrites its two headers in turn, so that after a crash one still has the stub's checksum table. */
   async #takeOver(stored: StoredChunk, path: string): Promise<void> {
     const shared = this.linkPath(stored.state.chunk);
     await this.#sharedSync.sync(); // the links of other chunks must not come back after a power failure
@@ -202,7 +200,7 @@ export class SharedFiles {
   }
 }
 
-/** Writes one of the file's two headers (regions). That of the current checkpoint gets its sequence number, the other the previous number. */
+/** Writes one of the file's two headers (regions). The current checkpoint's header gets its sequence number, and the other the previous one. */
 function writeRegion(fd: number, { state, table }: StoredChunk, slot: number): Promise<void> {
   const sequence = state.sequence % 2 === slot ? state.sequence : state.sequence - 1;
   return pwrite(fd, [encodeRegion({ ...state, sequence }, table, crc)], regionOffset(state.capacityBytes, slot));

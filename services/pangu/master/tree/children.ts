@@ -4,7 +4,7 @@ import type { Inode } from './inodes.ts';
 
 export type Child = Pick<Inode, 'id' | 'parent' | 'name' | 'type' | 'state'>;
 
-/** The entries of one directory with these names, in their order. For many names this is faster than `walkPaths`, which also returns ancestors. */
+/** The entries of one directory with these names, in the same order. For many names this is faster than `walkPaths`, which also returns ancestors. */
 export async function childrenOf(db: Queryable, directory: string, names: readonly string[]): Promise<(Child | undefined)[]> {
   const found = await rows<Child & { position: number }>(
     db,
