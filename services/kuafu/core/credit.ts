@@ -12,10 +12,9 @@ import { WINDOW_BYTES } from './messages.ts';
  *
  * A message costs its body, its attachment and MESSAGE_COST_BYTES, so that empty ones are not free.
  *
- * The window of a stream doubles, up to WINDOW_BYTES_MAX, while its reader keeps up: on a slow or fast connection, 256 KiB would be used up
- * before the first grant arrives. All streams of a server (or client) share one account of unread bytes. While it is full, no window grows,
- * larger ones shrink, and grants wait until readers have caught up. A stream without unread messages always has some credit, so no stream blocks
- * another.
+ * A stream's window doubles, up to WINDOW_BYTES_MAX, while its reader keeps up: with high latency or bandwidth, the initial 256 KiB would be used up
+ * before the first grant arrives. All streams of a server (or client) share one budget of unread bytes. While it is full, no window grows, larger
+ * ones shrink, and grants wait until readers have caught up. A stream without unread messages always has some credit, so none blocks another.
  */
 
 /** Approximate memory of an unread message in addition to its bytes. */

@@ -3,9 +3,9 @@ import { BytesWriter } from '../core/member/bytes-writer.ts';
 import type { AclRow, NodeRow } from '../core/tree/snapshot.ts';
 
 /**
- * Encodes the nodes of a frame. There can be millions, and a starting server has to wait for them. So fields have no names, a byte of flags says
- * which optional fields are present, and a repeated text (creator or owner) is replaced by a number. MessagePack would take 20 % more space and
- * twice the time (measured with 1,000,000 nodes of 100 bytes).
+ * Encodes the tree nodes in one frame (checksummed record) of a Nuwa snapshot, one row each. There can be millions, and a starting server must read
+ * them all. So fields have no names, a byte of flags says which optional fields are present, and a repeated text (creator or owner) is replaced by a
+ * number. MessagePack would take 20 % more space and twice the time (measured with 1,000,000 nodes of 100 bytes). The fields of a row, by flag:
  *
  *   flags, path, value, createRevision, createdAtMs, creator
  *   CHANGED     version, modifyRevision, modifiedAtMs          otherwise unchanged since its creation

@@ -27,9 +27,9 @@ export function descriptorOf({ name, id, cpu, memoryMiB }: Database) {
         command: ['rds', 'keep', name, id],
         // I/O on a hung disk must not use up all threads.
         environment: { UV_THREADPOOL_SIZE: '16' },
-        ports: { keeper: 0, postgres: 0, patroni: 0, pool: 0 },
+        ports: { keeper: 0, postgres: 0, patroni: 0, pool: 0 }, // `pool` is PgBouncer's
         resources: { cpu, memoryMiB },
-        volumes: { data: { copies: false } },
+        volumes: { data: { copies: false } }, // Dayu does not copy the volume to Pangu
         health: { http: { port: 'keeper' }, killAfterMs: SILENT_MS_MAX - 2_000 },
         drainMs: 0,
         stopGraceMs: STOP_MS_MAX + 15_000,
