@@ -292,7 +292,7 @@ export class TaskMaster {
     }
   }
 
-  /** Attempts that run alone in their batch and have no backup. `limitMs` is the age at which one counts as a straggler; without one, it is omitted. */
+  /** Attempts that run alone in their batch and have no backup, if the age at which they count as stragglers (`limitMs`) is known. */
   #backupCandidates(nowMs: number): { batch: RunningBatch; instance: Instance; limitMs: number; overdue: boolean }[] {
     const view = { rule: this.#backup, instances: this.#instances.size, done: this.#done, timings: this.#timings };
     return [...this.#batches.values()].flatMap((batch) => {
