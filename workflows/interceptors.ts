@@ -1,6 +1,6 @@
 /**
- * Gives every workflow run a trace (see services/base/traceparent.ts): the one in the header `traceparent`, or a new one. Activities and child
- * workflows get spans of it. This adds no commands to the history, so histories replay with and without it.
+ * Gives every workflow run a trace (services/base/traceparent.ts): the one in the header `traceparent`, or a new one. Activities and child workflows
+ * get spans of that trace. These interceptors add no commands to the history, so histories replay with and without them.
  */
 import {
   defaultPayloadConverter,

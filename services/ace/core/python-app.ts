@@ -14,7 +14,7 @@ export interface PythonApp {
 /** Without `--preload`, gunicorn accepts connections, and so counts as healthy, before the app is loaded. */
 const GUNICORN = 'gunicorn --preload';
 
-/** `NAME = Flask(…)`, also with a type or as `flask.Flask(…)`. */
+/** Matches the creation of the application object: `NAME = Flask(…)` or `FastAPI(…)`, also with a type annotation or as `flask.Flask(…)`. */
 const OBJECT = /^([A-Za-z_]\w*)[ \t]*(?::[^=\n]+)?=[ \t]*(?:\w+\.)?(Flask|FastAPI)\(/m;
 const FACTORY = /^def (create_app|make_app)\(/m;
 

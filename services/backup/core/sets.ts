@@ -21,7 +21,7 @@ export const chunkStepPart = (position: number): string => `${CHUNK_STEP_PREFIX}
 export const isChunkStepFile = (file: string): boolean => file.includes(`/parts/${CHUNK_STEP_PREFIX}`);
 const CHUNK_STEP_PREFIX = 'chunks-';
 
-/** For example `20261221T053000Z-3fa2c1`, so that names sort by time. */
+/** A set's name, for example `20261221T053000Z-3fa2c1`, so that names sort by time. */
 export function setName(nowMs: number, random: string): string {
   return `${new Date(nowMs).toISOString().replaceAll(/[-:]|\.\d+/g, '')}-${random.replaceAll('-', '').slice(0, 6)}`;
 }
@@ -32,14 +32,11 @@ export interface SetState {
   set: string;
   /** Whether it has a manifest. */
   finished: boolean;
-  /** Whether it is finished and contains the contents of all files. */
+  /** Whether it is finished, and has the contents of all of Pangu's files. */
   whole: boolean;
 }
 
-/**
- * The sets to delete when only `keep` sets should remain: the oldest finished ones. The newest complete set is always kept, even if all later ones lack
- * files. Unfinished sets are ignored.
- */
+/** The finished sets beyond the newest `keep`, which can be deleted. The newest `whole` set is always kept, since later ones lack files. */
 export function setsToRemove(sets: readonly SetState[], keep: number): string[] {
   const finished = sets.filter(({ finished }) => finished).sort((a, b) => (a.set < b.set ? 1 : -1));
   const newestWhole = finished.find(({ whole }) => whole)?.set;

@@ -9,7 +9,7 @@ export interface WaitLimits {
   hurriedMs: number;
 }
 
-/** Waits for `what` up to a time limit, which shrinks if the node shuts down. @returns whether it settled in time. */
+/** Waits for `work` up to a time limit, which shrinks if the node shuts down. @returns whether it resolved in time. */
 export async function waitFor(what: Promise<unknown>, limits: WaitLimits): Promise<boolean> {
   const over = new AbortController();
   try {

@@ -1,8 +1,7 @@
 /**
- * The nftables rules in one guest's network namespace. The guest is behind the bridge `guest`, and the internet behind `world`, a slirp4netns device.
- * The device `nodes` leads to the host's bridge; its rules are stateless, so its connections survive a migration.
- *
- * The guest may connect to public addresses, and to what rules allow. Every packet is checked, so removing a rule also ends its connections.
+ * The nftables rules in one guest's network namespace. The guest may connect to public addresses, and to what its rules allow. Every packet is
+ * checked, so removing a rule also ends its connections. The guest is behind the device `guest`, and the internet behind `world` (slirp4netns). The
+ * device `nodes` leads to the host's bridge; its rules are stateless, so that its connections survive a migration.
  */
 import type { Guest } from '../contract.ts';
 import { BRIDGE_NETWORK, GUEST_NETWORK, isLoopback, SLIRP } from './addresses.ts';

@@ -1,6 +1,6 @@
 /**
  * Runs a user-defined SQL function. Reads requests from file descriptor 3 and responds on 4, as JSON with a four-byte length prefix. The first
- * message carries the source, with types stripped. Later messages carry arguments, one array per parameter.
+ * message carries the TypeScript source, with types stripped. Later messages carry the arguments for many rows, as one array per parameter.
  */
 import { readSync, writeFileSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -84,8 +84,7 @@ function explain(error, { name }) {
   return `${error.name}: ${error.message}${line ? ` (line ${line})` : ''}`;
 }
 
-// The function's stdout and stderr belong in the log. They are sent with the responses, because the parent drains no other pipe while it waits for
-// the function.
+// The function's stdout and stderr, for the log. They are sent with the responses, because the parent reads no other pipe while it waits.
 let printed = '';
 const print = (bytes) => {
   printed += typeof bytes === 'string' ? bytes : Buffer.from(bytes).toString();

@@ -1,25 +1,23 @@
 /**
- * A circuit breaker for one instance. A failed attempt costs its caller time, and a failing instance should cost this time once, not for each
- * caller. So failures open the breaker, and calls go to other instances while it is open. After that time, one call is sent as a probe, and its
- * result decides for all.
+ * A circuit breaker for one instance, so that only a few callers lose time on a failing instance. Failures open the breaker, and calls go to other
+ * instances while it is open. When the open time is over, one call is sent as a probe, and its result closes or reopens the breaker.
  *
  *   closed ----failures----> open ----time is over, a call starts----> halfOpen
  *     ^                       ^                                            |
  *     |                       +------------- a failure, twice the time ----+
  *     +---------------------- any answer ----------------------------------+
  *
- * Failures are: no answer in time, a broken or refused connection, an instance that cannot take the call. Any answer of a handler, even an error,
- * shows that the instance works. How many failures open the breaker depends on their cost:
+ * Any answer of a handler, even an error, shows that the instance works. How many failures open the breaker depends on their cost:
+ * - `unanswered` (a timeout): one. The caller has waited for the whole timeout, and a hanging process keeps its connections, so there is no other
+ *   sign.
+ * - `broke` (a broken or refused connection, or an instance that cannot take the call): three in a row, since one can be a restart or a lost packet.
+ *   Or half of at least 20 attempts in 10 s, for an instance that fails often, but never three times in a row.
  *
- *   unanswered   one: the caller has waited for the whole timeout, and a hanging process keeps its connections, so there is no other sign
- *   broken       three in a row: a single one can be a restart or a lost packet
- *   broken       half of at least 20 attempts in 10 s: for an instance that sometimes answers and never fails three times in a row
+ * The breaker is only a preference. If it is open for all instances, one of them is called anyway (pick.ts), and any answer closes its breaker. So a
+ * cluster that recovers is noticed at once.
  *
- * The breaker is only a preference. If it is open for all instances, one of them is called anyway (pick.ts), and any answer closes its breaker.
- * So a cluster that recovers is noticed at once.
- *
- * Invariants: 1. `halfOpen` lets one call through until it ends; 2. if several calls fail together, the first one opens the breaker and the
- * others change nothing; 3. a breaker without failures is the constant CLOSED, so successful calls allocate nothing.
+ * Invariants: 1. `halfOpen` lets one call through at a time; 2. if several calls fail together, the first one opens the breaker and the others change
+ * nothing; 3. a breaker without failures is the constant CLOSED, so successful calls allocate nothing.
  */
 export type Breaker =
   | {

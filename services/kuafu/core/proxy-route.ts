@@ -9,7 +9,7 @@ export interface RemoteProxy {
   node: string;
   /** The address at which the proxy accepts other proxies. */
   address: string;
-  /** The host names and IP addresses under which processes on that host are called. */
+  /** The host names and IP addresses by which callers address the processes on the proxy's host. */
   hosts: readonly string[];
 }
 

@@ -1,17 +1,13 @@
 /**
- * Limits the memory for ZooKeeper clients: requests without an answer, and answers that the client has not read. If a client sends requests
- * faster than the group answers them, the server stops reading from it for a while. A client that does not read gets no more answers. TCP passes
- * this back-pressure on. There are limits per connection, so that one client cannot use up everything, and limits for all of them together.
- *
- * A request that is larger than one read from the socket is kept in pieces until it is complete. Space for the whole request is reserved before
- * its remaining pieces are read. Otherwise many such requests could each wait for the space that the others use, and none would ever be complete.
- * A connection with a reservation continues to be read, however full the memory is, and must complete the request within a time limit, so that
- * the space becomes free again.
- *
- * Invariants:
- *   1. `heldBytes` is the total of unanswered and incomplete requests as counted by the connections; `unreadBytes` that of unread answers.
- *   2. space for incomplete requests is only reserved while the total stays within `heldBytesAllMax`.
- *   3. waiting connections are served in order.
+ * Limits the memory for ZooKeeper clients: their requests that are not answered yet (*held* bytes), and answers that they have not read (*unread*
+ * bytes). If a client sends requests faster than the Raft group answers them, the server stops reading from it for a while, and TCP passes this
+ * back-pressure on. A client that does not read gets no more answers. There are limits per connection, and for all connections together.
+ * A request that is larger than one read from the socket is kept in pieces until it is complete. Space for the whole request is reserved before its
+ * remaining pieces are read. Otherwise many such requests could each wait for the space that the others use, and none would ever be complete. A
+ * connection with a reservation continues to be read, however full the memory is, and must complete the request within a time limit. Invariants:
+ * 1. `heldBytes` is the total of unanswered and incomplete requests as counted by the connections; `unreadBytes` that of unread answers.
+ * 2. Space for incomplete requests is only reserved while the total stays within `heldBytesAllMax`.
+ * 3. Waiting connections are served in order.
  */
 export interface FlowBounds {
   /** Unanswered requests per connection: number and total size. Beyond either, the server stops reading from it. */
@@ -23,7 +19,7 @@ export interface FlowBounds {
   readonly requestMsMax: number;
   /** If a client has more than this many unread bytes, it gets no more answers until it has read all of them. */
   readonly unreadBytesMax: number;
-  /** If all clients together have more than this, each client may only have a few unread bytes. */
+  /** If all clients together have more unread bytes than this, each client's limit shrinks to `UNREAD_BYTES_SHRUNK`. */
   readonly unreadBytesAllMax: number;
   /** A client that gets no more answers must read the existing ones within this time, or is disconnected. */
   readonly unreadMsMax: number;
@@ -39,21 +35,20 @@ const FLOW_BOUNDS: FlowBounds = {
   heldBytesMax: 8 * MIB,
   heldBytesAllMax: 256 * MIB,
   requestMsMax: 30_000,
-  // A slow connection of 140 KB/s can receive this within the time limit.
+  // Even a slow connection of 140 KB/s can receive this within `unreadMsMax`.
   unreadBytesMax: 4 * MIB,
   unreadBytesAllMax: 256 * MIB,
   unreadMsMax: 30_000,
   eventBytesMax: 32 * MIB,
 };
 
-/** Unread bytes per client when the total limit is exceeded. */
 const FEW_BYTES = 64 * KIB;
 /** Memory for an unanswered request besides its bytes. */
 export const REQUEST_OVERHEAD_BYTES = 256;
 
 /** A connection from which the server has stopped reading. */
 export interface PausedConnection {
-  /** Continues to read if possible. @returns whether it no longer needs to wait here */
+  /** Resumes reading if possible. @returns whether the connection can leave the queue of those that wait for memory */
   maybeResume(): boolean;
 }
 

@@ -1,28 +1,25 @@
 /** A ZooKeeper client's request that waits for its answer. */
 export interface QueuedRequest {
   ready: boolean;
-  /** Reads the tree when its turn comes, so later changes must wait for it. */
+  /** A read accesses the tree only when its turn comes, so later changes must wait for it. */
   readonly isRead: boolean;
   /** Passes a change to Nuwa's Raft group. */
   submit?: (() => void) | undefined;
   answer: () => void;
   readonly bytes: number;
-  /** Arrival time. */
   readonly atMs: number;
 }
 
-/** Remove answered requests from the list when there are this many. */
+/** Answered requests are removed from the array when there are this many. */
 const COMPACT_AT = 1_024;
 const ANSWERED: QueuedRequest = { ready: true, isRead: false, answer: () => {}, bytes: 0, atMs: 0 };
 
 /**
- * The requests of a connection, in order. Answers are sent in this order. Changes are also submitted in this order, up to the first unanswered
- * read.
- *
- * Invariant: slots before `#head` are answered; changes before `#submitted` were submitted.
+ * The requests of a connection. Answers are sent in request order. Changes are also submitted in this order, up to the first unanswered read.
+ * Invariant: the requests before `#head` are answered; the changes before `#submitted` were submitted.
  */
 export class RequestQueue {
-  /** The client does not read, so no answers are written. */
+  /** Set while the client does not read, so no answers are written. */
   stalled = false;
   readonly #answered: (slot: QueuedRequest) => void;
   #slots: QueuedRequest[] = [];

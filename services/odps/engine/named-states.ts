@@ -9,7 +9,7 @@ import type { VersionChoice } from '../store/stored-table.ts';
 
 export interface NamedState {
   table: string;
-  /** The generated table name. It contains a slash, which users can't write. */
+  /** The generated name of the table for this version. It contains a slash, so it can't collide with a user's table. */
   as: string;
   unit: 'VERSION' | 'TIMESTAMP';
   /** SQL expression for the version or timestamp. */

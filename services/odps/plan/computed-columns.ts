@@ -3,10 +3,10 @@ import { combineFragments, type Fragment } from './fragment.ts';
 import type { Expression } from './plan-format.ts';
 import { column, columnsOf, type SelectItem, selectFrom } from './rows.ts';
 
-/** Computed columns get indexes from here on, above those of any plan. */
+/** Computed columns get indexes from here on, above the column indexes of any plan. */
 const FIRST_INDEX = 1_000_000;
 
-/** Turns each expression into a column, unless it is one, so that rows can be partitioned by it. Also returns the column indexes. */
+/** Adds a column for each expression that is not a column already, so that rows can be partitioned by them. Also returns the column indexes. */
 export function withKeyColumns(input: Fragment, expressions: readonly Expression[]): { fragment: Fragment; indexes: number[] } {
   const added: [number, SelectItem][] = [];
   const indexes = expressions.map((expression) => {

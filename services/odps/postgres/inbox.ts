@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { type Frame, MessageFrames } from './message-frames.ts';
 
-/** Most bytes buffered while a query runs. Reading continues up to this limit, because only reading detects a disconnect. */
+/** Maximum bytes buffered while a query runs. Reading continues up to this limit, because only reading detects a disconnect. */
 const WAITING_BYTES_MAX = 1024 * 1024;
 
 /** The queue of messages received from a Postgres client. */

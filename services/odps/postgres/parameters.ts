@@ -113,7 +113,7 @@ function integer(value: bigint, type: DuckDBType): DuckDBValue {
 
 const DIGITS_MAX = 38;
 
-/** Keeps all digits, whatever the column's scale, so that 1.234 does not equal 1.23. */
+/** Parses a decimal with all its digits, whatever the column's scale, so that 1.234 does not equal 1.23. */
 export function toDecimal(text: string): DuckDBDecimalValue | undefined {
   const [, sign, whole = '', decimals = '', power = '0'] = /^([-+]?)(\d*)\.?(\d*)(?:e([-+]?\d{1,3}))?$/i.exec(text) ?? [];
   if (whole + decimals === '') return undefined;

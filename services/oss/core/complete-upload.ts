@@ -4,7 +4,7 @@ import type { ChecksumType } from './part-checksums.ts';
 import { S3Error } from './s3-error.ts';
 import { childrenOf, textOf, type XmlElement } from './xml.ts';
 
-/** The checksum settings of a multipart upload. If the client names none, `DEFAULT_CHECKSUM` still yields a full-object checksum. */
+/** The checksum settings of a multipart upload. If the client names none, `DEFAULT_CHECKSUM` is used, so that the object still gets a checksum. */
 export interface UploadChecksum {
   readonly algorithm: ChecksumAlgorithm;
   readonly type: ChecksumType;

@@ -16,7 +16,7 @@ export interface ServeOptions extends EndpointOptions, RequestContext {
 /** Header size limit, as in S3. */
 const HEADER_BYTES_MAX = 8 * 1024;
 
-/** Serves the S3 protocol. `endpoint` is the address for clients. */
+/** Serves the S3 protocol. The returned `endpoint` is the URL for clients. */
 export async function serveS3(options: ServeOptions): Promise<{ endpoint: string; stop(): Promise<void> }> {
   const nextId = requestIds();
   const endpoint = await serveEndpoint({ ...options, headerBytesMax: HEADER_BYTES_MAX }, (server) => {

@@ -19,7 +19,7 @@ export const deleteObject: Operation<ObjectCall> = async (call) => {
   };
 };
 
-/** Deletes the named version permanently; without one, bucket versioning decides. A locked version stays, but a delete marker may hide it. */
+/** Deletes the named version permanently. Without one, a versioned bucket hides the object behind a delete marker, even if its version is locked. */
 export function deleteVersionOrHide(
   call: BucketCall,
   key: string,
@@ -37,7 +37,7 @@ export function deleteVersionOrHide(
   return store.remove(bucket.name, key, { versionId, condition: isExpected || mayBeLocked ? condition : undefined });
 }
 
-/** Whether the client asks to bypass a retention in mode GOVERNANCE. Throws if it lacks the right. */
+/** Whether the client asks to bypass an Object Lock retention in mode GOVERNANCE. Throws if it lacks the right. */
 export function bypassesGovernance({ request, bucket, allow }: BucketCall, key: string): boolean {
   if (String(request.headers['x-amz-bypass-governance-retention']).toLowerCase() !== 'true') return false;
   allow('s3:BypassGovernanceRetention', bucket, key);

@@ -9,11 +9,11 @@ const THRESHOLDS: Readonly<Record<Exclude<DiskLevel, 'ok'>, { share: number; fre
   readOnly: { share: 0.95, freeBytes: 512 * MIB },
   closed: { share: 1.1, freeBytes: 256 * MIB },
 };
-/** With less free space, WAL that can't be archived is dropped. By then, all writes have been stopped. */
+/** With less free space than this, WAL that can't be archived is dropped. By then, all writes have been stopped. */
 export const DROP_LOG_FREE_BYTES = 128 * MIB;
 /** Free space that a copy for a test restore or an upgrade must leave, so that it does not make the database read-only. */
 export const COPY_HEADROOM_BYTES = THRESHOLDS.readOnly.freeBytes + 128 * MIB;
-/** Hysteresis, so that the level does not flap. */
+/** A level ends only this far beyond its threshold, so that it does not flap. */
 const HYSTERESIS = { share: 0.03, freeBytes: 64 * MIB };
 
 export function diskLevel(now: { usedBytes: number; freeBytes: number }, limitBytes: number, before: DiskLevel): DiskLevel {

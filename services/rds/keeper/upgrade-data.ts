@@ -29,7 +29,7 @@ export interface Upgrade extends ChildContext, Pick<Database, 'name' | 'paramete
   signal: AbortSignal;
 }
 
-/** Early releases of version 17 don't start under pg_upgrade if this setting has a limit. */
+/** Early releases of Postgres 17 don't start under pg_upgrade if this setting has a limit. */
 const DURING_UPGRADE = { max_slot_wal_keep_size: '-1' };
 
 const oldFiles = ({ from, ...rest }: Upgrade): DataDirectory => ({ ...rest, bin: from.bin, directory: String(from.version) });
@@ -46,7 +46,10 @@ export async function checkUpgrade(upgrade: Upgrade, socket: PostgresSocket): Pr
   );
 }
 
-/** The old Postgres must be stopped. The new one is tested with the real settings, and its table sizes must match. Errors: PostgresFailed. */
+/**
+ * Upgrades; the old Postgres must be stopped. Tests the new one with the real settings, and compares table sizes. Indexes are rebuilt if their "text
+ * rules" (collation or Unicode version) have changed. Errors: PostgresFailed.
+ */
 export async function upgradeData(upgrade: Upgrade): Promise<void> {
   const { home, from, to, settings } = upgrade;
   if (existsSync(home.at(`${from.version}/standby.signal`))) throw new RdsError('NotPossible', 'this instance is not the primary any more');

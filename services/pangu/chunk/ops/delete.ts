@@ -15,9 +15,9 @@ export async function deleteChunks(context: ChunkServerContext, request: Request
   return {};
 }
 
-/** Refuses a deletion from an outdated or foreign database: a chunk that it lists as garbage may be the last replica by now. Errors: WrongStorage. */
+/** Refuses a request from an outdated or foreign database: a replica that it lists as garbage may be the last one by now. Errors: WrongStorage. */
 function assertCurrentDatabase(path: string, disk: Storage, database: Storage | undefined): void {
-  // The database's generation grows every minute, and the disk may have received the next one while this call was running.
+  // Allow a lag of one: the generation grows every minute, and the disk may have received the next one while this call was running.
   if (database?.id === disk.id && database.generation >= disk.generation - 1) return;
   const from = database ? `generation ${database.generation} of ${database.id}` : 'an older version of Feitian';
   throw new ChunkError(

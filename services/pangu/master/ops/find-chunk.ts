@@ -33,7 +33,7 @@ interface ReadableChunk {
 export async function findChunk(context: MasterContext, { chunk }: { chunk: string }): Promise<ReadableChunk> {
   const seen = await readChunkRow(context, chunk);
   const acknowledgedLength = await endOfOpenLog(context, chunk, seen);
-  // This request may have ended the log's open chunk.
+  // Read the row again if asking for the length has sealed the log's open chunk.
   const { kind, length, version, stamp, nodes, leftOn } = acknowledgedLength === 'ended' ? await readChunkRow(context, chunk) : seen;
   // For a random-access file that still exists, the replicas in `leftOn` have missed writes.
   const readable = kind === 'random' ? nodes : [...nodes, ...leftOn];

@@ -13,8 +13,9 @@ import { moveToTrash } from '../tree/trash.ts';
 import { detachInode, removeEmptyDirectory } from '../tree/tree.ts';
 
 /**
- * Moves to the trash, unless `skipTrash` is set, or the path is already in the trash or is an empty directory. A file that is open for writing is
- * moved too, and its writer can continue. If this exceeds a quota of the trash, the caller gets an error and nothing is removed.
+ * Removes a path by moving it to the trash, unless `skipTrash` is set, or the path is already in the trash or is an empty directory. A file that is
+ * open for writing is moved too, and its writer can continue. If the move exceeds a quota of the trash, it fails and nothing is removed. `what` says
+ * what the path may be: a `file`, `one` file or empty directory, or a whole `tree`.
  */
 export async function remove(context: MasterContext, { requestId, path, what, force, skipTrash }: Request<'remove'>, owner = '') {
   const parsed = parsePath(path);
