@@ -26,7 +26,7 @@ export async function temporalConfig(dir: string, { temporal: { address, namespa
   return fromEnvironment?.address === address ? { ...fromEnvironment, namespace } : { address, namespace };
 }
 
-/** Address of the workflows in Temporal's Web UI; `undefined` when the address of the Web UI is unknown. */
+/** URL of the workflow list in Temporal's Web UI; `undefined` if the Web UI's address is unknown. */
 export function workflowsUrl({ temporal: { ui, namespace } }: ClusterInfo): string | undefined {
   const base = ui?.replace(/\/+$/, '');
   return base && `${base}/namespaces/${encodeURIComponent(namespace)}/workflows`;

@@ -1,14 +1,13 @@
 /**
  * When a standby is promoted, its WAL branches off from the old primary's and starts a new *timeline*. The file `00000003.history` has a line for
- * each ancestor of timeline 3, with the LSN at which the next timeline branched off. What an ancestor wrote after that LSN is abandoned.
- *
- * The segment with that LSN exists on both timelines. The new timeline's copy includes the common prefix, so it replaces the other copy.
+ * each ancestor of timeline 3, with the LSN at which the next timeline branched off. What an ancestor wrote after that LSN is abandoned. The segment
+ * with that LSN exists on both timelines; the new timeline's copy includes the common prefix, so it replaces the ancestor's copy.
  */
 import { onTimeline, segmentPosition, segmentPositionAt, timelineOf } from './log-names.ts';
 
 export interface History {
   timeline: number;
-  /** Oldest first. `endsAt`: the position of the segment in which the next timeline begins. */
+  /** Oldest first. `endsAt`: the position (a segment's name without its timeline) of the segment in which the next timeline begins. */
   ancestors: readonly { timeline: number; endsAt: string }[];
 }
 

@@ -13,12 +13,11 @@ export class StepPacer {
     this.#perSecond = objectsPerSecond ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Whether the step's time budget has any time left. */
   get hasTime(): boolean {
     return performance.now() < this.#beganAtMs + this.#stepMs;
   }
 
-  /** Number of objects to process concurrently: at most `max`, and at most the rate limit per second. */
+  /** Number of objects to process concurrently: `max`, or the objects allowed per second if that is less. */
   atOnce(max: number): number {
     return Math.min(max, this.#perSecond);
   }

@@ -1,13 +1,11 @@
 import type { Logger } from './log.ts';
 
-/** Maximum number of lines between two flushes. */
 const LINES_MAX = 500;
-/** The first lines of each kind are logged; further ones are only counted. */
 const REPEATS_MAX = 3;
 
 /**
- * Rate-limits log lines that clients can trigger at will, so that they can't fill the disk. The first lines of each kind are logged. The rest are
- * counted, and the counts are logged by `flush`, which the owner must call regularly.
+ * Rate-limits log lines that clients can trigger at will, so that they can't fill the disk. Between two flushes, the first `REPEATS_MAX` lines of
+ * each kind are logged, up to `LINES_MAX` in all. The rest are counted, and `flush`, which the owner must call regularly, logs the counts.
  */
 export class RateLimitedLog {
   readonly #event: string;

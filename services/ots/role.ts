@@ -1,7 +1,7 @@
 import type { Role } from '../roles/contract.ts';
 import { REGION } from './core/describe.ts';
 
-/** The role `ots`. `infra/roles/ots.ts` starts it, because restores need the Postgres binaries. */
+/** Declares the role `ots`. `infra/roles/ots.ts` starts it, because restores need the Postgres binaries. `guards` is the URI scheme it protects. */
 export const otsRole = {
   name: 'ots',
   about: 'tables for DynamoDB clients',

@@ -121,7 +121,7 @@ async function changeMembership(
   return { members };
 }
 
-/** The problems to print. When no server answers, the common reason once instead of one line per server. */
+/** The problems to print. If no server answers, their common reason is printed once, instead of one line per server. */
 function problemLines(view: GroupView, problems: readonly string[]): string[] {
   const commonReason = unavailableReason(view);
   if (commonReason !== undefined) return ['', commonReason];

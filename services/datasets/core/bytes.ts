@@ -16,12 +16,12 @@ export function equalBytes(a: Uint8Array, aStart: number, aEnd: number, b: Uint8
   return true;
 }
 
-/** Above this length, a native copy is faster, although it needs a subarray. */
+/** Above this length, a native copy is faster than a loop, although it needs a subarray. */
 const COPY_BYTES_MAX = 512;
 
 /**
- * Copies a byte range. For short records, calling a native copy costs more than copying, and four bytes at a time are twice as fast as one. The
- * DataViews are cached, because many consecutive records are copied between the same two buffers.
+ * Copies a byte range. Short ranges are copied in a loop, which is cheaper than calling a native copy, and twice as fast with four bytes at a time.
+ * The DataViews for that are cached, because many consecutive records are copied between the same two buffers.
  */
 export function copyBytes(from: Uint8Array, start: number, end: number, to: Uint8Array, at: number): number {
   const length = end - start;

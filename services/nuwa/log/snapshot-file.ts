@@ -11,14 +11,11 @@ import type { LoadedSnapshot } from './port.ts';
 import { NodeRowsWriter, readNodeRows } from './snapshot-rows.ts';
 
 /**
- * The format of a snapshot file: a head with its log position and the number of rows; sessions; nodes; the latest events before it, so that
- * watchers can continue; and an end with the number of frames. Neither writer nor reader has all rows in memory at once, and the event loop is
- * free between frames.
- *
- * Equal states with equal events produce identical files, because the salt is derived from the head. So snapshots of the same index from two
- * servers can be compared with `cmp`; only the oldest of their events may differ.
- *
- * The first byte of each frame says what it contains. Nodes have their own format (snapshot-rows.ts), the rest is MessagePack.
+ * The format of a snapshot file: a head with its log position and row counts; sessions; nodes; the latest events, so that watchers can continue; and
+ * an end marker with the number of frames. The first byte of each frame says what it contains. Nodes have their own format (snapshot-rows.ts), the
+ * rest is MessagePack. Neither writer nor reader has all rows in memory at once, and the event loop is free between frames.
+ * Equal states with equal events produce identical files, because the salt of the checksums is derived from the head. So snapshots of the same index
+ * from two servers can be compared with `cmp`; only the oldest of their events may differ.
  */
 const SNAPSHOT_KIND = 'NUWASNP2';
 /** Approximate size of a frame: 2 ms of work, so that a server can keep answering while it loads a snapshot from another one. */
@@ -86,7 +83,7 @@ export async function readSnapshotMetadata(path: string, files: FileSystem = nod
   }
 }
 
-/** Reads and checks the whole file. */
+/** Checks the whole file, without loading its rows. */
 export async function checkSnapshot(path: string, files: FileSystem = nodeFiles): Promise<SnapshotHead & { bytes: number }> {
   return await readRows(files, path, {});
 }

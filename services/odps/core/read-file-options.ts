@@ -90,7 +90,7 @@ function alwaysOn(reader: TokenReader): FileOptions {
   return readFlag(reader) ? {} : reader.refuse('the option before this is always true here');
 }
 
-/** Parses `{'zip': 'text'}`. A lowercase type is passed to DuckDB without being checked against the samples. */
+/** Parses `{'zip': 'text'}`. Types are lowercased, which makes schema inference pass them to DuckDB without checking them against the samples. */
 function readTypes(reader: TokenReader): Record<string, string> {
   const types: [string, string][] = [];
   reader.expect('{');

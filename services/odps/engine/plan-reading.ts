@@ -18,7 +18,7 @@ interface ReadingOptions {
   used: UsedFiles;
 }
 
-/** The options that formats other than CSV accept. */
+/** The options that JSON and Parquet accept. CSV accepts all. */
 const OPTIONS: Partial<Record<FileFormat, readonly string[]>> = { json: ['types', 'encoding'], parquet: [] };
 
 export async function planReading(

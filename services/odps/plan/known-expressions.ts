@@ -36,7 +36,7 @@ export const orders = listOf(
   object({ type: oneOf('ASCENDING', 'DESCENDING'), null_order: oneOf('NULLS FIRST', 'NULLS LAST'), expression }),
 );
 
-/** Bind data: what DuckDB derived from constant arguments. The code that writes each call checks which fields it may have. */
+/** Bind data: what DuckDB derived from constant arguments. The code that turns each call back into SQL checks which of these fields it may have. */
 const bindData = object({
   // These follow from the types of the arguments.
   check_overflow: ignored,
@@ -126,7 +126,7 @@ const expressionFields = union(
 const knownExpression: Check = (value, field) => {
   expressionFields(value, field);
   const { name, children = [], original_arguments: written = [], has_serialize: hasBindData } = value as Partial<BoundCall>;
-  // DuckDB consumed an argument during binding, and the plan doesn't record it.
+  // Refuse a call whose argument DuckDB consumed during binding without recording it in the plan.
   if (written.length > children.length && !hasBindData) throw new CannotSplit(`its plan lacks an argument of ${name}`);
 };
 

@@ -7,7 +7,7 @@ type ExpressionSql = (expression: Expression, column: (index: number) => string)
 const WITH_LAMBDA = /^(list|array)_(transform|apply|filter|reduce)$|^(apply|filter|reduce)$/;
 const WITH_AGGREGATE = /^((list|array)_)?(aggr|aggregate)$/;
 
-/** @returns undefined for all other functions */
+/** `values`: the SQL of the call's arguments. @returns undefined if the function takes neither a lambda nor an aggregate */
 export function listCallSql(
   { name, function_data: data = {} }: FunctionCall,
   values: readonly string[],
@@ -26,7 +26,7 @@ export function listCallSql(
   const depth = lambdaDepth(lambda);
   const parameters = Array.from({ length: (name.endsWith('reduce') ? 2 : 1) + (hasIndex ? 1 : 0) }, (_, i) => `e${depth}_${i}`);
   const leadingCount = hasInitial ? 2 : 1;
-  // The plan numbers the lambda's parameters in reverse, then the captured columns, which are also arguments of the call.
+  // In the lambda, the plan numbers its parameters first, in reverse order, and then the captured columns, which are the call's last arguments.
   const column = (index: number): string => parameters.at(-1 - index) ?? values[leadingCount + index - parameters.length]!;
   const leading = values.slice(0, leadingCount);
   return `${name}(${[leading[0], `lambda ${parameters.join(', ')}: ${expressionSql(lambda, column)}`, ...leading.slice(1)].join(', ')})`;

@@ -1,7 +1,6 @@
 /**
  * Tracks data files that are in Pangu but not yet published in a table version. Each has a row with a lease that its writer renews, so a dead
- * process's files are soon deleted. Publishing deletes the rows in the same transaction, so a file is either published or abandoned, even if its
- * process only seemed dead.
+ * process's files are soon deleted. Publishing removes the rows in its own transaction, so no file is both published and deleted as abandoned.
  */
 import { sql } from 'drizzle-orm';
 import { type Database, type Queryable, rows } from '../../base/database.ts';
@@ -25,7 +24,7 @@ export class PendingFiles {
     this.#pangu = pangu;
   }
 
-  /** Call it before the files are written. */
+  /** Registers files. Call it before they are written. */
   async add(paths: readonly string[]): Promise<void> {
     if (paths.length > 0)
       await this.#db.execute(
@@ -61,7 +60,7 @@ export class PendingFiles {
   }
 }
 
-/** Call it in the transaction that publishes the files. Errors: Conflict. */
+/** Removes the files from the pending ones. Call it in the transaction that publishes them. Errors: Conflict, if one was deleted as abandoned. */
 export async function claimFiles(tx: Queryable, paths: readonly string[]): Promise<void> {
   if (paths.length === 0) return;
   const claimed = await rows<{ isAbandoned: boolean }>(

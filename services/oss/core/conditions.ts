@@ -82,7 +82,7 @@ export function checkDeleteConditions(expected: ExpectedObject, current: ObjectV
   if (expected.size && Number(expected.size) !== current.content.size) throw failed('If-Match-Size');
 }
 
-/** Some clients omit the quotes around ETags. */
+/** Whether the header lists this ETag. Some clients omit the quotes around ETags. */
 function matches(header: string, etag: string): boolean {
   if (header === '*') return true;
   return header.split(',').some((each) => unquoted(each.trim()) === etag);

@@ -7,8 +7,8 @@ export interface ChunkRange<C> {
 }
 
 /**
- * Splits the file's range [position, position + length) at chunk boundaries, and within chunks at multiples of `pieceBytes`, so that each piece
- * is one read. Anything after the last chunk is omitted. `chunks`: in order, without gaps or empty ones.
+ * Splits the file's range [position, position + length) into pieces for one read each: at chunk boundaries, and within chunks at multiples of
+ * `pieceBytes`. Anything after the last chunk is omitted. `chunks` must be in order, without gaps or empty chunks.
  */
 export function cutAtChunks<C extends { offset: number; length: number }>(
   chunks: readonly C[],

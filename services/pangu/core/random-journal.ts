@@ -1,41 +1,35 @@
 /**
- * Format of the write-ahead journal for chunks of random-access files. A checkpoint later copies its changes to the chunk files.
- *
- * There are two segments, which are used alternately. A segment starts with two copies of its header, followed by the records of one *generation*.
- * Each record starts at a sector boundary, after the previous one. A record has whole blocks, so replaying it does not depend on the old content: a
- * block that was only partly overwritten at a power failure is written again, and replaying all records from any older state results in the newest
- * one.
- *
- * A segment is reused only when all its blocks are on disk in their chunk files. Its header with the next generation is on disk before its first
- * record is written, so leftover records are recognised by their old generation.
- *
- * Reading ends at the first invalid record. Normally that is an incomplete write that was never acknowledged. But if a later record (`syncedBytes`)
- * or the header of the next generation (`previousBytes`) shows that more had been on disk, the journal is damaged.
+ * Format of the write-ahead journal for chunks of random-access files. A checkpoint later copies the journal's changes to the chunk files.
+ * - There are two segments, which are used alternately. A segment starts with two copies of its header, followed by the records of one *generation*
+ *   (one use of the segment). Each record starts at a sector boundary, and has a *head* (its fields, the chunk id and checksums), then whole blocks.
+ * - So replaying a record does not depend on the old content: a block that was only partly overwritten at a power failure is written again, and
+ *   replaying all records from any older state results in the newest state.
+ * - A segment is reused only when all its blocks are on disk in their chunk files. Its header with the next generation is on disk before its first
+ *   record is written, so leftover records are recognised by their old generation.
+ * - Reading ends at the first invalid record. Normally that is an incomplete write that was never acknowledged. But if a later record (`syncedBytes`)
+ *   or the header of the next generation (`previousBytes`) shows that more had been on disk, the journal is damaged.
  */
 import type { Crc } from './blocks.ts';
 import { RANDOM_BLOCK_BYTES } from './random-format.ts';
 
 export const SECTOR_BYTES = 512;
-/**
- * With a larger segment, checkpoints are rarer and blocks that change often are written to their file fewer times. But all of it is kept in
- * memory, and read at the start of the server.
- */
+/** A larger segment means fewer checkpoints and fewer writes of hot blocks, but all of it is kept in memory, and read when the server starts. */
 export const SEGMENT_BYTES_DEFAULT = 32 * 1024 * 1024;
-/** This many segments stay free on a disk, so that the blocks in the journal can always be written to the chunk files. */
+/** The space of this many segments stays free on a disk, so that the blocks in the journal can always be written to the chunk files. */
 export const SPARE_SEGMENTS = 3;
 /** The two headers are in separate pages, so that a partial write cannot damage both. */
 export const RECORDS_OFFSET = 8192;
 const HEADER_PAGE_BYTES = 4096;
 const HEADER_MAGIC = 0x46544a48;
 const RECORD_MAGIC = 0x46544a52;
-/** Size of the fields before the id. */
+/** Size of the fields of a record's head before the chunk id. */
 const FIXED_BYTES = 48;
 const STAMP_BYTES = 8;
 
 export const RECORD_KINDS = ['make', 'write', 'cut', 'version', 'delete'] as const;
 export type RecordKind = (typeof RECORD_KINDS)[number];
 
-/** One change of one chunk, with its version, stamp (write sequence number) and end after the change. `make` creates, `cut` truncates. */
+/** One change of one chunk, with the chunk's version, stamp (write sequence number) and end offset afterwards. `make` creates, `cut` truncates. */
 export interface JournalRecord {
   kind: RecordKind;
   chunk: string;
@@ -48,7 +42,7 @@ export interface JournalRecord {
   base: number;
   /** Index of the first of `blocks`. A cut clears all blocks after `firstBlock + blocks.length`. */
   firstBlock: number;
-  /** Whole consecutive blocks, and the checksum of each for the table. */
+  /** Whole consecutive blocks. `sums` has their checksums, for the chunk's checksum table. */
   blocks: readonly Uint8Array[];
   sums: readonly number[];
 }
@@ -67,15 +61,15 @@ export function recordBytes(chunk: string, blocks: number): number {
 }
 
 /**
- * The stamp is in the padding at the end of a record's head, so that versions without stamps can read the journal. A few lengths leave too little
- * padding. Such a record is followed by a `version` record with the stamp.
+ * Whether the stamp fits into the padding at the end of a record's head, where it is kept so that older releases can read the journal. If not, the
+ * record is followed by a `version` record with the stamp.
  */
 export function canHoldStamp(chunk: string, blocks: number): boolean {
   const usedBytes = FIXED_BYTES + chunk.length + 4 * blocks;
   return usedBytes + STAMP_BYTES <= padded(usedBytes);
 }
 
-/** The head of a record. Its blocks must follow. */
+/** Encodes the head of a record. Its blocks must follow. */
 export function encodeRecordHead(
   record: JournalRecord,
   location: { generation: number; position: number; syncedBytes: number },
@@ -102,10 +96,7 @@ export function encodeRecordHead(
   return head;
 }
 
-/**
- * Decodes the record at `position` of a segment; returns undefined if there is no valid one of this generation. `sumOf`: computes checksums as in
- * the table.
- */
+/** Decodes the record at `position` of a segment; undefined if there is no valid one of this generation. `sumOf` computes a block's checksum. */
 export function decodeRecord(
   segment: Buffer,
   position: number,
@@ -165,10 +156,7 @@ export function decodeSegmentHeader(segment: Buffer, crc: Crc): SegmentHeader | 
   return found.sort((a, b) => b.generation - a.generation)[0];
 }
 
-/**
- * Reads the records of one generation in a segment. `end`: the end of the last record; `damaged`: more records had been on disk. `bytesAtLeast`:
- * the end of this generation according to the next segment's header.
- */
+/** Reads one generation's records, up to `end`. `damaged`: more had been on disk. `bytesAtLeast`: the end according to the next segment's header. */
 export function readSegment(
   segment: Buffer,
   generation: number,

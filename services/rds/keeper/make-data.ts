@@ -1,4 +1,4 @@
-/** Creates a database's first data directory, empty or from a backup, with a Postgres closed to clients. It gets its final name last. */
+/** Creates a database's first data directory, empty or from a backup, with a "private" Postgres that is closed to clients. It is renamed when done. */
 import { rename } from 'node:fs/promises';
 import { adoptCollations, replayLog, type Span, unpackBase } from '../../archive/client.ts';
 import type { BackupStore } from '../../backup/contract.ts';
@@ -55,7 +55,7 @@ export async function restoreInto<T>(
   const { home, directory } = files;
   const [dataDir, { runAs }] = [home.at(directory), home];
   await removeFromHome(home, directory);
-  // `tar` refuses to write through a link, such as the one in /proc.
+  // Use the real path: `home.at` may lead through a link in /proc, and `tar` refuses to write through a link.
   await unpackBase(source.store, source.span, `${home.real}/${directory}`, runAs);
   await removeFromHome(home, `${directory}/patroni.dynamic.json`);
   const baseSettings = await readSystemSettings(home, directory);
@@ -73,7 +73,7 @@ export async function restoreInto<T>(
   });
 }
 
-/** `source`, for a restore, has the base backup and WAL (`span`) and the point in time. Errors: PostgresFailed, ProgramMissing, the archive's. */
+/** `source`, for a restore, has the backup (`span`) and the point in time. Errors: PostgresFailed, ProgramMissing, and those of the archive. */
 export async function createDataDirectory(
   files: Omit<DataDirectory, 'directory'>,
   database: Database,
@@ -104,7 +104,7 @@ export async function createDataDirectory(
   await commitDataDirectory(newDirectory, version);
 }
 
-/** Adapts restored data to this build and to the new database. @returns notes for the user */
+/** Adapts restored data to this node's Postgres binaries and to the new database. @returns notes for the user */
 async function adaptRestoredData(
   socket: PostgresSocket,
   database: Database,

@@ -34,7 +34,7 @@ export const testMessage = (group: string): JobMessage => ({
   text: `You are told here of jobs of the quota group ${group} that fail or are late.`,
 });
 
-/** The text goes into a code block, so that a program's output can neither mention people nor make links. */
+/** Formats a message for Slack. The text goes into a code block, so that a program's output can neither mention people nor make links. */
 export function slackText({ subject, text, job }: JobMessage): string {
   const plain = (words: string): string =>
     words.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;').replaceAll('`', "'");
@@ -49,7 +49,7 @@ export function redactedTarget(target: string): string {
   return `${prefix}${URL.canParse(address) ? `${new URL(address).origin}/` : ''}…`;
 }
 
-/** The quota groups whose team may be notified of a job: its own, its ancestors, then `default`. */
+/** The quota groups whose team may be notified of a job: the job's own group, that group's ancestors, then `default`. */
 export function groupsAbove(group: string): string[] {
   const parts = group.split('/');
   return [...parts.map((_, i) => parts.slice(0, parts.length - i).join('/')), 'default'];

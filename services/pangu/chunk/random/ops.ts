@@ -12,7 +12,7 @@ import { pull } from './pull.ts';
 
 type Handlers = Pick<ServiceHandlers<ChunkServerContract>, keyof typeof randomChunkMethods>;
 
-/** Sent with replies, so that writers detect a reboot: unsynced data survives the end of this process, but not a reboot. */
+/** The host's boot id, sent with replies so that writers detect a reboot: unsynced data survives the end of this process, but not a reboot. */
 const BOOT = readBootId();
 /** How long a write waits for the copy-on-write of a shared chunk: far less than the time after which its writer gives up on this server. */
 const COPY_WAIT_MS = 1_000;

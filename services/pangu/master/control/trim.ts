@@ -16,10 +16,7 @@ interface Replicas {
   nodes: readonly string[];
 }
 
-/**
- * Removes surplus replicas of a chunk, based on its current state. First verifies one of the remaining ones, which may have undetected damage.
- * @returns the number of removed replicas
- */
+/** Removes ("trims") a chunk's surplus replicas, after verifying one of those that stay, which may have undetected damage. @returns how many */
 export async function removeSurplusReplicas(control: ControlContext, chunk: string): Promise<number> {
   const randomAccessChunk = await findRandomAccessChunk(control.db, chunk);
   // If a writer has opened the file meanwhile, it manages the replicas.

@@ -9,9 +9,9 @@ const BATCH = 1_000;
 const PARALLEL_MAX = 8;
 
 /**
- * Seals open chunks of logs. The open chunk of a log is managed by its writers, which may be idle for long. So if it needs a change (a replica is
- * damaged or missing, a server is being drained, the number of replicas or a quota has changed), it is sealed. Then it is treated like all sealed
- * chunks, and writers continue in the next one. `which`: an SQL condition on chunk `c` of file `i`.
+ * Seals the open chunks of logs that match `which`, an SQL condition on chunk `c` of file `i`. A log's open chunk is managed by its writers, which
+ * may be idle for long. So if it needs a change (a replica is damaged or missing, a server is being drained, the number of replicas or a quota has
+ * changed), it is sealed. Masters then manage it like all sealed chunks, and writers continue in a new chunk.
  */
 export async function sealOpenLogChunks(context: MasterContext, which: SQL, reason: string): Promise<void> {
   const open = await rows<{ file: string; chunk: string }>(
