@@ -7,7 +7,7 @@ import type { RdsServices } from './services.ts';
 const POLL_MS = 200;
 /** How long a keeper may report a problem before the wait fails. It retries several times within this time. */
 const PROBLEM_MS_MAX = 12_000;
-/** Longer than a failover. Time spent copying or upgrading data does not count. */
+/** Time limit of the wait: longer than a failover. Time spent copying or upgrading data (`isWork`) does not count. */
 const WAIT_MS_MAX = 120_000;
 
 /** Polls the keepers until the database reaches `goal`. @returns why the upgrade failed, if the goal is an upgrade. Failures: PostgresFailed. */

@@ -8,8 +8,8 @@ import { writePrivateFile } from './private-file.ts';
 const portsSchema = z.partialRecord(z.string(), z.number().int());
 
 /**
- * Chooses the port of a local cluster's server that users connect to, and remembers it in `file`. Unless `ports` requests one, it reuses the previous
- * port if that is free, so that bookmarks stay valid and clients keep running through an upgrade. `what` names the server in errors.
+ * Chooses the port of a local cluster's server, and remembers it in `file`. Unless `ports` requests one, the previous port is reused if it is free,
+ * so that bookmarks stay valid and clients keep running through an upgrade. `displayName` names the server in errors.
  */
 export async function stablePort(file: string, ports: ClusterShape['ports'], server: string, what: string): Promise<number> {
   const last = readPorts(file)[server];

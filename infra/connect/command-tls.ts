@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import type { ClusterInfo } from '../cluster/cluster-file.ts';
 
-/** The TLS certificate that a `feitian` command uses: from the same environment variables as for roles, or else the cluster's. */
+/** The TLS certificate that a `feitian` command uses: the one in the environment variables, as for roles, or else the cluster's. */
 export function commandCertificate(cluster?: Pick<ClusterInfo, 'tls'>): ClusterInfo['tls'] {
   const { FEITIAN_TLS_CERTIFICATE: certificate, FEITIAN_TLS_KEY: key } = process.env;
   if (certificate && key) return { certificateFile: resolve(certificate), keyFile: resolve(key) };
@@ -18,7 +18,7 @@ export async function useCommandTls(cluster?: Pick<ClusterInfo, 'tls'>): Promise
     import('../../services/zhongkui/client.ts'),
     import('../../services/kuafu/client.ts'),
   ]);
-  // Never closed, because it does not keep the process alive.
+  // The manager is never closed, because it does not keep the process alive.
   useHostTls(await openCertificateManager({ files }));
   activeCertificate = files.certificateFile;
 }

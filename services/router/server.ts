@@ -37,7 +37,7 @@ export interface RouteOptions extends EndpointOptions {
   waitMs?: number;
 }
 
-/** Runs the reverse proxy, with its watches and reports in Nuwa. `http`: the address as `host:port`. Rejects if the port is in use. */
+/** Runs the reverse proxy, which watches services in Nuwa and reports their load there. `http` is its `host:port`. Rejects if the port is in use. */
 export async function routeServices(
   nuwa: Pick<NuwaClient, 'follow' | 'set' | 'create' | 'present'>,
   { log, waitMs, ...options }: RouteOptions,
@@ -45,7 +45,7 @@ export async function routeServices(
   const services = new Services();
   const onWait = (service: Service): void => reporter?.waits(service);
   const onLeft = (instance: Instance, answered: Promise<void>): void => {
-    // An OTS server is not run by Dayu's agent, and drains its requests by itself.
+    // An instance has deregistered with requests in flight. Tell Dayu's agent about them; an OTS server has no agent, and drains by itself.
     if (instance.application !== TABLE_FRONTENDS.application) void reportRequests(nuwa, instance, { answered, log });
   };
   const router = new Router({ services, log, onWait, onLeft, ...(waitMs === undefined ? {} : { waitMs }) });

@@ -1,7 +1,4 @@
-/**
- * Metrics of jobs. The worker that runs the workflow exports them; they are not part of the history, and replay does not count again.
- * If a worker dies during a workflow task, some events may be counted twice.
- */
+/** Metrics of jobs, exported by the worker. Replay does not count again, but if a worker dies during a workflow task, some events may count twice. */
 import { metricMeter } from '@temporalio/workflow';
 import { JOB_METRICS } from '../../services/fuxi/metrics.ts';
 

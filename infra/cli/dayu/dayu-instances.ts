@@ -114,7 +114,7 @@ async function execInInstance(member: ClusterConnection, filter: InstanceFilter,
     if (!process.stdin.isTTY) for await (const chunk of process.stdin) await call.send({}, chunk as Buffer);
     call.end();
   };
-  sendInput().catch(() => {}); // the command has ended
+  sendInput().catch(() => {}); // sending fails only if the command has ended
   for await (const { body, attachment } of call) {
     const output = body.isError ? process.stderr : process.stdout;
     if (!output.write(Buffer.from(attachment))) await new Promise((resolve) => output.once('drain', resolve));

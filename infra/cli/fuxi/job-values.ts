@@ -42,7 +42,7 @@ export function withValues(document: Fields, { set, date, timezone }: ValueOptio
 /** Strips the prefix of a Zhongkui identity: `user/alice` becomes `alice`. */
 export const userOfKey = (name: string): string => name.replace(/^user\//, '');
 
-/** Sets `user` unless the document has one. The admin key names the user only for a signed job, because a local cluster's owners share it. */
+/** Sets `user` unless the document has one. A local cluster's users share its admin key, so that key names the user only for a signed job. */
 export async function withUser(document: Fields, cluster: ClusterInfo, isSigned: boolean): Promise<Fields> {
   const identity = isSigned || process.env.FEITIAN_IDENTITY ? await commandIdentity(cluster) : undefined;
   return { user: identity ? userOfKey(identity.name) : userName(), ...document };

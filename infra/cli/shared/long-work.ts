@@ -23,7 +23,7 @@ import { describeWork, workBar, workLine } from '../pangu/work-view.ts';
 const PLAN_MS_MAX = 5_000;
 
 export interface LongWorkKind extends WaitStrategy {
-  /** Formats the result of this kind's `progress` query. */
+  /** Formats the result of the workflow's `progress` query. */
   describe(progress: unknown): string;
 }
 
@@ -93,7 +93,7 @@ export const LONG_WORK: ReadonlyMap<string, LongWorkKind> = new Map([
   ...Object.values(OTS_WORKFLOWS).map((type) => [type, OTS_WORK] as const),
 ]);
 
-/** Waits until the workflow has a plan, and returns whether it failed instead, for example because a node does not exist or cannot be spared. */
+/** Waits until the workflow has a plan. @returns whether it failed instead, for example because a node does not exist or cannot be spared */
 async function isRefused(handle: WorkflowHandle): Promise<boolean> {
   for (const untilMs = performance.now() + PLAN_MS_MAX; performance.now() < untilMs; await delay(100)) {
     if (await handle.query('plan').catch(() => null)) return false;

@@ -102,7 +102,7 @@ export class JsonShape {
     return this.#numbers.values > 0;
   }
 
-  /** @param loose also allows types that change the values' formatting (the alternative type `also` of `ColumnKinds`) */
+  /** The DuckDB type. `loose` also allows types that change the values' formatting (the alternative type `also` of `ColumnKinds`). */
   type(loose = false): string {
     const { type, also } = this.#numbers.type;
     switch (this.#values) {
@@ -111,7 +111,7 @@ export class JsonShape {
       case this.#booleans:
         return 'BOOLEAN';
       case this.#numbers.values:
-        // In JSON, 1.1 and 1.10 are the same, but the digits of a long number must be kept.
+        // In JSON, 1.1 and 1.10 are the same, so DOUBLE will do, unless a number has too many digits for it.
         if (type === 'BIGINT') return type;
         return this.#hasPoint && !this.#isLong ? 'DOUBLE' : loose ? (also ?? type) : 'VARCHAR';
       case this.#texts.values:

@@ -1,9 +1,7 @@
 /**
- * The autoscaler: decides how many instances an application's role gets by its scaling rule.
- *
- * The input is the total load of all instances, so a new instance does not change it and there is no feedback loop. The role scales up only if more
- * instances were needed for several seconds, and down only if fewer were enough for all of `calmMs`. If the samples of that time have a gap, nothing
- * changes.
+ * The autoscaler: decides how many instances an application's role gets by its scaling rule. The input is the total load of all instances, so a new
+ * instance does not change it and there is no feedback loop. The role scales up only if more instances were needed for several seconds, and down only
+ * if fewer were enough for all of `calmMs`. If the samples of that time have a gap, nothing changes.
  */
 import type { Scaling, ScalingRule } from '../scaling-contract.ts';
 
@@ -13,7 +11,7 @@ export interface Sample {
   load: number;
 }
 
-/** A shorter peak does not scale up. */
+/** A load peak must last this long to add instances. */
 const PEAK_MS = 4_000;
 /** A longer time between two samples is a gap, during which the load is unknown. */
 export const GAP_MS = 15_000;
@@ -54,7 +52,7 @@ export function keptSamples({ calmMs }: ScalingRule, samples: readonly Sample[],
   return samples.slice(Math.max(0, first));
 }
 
-/** The roles whose requests the routers report. */
+/** The roles that scale by concurrent requests or by request rate, which the routers must report. */
 export function scaledByRequests(scaling: Scaling): string[] {
   return Object.entries(scaling).flatMap(([role, { by }]) => (by === 'requests' || by === 'rate' ? [role] : []));
 }

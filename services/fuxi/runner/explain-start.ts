@@ -18,7 +18,7 @@ export async function whyNotStarted(file: string, directory: string, error: Node
   return notFound(`"${name}" exists, but it was built for another system: its loader is missing`);
 }
 
-/** Explains why a command exited with the code by which a shell or `env` reports a missing program. */
+/** For a command whose exit code means that a shell or `env` did not find a program: the explanation, if Windows line ends are the cause. */
 export async function whyCommandNotFound(file: string, directory: string): Promise<string | undefined> {
   const first = await firstLine(file, directory);
   return first === undefined ? undefined : windowsLineEnds(shownName(file, directory), first);
@@ -35,7 +35,7 @@ function windowsLineEnds(name: string, firstLine: string): string | undefined {
 /** Only the first line of a script matters, and systems read at most 256 bytes of it. */
 const LINE_BYTES_MAX = 256;
 
-/** Undefined if the file does not exist. Names without a slash are looked up in PATH, where scripts can be assumed to be correct. */
+/** Undefined if the file does not exist, or has no slash in its name: scripts that are found in PATH are assumed to be correct. */
 async function firstLine(file: string, directory: string): Promise<string | undefined> {
   if (!file.includes('/')) return undefined;
   const opened = await open(resolve(directory, file), 'r').catch(() => undefined);

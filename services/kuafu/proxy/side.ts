@@ -1,17 +1,12 @@
 /**
- * A connection that a host's RPC proxy relays has two sides, each with bytes in both directions: the socket of a process, or a stream to another
- * proxy. Each side is read only as fast as the other can write, so a connection whose reader has stopped uses a few buffers and affects no others.
- *
- *   open --ended--> no more bytes arrive from there; `end` tells the other side
- *        --broken--> closed in both directions; the other side is closed too
+ * A connection that a host's RPC proxy relays has two sides. Each is the socket of a process, or a stream to another proxy, with bytes in both
+ * directions. Each side is read only as fast as the other can write, so a connection whose reader has stopped uses a few buffers and affects no
+ * others. When a side has `ended`, no more bytes arrive from it, and the other side is half-closed. When it is `broken`, both sides are closed.
  */
 export interface Side {
   /** Starts to pass bytes to `events`. Earlier bytes are kept until then. */
   start(events: SideEvents): void;
-  /**
-   * Returns undefined if more can be written at once; otherwise a promise, which never rejects, for when the buffer has drained. Does nothing after
-   * `end` or `break`.
-   */
+  /** Returns undefined if more can be written at once, else a promise (never rejected) of a drained buffer. Does nothing after `end` or `break`. */
   write(chunk: Buffer): Promise<void> | undefined;
   /** Half-closes the side: no more bytes will be written. */
   end(): void;

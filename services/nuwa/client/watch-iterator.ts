@@ -3,10 +3,10 @@ import { pause } from '../../base/pause.ts';
 import type { CompactedError, NuwaEvent } from '../contract.ts';
 import { bytesOf, type ChangeBatch, Follower } from '../core/client/feed.ts';
 
-/** Delay before asking again a server that lags behind the feed. */
+/** Delay before polling again if the server that answered lags behind the feed (see `WatchIterator`). */
 const BEHIND_MS = 20;
 
-/** What an iterator needs from `Watches`. `begin` resolves to the revision after which the watch starts. */
+/** What an iterator needs from `Watches`. `begin` resolves to the revision after which the watch starts; `compacted` makes the error for lost events. */
 export interface WatchIteratorPort {
   begin: Promise<number | undefined>;
   /** The watch starts from now, so it is at or near the position of the feed. */
@@ -30,7 +30,7 @@ export class WatchIterator implements AsyncIterator<NuwaEvent, undefined> {
   readonly #ending = new AbortController();
   #follower: Follower | undefined;
   #waiting: (() => void) | undefined;
-  /** The current, unfinished `next`. */
+  /** The call of `next` that has not finished yet. */
   #busy: Promise<IteratorResult<NuwaEvent, undefined>> | undefined;
 
   constructor(port: WatchIteratorPort) {

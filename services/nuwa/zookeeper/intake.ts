@@ -13,7 +13,7 @@ export class Intake implements PausedConnection {
   readonly #flow: FlowControl;
   readonly #requests: RequestQueue;
   readonly #packets = new Packets();
-  /** Space reserved for an incomplete packet, and since when. */
+  /** Space reserved for an incomplete packet, and when that packet began. */
   #partialBytes = 0;
   #partialSinceMs = 0;
   /** The number of bytes that were last reported to the flow control. */
@@ -44,7 +44,7 @@ export class Intake implements PausedConnection {
     return packet;
   }
 
-  /** Whether the server has stopped reading from this connection, because of its own requests or those of all clients. */
+  /** Whether the server has stopped reading from this connection, because of the connection's own limits or those for all clients. */
   get paused(): boolean {
     return this.#socket.isPaused();
   }
@@ -101,8 +101,8 @@ export class Intake implements PausedConnection {
   }
 
   /**
-   * Reserves space for an incomplete request. If the connection is held up by its own requests, it does not queue for space, because it would
-   * block the others for as long as its own answers take.
+   * Whether to go on reading; reserves space for an incomplete request. A connection that is at its own limits does not queue for space, because it
+   * would block the other connections for as long as its own answers take.
    */
   #mayRead(): boolean {
     if (this.hasBacklog || !this.withinLimits) return false;

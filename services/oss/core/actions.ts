@@ -64,7 +64,7 @@ const BUCKET_ACTIONS = [
 
 export const isObjectAction = (action: string): boolean => OBJECT_ACTIONS.includes(action);
 
-/** Whether a pattern such as `s3:Get*` matches object actions, or else bucket actions; undefined if it matches none. */
+/** Whether a pattern such as `s3:Get*` applies to objects, to buckets, or to both (`any`); undefined if it matches no action. */
 export function targetOfPattern(pattern: string): 'any' | 'object' | 'bucket' | undefined {
   if (pattern === 's3:*') return 'any';
   const covers = (action: string): boolean => matchesWildcards(pattern, action);

@@ -1,6 +1,6 @@
 /**
- * The temporary Postgres servers in which this frontend (OTS server) replays the WAL archive, one per table restore. A replay takes much longer than
- * a step of the restore's workflow, so it runs in the background. It is closed when its task ends, or when no step has used it for a while.
+ * The temporary Postgres servers in which this frontend (OTS server) replays the WAL archive, one per table restore (`task` is its id). A replay
+ * takes much longer than a workflow step, so it runs in the background. It is closed when its task ends, or when no step has used it for a while.
  */
 import { sql } from 'drizzle-orm';
 import type { OpenDatabase, Queryable } from '../../base/database.ts';

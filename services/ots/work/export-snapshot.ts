@@ -6,13 +6,12 @@ import { findTables } from '../store/catalogue.ts';
 import { holdSnapshot } from '../store/snapshots.ts';
 import { findTask } from '../store/tasks.ts';
 
-/** A held snapshot stops Postgres from vacuuming any table. So an export that is paused for longer than this loses it, and restarts later. */
+/** A held snapshot stops Postgres from vacuuming any table. So an export that is paused for longer than this loses its snapshot, and starts over. */
 export const IDLE_MS_MAX = 10 * 60_000;
 
 /**
- * Holds a Postgres snapshot for a table export, until that has read all items, has ended or is idle. Errors: TableNotFoundException.
- * @param store saves the snapshot in the export's task
- * @returns false if this server holds too many snapshots
+ * Holds a Postgres snapshot until the export `id` has read all items, has ended or is idle. `store` records the snapshot in the export's task.
+ * @returns false if this server holds too many snapshots. Errors: TableNotFoundException.
  */
 export async function holdExportSnapshot(
   { store: { db }, nowMs, log }: Frontend,

@@ -2,8 +2,8 @@ import { constants } from 'node:fs';
 import { type DiskCalls, nodeDisk } from './disk.ts';
 
 /**
- * A new file is only safe on disk after its directory is synced. Many chunks are created at the same time, so they share syncs. Callers that
- * arrive during a sync wait together for the next one, because the running one may have started before their file existed.
+ * Batches the fsyncs of a directory, which make new files in it durable, because many chunks are created at the same time. Callers that arrive during
+ * a sync wait together for the next one, because the running one may have started before their file existed.
  */
 export class DirectorySync {
   readonly #path: string;

@@ -1,13 +1,10 @@
 /**
- * Plans which replicas to move so that all nodes are equally full: each uses the same share of its capacity, so a disk that is twice as large gets
- * twice as much.
- *
- * Replicas are moved from nodes above their target to nodes below it, from the fullest to the emptiest first. No move takes either node past its
- * target by more than half of the moved size. So a destination never becomes a source, no replica is moved twice, and the moves end. A replica is not
- * moved if that would put it in the same rack as another replica of its chunk: safety is more important than balance.
- *
- * Missing replicas count as if they existed, because a repair will create them on the emptier nodes. Otherwise a balance would fill these nodes
- * first, and the next one would have to move data back.
+ * Plans which replicas to move so that all nodes are equally full: a node's *target* is its share of all bytes, in proportion to its capacity.
+ * - Replicas are moved from nodes above their target to nodes below it, from the fullest to the emptiest first. No move takes either node past its
+ *   target by more than half of the moved size. So a destination never becomes a source, no replica is moved twice, and the moves end.
+ * - A replica is not moved if that would put it in the same rack as another replica of its chunk: safety is more important than balance.
+ * - Missing replicas count as if they existed, because a repair will create them on the emptier nodes. Otherwise a balance would fill these nodes
+ *   first, and the next balance would have to move data back.
  */
 export interface SpreadNode {
   id: string;
@@ -56,7 +53,7 @@ export function targetBytesByNode(nodes: readonly SpreadNode[], missingBytes = 0
   return new Map(nodes.map((node) => [node.id, all === 0 ? 0 : (held * capacityOf(node)) / all]));
 }
 
-/** Space for chunks, without other data on the disk. */
+/** The space that is available to chunks: what they use, plus the free space. */
 function capacityOf({ bytes, freeBytes }: SpreadNode): number {
   return bytes + freeBytes;
 }
@@ -86,7 +83,7 @@ export function planBalanceMoves(input: SpreadInput): Move[] {
   const heldBy = new Map(nodes.map(({ id }) => [id, [] as HeldChunk[]]));
   for (const replica of replicas)
     if (replica.length > 0 && !moved.has(replica.chunk)) for (const node of replica.nodes) heldBy.get(node)?.push(replica);
-  // Largest first, so that small ones can balance the rest.
+  // Largest first, so that small replicas can even out what remains.
   for (const held of heldBy.values()) held.sort((a, b) => b.length - a.length);
 
   const moves: Move[] = [];

@@ -1,6 +1,6 @@
 /** Validates the Postgres parameters that users set for an RDS database. */
 
-/** Parameters that Feitian manages. With these, a user could break the manual's guarantees, or run programs on the nodes. */
+/** Parameters that Feitian manages. By setting these, a user could break the documented guarantees, or run programs on the nodes. */
 const MANAGED_PARAMETERS =
   /^(port|listen_addresses|cluster_name|fsync|full_page_writes|wal_level|wal_log_hints|wal_keep_size|wal_sender_timeout|wal_receiver_status_interval|max_wal_senders|hot_standby|default_transaction_read_only|password_encryption|lc_messages|logging_collector|log_destination|log_parameter_max_length.*|synchronous_.*|(archive|recovery|primary|ssl|unix_socket|include).*|.*_(command|file|directory|path))$/;
 

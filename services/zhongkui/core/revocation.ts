@@ -1,8 +1,7 @@
 /**
- * Revocations are ids of links and fingerprints of keys that are no longer valid. A token is invalid if any link or key in its chain is revoked. So one entry
- * also revokes everything that was delegated from there.
- *
- * If the list were not updated, revoked tokens would be accepted forever. So the list has an age: the time since it was last known to be complete.
+ * Revocations are ids of token links and fingerprints of keys that are no longer valid. A token is invalid if any link or key in its chain is
+ * revoked, so one entry also revokes everything that was delegated from there. A process with an outdated list would accept revoked tokens, so the
+ * list has an age: the time since it was last known to be complete.
  */
 import { z } from 'zod';
 import { CLOCK_SKEW_MS_MAX, REVOCATION_FRESH_MS } from '../contract.ts';
@@ -37,7 +36,7 @@ export interface AppliedRevocation {
   readonly reason: string;
 }
 
-/** The revocation that invalidates a token first, possibly in the future. `revocableBy`: all link ids and key fingerprints in the token's chain. */
+/** The earliest revocation that applies to a token; `of` is the revoked id. `revocableBy`: all link ids and key fingerprints in the token's chain. */
 export function earliestRevocation(revocableBy: readonly string[], revocations: Revocations): AppliedRevocation | undefined {
   let first: AppliedRevocation | undefined;
   for (const of of revocableBy) {

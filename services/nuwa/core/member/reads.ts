@@ -1,17 +1,16 @@
 import type { WaitId } from './types.ts';
 
 /**
- * Linearizable reads and keep-alives of this server's clients, batched into ReadIndex requests to the leader (Raft dissertation, section 6.4). The
- * leader answers with a log index after a quorum has confirmed that it was still the leader when the request arrived. A read may access the tree once
- * this server has applied that index. The requests have no side effects, so unlike changes they can simply be repeated.
- *
+ * Linearizable reads and keep-alives of this server's clients, batched into ReadIndex requests ("asks") to the leader (Raft dissertation, section
+ * 6.4). The leader answers with a log index after a quorum has confirmed that it was still the leader when the request arrived. A read may access the
+ * tree once this server has applied that index. The requests have no side effects, so unlike changes they can simply be repeated.
  *   held --sent to the leader--> asked --answered with an index--> confirmed --applied up to that index--> ready
  *     ^---the leader changed, or could not answer---/
  */
 export interface ReadIndexRequest {
   readonly reads: readonly WaitId[];
   readonly keepAlives: readonly { id: WaitId; session: string }[];
-  /** Tick at which it was received. */
+  /** The Raft tick at which the request was received. */
   readonly sinceTick: number;
 }
 
@@ -45,7 +44,7 @@ export class PendingReads {
     this.#asked.set(askId, ask);
   }
 
-  /** Ignores answers that are late or duplicated. */
+  /** Records the leader's answer. Late or duplicate answers are ignored. */
   answered(askId: number, index: number, endedSessions: readonly string[] | undefined): void {
     const ask = this.#asked.get(askId);
     if (!ask) return;

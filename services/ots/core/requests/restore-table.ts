@@ -64,7 +64,7 @@ export const UNKNOWN_SOURCE: Definition = {
   isProtected: false,
 };
 
-/** The definition of `source` without its stream, TTL, tags and protection. Errors: ValidationException, for an index that it lacks. */
+/** The definition of `source` without its stream, TTL, tags and deletion protection. Errors: ValidationException, if `overrides` has a new index. */
 export function restoredDefinition(
   source: Definition,
   overrides: Overrides,

@@ -6,10 +6,9 @@ import type { ControlContext } from './context.ts';
 import { assertControl } from './fence.ts';
 
 /**
- * Tracks missing chunk servers: those that have replicas but are not registered. The time since when a server is missing is stored, so that it
- * does not restart with another master. After `deadAfterMs` the server counts as dead: its replicas no longer count and are created again
- * elsewhere. Their rows are kept, because its disk may have the last copy of a chunk. If the server comes back earlier, nothing was copied; if it
- * comes back later, surplus replicas are removed (trim.ts).
+ * Tracks missing chunk servers: those that have replicas but are not registered in Nuwa. The table `nodes` stores since when each is missing, so that
+ * a new master does not restart the wait. After `deadAfterMs` the server is dead: its replicas no longer count and are created again elsewhere. Their
+ * rows are kept, because its disk may have the last copy of a chunk. If it comes back after that, surplus replicas are removed (trim.ts).
  */
 export async function watchNodes(control: ControlContext): Promise<{ changed: boolean }> {
   const { db, chunkServers, log, holder } = control;
@@ -52,7 +51,7 @@ export async function watchNodes(control: ControlContext): Promise<{ changed: bo
   return { changed: dead.length > 0 || back.length > 0 };
 }
 
-/** A CTE of the nodes with replicas. It jumps from one node to the next in the index, so its cost depends on the number of nodes, not of replicas. */
+/** The CTE `holder`: the nodes with replicas. It skips from node to node in the index, so its cost does not depend on the number of replicas. */
 const HOLDERS = sql`
   holder (node) as (
     (select node from pangu.replicas order by node limit 1)
