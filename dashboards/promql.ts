@@ -22,7 +22,7 @@ export const not = (value: string): Matcher => ({ operator: '!=', value });
 export const like = (value: string): Matcher => ({ operator: '=~', value });
 export const unlike = (value: string): Matcher => ({ operator: '!~', value });
 
-/** The default window of rates. Grafana computes it from the graph's width; at least four scrapes. Alert rules need a fixed window instead. */
+/** The default window of rates, which Grafana computes from the graph's width: four scrapes or more. Alert rules need a fixed window instead. */
 const WINDOW = '$__rate_interval';
 
 export function series<const M extends Metric>(metric: M, matchers: Matchers<M> = {}, suffix = ''): string {

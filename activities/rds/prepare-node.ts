@@ -5,7 +5,7 @@ import type { ProgramNeeds } from '../../services/rds/work-contract.ts';
 import { withHeartbeats } from '../heartbeats.ts';
 import { withRefusals } from '../refusals.ts';
 
-/** Runs on a node: finds the programs that an instance needs there, or installs them. @returns the version of Postgres. Failures: ProgramMissing. */
+/** Runs on a node: finds or installs the programs that an instance needs (`pool`: PgBouncer). @returns Postgres's version. Failures: ProgramMissing. */
 export function createPrepareDatabaseNode(programs: DatabasePrograms) {
   const prepare = (needs: ProgramNeeds): Promise<string> =>
     withHeartbeats(async () => {

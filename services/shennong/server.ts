@@ -26,9 +26,9 @@ import { createAnomalyStore } from './store.ts';
 
 export interface ShennongPorts {
   workflows: WorkflowCounter & JobRunsPort;
-  /** Additional targets that are not processes of Feitian: `<role>=<host>:<port>`, separated by commas. @default none */
+  /** Extra scrape targets that are not processes of Feitian: `<role>=<host>:<port>`, separated by commas. @default none */
   scrape?: string | undefined;
-  /** Address of Prometheus. @default records end only when Alertmanager reports it */
+  /** Address of Prometheus, which is asked whether alerts have ended. Without it, their records end only when Alertmanager reports that. */
   prometheus?: string | undefined;
   log?: Logger;
   /** Interval for counting workflows. @default 10_000 */
@@ -96,7 +96,7 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
 export const start: StartRole = async (config) =>
   startShennong(config, { workflows: await config.workflows!(), ...(config.settings as ShennongSettings | undefined) });
 
-/** Leaves out entries that are not valid registrations. */
+/** The processes to scrape. Leaves out entries that are not valid registrations. */
 function targetsIn(processes: ReadonlyMap<string, unknown>): TargetProcess[] {
   return [...processes.values()].flatMap((value) => serviceInfoSchema.safeParse(value).data ?? []);
 }

@@ -74,7 +74,6 @@ async function watch(path: string, flags: WatchFlags): Promise<void> {
 
 const eventAsJson = ({ value, ...event }: NuwaEvent): object => ({ ...event, ...(value ? valueAsJson(value) : {}) });
 
-/** Preview length of a value in the output of `watch`. */
 const PREVIEW_CHARACTERS = 100;
 
 function eventLine({ revision, kind, path, value }: NuwaEvent): string {

@@ -24,7 +24,7 @@ export type TaskSource = { kind: 'none' } | FilesInput | { kind: 'shuffle'; from
 export type TaskDestination = { kind: 'none' } | OneDestination | { kind: 'several'; outputs: OneDestination[] };
 
 export type OneDestination =
-  /** `by`: absent for `hash`. `asIs`: the program's `combine` function is not applied to the records. */
+  /** `by`: the kind of shuffle; absent for `hash`. `asIs`: the program's `combine` function is not applied to the records. */
   | { kind: 'shuffle'; to: string; by?: Shuffle; asIs?: true }
   /** `partitions` (a number of files, chosen by the hash of the key) is set only until `splitPartitions` has added a task that writes them. */
   | { kind: 'files'; directory: string; overwrite: boolean; format?: TableFormat; partitions?: number };

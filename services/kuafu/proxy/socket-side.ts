@@ -81,7 +81,7 @@ export class SocketSide implements Side {
   write(chunk: Buffer): Promise<void> | undefined {
     const socket = this.#socket;
     if (this.#over || !socket.writable) return undefined;
-    // Only buffers from Kuafu's pool are returned to it.
+    // Large chunks may come from Kuafu's buffer pool, and are returned to it once written.
     if (chunk.length < SCRATCH.length / 4) socket.write(chunk);
     else socket.write(chunk, () => recycleAttachment(chunk));
     if (socket.writableLength <= UNREAD_BYTES_MAX) return undefined;
@@ -133,7 +133,7 @@ export class SocketSide implements Side {
     this.#handleDrain();
     if (this.#over) return;
     this.#over = true;
-    // After its end a socket closes by itself, which is not an error.
+    // After the peer has ended its side, the socket closes by itself, which is not an error.
     if (!this.#ended) this.#events?.broken(reason);
   }
 

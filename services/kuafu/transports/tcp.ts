@@ -6,7 +6,7 @@ import { adoptAcceptedSocket, FrameReader } from './frame-reader.ts';
 import { SocketChannel } from './socket-channel.ts';
 import { connectChannel, KEEP_ALIVE, portOf, startListening } from './sockets.ts';
 
-/** Kuafu's transport for `tcp://` addresses. `pauses`: a server stops reading from a peer that does not read its replies; a client never does. */
+/** Kuafu's transport for `tcp://` addresses. With `pauses`, a server stops reading from a peer that does not read its replies; a client never does. */
 export const tcpTransport: Transport = {
   async connect(address, signal) {
     const { host, port } = parseAddressAs('tcp', address);

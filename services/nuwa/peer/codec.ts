@@ -6,11 +6,9 @@ import type { PeerMessage } from '../core/member/types.ts';
 import type { Entry, GroupConfig, RaftMessage } from '../core/raft/types.ts';
 
 /**
- * Encodes messages between Nuwa servers: Raft's own, changes that a follower forwards to the leader, and its ReadIndex requests (`ask`). Fields are
- * consecutive, followed by a CRC32C of everything: TCP's checksum is weak, and one wrong byte here would end up in the log of every server.
- *
- * During an upgrade, the servers of a group run different versions. So a change of the format needs a new FORMAT, which must not be sent before all
- * servers can read it.
+ * Encodes messages between Nuwa servers: Raft's own, changes that a follower forwards to the leader, ReadIndex requests (`ask`), and session renewals
+ * (`touched`). A CRC32C follows the fields, because TCP's checksum is weak, and one wrong byte would end up in every server's log. During an upgrade,
+ * servers run different versions, so a changed format needs a new FORMAT, which must not be sent before all can read it.
  */
 const FORMAT = 1;
 const CRC_BYTES = 4;
@@ -30,7 +28,7 @@ export function encodeMessages(messages: readonly PeerMessage[]): Uint8Array {
   return writer.take();
 }
 
-/** Throws an Error that describes the problem. */
+/** Throws an Error that describes the problem if the bytes are damaged or of another format. */
 export function decodeMessages(bytes: Uint8Array): PeerMessage[] {
   const content = Buffer.from(bytes.buffer, bytes.byteOffset, Math.max(0, bytes.length - CRC_BYTES));
   const tail = Buffer.from(bytes.buffer, bytes.byteOffset + content.length, bytes.length - content.length);

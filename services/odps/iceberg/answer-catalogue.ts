@@ -60,13 +60,13 @@ async function answer(context: CatalogueContext, { method, path, query, authoriz
   const user = await readToken(authorization, context.findKey);
   if (method !== 'GET' && method !== 'HEAD')
     throw new IcebergError('ForbiddenException', 'other engines can only read these tables: change them with SQL in Feitian');
-  // Otherwise Iceberg's own client tries to exchange an old token for a new one, without the access key.
+  // Token exchange is off, or Iceberg's own client would try to swap an old token for a new one without sending the access key.
   if (part === 'config') return { defaults: {}, overrides: { 'token-exchange-enabled': 'false' }, endpoints: ENDPOINTS };
   if (version !== 'v1' || part !== 'namespaces' || (kind !== undefined && kind !== 'tables') || rest.length > 0)
     throw new IcebergError('BadRequestException', `the catalogue has no ${path}`);
   const namespaces = (await listSchemas(context.db)).map(({ name }) => namespaceOf(name));
   if (namespace === undefined) return { namespaces: query.has('parent') ? [] : namespaces.map((name) => [name]) };
-  // Spark probes whether `default.sales.history` is a table. On NoSuchTable, it reads the history of `sales` instead.
+  // Spark reads `default.sales.history` as the history of `sales` only if its probe for a table of that name gets NoSuchTable.
   if (!namespaces.includes(namespace))
     throw new IcebergError(table ? 'NoSuchTableException' : 'NoSuchNamespaceException', `there is no namespace ${namespace}`);
   if (kind === undefined) return { namespace: [namespace], properties: {} };

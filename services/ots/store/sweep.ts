@@ -7,7 +7,6 @@ import { TOKENS_TABLE } from './catalogue.ts';
 import { hexToBytea } from './columns.ts';
 import { expire } from './expire.ts';
 
-/** Rows per transaction. */
 const ROWS_MAX = 2_000;
 /** Retention of finished exports, imports and restores. As in DynamoDB. */
 const TASKS_KEPT_MS = 90 * 86_400_000;

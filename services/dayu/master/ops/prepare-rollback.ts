@@ -8,7 +8,10 @@ import { isStopped } from '../describe-application.ts';
 import { desiredReleaseOf, hasDeployed } from '../desired-state.ts';
 import { assertApplication, configurationOf, deploymentsOf, readApplication, unknownVersion } from '../store.ts';
 
-/** Finds or stores the configuration (variables) for a rollback to a version. If it stores one, it also stores the newest again after it. */
+/**
+ * Returns the version of the configuration (variables) for a rollback, and a description of what will change. If no stored configuration fits, it
+ * stores one, and then a copy of the newest one after that, so that the next deploy still uses the newest variables.
+ */
 export async function prepareRollback({ db }: MasterContext, request: Request<'prepareRollback'>): Promise<Reply<'prepareRollback'>> {
   const { application, version, user } = request;
   return await inTransaction(db, async (tx) => {

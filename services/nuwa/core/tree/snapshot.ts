@@ -9,11 +9,9 @@ import { parentPath } from './path.ts';
 import { newSession, newState, nodeAt, type Session, sortNames, type TreeState } from './state.ts';
 
 /**
- * Converts Nuwa's replicated state to the rows of a snapshot, and back. Equal states produce equal rows, whatever their history: nodes come in tree
- * order, parents first and children by name; sessions are sorted by id. Both directions work row by row: a tree of a million nodes takes 300 MB, and
- * all its rows at once would take as much again.
- *
- * Data that can be derived from other data (see state.ts) is left out.
+ * Converts Nuwa's replicated state to the rows of a snapshot, and back, without data that can be derived (see state.ts). Equal states produce equal
+ * rows, whatever their history: nodes come in tree order, parents first and children by name; sessions are sorted by id. Both directions work row by
+ * row: a tree of a million nodes takes 300 MB, and all its rows at once would take as much again.
  */
 export type NodeRow = [
   path: string,
@@ -36,7 +34,7 @@ export type NodeRow = [
 
 export type AclRow = [permissions: number, scheme: string, id: string];
 
-/** A session with many replies takes several consecutive rows, which differ only in the replies. */
+/** A session, with the replies that it keeps for retries (the client has all below `settled`). Many replies take several consecutive rows. */
 export type SessionRow = [
   id: string,
   ttlMs: number,
@@ -49,7 +47,7 @@ export type SessionRow = [
   holder?: string,
 ];
 
-/** Size of the replies in one row, which has at least one. A transaction's reply can take about 100 KB, and a session may have 1,000 replies. */
+/** Size limit of the replies in one row. A transaction's reply can take about 100 KB, and a session may have 1,000 replies. */
 const REPLIES_BYTES_MAX = 256 * 1024;
 
 /** The state must not change during the iteration. */
@@ -89,9 +87,9 @@ export function* sessionRows({ sessions }: TreeState): Generator<SessionRow> {
 /** Builds a state from rows as they arrive: first sessions, then nodes in tree order. */
 export class SnapshotRestorer {
   readonly #state = newState();
-  // Few creators create many nodes, so equal names share one string.
+  // Interns strings: a few creators create most nodes, so equal names share one string.
   readonly #texts = new Map<string, string>();
-  /** Most nodes have the same parent as the node before them. */
+  /** The parent of the last node, which most nodes share with the node before them. */
   #parent: { path: string; node: TreeNode } = { path: '/', node: this.#state.root };
 
   constructor({ index, revision, restored = false }: { index: number; revision: number; restored?: boolean }) {
@@ -192,7 +190,7 @@ function toRow(path: string, node: TreeNode): NodeRow {
   ];
 }
 
-/** Sorted by request number. At least one portion, also for sessions without replies. */
+/** A session's replies in portions of one row each, sorted by request number. A session without replies gets one empty portion. */
 function* replyPortions({ replies }: Session): Generator<[request: number, reply: Reply][]> {
   let portion: [number, Reply][] = [];
   let bytes = 0;
