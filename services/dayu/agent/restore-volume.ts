@@ -4,6 +4,7 @@ import { inParallel } from '../../base/in-parallel.ts';
 import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
 import type { Manifest } from '../core/volume-copy.ts';
 
+/** Concurrent reads and writes: enough to hide the latency of each. */
 const AT_ONCE = 8;
 
 /** Restores a backup copy of a volume from the Pangu directory `from` into a new directory. The manifest locates each file's blocks in pack files. */
