@@ -26,19 +26,19 @@ export function register(program: Command): void {
 
 /** The verbs that take a workflow id. `feitian fs` has them too. */
 export function registerWorkControl(parent: Command): void {
-  verb(parent, 'watch <id>', 'show the progress of long-running work until it has ended', 'feitian work watch pangu-repair').run(
+  verb(parent, 'watch <id>', 'show the progress of long-running work until it has ended', `feitian ${parent.name()} watch pangu-repair`).run(
     onTemporal,
     async ({ client, cluster }, id: string, options: VerbOptions) => {
       const { handle, kind } = await findWork(client, id);
       await kind.untilEnd(handle, { id }, { ...options, watch: true }, { client, cluster });
     },
   );
-  verb(parent, 'pause <id>', 'pause long-running work', 'feitian work pause pangu-repair').run(
+  verb(parent, 'pause <id>', 'pause long-running work', `feitian ${parent.name()} pause pangu-repair`).run(
     onTemporal,
     ({ client }, id: string) => update(client, id, 'pause'),
     describeUpdated,
   );
-  verb(parent, 'resume <id>', 'continue paused work', 'feitian work resume pangu-repair').run(
+  verb(parent, 'resume <id>', 'continue paused work', `feitian ${parent.name()} resume pangu-repair`).run(
     onTemporal,
     ({ client }, id: string) => update(client, id, 'resume'),
     describeUpdated,
@@ -47,7 +47,7 @@ export function registerWorkControl(parent: Command): void {
     parent,
     'rate',
     'limit the bytes per second of long-running work (objects for a bucket, items for a table); `default` is the rate of automatic healing, or no limit for a backup or bucket',
-    'feitian work rate pangu-repair 20MiB',
+    `feitian ${parent.name()} rate pangu-repair 20MiB`,
   )
     .argument('<id>')
     .argument('<rate>', '', (rate) => (rate === 'default' ? null : positiveSize(rate)))
@@ -56,7 +56,7 @@ export function registerWorkControl(parent: Command): void {
     parent,
     'cancel <id>',
     'cancel long-running work; what was done stays done, and draining nodes take new data again',
-    'feitian work cancel drain-node-4-1a2b3c',
+    `feitian ${parent.name()} cancel drain-node-4-1a2b3c`,
   ).run(
     onTemporal,
     async ({ client }, id: string) => {
