@@ -218,7 +218,7 @@ test('declarations of metrics import only what is pure', () => {
 
 test('cores have no clock, no randomness, no waiting of their own', () => {
   const impure =
-    /\b(async|await|Date\.now|new Date\(\)|Math\.random|performance\.|setTimeout|setInterval|setImmediate|process\.|Promise\.)/;
+    /\b(async\b|await\b|Date\.now|new Date\(\)|Math\.random|performance\.|setTimeout|setInterval|setImmediate|process\.|Promise\.)/;
   const found = sources
     .filter((path) => layerOf(path) === 'core')
     .flatMap((path) =>

@@ -23,9 +23,12 @@ describe('fsck', () => {
   let sql: postgres.Sql;
 
   beforeAll(async () => {
-    // Chunk servers report what they lost by themselves; here it is to stay lost until fsck finds it.
+    // Lost replicas and abandoned files must stay as they are until fsck finds them, so nothing here reports or recovers them.
     const never = 24 * 3600_000;
-    cluster = await startPanguCluster({ chunkServer: { report: { firstMs: never }, scrub: { pauseMs: never } } });
+    cluster = await startPanguCluster({
+      chunkServer: { report: { firstMs: never }, scrub: { pauseMs: never } },
+      leases: { intervalMs: never },
+    });
     pangu = cluster.pangu;
     master = cluster.cluster.kuafu.service(masterService, 'nuwa://test/pangu-master/');
     sql = postgres(cluster.databaseUrl, { max: 1, onnotice: () => {} });
