@@ -35,16 +35,16 @@ export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, 
   const scheme = common.tlsCertificate !== undefined && !insecure ? 'tls' : 'tcp';
   const withScheme = (address: string): string => (address.includes('://') ? address : `${scheme}://${address}`);
   const nuwa = common.nuwa.map(withScheme);
-  const given = common.listen === undefined ? undefined : withScheme(common.listen);
+  const givenListen = common.listen === undefined ? undefined : withScheme(common.listen);
   const members = common.nuwaMembers.map(({ id, address }) => ({ id, address: withScheme(address) }));
-  const nuwaServer = roles.includes('nuwa') ? nuwaServerOf({ ...common, listen: given, nuwaMembers: members }, scheme) : undefined;
-  const listen = given ?? ownAddress(nuwaServer) ?? `${scheme}://127.0.0.1:0`;
+  const nuwaServer = roles.includes('nuwa') ? nuwaServerOf({ ...common, listen: givenListen, nuwaMembers: members }, scheme) : undefined;
+  const listen = givenListen ?? ownAddress(nuwaServer) ?? `${scheme}://127.0.0.1:0`;
 
   const dataDir = resolve(common.data);
   const temporal = await temporalFromEnvironment(env, join(dataDir, 'tls'));
   const need = (what: keyof RoleNeeds, isGiven: boolean, variable: string): void => {
-    const who = roles.filter((role) => roleOf(role).needs[what]).join(', ');
-    if (who && !isGiven) problems.push(`${variable} is required by ${who}`);
+    const requiringRoles = roles.filter((role) => roleOf(role).needs[what]).join(', ');
+    if (requiringRoles && !isGiven) problems.push(`${variable} is required by ${requiringRoles}`);
   };
   need('node', node !== undefined, nameOf(COMMON_SETTINGS.node));
   need('database', database !== undefined, nameOf(COMMON_SETTINGS.database));
@@ -56,7 +56,7 @@ export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, 
     problems.push('zhongkui must run in its own process, because it has the key of the certificate authority');
   const security = securityOf(common, problems);
   // With --insecure, the schemes of the group's addresses do not matter, for example when a group is restored.
-  const listenAddresses = [given, insecure ? undefined : ownAddress(nuwaServer)].filter((each) => each !== undefined);
+  const listenAddresses = [givenListen, insecure ? undefined : ownAddress(nuwaServer)].filter((each) => each !== undefined);
   problems.push(...schemeProblems({ answers: [...new Set(listenAddresses)], nuwa, certified: scheme === 'tls', insecure }));
   if (common.requireSubmitter && insecure)
     problems.push(
@@ -131,9 +131,9 @@ function endpointOf(
   return { listen, ...(tls ? { tls } : {}) };
 }
 
-function certificateOf(certificate: string | undefined, key: string | undefined, first: Setting, second: Setting, problems: string[]) {
+function certificateOf(certificate: string | undefined, key: string | undefined, certificateSetting: Setting, keySetting: Setting, problems: string[]) {
   if (certificate !== undefined && key !== undefined) return { certificateFile: resolve(certificate), keyFile: resolve(key) };
-  if (certificate !== undefined || key !== undefined) problems.push(`${nameOf(first)} and ${nameOf(second)} must be set together`);
+  if (certificate !== undefined || key !== undefined) problems.push(`${nameOf(certificateSetting)} and ${nameOf(keySetting)} must be set together`);
   return undefined;
 }
 
@@ -149,12 +149,12 @@ function schemeProblems({
   certified: boolean;
   insecure: boolean;
 }): string[] {
-  const needing = [...listenAddresses, ...nuwa].find((address) => address.startsWith('tls://'));
+  const tlsAddress = [...listenAddresses, ...nuwa].find((address) => address.startsWith('tls://'));
   const { tlsCertificate, tlsKey } = COMMON_SETTINGS;
   if (!certified)
-    return needing === undefined
+    return tlsAddress === undefined
       ? []
-      : [`${needing} needs ${nameOf(tlsCertificate)} and ${nameOf(tlsKey)}: this host's certificate (\`feitian key join\`)`];
+      : [`${tlsAddress} needs ${nameOf(tlsCertificate)} and ${nameOf(tlsKey)}: this host's certificate (\`feitian key join\`)`];
   if (insecure) return [];
   return listenAddresses
     .filter((address) => address.startsWith('tcp://') && !isLoopback(address))

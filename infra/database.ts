@@ -14,17 +14,17 @@ export const MIGRATION_LOCK = 7_203_681;
 
 /** Applies new migrations. Several processes can call this at once: one migrates, the others wait. */
 export async function migrateDatabase(url: string): Promise<void> {
-  const [guard, client] = [1, 2].map(() =>
+  const [lockClient, client] = [1, 2].map(() =>
     postgres(url, { max: 1, max_lifetime: null, prepare: false, onnotice: () => {}, connect_timeout: 10 }),
   ) as [postgres.Sql, postgres.Sql];
   try {
     // Takes a transaction-level lock, because behind a pooler a session-level lock would stay with the pooler's connection.
-    await guard.begin(async (sql) => {
+    await lockClient.begin(async (sql) => {
       await sql`set local idle_in_transaction_session_timeout = 0`;
       await sql`select pg_advisory_xact_lock(${MIGRATION_LOCK})`;
       await migrate(drizzle({ client }), { migrationsFolder: MIGRATIONS_FOLDER, migrationsSchema: MIGRATIONS_SCHEMA });
     });
   } finally {
-    await Promise.all([guard, client].map((each) => each.end({ timeout: 5 })));
+    await Promise.all([lockClient, client].map((each) => each.end({ timeout: 5 })));
   }
 }

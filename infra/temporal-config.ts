@@ -36,9 +36,9 @@ export async function temporalFromEnvironment(env: Environment, pemDirectory: st
     caFile: await pemFile('ca.pem', tls?.serverCACert),
     serverName: tls?.serverName,
   };
-  const named = Object.values(files).some((value) => value !== undefined);
+  const hasFiles = Object.values(files).some((value) => value !== undefined);
   const server = { address, namespace, ...(apiKey ? { apiKey } : {}) };
-  if (tls ? !tls.disabled : apiKey) return { ...server, tls: named ? files : true };
+  if (tls ? !tls.disabled : apiKey) return { ...server, tls: hasFiles ? files : true };
   // Temporal's client uses TLS with an API key, unless it is told not to.
   return apiKey ? { ...server, tls: false } : server;
 }

@@ -29,7 +29,7 @@ export async function workflowBundle(log: Logger): Promise<WorkflowBundleOption 
     workflowInterceptorModules: [join(ROOT, 'workflows', 'interceptors.ts')],
     preloadModules: [join(ROOT, 'workflows', 'preloaded.ts')],
     logger: webpackLogger(log),
-    webpackConfigHook: forOurSources,
+    webpackConfigHook: adaptWebpackConfig,
   });
   log.info({ ms: Math.round(performance.now() - startedMs), bytes: bundle.code.length }, 'workflows.bundled');
   try {
@@ -47,7 +47,7 @@ export async function workflowBundle(log: Logger): Promise<WorkflowBundleOption 
  * versions of swc get wrong. The sandbox runs on the current Node, which supports private fields. The SDK also skips files below `node_modules`,
  * where our sources are if Feitian is installed as a package.
  */
-function forOurSources(config: Configuration): Configuration {
+function adaptWebpackConfig(config: Configuration): Configuration {
   let changed = 0;
   for (const rule of config.module?.rules ?? []) {
     if (typeof rule !== 'object' || !rule) continue;

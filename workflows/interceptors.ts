@@ -39,26 +39,26 @@ class Outbound implements WorkflowOutboundCallsInterceptor {
   async scheduleActivity(
     ...[input, next]: Parameters<NonNullable<WorkflowOutboundCallsInterceptor['scheduleActivity']>>
   ): Promise<unknown> {
-    return await next({ ...input, headers: this.#with(input.headers, `activity ${input.seq}`) });
+    return await next({ ...input, headers: this.#withSpan(input.headers, `activity ${input.seq}`) });
   }
 
   async scheduleLocalActivity(
     ...[input, next]: Parameters<NonNullable<WorkflowOutboundCallsInterceptor['scheduleLocalActivity']>>
   ): Promise<unknown> {
-    return await next({ ...input, headers: this.#with(input.headers, `activity ${input.seq}`) });
+    return await next({ ...input, headers: this.#withSpan(input.headers, `activity ${input.seq}`) });
   }
 
   async startChildWorkflowExecution(
     ...[input, next]: Parameters<NonNullable<WorkflowOutboundCallsInterceptor['startChildWorkflowExecution']>>
   ) {
-    return await next({ ...input, headers: this.#with(input.headers, `child ${input.seq}`) });
+    return await next({ ...input, headers: this.#withSpan(input.headers, `child ${input.seq}`) });
   }
 
   async continueAsNew(...[input, next]: Parameters<NonNullable<WorkflowOutboundCallsInterceptor['continueAsNew']>>) {
-    return await next({ ...input, headers: this.#with(input.headers, 'next run') });
+    return await next({ ...input, headers: this.#withSpan(input.headers, 'next run') });
   }
 
-  #with(headers: Headers, part: string): Headers {
+  #withSpan(headers: Headers, part: string): Headers {
     const { current } = this.#trace;
     return current === undefined ? headers : { ...headers, traceparent: defaultPayloadConverter.toPayload(childTrace(current, part)) };
   }

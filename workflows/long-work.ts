@@ -39,7 +39,7 @@ const followSignal = defineSignal<[PauseAndRate]>('follow');
 /** From the child to its parent: the answer to the child's query `progress`. */
 const childProgressSignal = defineSignal<[unknown]>('childProgress');
 
-const HOLD_AGAIN_MS = 1_800_000;
+const RENEW_HOLD_MS = 1_800_000;
 
 interface PauseAndRate {
   paused: boolean;
@@ -77,13 +77,13 @@ export interface EndingOptions {
 
 export class LongWork<Phase extends string> {
   readonly #state: State<Phase>;
-  readonly #shape: LongWorkOptions;
+  readonly #options: LongWorkOptions;
   readonly #steps = new Set<CancellationScope>();
   #child: ChildWorkflowHandle<Workflow> | undefined;
 
   constructor(state: State<Phase>, settings: LongWorkOptions) {
     this.#state = state;
-    this.#shape = settings;
+    this.#options = settings;
     const { unit, rateMax = Number.MAX_SAFE_INTEGER, withoutRate = 'no limit' } = settings;
     const validator = (): void => this.#assertRunning();
     setHandler(progressQuery, () => state.progress(), { description: 'The phase, what is done, and what remains' });
@@ -152,7 +152,7 @@ export class LongWork<Phase extends string> {
   async holdWhilePaused(hold: () => Promise<void>): Promise<void> {
     while (this.#state.paused) {
       await hold();
-      await condition(() => !this.#state.paused, HOLD_AGAIN_MS);
+      await condition(() => !this.#state.paused, RENEW_HOLD_MS);
     }
   }
 
@@ -190,7 +190,7 @@ export class LongWork<Phase extends string> {
 
   /** Shows the progress in the Temporal Web UI. */
   show(): void {
-    setCurrentDetails(this.#shape.details());
+    setCurrentDetails(this.#options.details());
   }
 
   /** Like `show`, and also updates the phase's search attribute. This adds an event to the history. */
@@ -214,11 +214,11 @@ export class LongWork<Phase extends string> {
     this.#state.rate = rate ?? undefined;
     this.#endSteps();
     this.#signalChild();
-    if (this.#shape.recordsRate ?? true) this.record();
+    if (this.#options.recordsRate ?? true) this.record();
   }
 
   #endSteps(): void {
-    if (this.#steps.size === 0 || !(this.#shape.endsStepsEarly?.() ?? true)) return;
+    if (this.#steps.size === 0 || !(this.#options.endsStepsEarly?.() ?? true)) return;
     for (const scope of this.#steps) scope.cancel();
   }
 

@@ -9,9 +9,9 @@ import { reasonOf } from '../../services/base/errors.ts';
  */
 export function explainBackup(error: unknown): unknown {
   if (error instanceof ApplicationFailure || error instanceof CancelledFailure) return error;
-  const isFinal = error instanceof BackupError && error.code !== 'PlaceFailed';
+  const isPermanent = error instanceof BackupError && error.code !== 'PlaceFailed';
   const message = reasonOf(error);
-  return ApplicationFailure.create({ nonRetryable: true, type: isFinal ? error.code : FIXABLE, message, cause: error as Error });
+  return ApplicationFailure.create({ nonRetryable: true, type: isPermanent ? error.code : FIXABLE, message, cause: error as Error });
 }
 
 /** Like `explainBackup`, for the first step: nothing is saved yet, so a destination that looks wrong fails the backup without retries. */

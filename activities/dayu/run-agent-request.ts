@@ -18,8 +18,8 @@ export async function runAgentRequest<T>(work: (control: DayuControl) => Promise
   try {
     return await work({
       signal,
-      heartbeat(now) {
-        doing = now;
+      heartbeat(progress) {
+        doing = progress;
         beat();
       },
     });

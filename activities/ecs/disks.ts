@@ -64,10 +64,10 @@ export function createDiskActivities(services: EcsServices) {
       withHeartbeats(async ({ sleep }) => {
         for (let tries = 1; ; tries++) {
           try {
-            const unsynced = (await cloneOnce(source, to).catch(ignoreCodes('EEXIST'))) ?? null;
+            const syncProblem = (await cloneOnce(source, to).catch(ignoreCodes('EEXIST'))) ?? null;
             if ((await pangu.stat(to)).size > bytesMax)
               throw new EcsError('NotPossible', 'the disk has grown while it was cloned; try again');
-            return unsynced;
+            return syncProblem;
           } catch (error) {
             if (hasCode(error, 'EBUSY') && tries < BUSY_RETRY.triesMax) await sleep(BUSY_RETRY.pauseMs);
             else if (hasCode(error, 'EBUSY', 'ENOENT', 'EDQUOT', 'ENOSPC'))

@@ -1,6 +1,6 @@
 import { ApplicationFailure, activityInfo } from '@temporalio/activity';
 import { hasCode } from '../../services/base/errors.ts';
-import { findFiles, findObjects, hiddenFor } from '../../services/datasets/client.ts';
+import { findFiles, findObjects, hiddenFileTest } from '../../services/datasets/client.ts';
 import { isObject } from '../../services/datasets/core/object-path.ts';
 import { isShared } from '../../services/datasets/core/shared-path.ts';
 import type { FileFinder } from '../../services/datasets/files-contract.ts';
@@ -31,7 +31,7 @@ export function createCheckAfter(services: FuxiServices) {
 
 async function hasMatchingFile({ pangu, sharedFiles, ossFiles }: FuxiServices, pattern: string): Promise<boolean> {
   try {
-    const isHidden = hiddenFor(pattern);
+    const isHidden = hiddenFileTest(pattern);
     const files: FileFinder = isShared(pattern) ? sharedFiles : pangu;
     const found = await (isObject(pattern) ? findObjects(ossFiles, pattern) : findFiles(files, pattern));
     return found.some(({ path }) => !isHidden(path));

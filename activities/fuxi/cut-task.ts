@@ -11,7 +11,7 @@ import { PART_BYTES } from '../../services/odps/core/query-size.ts';
 import { withHeartbeats } from '../heartbeats.ts';
 import type { FuxiServices } from './services.ts';
 
-const LINES = { columns: [{ name: 'line', type: 'VARCHAR' }] };
+const LINES_TABLE = { columns: [{ name: 'line', type: 'VARCHAR' }] };
 
 /**
  * Part of planning a job: asks ODPS to split an SQL task into one task per stage of its query, if one instance would get a large input.
@@ -38,8 +38,8 @@ export async function cutTask(
   // The name is unique, because a timed-out activity attempt may still be writing while its retry runs.
   const path = `${taskDirectory(runId, task.name)}/stages-${newId()}.json`;
   await services.pangu.writeFile(path, JSON.stringify(named), { parents: true });
-  const hidden = tables.flatMap(({ leftOut }) => leftOut);
-  return { stages: tasksOfStages(named, path, task), notes: [`its query runs in ${plan.stages.length} stages`, ...notes, ...hidden] };
+  const leftOutNotes = tables.flatMap(({ leftOut }) => leftOut);
+  return { stages: tasksOfStages(named, path, task), notes: [`its query runs in ${plan.stages.length} stages`, ...notes, ...leftOutNotes] };
 }
 
 async function tableOf(
@@ -47,7 +47,7 @@ async function tableOf(
   name: string,
   { format, splits }: { format: InputFormat; splits: Splits },
 ): Promise<TaskQuery['tables'][number] & { leftOut: readonly string[] }> {
-  const { files, versions, instances, table = LINES, leftOut = [] } = await readSplits(pangu, splits);
+  const { files, versions, instances, table = LINES_TABLE, leftOut = [] } = await readSplits(pangu, splits);
   const sizes = files.map(() => 0);
   for (const [file, start, length] of instances.flat()) sizes[file] = Math.max(sizes[file]!, start + length);
   return {

@@ -1,7 +1,7 @@
 import { heartbeat } from '@temporalio/activity';
 import { hasCode } from '../../services/base/errors.ts';
 import { inParallel } from '../../services/base/in-parallel.ts';
-import { findFiles, findObjects, hiddenFor } from '../../services/datasets/client.ts';
+import { findFiles, findObjects, hiddenFileTest } from '../../services/datasets/client.ts';
 import type { SplitsFile } from '../../services/datasets/contract.ts';
 import type { LeftOut } from '../../services/datasets/core/left-out.ts';
 import { isObject } from '../../services/datasets/core/object-path.ts';
@@ -45,7 +45,7 @@ export async function findInput(services: InputServices, task: string, sources: 
           : '';
       throw refuse('InputNotFound', `task ${task}: no file matches ${filePattern}, and no directory of that name has files${hint}`);
     }
-    const isHidden = withHidden ? () => false : hiddenFor(filePattern);
+    const isHidden = withHidden ? () => false : hiddenFileTest(filePattern);
     const input = found.filter(({ path }) => !isHidden(path));
     const hidden = found.filter(({ path }) => isHidden(path));
     if (input.length === 0)

@@ -130,8 +130,8 @@ async function planTask(
     const sources = task.input.from.map((name) => job.tasks[name]!);
     if (sources.some((source) => shuffleBetween(source, task.name) === 'range'))
       await services.pangu.mkdir(rangesDirectory(runId, task.name), { recursive: true });
-    const pair = sources.find((source) => shuffleBetween(source, task.name) === 'one-to-one');
-    if (pair) return { ...none, instances: sameInstances(task, pair, planned[pair.name]!.instances) };
+    const pairedSource = sources.find((source) => shuffleBetween(source, task.name) === 'one-to-one');
+    if (pairedSource) return { ...none, instances: sameInstances(task, pairedSource, planned[pairedSource.name]!.instances) };
     if (task.instances !== 'auto') return { ...none, instances: task.instances };
     const bytes = sources.reduce((sum, { name }) => sum + planned[name]!.inputBytes, 0);
     return { ...none, instances: 'operator' in task.program ? rangeCountFor(bytes) : await containersThatFit(services, task) };
@@ -160,15 +160,15 @@ async function planTask(
   const { program } = task;
   const copy = 'operator' in program && program.operator === 'copy' ? await planCopy(services, runId, task.name, program.to, files) : {};
   const directory = taskDirectory(runId, task.name);
-  const kept = await storeSplitsIfLarge(services.pangu, directory, {
+  const storedSplits = await storeSplitsIfLarge(services.pangu, directory, {
     ...splits,
     ...versionsOf(files),
     ...copy,
     decompress,
     ...(table ? { table } : {}),
   });
-  const known = await storeFactsIfLarge(services.pangu, directory, facts);
-  return { ...known, instances: splits.instances.length, splits: kept, inputBytes, inputFiles: files.length, ...notes };
+  const storedFacts = await storeFactsIfLarge(services.pangu, directory, facts);
+  return { ...storedFacts, instances: splits.instances.length, splits: storedSplits, inputBytes, inputFiles: files.length, ...notes };
 }
 
 async function planSideInputs(
@@ -255,9 +255,9 @@ async function assertDestinationIsFree({ pangu, ossFiles }: FuxiServices, job: J
 /** Most instances that `auto` chooses. In a shuffle, each source instance writes a part for each target instance, so more rarely pay off. */
 const AUTO_INSTANCES_MAX = 500;
 /** Input bytes that one instance can merge within the memory of a default container. */
-const MERGED_BYTES = 64 << 20;
+const INSTANCE_MERGE_BYTES = 64 << 20;
 
-const rangeCountFor = (bytes: number): number => Math.min(AUTO_INSTANCES_MAX, Math.max(1, Math.ceil(bytes / MERGED_BYTES)));
+const rangeCountFor = (bytes: number): number => Math.min(AUTO_INSTANCES_MAX, Math.max(1, Math.ceil(bytes / INSTANCE_MERGE_BYTES)));
 
 /** The number of instances that could run at the same time, so that a shuffle without a given number of instances uses the whole cluster. */
 async function containersThatFit({ fuxiMaster }: FuxiServices, task: Task): Promise<number> {

@@ -6,7 +6,7 @@ import type { PanguServices } from './services.ts';
 
 /** More parallel moves would not help, because they all read from the disk and network of one node. */
 const MOVES_AT_ONCE = 4;
-const PAGE = 200;
+const PAGE_SIZE = 200;
 const PAUSE_MS = 500;
 
 /**
@@ -40,7 +40,7 @@ export function createDrainStep({ panguMaster }: PanguServices) {
         if (outcome === 'done') step.countCopied(bytes);
       };
       for (let after: string | undefined, more = true; more && step.canContinue(); ) {
-        const page = await panguMaster.heldReplicas({ node, limit: PAGE, ...(after === undefined ? {} : { after }) });
+        const page = await panguMaster.heldReplicas({ node, limit: PAGE_SIZE, ...(after === undefined ? {} : { after }) });
         await inParallel(page.replicas, MOVES_AT_ONCE, step.canContinue, move);
         more = page.more;
         after = page.replicas.at(-1)?.chunk;

@@ -18,15 +18,15 @@ export function createAwaitDatabase(services: RdsServices) {
       let [workedAtMs, healthyAtMs] = [performance.now(), performance.now()];
       for (;;) {
         const instances = await new Keepers(services).instances(database);
-        const waiting = waitReasonFor(goal, database, instances);
-        if (!waiting) return (goal.kind === 'upgraded' && instances.find(({ node }) => node === goal.node)?.problem) || null;
+        const waitReason = waitReasonFor(goal, database, instances);
+        if (!waitReason) return (goal.kind === 'upgraded' && instances.find(({ node }) => node === goal.node)?.problem) || null;
         const nowMs = performance.now();
-        if (waiting.isWork) workedAtMs = nowMs;
-        if (!waiting.isProblem) healthyAtMs = nowMs;
-        if (nowMs - healthyAtMs > PROBLEM_MS_MAX) throw new RdsError('PostgresFailed', waiting.why);
+        if (waitReason.isWork) workedAtMs = nowMs;
+        if (!waitReason.isProblem) healthyAtMs = nowMs;
+        if (nowMs - healthyAtMs > PROBLEM_MS_MAX) throw new RdsError('PostgresFailed', waitReason.why);
         if (nowMs - workedAtMs > WAIT_MS_MAX)
-          throw new RdsError('PostgresFailed', `${waiting.why}, after ${WAIT_MS_MAX / 1_000} s; see: feitian rds logs ${name}`);
-        tell(waiting.why);
+          throw new RdsError('PostgresFailed', `${waitReason.why}, after ${WAIT_MS_MAX / 1_000} s; see: feitian rds logs ${name}`);
+        tell(waitReason.why);
         await sleep(POLL_MS);
       }
     });

@@ -30,7 +30,7 @@ export async function copyWhileSuspended(
 ): Promise<{ stoppedMs: number }> {
   if (!(await isSameProcess(target.pid, target.startTime))) throw new Error(`process ${target.pid} has ended`);
   const guard = startGuard(target.pid);
-  const ended = new Promise((resolve) => guard.once('exit', resolve));
+  const guardExited = new Promise((resolve) => guard.once('exit', resolve));
   const startedMs = performance.now();
   try {
     sendSignal(target.pid, 'SIGSTOP');
@@ -46,7 +46,7 @@ export async function copyWhileSuspended(
     sendSignal(target.pid, 'SIGCONT');
     guard.stdin!.end();
     // Wait for the shell, so that its signal does not arrive during the next copy.
-    await ended;
+    await guardExited;
   }
 }
 

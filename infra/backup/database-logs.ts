@@ -11,7 +11,7 @@ const FLUSH_MS_MAX = 60_000;
  * Before a backup, makes each RDS database archive its current WAL segment. A backup contains only a database's WAL archive, which would otherwise
  * lack the last minute's commits. A failing database does not stop the backup; `rds restore` reports where its archive ends.
  */
-export async function flushDatabaseLogs(services: { nuwa: NuwaClient; kuafu: KuafuClient; log: Logger }): Promise<void> {
+export async function flushDatabaseWal(services: { nuwa: NuwaClient; kuafu: KuafuClient; log: Logger }): Promise<void> {
   const flushes = (await new DatabaseRecords(services.nuwa).list()).map(async (database) => {
     try {
       const primary = await new Keepers(services).primary(database);

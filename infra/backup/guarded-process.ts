@@ -2,7 +2,7 @@ import { type SpawnOptions, spawn } from 'node:child_process';
 import { open } from 'node:fs/promises';
 
 /** A shell script that starts a server, and sends it `signal` when a pipe from this process closes, even because this process was killed. */
-const guardWith = (signal: string): string =>
+const guardScript = (signal: string): string =>
   `exec 3<&0; "$@" 3<&- & pid=$!; (read -r _ <&3; kill -${signal} $pid) & wait $pid; code=$?; kill $! 2>/dev/null; exit $code`;
 
 export interface GuardedProcess {
@@ -17,7 +17,7 @@ export async function startGuarded(
   { logFile, stopSignal, ...options }: { logFile: string; stopSignal: 'INT' | 'QUIT' | 'TERM' } & Pick<SpawnOptions, 'env' | 'uid' | 'gid'>,
 ): Promise<GuardedProcess> {
   const log = await open(logFile, 'a', 0o600);
-  const guard = spawn('/bin/sh', ['-c', guardWith(stopSignal), 'sh', command, ...args], {
+  const guard = spawn('/bin/sh', ['-c', guardScript(stopSignal), 'sh', command, ...args], {
     stdio: ['pipe', log.fd, log.fd],
     // Ctrl-C in the terminal must reach only this process, which then stops the server.
     detached: true,

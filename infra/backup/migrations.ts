@@ -4,7 +4,7 @@ import type postgres from 'postgres';
 import { MIGRATIONS_FOLDER, MIGRATIONS_SCHEMA } from '../database.ts';
 
 /** The table in which drizzle-orm records applied migrations. */
-const APPLIED = `"${MIGRATIONS_SCHEMA}"."__drizzle_migrations"`;
+const APPLIED_TABLE = `"${MIGRATIONS_SCHEMA}"."__drizzle_migrations"`;
 
 /** A connection, or a transaction of one. */
 export type Sql = postgres.ISql;
@@ -35,21 +35,21 @@ export function readMigrations(folder: string = MIGRATIONS_FOLDER): Migrations {
 
 /** Time of the newest applied migration; undefined if there is none. */
 export async function migratedTo(sql: Sql): Promise<number | undefined> {
-  const [found] = await sql`select to_regclass(${APPLIED}) is not null as there`;
+  const [found] = await sql`select to_regclass(${APPLIED_TABLE}) is not null as there`;
   if (!found!.there) return undefined;
-  const [newest] = await sql.unsafe(`select max(created_at)::text as at from ${APPLIED}`);
+  const [newest] = await sql.unsafe(`select max(created_at)::text as at from ${APPLIED_TABLE}`);
   return newest!.at === null ? undefined : Number(newest!.at);
 }
 
 export async function prepareMigrations(sql: Sql): Promise<void> {
   await sql.unsafe(`create schema if not exists "${MIGRATIONS_SCHEMA}"`);
-  await sql.unsafe(`create table if not exists ${APPLIED} (id serial primary key, hash text not null, created_at bigint)`);
+  await sql.unsafe(`create table if not exists ${APPLIED_TABLE} (id serial primary key, hash text not null, created_at bigint)`);
 }
 
 /** Applies migrations in the order given, within the caller's transaction. */
 export async function applyMigrations(sql: Sql, migrations: readonly MigrationMeta[]): Promise<void> {
   for (const { sql: statements, hash, folderMillis } of migrations) {
     for (const statement of statements) await sql.unsafe(statement);
-    await sql.unsafe(`insert into ${APPLIED} (hash, created_at) values ($1, $2)`, [hash, folderMillis]);
+    await sql.unsafe(`insert into ${APPLIED_TABLE} (hash, created_at) values ($1, $2)`, [hash, folderMillis]);
   }
 }

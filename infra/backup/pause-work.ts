@@ -95,7 +95,7 @@ async function triageWorkflow(
   if (type === BACKUP_WORKFLOW && description.raw.pendingActivities?.some(({ activityType }) => activityType?.name === 'saveParts'))
     return undefined;
   if (description.startTime.getTime() >= startedAtMs && description.searchAttributes.TemporalScheduledById)
-    await remove(client, description);
+    await deleteWorkflow(client, description);
   else if (TERMINATED.includes(type)) await handle.terminate(TERMINATION_REASON).catch(ignoreNotFound);
   else return description;
   return undefined;
@@ -110,10 +110,10 @@ async function untilListsAreCurrent(client: Client): Promise<void> {
     if (performance.now() > untilMs) throw new ClusterError('StartFailed', 'Temporal does not list its workflows; run the restore again');
     await delay(100);
   } while ((await client.workflow.count(`WorkflowId = '${workflowId}'`)).count === 0);
-  await remove(client, { workflowId, runId });
+  await deleteWorkflow(client, { workflowId, runId });
 }
 
-async function remove(client: Client, { workflowId, runId }: Run): Promise<void> {
+async function deleteWorkflow(client: Client, { workflowId, runId }: Run): Promise<void> {
   // Terminate the workflow first, because Temporal deletes it only later, in the background.
   await client.workflow.getHandle(workflowId, runId).terminate(TERMINATION_REASON).catch(ignoreNotFound);
   await client.workflowService.deleteWorkflowExecution({ namespace: client.options.namespace, workflowExecution: { workflowId, runId } });

@@ -43,13 +43,13 @@ export async function restoreFiles({ store, manifest, dir, databaseUrl, skipDama
       let chunks = 0;
       const damaged: string[] = [];
       let nextProgressMs = performance.now() + PROGRESS_INTERVAL_MS;
-      for await (const put of restoreChunks({
+      for await (const restored of restoreChunks({
         cluster: manifest.cluster,
         nodes,
         store,
         chunks: locateChunksToRestore(db, storedChunks()),
       })) {
-        if (put.outcome === 'failed') damaged.push(`${put.chunk} (${put.reason})`);
+        if (restored.outcome === 'failed') damaged.push(`${restored.chunk} (${restored.reason})`);
         else chunks++;
         if (performance.now() < nextProgressMs) continue;
         nextProgressMs = performance.now() + PROGRESS_INTERVAL_MS;

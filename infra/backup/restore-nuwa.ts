@@ -44,8 +44,8 @@ export async function restoreNuwa({ store, manifest, dir, scratch }: RestoreCont
 export async function endSessions(file: string, dir: string, name: string): Promise<void> {
   const { mark, state, events } = await loadSnapshot(file);
   const index = mark.index + 1;
-  const ends = [...state.sessions.keys()].sort().map((session): Command => ({ kind: 'closeSession', session, why: 'expired' }));
-  const applied = applyBatch(state, ends, { index, nowMs: Date.now() });
-  const later = applied.flatMap((each) => each.events);
-  await writeSnapshot(dir, name, { mark: { ...mark, index }, state, events: [...events, ...later] });
+  const closeCommands = [...state.sessions.keys()].sort().map((session): Command => ({ kind: 'closeSession', session, why: 'expired' }));
+  const applied = applyBatch(state, closeCommands, { index, nowMs: Date.now() });
+  const closeEvents = applied.flatMap((each) => each.events);
+  await writeSnapshot(dir, name, { mark: { ...mark, index }, state, events: [...events, ...closeEvents] });
 }

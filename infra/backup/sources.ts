@@ -117,8 +117,8 @@ async function saveConfiguration(layout: ClusterLayout | undefined, { store, pre
   return { file: await storeFile(store, `${prefixOf('configuration')}configuration.tar.gz`, archive as AsyncIterable<Uint8Array>), paths };
 }
 
-const leftOutWithoutLocalCluster = (what: string, it: string): LeftOut => ({
-  leftOut: `this worker has no local cluster (FEITIAN_DIR) from which to save ${what}; back up ${it} separately`,
+const leftOutWithoutLocalCluster = (what: string, pronoun: string): LeftOut => ({
+  leftOut: `this worker has no local cluster (FEITIAN_DIR) from which to save ${what}; back up ${pronoun} separately`,
 });
 
 const badConfig = (message: string): ApplicationFailure => ApplicationFailure.create({ nonRetryable: true, type: 'BadConfig', message });

@@ -161,9 +161,9 @@ async function compareTree({ from, manifest, dir, nuwa }: RestoredCluster): Prom
   for (const [path, value, , , , , , , ephemeralOwner, , , , container, ttlMs] of nodeRows(state)) {
     if (ephemeralOwner !== null || container || ttlMs !== null) continue;
     nodes++;
-    const now = await nuwa.get(path).catch(() => undefined);
-    if (!now) differences.push(`Nuwa has no ${path}`);
-    else if (now.modifyRevision <= state.revision && !Buffer.from(now.value).equals(unpackBytes(value)))
+    const restoredNode = await nuwa.get(path).catch(() => undefined);
+    if (!restoredNode) differences.push(`Nuwa has no ${path}`);
+    else if (restoredNode.modifyRevision <= state.revision && !Buffer.from(restoredNode.value).equals(unpackBytes(value)))
       differences.push(`Nuwa has another value at ${path}`);
   }
   return { nodes, differences };

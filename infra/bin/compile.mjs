@@ -53,22 +53,22 @@ const KEEP_CODE_MS = 3600 * 1000;
 export async function compiledMain() {
   const given = process.env.FEITIAN_BUILD;
   if (given && dirname(given) === CACHES[0] && isReadable(given)) return join(given, 'main.js');
-  return join(await compiled(SOURCES, PROGRAMS), 'main.js');
+  return join(await buildDirectory(SOURCES, PROGRAMS), 'main.js');
 }
 
 /** Compiles `source`, the URL of a TypeScript program below `test`, for tests that start many processes. @returns the compiled program's path */
 export async function compiledTestProgram(source) {
   const name = basename(fileURLToPath(source), '.ts');
-  return join(await compiled([...SOURCES, 'test'], { [name]: relative(ROOT, fileURLToPath(source)) }), `${name}.js`);
+  return join(await buildDirectory([...SOURCES, 'test'], { [name]: relative(ROOT, fileURLToPath(source)) }), `${name}.js`);
 }
 
 /** Cache of build directories, by set of programs. A process checks the sources only once, so later changes apply to the next process. */
-const known = new Map();
+const builds = new Map();
 
-function compiled(sources, programs) {
+function buildDirectory(sources, programs) {
   const key = JSON.stringify(programs);
-  if (!known.has(key)) known.set(key, findOrBuild(sources, programs));
-  return known.get(key);
+  if (!builds.has(key)) builds.set(key, findOrBuild(sources, programs));
+  return builds.get(key);
 }
 
 async function findOrBuild(sources, programs) {
@@ -223,12 +223,12 @@ const ownSources = {
 const packages = {
   name: 'packages',
   setup(build) {
-    const nothing = Buffer.from(JSON.stringify({ version: 3, sources: [''], mappings: 'A' })).toString('base64');
+    const emptyMap = Buffer.from(JSON.stringify({ version: 3, sources: [''], mappings: 'A' })).toString('base64');
     build.onLoad({ filter: /[\\/]node_modules[\\/].*\.[cm]?js$/ }, ({ path }) => {
       const source = readFileSync(path, 'utf8')
         .replaceAll(/\b__dirname\b/g, () => JSON.stringify(dirname(path)))
         .replaceAll(/\brequire\.resolve\(/g, () => `require('node:module').createRequire(${JSON.stringify(path)}).resolve(`);
-      return { loader: 'js', contents: `${source}\n//# sourceMappingURL=data:application/json;base64,${nothing}` };
+      return { loader: 'js', contents: `${source}\n//# sourceMappingURL=data:application/json;base64,${emptyMap}` };
     });
   },
 };

@@ -9,8 +9,8 @@ import { endProcesses } from './leftovers.ts';
 import { adoptProcessRun, type ProcessSpec, processName } from './process-run.ts';
 import type { Supervisor } from './supervisor.ts';
 
-type Recorded = LauncherRecord['processes'][number];
-type Ready = NonNullable<LauncherRecord['ready']>;
+type RecordedProcess = LauncherRecord['processes'][number];
+type ReadyCluster = NonNullable<LauncherRecord['ready']>;
 
 const isSetting = (name: string): boolean => /^(FEITIAN|TEMPORAL)_/.test(name);
 
@@ -19,27 +19,27 @@ export const clusterVariablesOf = (env: Readonly<Record<string, string>>): Recor
   Object.fromEntries(Object.entries(env).filter(([name]) => isSetting(name)));
 
 export class Adoption {
-  readonly record: LauncherRecord & { ready: Ready };
+  readonly record: LauncherRecord & { ready: ReadyCluster };
   /** Running processes that are not adopted yet, by name. */
-  readonly #unadopted: Map<string, Recorded>;
+  readonly #unadopted: Map<string, RecordedProcess>;
 
-  private constructor(record: LauncherRecord & { ready: Ready }, running: readonly Recorded[]) {
+  private constructor(record: LauncherRecord & { ready: ReadyCluster }, running: readonly RecordedProcess[]) {
     this.record = record;
     this.#unadopted = new Map(running.map((each) => [each.name, each]));
   }
 
   /** Undefined if the cluster needs a fresh start: nothing runs, it was starting or stopping, or it runs another build of Feitian. */
-  static async find(record: LauncherRecord | undefined, own: Pick<Ready, 'dir' | 'build'>): Promise<Adoption | undefined> {
+  static async find(record: LauncherRecord | undefined, own: Pick<ReadyCluster, 'dir' | 'build'>): Promise<Adoption | undefined> {
     const ready = record?.ready;
     if (!ready || ready.dir !== own.dir || ready.build !== own.build) return undefined;
-    const running: Recorded[] = [];
+    const running: RecordedProcess[] = [];
     for (const each of record.processes)
       if (await isSameProcess(each.pid, each.startTime)) running.push(each);
       else await killProcessGroup(each.pid, each.startTime);
     return running.length > 0 ? new Adoption({ ...record, ready }, running) : undefined;
   }
 
-  get unadopted(): Recorded[] {
+  get unadopted(): RecordedProcess[] {
     return [...this.#unadopted.values()];
   }
 

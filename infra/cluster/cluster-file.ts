@@ -80,6 +80,6 @@ function parseInfo(text: string): ClusterInfo {
 }
 
 function addressesOf({ nuwa, router, oss, ots, sql, temporal, prometheus, alertmanager, grafana }: ClusterInfo): string[] {
-  const some = [router?.http, oss?.endpoint, ots?.endpoint, sql?.address, temporal.ui, prometheus, alertmanager, grafana];
-  return [...nuwa.kuafu, ...nuwa.zookeeper, ...some.filter((address) => address !== undefined)];
+  const optional = [router?.http, oss?.endpoint, ots?.endpoint, sql?.address, temporal.ui, prometheus, alertmanager, grafana];
+  return [...nuwa.kuafu, ...nuwa.zookeeper, ...optional.filter((address) => address !== undefined)];
 }

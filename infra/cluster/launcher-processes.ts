@@ -18,8 +18,8 @@ export function launcherProcesses(dir: string | undefined): RemedyServices['supe
     has: async (host, pid) => host === hostname() && (await find(pid)) !== undefined,
     async kill(pid) {
       const found = await find(pid);
-      const of = found?.node ?? found?.instance;
-      if (found) await callLauncher(clusterLayoutOf(dir!).controlSocket, { method: 'kill', role: found.role, ...(of ? { of } : {}) });
+      const nodeOrInstance = found?.node ?? found?.instance;
+      if (found) await callLauncher(clusterLayoutOf(dir!).controlSocket, { method: 'kill', role: found.role, ...(nodeOrInstance ? { of: nodeOrInstance } : {}) });
     },
   };
 }

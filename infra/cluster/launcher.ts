@@ -103,7 +103,7 @@ class Launcher {
   readonly #supervisor: Supervisor;
   /** Only while the launcher upgrades a cluster. */
   #upgrade: Upgrade | undefined;
-  readonly #before: HandOver | undefined;
+  readonly #handOver: HandOver | undefined;
   /** Only while the launcher adopts the processes of a dead one. */
   #adoption: Adoption | undefined;
   #state: ClusterStatus['state'] = 'starting';
@@ -112,13 +112,13 @@ class Launcher {
   readonly #ready = deferred();
   readonly #stopping = new AbortController();
   readonly #stopped = deferred();
-  #isDownWanted = false;
+  #isStopRequested = false;
 
   /** `before`: the hand-over from the previous launcher, in an upgrade. */
   constructor(layout: ClusterLayout, shape: ClusterShape, before?: HandOver, adoption?: Adoption) {
     this.#layout = layout;
     this.#shape = shape;
-    this.#before = before;
+    this.#handOver = before;
     this.#adoption = adoption;
     for (const port of adoption?.record.ports ?? []) this.#ports.add(port);
     // All processes of a cluster have the same launch id, whichever launcher started them.
@@ -153,7 +153,7 @@ class Launcher {
         this.#stop('the start failed');
       }
     }
-    if (this.#adoption && !this.#isDownWanted) return await this.#leaveRunning(control);
+    if (this.#adoption && !this.#isStopRequested) return await this.#leaveRunning(control);
     return (await this.#shutDown(control)) ? exitCode : 1;
   }
 
@@ -178,21 +178,21 @@ class Launcher {
       const detail = `${quantity(adoption.unadopted.length, 'process', 'processes')} still running; the cluster keeps the options of its start`;
       notifyParent({ kind: 'step', step: TAKE_OVER_STEP, ms: 0, detail });
     }
-    const old = upgrade || adoption ? undefined : await readLauncherRecord(layout.recordFile);
-    if (old) {
+    const staleRecord = upgrade || adoption ? undefined : await readLauncherRecord(layout.recordFile);
+    if (staleRecord) {
       await rm(layout.clusterFile, { force: true }); // the addresses in that file are stale
-      await this.#step('clean up leftovers', () => clearLeftovers(layout, old));
+      await this.#step('clean up leftovers', () => clearLeftovers(layout, staleRecord));
     }
     const nodes = await readNodes(layout.nodesFile);
     if (nodes) this.#shape = { ...this.#shape, nodes };
     this.#shape = { ...this.#shape, tls: resolveTls(layout, this.#shape.tls) };
     const reportNewKey = (name: string, revoked: string): void => this.#reportNewKey(name, revoked);
     const identities = await Identities.open(layout.keys, this.#shape.name, reportNewKey, { upgrades: upgrade !== undefined });
-    this.#keepRenewing('cluster.tokens_not_renewed', RENEW_MS, () => identities.renew());
+    this.#repeatUntilStopped('cluster.tokens_not_renewed', RENEW_MS, () => identities.renew());
     if (this.#shape.tls) {
       const certify = (): Promise<void> => ensureHostCertificate(layout, this.#shape.name);
       await this.#step('certificate', certify, () => layout.machine.certificateFile);
-      this.#keepRenewing('cluster.certificate_not_renewed', CERTIFICATE_CHECK_MS, certify);
+      this.#repeatUntilStopped('cluster.certificate_not_renewed', CERTIFICATE_CHECK_MS, certify);
     }
     const cluster = await startEverything({
       layout,
@@ -238,7 +238,7 @@ class Launcher {
         passwordFile: layout.sqlPasswordFile,
       });
     await cluster.markTemporal();
-    this.#keepRenewing('cluster.temporal_not_marked', MARK_MS, () => cluster.markTemporal());
+    this.#repeatUntilStopped('cluster.temporal_not_marked', MARK_MS, () => cluster.markTemporal());
     if (!nodes) writeNodes(layout.nodesFile, this.#shape.nodes);
     this.#upgrade = this.#adoption = undefined;
     this.#state = 'ready';
@@ -259,7 +259,7 @@ class Launcher {
     this.#upgrade = undefined;
     this.#state = 'ready';
     this.#ready.resolve();
-    const { ports, launcher: before } = this.#before!;
+    const { ports, launcher: before } = this.#handOver!;
     for (const port of ports) this.#ports.add(port);
     const request: LaunchRequest = { dir: this.#layout.dir, upgrade: true };
     const launcher = spawn(before.command, [...before.args, 'launch', JSON.stringify(request)], {
@@ -277,7 +277,7 @@ class Launcher {
   }
 
   /** Repeats `work` until the cluster stops, and logs its failures as `event`. Processes reload renewed tokens and certificates from their files. */
-  #keepRenewing(event: string, everyMs: number, work: () => Promise<void>): void {
+  #repeatUntilStopped(event: string, everyMs: number, work: () => Promise<void>): void {
     const renew = (): void => void work().catch((error) => this.#log.error({ error }, event));
     const timer = setInterval(renew, everyMs).unref();
     this.#stopping.signal.addEventListener('abort', () => clearInterval(timer), { once: true });
@@ -356,10 +356,10 @@ class Launcher {
   }
 
   #record(): LauncherRecord {
-    const ports = [...this.#ports, ...(this.#upgrade ? this.#before!.ports : [])];
+    const ports = [...this.#ports, ...(this.#upgrade ? this.#handOver!.ports : [])];
     const processes = [...this.#supervisor.started(), ...(this.#adoption?.unadopted ?? [])];
     const record = { launchId: this.#launchId, ports, processes };
-    if (this.#isDownWanted || (!this.#adoption && this.#state !== 'ready')) return record;
+    if (this.#isStopRequested || (!this.#adoption && this.#state !== 'ready')) return record;
     const sqlUser = this.#cluster?.info.sql?.user ?? this.#adoption?.record.ready.sqlUser;
     const settings = clusterVariablesOf(withoutUndefined(process.env));
     return { ...record, ready: { dir: this.#layout.dir, build: BUILD, shape: this.#shape, settings, sqlUser } };
@@ -390,8 +390,8 @@ class Launcher {
         return { pid: await supervisor.find(request.role, request.of).kill() };
       case 'awaitRestart': {
         const found = supervisor.find(request.role, request.of);
-        const ends = AbortSignal.any([signal, this.#stopping.signal]);
-        await found.until(() => found.state === 'ready' && found.run?.pid !== request.pid, ends);
+        const stopSignal = AbortSignal.any([signal, this.#stopping.signal]);
+        await found.until(() => found.state === 'ready' && found.run?.pid !== request.pid, stopSignal);
         return statusOf(found);
       }
       case 'hold':
@@ -429,7 +429,7 @@ class Launcher {
         return handOver;
       }
       case 'stop':
-        this.#isDownWanted = true;
+        this.#isStopRequested = true;
         this.#stop('requested');
         return await this.#stopped.promise;
     }

@@ -10,8 +10,8 @@ import { createServer } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ClusterError } from '../errors.ts';
 
-const FIRST = 24_000;
-const LAST = 32_000;
+const FIRST_PORT = 24_000;
+const LAST_PORT = 32_000;
 const BLOCK_PORTS = 48;
 
 interface Block {
@@ -55,7 +55,7 @@ export async function takeOverPorts(ports: readonly number[]): Promise<void> {
 
 /** Undefined for a port outside of all blocks. */
 const firstOfBlock = (port: number): number | undefined =>
-  port >= FIRST && port < LAST ? port - ((port - FIRST) % BLOCK_PORTS) : undefined;
+  port >= FIRST_PORT && port < LAST_PORT ? port - ((port - FIRST_PORT) % BLOCK_PORTS) : undefined;
 
 /** Whether a server of this cluster can have the port: it is free, or the server listens on it already. */
 export async function isPortUsable(port: number): Promise<boolean> {
@@ -64,28 +64,28 @@ export async function isPortUsable(port: number): Promise<boolean> {
 
 async function claimBlock(): Promise<Block> {
   for (let tries = 0; tries < 1_000; tries++) {
-    const first = FIRST + BLOCK_PORTS * Math.floor(Math.random() * Math.floor((LAST - FIRST) / BLOCK_PORTS));
-    if (!held.has(first) && (await holdOpen(first))) return { next: first + 1, end: first + BLOCK_PORTS };
+    const first = FIRST_PORT + BLOCK_PORTS * Math.floor(Math.random() * Math.floor((LAST_PORT - FIRST_PORT) / BLOCK_PORTS));
+    if (!heldBlocks.has(first) && (await holdOpen(first))) return { next: first + 1, end: first + BLOCK_PORTS };
   }
-  throw new ClusterError('StartFailed', `no free ports between ${FIRST} and ${LAST}`);
+  throw new ClusterError('StartFailed', `no free ports between ${FIRST_PORT} and ${LAST_PORT}`);
 }
 
 /** The first ports of the blocks that this process has reserved or is reserving. */
-const held = new Map<number, Promise<boolean>>();
+const heldBlocks = new Map<number, Promise<boolean>>();
 
 /** Keeps the port open until this process ends, without keeping the process alive. @returns false if another process has it */
 function holdOpen(port: number): Promise<boolean> {
-  const before = held.get(port);
+  const before = heldBlocks.get(port);
   if (before) return before;
   const holding = new Promise<boolean>((resolve) => {
     const server = createServer((socket) => socket.destroy()).unref();
     server.once('error', () => {
-      held.delete(port);
+      heldBlocks.delete(port);
       resolve(false);
     });
     server.listen({ host: '127.0.0.1', port, exclusive: true }, () => resolve(true));
   });
-  held.set(port, holding);
+  heldBlocks.set(port, holding);
   return holding;
 }
 
@@ -115,7 +115,7 @@ export async function awaitPortsFree(ports: readonly number[]): Promise<number[]
 /** Whether another Feitian process has reserved the port's block, which can happen after our launcher was killed. */
 export async function isReservedElsewhere(port: number): Promise<boolean> {
   const first = firstOfBlock(port);
-  return first !== undefined && !held.has(first) && !(await isPortFree(first));
+  return first !== undefined && !heldBlocks.has(first) && !(await isPortFree(first));
 }
 
 /** Reserves a port that a server had at an earlier start. @returns false if it is in use, or reserved for a server that is about to start */

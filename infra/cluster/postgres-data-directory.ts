@@ -47,7 +47,7 @@ export async function resolveDataDirectory(path: string, runAs: UserIds | undefi
   const entry = await lstat(path).catch(() => undefined);
   if (entry?.isSymbolicLink()) {
     const target = await readlink(path);
-    if (await exists(target)) return await ownOrCopied(path, target, runAs);
+    if (await exists(target)) return await ownDataOrCopy(path, target, runAs);
     throw new ClusterError(
       'NoPostgres',
       `the data of Postgres was in ${target} and no longer exists; remove ${dirname(path)} to start with an empty cluster`,
@@ -120,7 +120,7 @@ async function moveOut(path: string, target: string): Promise<void> {
 }
 
 /** Returns the data that the link at `path` points to. If that data belongs to another cluster, returns a copy. Errors: BadConfig. */
-async function ownOrCopied(path: string, target: string, runAs: UserIds | undefined): Promise<string> {
+async function ownDataOrCopy(path: string, target: string, runAs: UserIds | undefined): Promise<string> {
   if (await isOwnerOf(target, path)) {
     await writeOwner(target, path); // the directory may have been moved
     return target;
@@ -172,9 +172,9 @@ async function isOwnerOf(target: string, path: string): Promise<boolean> {
 
 /** Creates an empty data directory below the public directory. */
 async function createPublicDataDirectory(runAs: UserIds | undefined): Promise<string> {
-  const home = await publicDataRoot();
-  await removeOrphans(home);
-  const target = await mkdtemp(join(home, 'postgres-'));
+  const dataRoot = await publicDataRoot();
+  await removeOrphans(dataRoot);
+  const target = await mkdtemp(join(dataRoot, 'postgres-'));
   if (runAs) await chown(target, runAs.uid, runAs.gid);
   return target;
 }
@@ -212,7 +212,7 @@ export async function restoreWorkDirectory(directory: string): Promise<string> {
  *
  * Resumes if it is called again after an interruption. @returns the directory with the old data, if there was any
  */
-export async function replaceMountContents(mount: string, before: string): Promise<string | undefined> {
+export async function replaceMountContents(mount: string, oldName: string): Promise<string | undefined> {
   const [restored, leaving, entering] = [RESTORED_DATABASE_DIR, 'postgres.leaving', 'postgres.entering'].map((name) =>
     join(mount, name),
   ) as [string, string, string];
@@ -229,8 +229,8 @@ export async function replaceMountContents(mount: string, before: string): Promi
   }
   if (!(await exists(leaving))) return undefined;
   if ((await readdir(leaving)).length === 0) return void (await rmdir(leaving));
-  await rename(leaving, join(mount, before));
-  return join(mount, before);
+  await rename(leaving, join(mount, oldName));
+  return join(mount, oldName);
 }
 
 async function moveEntries(from: string, to: string): Promise<void> {
@@ -264,14 +264,14 @@ async function allowTraversal(directory: string, user: UserIds): Promise<boolean
 }
 
 async function publicDataRoot(): Promise<string> {
-  const home = join(await publicDirectory(), 'data');
-  await mkdir(home, { recursive: true, mode: 0o755 });
-  return home;
+  const dataRoot = join(await publicDirectory(), 'data');
+  await mkdir(dataRoot, { recursive: true, mode: 0o755 });
+  return dataRoot;
 }
 
-async function removeOrphans(home: string): Promise<void> {
-  for (const name of await readdir(home)) {
-    const target = join(home, name);
+async function removeOrphans(dataRoot: string): Promise<void> {
+  for (const name of await readdir(dataRoot)) {
+    const target = join(dataRoot, name);
     const link = (await readOwner(target))?.path;
     if (!link?.startsWith(`${tmpdir()}/`)) continue;
     if ((await readlink(link).catch(() => undefined)) === target) continue;

@@ -31,8 +31,8 @@ export interface ProcessSpec {
 }
 
 /** The name of a process within its cluster: its role, plus its node or instance if the role has several. */
-export function processName(role: string, of: string | undefined): string {
-  return of ? `${role}/${of}` : role;
+export function processName(role: string, nodeOrInstance: string | undefined): string {
+  return nodeOrInstance ? `${role}/${nodeOrInstance}` : role;
 }
 
 /** IPC messages from a role's process to the launcher; see cli/cluster/run-roles.ts. */
@@ -139,18 +139,18 @@ function exitOf(child: ChildProcess): Promise<string> {
 }
 
 async function readiness(spec: ProcessSpec, child: ChildProcess, ended: Promise<string>): Promise<{ address?: string }> {
-  const giveUp = new AbortController();
-  const limit = setTimeout(() => giveUp.abort(new Error(`not ready after ${READY_MS_MAX / 1000} s`)), READY_MS_MAX);
-  void ended.then((how) => giveUp.abort(new Error(how)));
+  const abortWait = new AbortController();
+  const limit = setTimeout(() => abortWait.abort(new Error(`not ready after ${READY_MS_MAX / 1000} s`)), READY_MS_MAX);
+  void ended.then((how) => abortWait.abort(new Error(how)));
   try {
     if (spec.ready === 'message') {
-      const { address } = await Promise.race([messageFrom(child, 'ready'), rejection(giveUp.signal)]);
+      const { address } = await Promise.race([messageFrom(child, 'ready'), rejection(abortWait.signal)]);
       return address === undefined ? {} : { address };
     }
-    await spec.ready(giveUp.signal);
+    await spec.ready(abortWait.signal);
     return {};
   } catch (error) {
-    throw giveUp.signal.aborted ? giveUp.signal.reason : error;
+    throw abortWait.signal.aborted ? abortWait.signal.reason : error;
   } finally {
     clearTimeout(limit);
   }

@@ -11,11 +11,11 @@ const portsSchema = z.partialRecord(z.string(), z.number().int());
  * Chooses the port of a local cluster's server, and remembers it in `file`. Unless `ports` requests one, the previous port is reused if it is free,
  * so that bookmarks stay valid and clients keep running through an upgrade. `displayName` names the server in errors.
  */
-export async function stablePort(file: string, ports: ClusterShape['ports'], server: string, what: string): Promise<number> {
+export async function stablePort(file: string, ports: ClusterShape['ports'], server: string, displayName: string): Promise<number> {
   const last = readPorts(file)[server];
   const wanted = ports[server];
-  const again = wanted === undefined && last !== undefined && (await reusePort(last));
-  const port = again ? last : await wantedOrFreePort(wanted, what);
+  const isReused = wanted === undefined && last !== undefined && (await reusePort(last));
+  const port = isReused ? last : await wantedOrFreePort(wanted, displayName);
   // Read again, because other servers start at the same time.
   writePrivateFile(file, `${JSON.stringify({ ...readPorts(file), [server]: port }, undefined, 2)}\n`);
   return port;

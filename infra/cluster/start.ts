@@ -97,7 +97,7 @@ type ClusterNode = ClusterShape['nodes'][number];
 
 export async function startEverything(context: StartContext): Promise<StartedCluster> {
   const { layout, shape, step, tls, upgrades, isRunning } = context;
-  const inOrder = upgrades ? oneByOne : allAtOnce;
+  const forEach = upgrades ? oneByOne : allAtOnce;
   const env = ownEnvironment(context.launchId);
   const plannedProcesses = planProcesses(shape);
   await makePrivateDirectories(layout, plannedProcesses, shape);
@@ -132,7 +132,7 @@ export async function startEverything(context: StartContext): Promise<StartedClu
   const startNuwa = async (): Promise<void> => {
     if (upgrades) await Promise.all([tablesReady, temporalReady]);
     const servers = upgrades ? await leaderLast(context, nuwaServers) : nuwaServers;
-    await inOrder(servers, (server) => context.start(nuwaSpec(plan, server)));
+    await forEach(servers, (server) => context.start(nuwaSpec(plan, server)));
   };
   const nuwaReady = step(nuwaServers.length > 1 ? `nuwa × ${nuwaServers.length}` : 'nuwa', startNuwa, () =>
     nuwaAddresses(nuwaServers, tls !== undefined).join(', '),
@@ -162,9 +162,9 @@ export async function startEverything(context: StartContext): Promise<StartedClu
     const sameName = plannedProcesses.filter((planned) => planned.name === name);
     const input = await inputOf(sameName[0]!.roles);
     const title = sameName.length > 1 ? `${name} × ${sameName.length}` : name;
-    await step(title, () => inOrder(sameName, (planned) => context.start(plannedSpec(input, planned))));
+    await step(title, () => forEach(sameName, (planned) => context.start(plannedSpec(input, planned))));
   };
-  const started = inOrder([...new Set(plannedProcesses.map(({ name }) => name))], startAll);
+  const started = forEach([...new Set(plannedProcesses.map(({ name }) => name))], startAll);
   const monitoringReady = (upgrades ? started : Promise.resolve()).then(() => startMonitoringIfEnabled(context, plan, temporalReady));
   await Promise.all([tablesReady, temporalReady, compiled, partsChecked, monitoringReady, started]);
 
@@ -224,12 +224,12 @@ async function ownNuwaServers({ layout, shape, ports, note }: StartContext): Pro
     ...(given.nuwa ? { port: given.nuwa } : {}),
     ...(given.zookeeper ? { zookeeperPort: given.zookeeper } : {}),
   };
-  const known = await readNuwaServers(layout.nuwaFile);
-  if (known && count !== undefined && known.length !== count)
-    note('nuwa', `this cluster keeps its ${quantity(known.length, 'server')}, not ${count} as requested`);
+  const storedServers = await readNuwaServers(layout.nuwaFile);
+  if (storedServers && count !== undefined && storedServers.length !== count)
+    note('nuwa', `this cluster keeps its ${quantity(storedServers.length, 'server')}, not ${count} as requested`);
   const original = copiedFrom(layout);
-  const servers = known
-    ? await reuseNuwaServers(known, wanted, wantedOrFreePort, isPortUsable).catch((error) => {
+  const servers = storedServers
+    ? await reuseNuwaServers(storedServers, wanted, wantedOrFreePort, isPortUsable).catch((error) => {
         if (original === undefined) throw error;
         const why = `this directory is a copy of ${original}, whose Nuwa servers use the same ports: only one of the two can run, so stop the other one first`;
         throw new ClusterError('StartFailed', why, { cause: error });

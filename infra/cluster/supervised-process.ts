@@ -36,8 +36,8 @@ export class SupervisedProcess {
   /** The successor of the current run, if it has already been started: with `startsBeside`, it starts before the current run exits. */
   #next: Promise<ProcessRun> | undefined;
   /** The run that was last told to stop. */
-  #leaving: ProcessRun | undefined;
-  #pause = new AbortController();
+  #stoppingRun: ProcessRun | undefined;
+  #wakeUp = new AbortController();
   #supervision: Promise<void> | undefined;
 
   constructor(spec: ProcessSpec, log: Logger, onChange: () => void) {
@@ -72,11 +72,11 @@ export class SupervisedProcess {
     }
     this.spec = spec;
     // Don't signal a run that is already stopping: a second signal would make it exit at once.
-    if (run !== this.#leaving) run?.signal(before.restartSignal ?? before.stopSignal);
-    this.#leaving = run;
-    const late = setTimeout(() => run?.signal('SIGKILL'), graceMs);
+    if (run !== this.#stoppingRun) run?.signal(before.restartSignal ?? before.stopSignal);
+    this.#stoppingRun = run;
+    const killTimer = setTimeout(() => run?.signal('SIGKILL'), graceMs);
     await this.until(() => this.run !== run || this.state === 'stopped');
-    clearTimeout(late);
+    clearTimeout(killTimer);
     await this.run!.ready;
     await this.until(() => this.state !== 'starting');
     this.restarts = 0;
@@ -117,8 +117,8 @@ export class SupervisedProcess {
     const run = this.run;
     if (run?.pid) {
       run.signal(this.spec.stopSignal);
-      const timely = await Promise.race([run.ended.then(() => true), delay(graceMs, false, { ref: false })]);
-      if (!timely) {
+      const endedInTime = await Promise.race([run.ended.then(() => true), delay(graceMs, false, { ref: false })]);
+      if (!endedInTime) {
         this.#log.warn({ graceMs }, 'process.killed_after_grace');
         await killProcessGroup(run.pid, run.startTime);
       }
@@ -160,11 +160,11 @@ export class SupervisedProcess {
         const next = restartBackoff(failures, upMs, systemRandom);
         failures = next.failures;
         this.#become('backing-off');
-        await delay(next.delayMs, undefined, { signal: this.#pause.signal }).catch(() => {});
+        await delay(next.delayMs, undefined, { signal: this.#wakeUp.signal }).catch(() => {});
       }
       while (this.#wants('held')) {
         this.#become('held');
-        await untilAborted(this.#pause.signal);
+        await untilAborted(this.#wakeUp.signal);
       }
       if (this.#wants('down')) return;
       this.restarts++;
@@ -179,7 +179,7 @@ export class SupervisedProcess {
 
   /** A run that was told to stop may take a while to finish its work. Meanwhile the next one can take over. */
   #startNext(leaving: ProcessRun): void {
-    this.#leaving = leaving;
+    this.#stoppingRun = leaving;
     if (this.spec.startsBeside && this.run === leaving && this.#wants('up')) this.#next ??= spawnProcessRun(this.spec);
   }
 
@@ -218,8 +218,8 @@ export class SupervisedProcess {
     if (this.#wants('down')) return;
     if (wanted !== 'up') this.#dropNext();
     this.#wanted = wanted;
-    this.#pause.abort();
-    this.#pause = new AbortController();
+    this.#wakeUp.abort();
+    this.#wakeUp = new AbortController();
   }
 
   #become(state: ProcessState): void {

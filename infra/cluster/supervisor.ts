@@ -77,8 +77,8 @@ export class Supervisor {
   }
 
   /** Finds a process by its role and its node or instance. Errors: UnknownProcess. */
-  find(role: string, of?: string): SupervisedProcess {
-    const name = processName(role, of);
+  find(role: string, nodeOrInstance?: string): SupervisedProcess {
+    const name = processName(role, nodeOrInstance);
     const found = this.named(name);
     if (found) return found;
     const names = this.#processes.map((supervised) => supervised.name.replace('/', ' ')).join(', ');

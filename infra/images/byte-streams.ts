@@ -12,17 +12,17 @@ export type Bytes = AsyncIterable<Buffer>;
 /** Returns the first `count` bytes, or all if there are fewer, without consuming them: `all` yields the whole stream. */
 export async function peek(bytes: Bytes, count: number): Promise<{ head: Buffer; all: Bytes }> {
   const rest = bytes[Symbol.asyncIterator]();
-  let ahead = Buffer.alloc(0);
-  while (ahead.length < count) {
+  let buffered = Buffer.alloc(0);
+  while (buffered.length < count) {
     const next = await rest.next();
     if (next.done) break;
-    ahead = Buffer.concat([ahead, next.value]);
+    buffered = Buffer.concat([buffered, next.value]);
   }
   async function* all(): Bytes {
-    yield ahead;
+    yield buffered;
     yield* { [Symbol.asyncIterator]: () => rest };
   }
-  return { head: ahead.subarray(0, count), all: all() };
+  return { head: buffered.subarray(0, count), all: all() };
 }
 
 /** Pipes a compressed disk image through its decompression program, which `signal` kills. Errors: BadImage, ProgramMissing, those of `bytes`. */

@@ -19,7 +19,7 @@ import { createPangu } from '../../services/pangu/client.ts';
 import { MASTER_SERVICE, masterService } from '../../services/pangu/master-contract.ts';
 import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
 import { SHENNONG_SERVICE, shennongService } from '../../services/shennong/contract.ts';
-import { flushDatabaseLogs } from '../backup/database-logs.ts';
+import { flushDatabaseWal } from '../backup/database-logs.ts';
 import { withClonedDisks } from '../backup/guest-disks.ts';
 import { startReportingBackups } from '../backup/report-backups.ts';
 import { createBackupSources } from '../backup/sources.ts';
@@ -100,7 +100,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
       },
       supervised: launcherProcesses(process.env.FEITIAN_DIR),
       backupSources,
-      flushDatabaseLogs: () => flushDatabaseLogs({ ...member, log }),
+      flushDatabaseLogs: () => flushDatabaseWal({ ...member, log }),
       withClonedDisks: (set, readTables) => withClonedDisks({ ...member, pangu, log }, set, readTables),
       kuafu: member.kuafu,
       nuwaServers: config.nuwa,

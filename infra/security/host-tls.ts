@@ -30,16 +30,16 @@ export async function openHostTls(files: NonNullable<SecurityConfig['tls']>, { l
   ended.catch(() => {}); // avoid an unhandled rejection; awaiting callers still get the error
   // A renewal that is still running when the process stops is cancelled.
   const renew: Renew = (request) => Promise.race([ended, renewing.then((by) => by(request))]);
-  const keeper = await openCertificateManager({ files, ask: { renew }, log });
-  useHostTls(keeper);
-  const stopReporting = reportCertificate(keeper);
-  log.info({ machine: keeper.current.machine, expires: new Date(keeper.current.notAfterMs).toISOString() }, 'role.certified');
+  const certificates = await openCertificateManager({ files, ask: { renew }, log });
+  useHostTls(certificates);
+  const stopReporting = reportCertificate(certificates);
+  log.info({ machine: certificates.current.machine, expires: new Date(certificates.current.notAfterMs).toISOString() }, 'role.certified');
   return {
     renewBy,
     close: () => {
       stopReporting();
       end(new Error('this process ends'));
-      return keeper.close();
+      return certificates.close();
     },
   };
 }

@@ -43,9 +43,9 @@ export async function openSecurity(options: ProcessSecurityOptions): Promise<Pro
   };
   if (!startsFirst) await followAt(options.nuwa);
   const leave = async (): Promise<void> => {
-    const left = nuwa;
+    const session = nuwa;
     nuwa = undefined;
-    await left?.close();
+    await session?.close();
   };
   const own: ProcessIdentity = {
     get version() {

@@ -39,9 +39,9 @@ export function processesNeedingKeys({ nodes = [], nuwaServers = [], together = 
     if (roles.includes('zhongkui')) problems.push('zhongkui must run in its own process');
   }
   if (problems.length > 0) throw new ClusterError('BadConfig', problems.join('; '));
-  const alone = ROLE_NAMES.filter((role) => !roleOf(role).needs.node && !(role === 'nuwa' && nuwaServers.length > 0));
+  const standaloneRoles = ROLE_NAMES.filter((role) => !roleOf(role).needs.node && !(role === 'nuwa' && nuwaServers.length > 0));
   return [
-    ...alone.map((role) => ({ name: role, roles: [role] })),
+    ...standaloneRoles.map((role) => ({ name: role, roles: [role] })),
     ...nuwaServers.map((id) => ({ name: `nuwa/${id}`, roles: ['nuwa'] as const })),
     ...nodes.map((id) => ({ name: `node/${id}`, roles: nodeRoles })),
     ...Object.entries(together).map(([name, roles]) => ({ name, roles: roles as RoleName[] })),
@@ -94,8 +94,8 @@ async function ensureAll(
   }
   const identities = [];
   for (const { name, roles } of processes) {
-    const full = `service/${name}`;
-    identities.push({ name: full, roles, file: await ensure(target.fileOf(full), full, combinedRoleGrants(roles, cluster)) });
+    const fullName = `service/${name}`;
+    identities.push({ name: fullName, roles, file: await ensure(target.fileOf(fullName), fullName, combinedRoleGrants(roles, cluster)) });
   }
   return { trustFile: target.trustFile, adminFile, identities, madeAnew };
 }

@@ -10,14 +10,14 @@ export async function cacheDirectory(env: Environment = process.env): Promise<st
   const home = env.HOME || tryOr(homedir, undefined); // throws for a user id without a name, as some containers have
   const base = env.XDG_CACHE_HOME || (home && join(home, '.cache'));
   const uid = process.getuid!();
-  const shared = join(tmpdir(), `feitian-${uid}`);
-  const candidates = [...(base ? [join(base, 'feitian')] : []), shared];
+  const fallback = join(tmpdir(), `feitian-${uid}`);
+  const candidates = [...(base ? [join(base, 'feitian')] : []), fallback];
   for (const candidate of candidates) {
     try {
       await mkdir(candidate, { recursive: true, mode: 0o700 });
       await access(candidate, constants.W_OK | constants.X_OK);
       // Any user can create this directory in the shared temporary directory, and plant programs that we would run. So check its owner.
-      if (candidate === shared && !(await isOwn(candidate, uid))) continue;
+      if (candidate === fallback && !(await isOwn(candidate, uid))) continue;
       keepFresh(candidate);
       return candidate;
     } catch {}

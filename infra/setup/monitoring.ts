@@ -42,8 +42,8 @@ export interface FoundMonitoring {
 }
 
 /** The first of the program's candidates on PATH that runs and prints the expected version. */
-export async function findMonitoring(what: MonitoringProgram, env: Environment = process.env): Promise<FoundMonitoring | undefined> {
-  const { names, versionPattern: says } = MONITORING_PROGRAMS[what];
+export async function findMonitoring(program: MonitoringProgram, env: Environment = process.env): Promise<FoundMonitoring | undefined> {
+  const { names, versionPattern: says } = MONITORING_PROGRAMS[program];
   for (const path of (await Promise.all(names.map((name) => onPath(name, env)))).flat()) {
     const output = await runProgram(path, ['--version'], { timeoutMs: 20_000 }).catch(() => ({ stdout: '', stderr: '' }));
     const version = says.exec(`${output.stdout}\n${output.stderr}`)?.[1];
@@ -59,11 +59,11 @@ export function grafanaServer(path: string): { command: string; args: string[] }
 
 /** Directory of Grafana's own files, such as its web pages: next to the program, or where packages install them. */
 export async function grafanaHome(path: string, env: Environment = process.env): Promise<string | undefined> {
-  const beside = dirname(dirname(await realpath(path)));
+  const installRoot = dirname(dirname(await realpath(path)));
   const candidates = [
     env.GF_PATHS_HOME,
-    beside,
-    join(beside, 'share', 'grafana'),
+    installRoot,
+    join(installRoot, 'share', 'grafana'),
     join(dirname(dirname(path)), 'share', 'grafana'),
     '/usr/share/grafana',
   ];

@@ -43,12 +43,12 @@ export function startGuestMaintenance(services: MaintenanceServices & { dayuMast
     report(guests, guests.length > 0 ? await new Guests(nuwa).quotas() : {});
     if (guests.length === 0) return IDLE_POLL_MS;
     const factsOf = await readMaintenanceFacts(services);
-    const [before, nowMs] = [pending, systemClock.monotonicMs()];
+    const [lastPending, nowMs] = [pending, systemClock.monotonicMs()];
     pending = new Map();
     for (const guest of guests) {
       const action = maintenanceFor(guest, factsOf(guest));
       if (!action) continue;
-      const known = before.get(guest.id);
+      const known = lastPending.get(guest.id);
       const need = known?.care === action ? known : { care: action, dueMs: nowMs + MAINTENANCE[action].afterMs };
       pending.set(guest.id, need);
       if (nowMs >= need.dueMs && (await start(guest, action))) need.dueMs = nowMs + MAINTENANCE[action].againMs;

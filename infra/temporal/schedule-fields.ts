@@ -54,27 +54,27 @@ const fieldOf = (values: number[], count: number): string => (values.length === 
 
 function cronOfCalendar(calendar: temporal.api.schedule.v1.IStructuredCalendarSpec): string | undefined {
   const { second, minute, hour, dayOfMonth, month, dayOfWeek, year } = calendar;
-  const counted: [Ranges, number][] = [
+  const rangesAndSizes: [Ranges, number][] = [
     [minute, 60],
     [hour, 24],
     [dayOfMonth, 31],
     [month, 12],
     [dayOfWeek, 7],
   ];
-  const fields = counted.map(([ranges, count]) => fieldOf(valuesOf(ranges), count));
+  const fields = rangesAndSizes.map(([ranges, count]) => fieldOf(valuesOf(ranges), count));
   // Temporal requires both day of month and day of week to match; cron requires only one.
   const hasBothDays = fields[2] !== '*' && fields[4] !== '*';
   return valuesOf(second).length !== 1 || year?.length || hasBothDays || fields.includes('') ? undefined : fields.join(' ');
 }
 
 function cronOfInterval({ interval, phase }: temporal.api.schedule.v1.IIntervalSpec): string | undefined {
-  const [every, first] = [tsToMs(interval) / MINUTE_MS, Math.floor((phase ? tsToMs(phase) : 0) / MINUTE_MS)];
+  const [everyMinutes, firstMinute] = [tsToMs(interval) / MINUTE_MS, Math.floor((phase ? tsToMs(phase) : 0) / MINUTE_MS)];
   const steps = (from: number, step: number, count: number): string =>
     fieldOf(
       Array.from({ length: count / step }, (_, i) => from + i * step),
       count,
     );
-  if (!Number.isInteger(every)) return undefined;
-  if (60 % every === 0) return `${steps(first, every, 60)} * * * *`;
-  return every % 60 === 0 && 24 % (every / 60) === 0 ? `${first % 60} ${steps(Math.floor(first / 60), every / 60, 24)} * * *` : undefined;
+  if (!Number.isInteger(everyMinutes)) return undefined;
+  if (60 % everyMinutes === 0) return `${steps(firstMinute, everyMinutes, 60)} * * * *`;
+  return everyMinutes % 60 === 0 && 24 % (everyMinutes / 60) === 0 ? `${firstMinute % 60} ${steps(Math.floor(firstMinute / 60), everyMinutes / 60, 24)} * * *` : undefined;
 }

@@ -91,17 +91,17 @@ export function createEndReporter<Progress, Result>(kind: {
 }): WaitStrategy['untilEnd'] {
   return async (handle, started, { json, watch }) => {
     if (watch) await kind.watch(handle);
-    const ended = await handle.result().then(
+    const outcome = await handle.result().then(
       (result) => ({ result: result as Result }),
       (error) => ({ failure: explainFailure(error) }),
     );
-    const end = { ...ended, progress: await lastProgress<Progress>(handle) };
+    const end = { ...outcome, progress: await lastProgress<Progress>(handle) };
     if (json) printJson({ ...started, ...end });
     else {
       const text = await kind.describe(end, handle);
       if (text) print(text);
     }
-    if ('failure' in ended) process.stderr.write(`feitian: ${describeFailure(ended.failure)}\n`);
-    if ('failure' in ended || kind.isGood?.(ended.result) === false) throw new SilentFailure();
+    if ('failure' in outcome) process.stderr.write(`feitian: ${describeFailure(outcome.failure)}\n`);
+    if ('failure' in outcome || kind.isGood?.(outcome.result) === false) throw new SilentFailure();
   };
 }

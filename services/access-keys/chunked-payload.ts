@@ -50,14 +50,14 @@ export async function* readChunks(
 
 class ChunkSignatures {
   readonly #signing: ChunkSigning;
-  #before: string;
+  #previousSignature: string;
   /** Claimed signature of the current chunk. */
   #signature = '';
   #hash: Hash | undefined;
 
   constructor(signing: ChunkSigning) {
     this.#signing = signing;
-    this.#before = signing.signature;
+    this.#previousSignature = signing.signature;
   }
 
   begin(signature: string, size: number): void {
@@ -80,11 +80,11 @@ class ChunkSignatures {
 
   #checkChunk(hash: string): void {
     this.#check('AWS4-HMAC-SHA256-PAYLOAD', this.#signature, `${EMPTY_SHA256}\n${hash}`);
-    this.#before = this.#signature;
+    this.#previousSignature = this.#signature;
   }
 
   #check(kind: string, signature: string, hashes: string): void {
-    const text = `${kind}\n${this.#signing.context}\n${this.#before}\n${hashes}`;
+    const text = `${kind}\n${this.#signing.context}\n${this.#previousSignature}\n${hashes}`;
     if (!isSameSignature(signature, sign(this.#signing.key, text)))
       throw new SignatureError('SignatureDoesNotMatch', undefined, { StringToSign: text, SignatureProvided: signature });
   }

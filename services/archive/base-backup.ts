@@ -64,7 +64,7 @@ export async function takeBaseBackup(options: BaseBackupOptions): Promise<BaseMa
     ended = { ...(stop as { label: string; map: string; lsn: string }), at: (clock as { at: Date }).at };
     if (ended.map.trim() !== '') yield* tarOfText('tablespace_map', ended.map, files);
     yield* tarOfText('backup_label', ended.label, files);
-    yield Buffer.alloc(2 * BLOCK);
+    yield Buffer.alloc(2 * TAR_BLOCK_BYTES);
   }
   await store.put(`${prefix}${FILES}`, gzipped(content()));
   const { label, lsn, at } = ended!;
@@ -96,7 +96,7 @@ const isExcluded = (path: string): boolean =>
   EXCLUDED.has(path) || !isDatabaseEntry(path) || basename(path).startsWith('pgsql_tmp') || basename(path).startsWith('pg_internal.init');
 
 const CONTROL_FILE = 'global/pg_control';
-const BLOCK = 512;
+const TAR_BLOCK_BYTES = 512;
 const READ_BYTES = 1_048_576;
 
 async function* tarOfData(dataDir: string, files: CopiedFile[]): AsyncGenerator<Buffer> {
@@ -171,4 +171,4 @@ function headerOf(fields: { path: string; size: number; mode: number; type: 'Fil
   return header.block!;
 }
 
-const padding = (bytes: number): Buffer => Buffer.alloc((BLOCK - (bytes % BLOCK)) % BLOCK);
+const padding = (bytes: number): Buffer => Buffer.alloc((TAR_BLOCK_BYTES - (bytes % TAR_BLOCK_BYTES)) % TAR_BLOCK_BYTES);

@@ -36,28 +36,28 @@ export function parseLsn(text: string): bigint {
 
 export class RecordReader {
   /** The start of a record that continues on the next page. */
-  #open: { lsn: bigint; head: Buffer; missingBytes: number } | undefined;
+  #unfinished: { lsn: bigint; head: Buffer; missingBytes: number } | undefined;
 
   /** Parses the next page; pages must come in order. @returns the records that end on this page. Errors: Damaged. */
   read(page: Buffer): LogRecord[] {
     const [flags, address, restBytes] = [page.readUInt16LE(2), page.readBigUInt64LE(8), page.readUInt32LE(16)];
     const records: LogRecord[] = [];
     let at = flags & PAGE.isLong ? PAGE.longHeaderBytes : PAGE.headerBytes;
-    const unfinished = this.#open;
-    this.#open = undefined;
+    const unfinished = this.#unfinished;
+    this.#unfinished = undefined;
     // Without this flag, a crash truncated the unfinished record, which is then ignored.
     if (flags & PAGE.continues) {
       if (unfinished && unfinished.missingBytes !== restBytes) throw damaged(address);
       const missingBytes = restBytes - (PAGE_BYTES - at);
       const head = unfinished && Buffer.concat([unfinished.head, page.subarray(at, at + HEAD_BYTES - unfinished.head.length)]);
-      if (unfinished && missingBytes > 0) this.#open = { lsn: unfinished.lsn, head: head!, missingBytes };
+      if (unfinished && missingBytes > 0) this.#unfinished = { lsn: unfinished.lsn, head: head!, missingBytes };
       else if (unfinished) records.push(...decode(unfinished.lsn, head!));
       at += aligned(restBytes);
     }
     while (at < PAGE_BYTES && records.at(-1)?.kind !== 'switch') {
       const [lsn, bytes, head] = [address + BigInt(at), page.readUInt32LE(at), page.subarray(at, at + HEAD_BYTES)];
       if (bytes < RECORD_HEADER_BYTES) throw damaged(lsn);
-      if (at + bytes > PAGE_BYTES) this.#open = { lsn, head, missingBytes: at + bytes - PAGE_BYTES };
+      if (at + bytes > PAGE_BYTES) this.#unfinished = { lsn, head, missingBytes: at + bytes - PAGE_BYTES };
       else records.push(...decode(lsn, head));
       at += aligned(bytes);
     }

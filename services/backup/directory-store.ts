@@ -22,8 +22,8 @@ const UNSUPPORTED = ['EINVAL', 'EBADF', 'ENOTSUP'];
 /** The directory for an absolute path or a `file://` URL. Errors: BadStore. */
 export function directoryOf(address: string): string {
   if (isAbsolute(address)) return address;
-  const isOther = !address.startsWith('file:');
-  if (isOther) throw new BackupError('BadStore', `${address} is neither an absolute path nor a file:// URL`);
+  const hasOtherScheme = !address.startsWith('file:');
+  if (hasOtherScheme) throw new BackupError('BadStore', `${address} is neither an absolute path nor a file:// URL`);
   try {
     return fileURLToPath(address);
   } catch (cause) {

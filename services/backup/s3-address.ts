@@ -17,17 +17,17 @@ export const isS3 = (address: string): boolean => address.startsWith('s3:');
 /** Errors: BadStore. */
 export function parseS3Address(address: string): S3Address {
   const url = URL.parse(address);
-  if (!url?.hostname || url.protocol !== 's3:') throw bad(address, 'the format is s3://BUCKET/PREFIX');
-  if (url.username || url.password) throw bad(address, 'it must not contain keys: use AWS_ACCESS_KEY_ID or ~/.aws/credentials');
+  if (!url?.hostname || url.protocol !== 's3:') throw badAddress(address, 'the format is s3://BUCKET/PREFIX');
+  if (url.username || url.password) throw badAddress(address, 'it must not contain keys: use AWS_ACCESS_KEY_ID or ~/.aws/credentials');
   const unknown = [...url.searchParams.keys()].find((name) => !OPTIONS.includes(name));
-  if (unknown !== undefined) throw bad(address, `${JSON.stringify(unknown)} is not a known option: use ${OPTIONS.join(' or ')}`);
+  if (unknown !== undefined) throw badAddress(address, `${JSON.stringify(unknown)} is not a known option: use ${OPTIONS.join(' or ')}`);
   const endpoint = url.searchParams.get('endpoint');
   if (endpoint && !/^https?:$/.test(URL.parse(endpoint)?.protocol ?? ''))
-    throw bad(address, `the endpoint ${endpoint} is not a URL such as https://storage.example:9000`);
+    throw badAddress(address, `the endpoint ${endpoint} is not a URL such as https://storage.example:9000`);
   const region = url.searchParams.get('region');
   const path = decodeURIComponent(url.pathname).replace(/^\/+|\/+$/g, '');
   return { bucket: url.hostname, prefix: path === '' ? '' : `${path}/`, ...(endpoint ? { endpoint } : {}), ...(region ? { region } : {}) };
 }
 
-const bad = (address: string, why: string): BackupError =>
+const badAddress = (address: string, why: string): BackupError =>
   new BackupError('BadStore', `${address} is not a valid address of object storage: ${why}`);

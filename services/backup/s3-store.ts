@@ -116,14 +116,14 @@ export class S3Store implements BackupStore {
 
   async *list(prefix: string): AsyncIterable<ListedFile> {
     const { bucket, prefix: root } = this.#address;
-    let after: string | undefined;
+    let pageToken: string | undefined;
     do {
       const { Contents = [], NextContinuationToken } = await this.#request(({ sdk, client }) =>
-        client.send(new sdk.ListObjectsV2Command({ Bucket: bucket, Prefix: `${root}${prefix}`, ContinuationToken: after })),
+        client.send(new sdk.ListObjectsV2Command({ Bucket: bucket, Prefix: `${root}${prefix}`, ContinuationToken: pageToken })),
       );
       for (const { Key, Size } of Contents) if (Key) yield { name: Key.slice(root.length), bytes: Size ?? 0 };
-      after = NextContinuationToken;
-    } while (after !== undefined);
+      pageToken = NextContinuationToken;
+    } while (pageToken !== undefined);
   }
 
   async remove(name: string): Promise<void> {

@@ -101,9 +101,9 @@ export const readBegun = (store: BackupStore, set: string): Promise<Begun | unde
 /** Writes the manifest first, which completes the set. Then deletes the records that only the running backup needed. */
 export async function finishSet(store: BackupStore, manifest: Manifest): Promise<void> {
   await writeJson(store, manifestFile(manifest.set), manifest);
-  const notes: string[] = [];
-  for await (const { name } of store.list(`${setPrefix(manifest.set)}parts/`)) notes.push(name);
-  for (const name of notes) await store.remove(name);
+  const partRecords: string[] = [];
+  for await (const { name } of store.list(`${setPrefix(manifest.set)}parts/`)) partRecords.push(name);
+  for (const name of partRecords) await store.remove(name);
   await store.remove(begunFile(manifest.set));
 }
 

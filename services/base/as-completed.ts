@@ -17,9 +17,9 @@ export async function* asCompleted<T, R>(
     let number = 0;
     for await (const item of items) {
       const index = number++;
-      const working = work(item).then((result): [number, R] => [index, result]);
-      working.catch(() => {}); // `next` handles the error, unless another call fails first
-      running.set(index, working);
+      const pending = work(item).then((result): [number, R] => [index, result]);
+      pending.catch(() => {}); // `next` handles the error, unless another call fails first
+      running.set(index, pending);
       if (running.size >= width) yield await next();
     }
     while (running.size > 0) yield await next();

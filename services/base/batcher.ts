@@ -20,7 +20,7 @@ interface QueuedCall<Item, Result> {
 export class Batcher<Item, Result> {
   readonly #options: BatcherOptions<Item, Result>;
   #waiting: QueuedCall<Item, Result>[] = [];
-  #underWay = 0;
+  #runningBatches = 0;
   #scheduled = false;
 
   constructor(options: BatcherOptions<Item, Result>) {
@@ -35,7 +35,7 @@ export class Batcher<Item, Result> {
   }
 
   #schedule(): void {
-    if (this.#scheduled || this.#underWay >= this.#options.concurrency) return;
+    if (this.#scheduled || this.#runningBatches >= this.#options.concurrency) return;
     this.#scheduled = true;
     setImmediate(() => {
       this.#scheduled = false;
@@ -44,7 +44,7 @@ export class Batcher<Item, Result> {
   }
 
   async #run(batch: QueuedCall<Item, Result>[]): Promise<void> {
-    this.#underWay++;
+    this.#runningBatches++;
     if (this.#waiting.length > 0) this.#schedule();
     try {
       const results = await this.#options.work(batch.map(({ item }) => item));
@@ -52,7 +52,7 @@ export class Batcher<Item, Result> {
     } catch (error) {
       for (const { item, resolve } of batch) resolve(this.#options.onItemFailed(item, error));
     }
-    this.#underWay--;
+    this.#runningBatches--;
     if (this.#waiting.length > 0) this.#schedule();
   }
 }

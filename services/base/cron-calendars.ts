@@ -71,13 +71,13 @@ function hourlyInUtc({ minutes, hours, days, months, weekdays }: Cron, changes: 
   const [aheadMs, ...others] = new Set(changes.map(({ offsetMs }) => (offsetMs + DAY_MS) % HOUR_MS));
   if (!isHourly || aheadMs === undefined || others.length > 0) return undefined;
   const inUtc = minutes.map((minute) => (minute + 60 - aheadMs / MINUTE_MS) % 60).sort((a, b) => a - b);
-  return { timezone: 'UTC', calendars: [{ minute: allOr(inUtc, 60), hour: '*' }], skip: [] };
+  return { timezone: 'UTC', calendars: [{ minute: listOrStar(inUtc, 60), hour: '*' }], skip: [] };
 }
 
 /** Builds local-time calendars. The changes in `deduplicated` have their repeated times excluded; those in `caughtUp` get a run at their end. */
 function inTimeZone(cron: Cron, changes: ClockChange[], deduplicated: ClockChange[], caughtUp: ClockChange[]): CronCalendars {
   const { days, months, weekdays, isEitherDay, timeZone } = cron;
-  const time = { minute: allOr(cron.minutes, 60), hour: allOr(cron.hours, 24) };
+  const time = { minute: listOrStar(cron.minutes, 60), hour: listOrStar(cron.hours, 24) };
   const ofYear = months.length < 12 ? { month: months.map((month) => MONTHS[month - 1]!) } : {};
   const ofMonth = days.length < 31 ? { dayOfMonth: [...days] } : {};
   const ofWeek = weekdays.length < 7 ? { dayOfWeek: weekdays.map((weekday) => WEEKDAYS[weekday]!) } : {};
@@ -99,7 +99,7 @@ function inTimeZone(cron: Cron, changes: ClockChange[], deduplicated: ClockChang
   };
 }
 
-const allOr = (values: readonly number[], count: number): Numbers => (values.length === count ? '*' : [...values]);
+const listOrStar = (values: readonly number[], count: number): Numbers => (values.length === count ? '*' : [...values]);
 
 interface Span {
   readonly fromMs: number;
@@ -120,7 +120,7 @@ function hoursOf({ fromMs, untilMs }: Span): Span[] {
 function timeOf({ fromMs, untilMs }: Span): Pick<Calendar, 'minute' | 'hour'> {
   const first = new Date(fromMs);
   const minutes = Array.from({ length: (untilMs - fromMs) / MINUTE_MS }, (_, i) => first.getUTCMinutes() + i);
-  return { minute: allOr(minutes, 60), hour: [first.getUTCHours()] };
+  return { minute: listOrStar(minutes, 60), hour: [first.getUTCHours()] };
 }
 
 /** Calendars for these spans: one per day of the year and time, listing the years in which it occurs. */

@@ -10,7 +10,7 @@ import { type Cron, runsOn } from './cron.ts';
 import { HOUR_MS, MINUTE_MS } from './units.ts';
 
 /** Delay that distinguishes an extra run from the regular run at the same minute. */
-const APART_MS = 1_000;
+const EXTRA_RUN_DELAY_MS = 1_000;
 
 export interface ChangeRun {
   readonly localMs: number;
@@ -44,7 +44,7 @@ export function isHourlyAround({ hours }: Cron, { fromMs, untilMs }: ClockChange
 }
 
 /** Start of the catch-up run for a clock change, in UTC. */
-const catchUpStartMs = (cron: Cron, change: ClockChange): number => endOfChange(change) + (runsAt(cron, change.untilMs) ? APART_MS : 0);
+const catchUpStartMs = (cron: Cron, change: ClockChange): number => endOfChange(change) + (runsAt(cron, change.untilMs) ? EXTRA_RUN_DELAY_MS : 0);
 
 /** If `startMs` is the start of a catch-up run, returns the scheduled local time that the run stands for. */
 export function delayedTime(cron: Cron, change: ClockChange, startMs: number): number | undefined {
@@ -67,5 +67,5 @@ export function runsOfChange(cron: Cron, change: ClockChange): ChangeRun[] {
   if (change.kind === 'missing') return isWholeHours(change) && isHourlyAround(cron, change) ? [] : catchUp;
   if (isOneWholeHour(change) && times.length === 1 && !runsAt(cron, change.untilMs) && !isHourlyAround(cron, change)) return catchUp;
   const offsetAt = (localMs: number): number => change.offsetMs + (localMs < change.untilMs ? change.untilMs - change.fromMs : 0);
-  return times.map((localMs) => ({ localMs, startMs: localMs - offsetAt(localMs) + APART_MS }));
+  return times.map((localMs) => ({ localMs, startMs: localMs - offsetAt(localMs) + EXTRA_RUN_DELAY_MS }));
 }

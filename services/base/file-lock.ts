@@ -51,19 +51,19 @@ async function parseLegacyHolder(text: string): Promise<ProcessIdentity | undefi
   return start !== undefined && startTime?.endsWith(`-${start}`) ? { pid: Number(pid), startTime } : undefined;
 }
 
-async function tryReplaceStale(path: string, dead: string, ownFile: string): Promise<boolean> {
-  const guard = `${path}.${createHash('sha256').update(dead).digest('hex').slice(0, 16)}`;
-  const { acquired } = await acquireLock(guard);
+async function tryReplaceStale(path: string, staleContents: string, ownFile: string): Promise<boolean> {
+  const secondLock = `${path}.${createHash('sha256').update(staleContents).digest('hex').slice(0, 16)}`;
+  const { acquired } = await acquireLock(secondLock);
   if (!acquired) {
     await delay(5); // another process is replacing the lock
     return false;
   }
   try {
-    if ((await readOrNone(path)) !== dead) return false;
+    if ((await readOrNone(path)) !== staleContents) return false;
     await rename(ownFile, path);
     return true;
   } finally {
-    await rm(guard, { force: true });
+    await rm(secondLock, { force: true });
   }
 }
 

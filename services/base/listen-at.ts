@@ -5,7 +5,7 @@ import { reachableHost } from './reachable-host.ts';
 
 /** Retry interval while a new process takes over a port from an old one. Short, because clients are refused meanwhile. A try takes 0.1 ms. */
 const RETRY_MS = 1;
-const PORT_MS_MAX = 10_000;
+const PORT_WAIT_MS_MAX = 10_000;
 
 /** Listens at `host:port` and returns the address for clients. If the port is in use, rejects, or calls `onPortTaken` once and retries for 10 s. */
 export async function listenAt(server: Server, listen: string, onPortTaken?: () => void): Promise<string> {
@@ -21,7 +21,7 @@ export async function listenAt(server: Server, listen: string, onPortTaken?: () 
     } catch (error) {
       if (!onPortTaken || (error as { code?: string }).code !== 'EADDRINUSE') throw error;
       if (untilMs === undefined) onPortTaken();
-      untilMs ??= performance.now() + PORT_MS_MAX;
+      untilMs ??= performance.now() + PORT_WAIT_MS_MAX;
       if (performance.now() > untilMs) throw error;
     }
     await delay(RETRY_MS);

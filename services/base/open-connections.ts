@@ -40,12 +40,12 @@ export class OpenConnections {
     for (const session of this.#sessions) session.close();
     // An HTTP/2 server has no `closeIdleConnections`, so its idle connections are closed after `graceMs`.
     const idleUntilMs = performance.now() + IDLE_MS;
-    const idle = setInterval(() => performance.now() >= idleUntilMs && this.#server.closeIdleConnections?.(), POLL_MS);
-    const late = setTimeout(() => {
+    const idleTimer = setInterval(() => performance.now() >= idleUntilMs && this.#server.closeIdleConnections?.(), POLL_MS);
+    const graceTimer = setTimeout(() => {
       for (const socket of this.#sockets) socket.destroy();
     }, graceMs);
     await closed;
-    clearInterval(idle);
-    clearTimeout(late);
+    clearInterval(idleTimer);
+    clearTimeout(graceTimer);
   }
 }

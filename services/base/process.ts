@@ -92,11 +92,11 @@ const POLL_MS = 20;
 /** Waits until all processes have ended. @returns those that are still running after `maxMs`. */
 export async function waitForExit(processes: readonly ProcessIdentity[], maxMs: number): Promise<ProcessIdentity[]> {
   const untilMs = performance.now() + maxMs;
-  let left = [...processes];
+  let remaining = [...processes];
   for (;;) {
-    const alive = await Promise.all(left.map(({ pid, startTime }) => isSameProcess(pid, startTime)));
-    left = left.filter((_, index) => alive[index]);
-    if (left.length === 0 || performance.now() > untilMs) return left;
+    const alive = await Promise.all(remaining.map(({ pid, startTime }) => isSameProcess(pid, startTime)));
+    remaining = remaining.filter((_, index) => alive[index]);
+    if (remaining.length === 0 || performance.now() > untilMs) return remaining;
     await delay(POLL_MS);
   }
 }
@@ -110,8 +110,8 @@ export async function killProcessesWithEnv(envEntry: string): Promise<ProcessIde
     const marked = await processesWithEnv(envEntry);
     if (marked.length === 0) return [];
     for (const { pid, startTime } of marked) if (await isSameProcess(pid, startTime)) sendSignal(pid, 'SIGKILL');
-    const left = await waitForExit(marked, EXIT_MS_MAX);
-    if (left.length > 0) return left;
+    const remaining = await waitForExit(marked, EXIT_MS_MAX);
+    if (remaining.length > 0) return remaining;
   }
   return [];
 }

@@ -12,7 +12,7 @@ export class RateLimitedLog {
   readonly #log: Logger;
   #kinds = new Map<string, { level: 'info' | 'warn'; fields: Record<string, unknown>; count: number }>();
   #lines = 0;
-  #others = 0;
+  #untrackedLines = 0;
 
   constructor(event: string, log: Logger) {
     this.#event = event;
@@ -23,7 +23,7 @@ export class RateLimitedLog {
     let known = this.#kinds.get(kind);
     if (!known) {
       if (this.#lines >= LINES_MAX) {
-        this.#others++;
+        this.#untrackedLines++;
         return;
       }
       this.#kinds.set(kind, (known = { level, fields, count: 0 }));
@@ -38,9 +38,9 @@ export class RateLimitedLog {
   flush(): void {
     for (const { level, fields, count } of this.#kinds.values())
       if (count > REPEATS_MAX) this.#log[level]({ ...fields, more: count - REPEATS_MAX }, `${this.#event} and ${count - REPEATS_MAX} more`);
-    if (this.#others > 0) this.#log.warn({ more: this.#others }, `${this.#event} by others, ${this.#others} times`);
+    if (this.#untrackedLines > 0) this.#log.warn({ more: this.#untrackedLines }, `${this.#event} by others, ${this.#untrackedLines} times`);
     this.#kinds = new Map();
     this.#lines = 0;
-    this.#others = 0;
+    this.#untrackedLines = 0;
   }
 }

@@ -24,7 +24,7 @@ export { deserializeSql, type Node, nodesIn, type ParsedSql, parseSql, serialize
 export { decompress } from './files/decompress.ts';
 export { findFiles } from './files/find-files.ts';
 export { findObjects } from './files/find-objects.ts';
-export { hiddenFor } from './files/hidden-files.ts';
+export { hiddenFileTest } from './files/hidden-files.ts';
 export { FileInput, type InputSlice, type Storage } from './files/input-files.ts';
 export { connectObjects } from './files/object-files.ts';
 export { readSplits } from './files/read-splits.ts';

@@ -10,7 +10,7 @@ const DIRECTORY = `${SERVICES_PATH}/${KEEPER_SERVICE}`;
 
 export type KeeperClient = ServiceClient<typeof keeperService>;
 /** A guest, and the node of one of its keepers. */
-type OnNode = GuestRef & { node?: string | undefined };
+type GuestOnNode = GuestRef & { node?: string | undefined };
 
 /** Finds and calls keepers, the processes that run guests. */
 export class Keepers {
@@ -29,14 +29,14 @@ export class Keepers {
   }
 
   /** A client for the guest's keeper on `node`; undefined if none is registered. */
-  async of({ id, node }: OnNode): Promise<KeeperClient | undefined> {
+  async of({ id, node }: GuestOnNode): Promise<KeeperClient | undefined> {
     const entry =
       node === undefined ? undefined : await this.#nuwa.get(`${DIRECTORY}/${keeperName(id, node)}`).catch(ignoreCodes('NoNode'));
     return entry && this.#kuafu.service(keeperService, parseServiceInfo(entry.value).address);
   }
 
   /** Undefined if the keeper does not answer. Errors: PermissionDenied. */
-  async status(guest: OnNode): Promise<KeeperStatus | undefined> {
+  async status(guest: GuestOnNode): Promise<KeeperStatus | undefined> {
     const keeper = await this.of(guest);
     return keeper && (await askStatus((options) => keeper.status({ machine: guest.name }, options)));
   }

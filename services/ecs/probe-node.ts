@@ -38,11 +38,11 @@ export async function probeNode(): Promise<NodeCapabilities> {
     process.arch === 'x64' ? deviceProblem('/dev/kvm') : 'KVM needs an x64 processor',
   ]);
   const devices = isRoot ? await Promise.all(['/dev/fuse', '/dev/loop-control'].map(deviceProblem)) : ['Tubo must run as root'];
-  const all = (...problems: (string | undefined)[]): string | undefined => problems.filter(Boolean).join(', and ') || undefined;
+  const joinProblems = (...problems: (string | undefined)[]): string | undefined => problems.filter(Boolean).join(', and ') || undefined;
   const lacks = {
-    kvm: all(kvm, vm, ...sandbox) ?? (await kvmProblem()),
-    container: all(...devices, container, ...sandbox),
-    emulation: all(vm, ...sandbox),
+    kvm: joinProblems(kvm, vm, ...sandbox) ?? (await kvmProblem()),
+    container: joinProblems(...devices, container, ...sandbox),
+    emulation: joinProblems(vm, ...sandbox),
   };
   const modelIfAble = async (engine: Engine) => (lacks[engine] ? undefined : await modelOf(engine));
   return { lacks, models: { kvm: await modelIfAble('kvm'), emulation: await modelIfAble('emulation') } };

@@ -12,7 +12,7 @@ export class BufferPool {
   readonly #free = new Map<number, Buffer[]>();
   #freeBytes = 0;
   /** The Buffer objects that are in use. Each can be returned once, and only as that object, not as a view of it. */
-  readonly #out = new WeakSet<Uint8Array>();
+  readonly #inUse = new WeakSet<Uint8Array>();
   readonly #keptBytesMax: number;
 
   constructor(keptBytesMax = KEPT_BYTES_MAX) {
@@ -30,13 +30,13 @@ export class BufferPool {
     }
     if (kept) this.#freeBytes -= capacity;
     const buffer = Buffer.from((kept ?? Buffer.allocUnsafeSlow(capacity)).buffer, 0, bytes);
-    this.#out.add(buffer);
+    this.#inUse.add(buffer);
     return buffer;
   }
 
   /** Returns a buffer to the pool; it must not be used afterwards, nor a view of it. Ignores foreign buffers and repeated calls. */
   give(buffer: Uint8Array): void {
-    if (!this.#out.delete(buffer)) return;
+    if (!this.#inUse.delete(buffer)) return;
     const whole = Buffer.from(buffer.buffer);
     this.#freeBytes += whole.length;
     const free = this.#free.get(whole.length);

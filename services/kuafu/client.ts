@@ -289,22 +289,22 @@ class Client implements KuafuClient {
     const { target, what, idempotent, stream, deadlineMs, tries } = call;
     const nowMs = this.#clock.monotonicMs();
     call.nowMs = nowMs;
-    const broke = error instanceof ConnectionBroken || error instanceof PeerSilent;
+    const connectionFailed = error instanceof ConnectionBroken || error instanceof PeerSilent;
     // The attempt timed out before the call's deadline, or was abandoned for another instance.
     const unanswered =
       error instanceof PeerSilent ||
       (untilMs < deadlineMs && nowMs < deadlineMs && error instanceof KuafuError && error.code === 'DeadlineExceeded');
     const unsent = !sent && error instanceof KuafuError && (error.code === 'Unavailable' || unanswered);
-    const declines = idempotent && hasCode(error, ...target.elsewhere);
+    const isDeclined = idempotent && hasCode(error, ...target.elsewhere);
     // The credentials were rejected and have been renewed since. Such a call never ran, so retry it once.
     if (hasCode(error, 'Unauthenticated') && !call.credentialsResent && call.credentialsVersion !== target.identity?.version) {
       if (begun) this.#instances.end(choice.address, 'answered');
       call.credentialsResent = true;
       return 0;
     }
-    const failure = broke ? new KuafuError('Unavailable', `${what}: ${error.message}`, { details: { address: choice.address } }) : error;
+    const failure = connectionFailed ? new KuafuError('Unavailable', `${what}: ${error.message}`, { details: { address: choice.address } }) : error;
     call.failure = failure;
-    const facts = { broke: broke || unanswered, neverRan: unsent || declines || neverRan(error) };
+    const facts = { broke: connectionFailed || unanswered, neverRan: unsent || isDeclined || neverRan(error) };
     if (begun) this.#instances.end(choice.address, outcomeOf(error, facts, unanswered), retryAfterMs(error));
     // The instance is unreachable or unavailable, so its address may be stale. An overloaded instance still has the right address.
     const unreachable = facts.broke || (facts.neverRan && !hasCode(error, 'Overloaded'));
@@ -314,7 +314,7 @@ class Client implements KuafuClient {
     if (delivered || !mayRetry(facts, { idempotent, manyInstances: target.manyInstances, tries })) throw failure;
     const tried = (call.tried ??= new Set());
     tried.add(choice.address);
-    if (declines) call.declined++;
+    if (isDeclined) call.declined++;
     if (choice.othersLeft) return 0;
     if (call.declined >= tried.size) throw failure;
     tried.clear();

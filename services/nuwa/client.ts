@@ -183,7 +183,7 @@ class Client implements NuwaClient {
     assertOptions(options, CREATE_OPTIONS);
     const { ephemeral, sequential, parents, container, ttlMs, acl } = options;
     const session = await this.#sessionFor(ephemeral);
-    return this.#seen(
+    return this.#noteRevision(
       session.write((id) => this.#rpc.create({ ...id, path, value, ephemeral, sequential, parents, container, ttlMs, acl })),
     );
   }
@@ -191,7 +191,7 @@ class Client implements NuwaClient {
   async get(path: string, options: ReadOptions = {}): Promise<NuwaNode> {
     assertPath(path);
     assertOptions(options, READ_OPTIONS);
-    return (await this.#seen(this.#rpc.get({ path, stale: options.stale }))).node;
+    return (await this.#noteRevision(this.#rpc.get({ path, stale: options.stale }))).node;
   }
 
   async set(path: string, value: Uint8Array, options: { version?: number } = {}): Promise<{ version: number; revision: number }> {
@@ -199,7 +199,7 @@ class Client implements NuwaClient {
     assertValue(value);
     assertOptions(options, SET_OPTIONS);
     const session = await this.#sessions.live();
-    return this.#seen(session.write((id) => this.#rpc.set({ ...id, path, value, version: options.version })));
+    return this.#noteRevision(session.write((id) => this.#rpc.set({ ...id, path, value, version: options.version })));
   }
 
   async delete(path: string, options: { version?: number; recursive?: boolean } = {}): Promise<{ revision: number }> {
@@ -207,19 +207,19 @@ class Client implements NuwaClient {
     assertOptions(options, DELETE_OPTIONS);
     const session = await this.#sessions.live();
     const { version, recursive } = options;
-    return this.#seen(session.write((id) => this.#rpc.delete({ ...id, path, version, recursive })));
+    return this.#noteRevision(session.write((id) => this.#rpc.delete({ ...id, path, version, recursive })));
   }
 
   async transact(operations: readonly Operation[]): Promise<{ revision: number; results: { path?: string; version?: number }[] }> {
     assertOperations(operations);
     const session = await this.#sessionFor(operations.some((operation) => operation.kind === 'create' && operation.ephemeral));
-    return this.#seen(session.write((id) => this.#rpc.transact({ ...id, operations: [...operations] })));
+    return this.#noteRevision(session.write((id) => this.#rpc.transact({ ...id, operations: [...operations] })));
   }
 
   async list(path: string, options: ReadOptions = {}): Promise<{ children: NuwaNode[]; revision: number }> {
     assertPath(path);
     assertOptions(options, READ_OPTIONS);
-    const { children, revision } = await this.#seen(listAllChildren(this.#rpc, path, undefined, options.stale));
+    const { children, revision } = await this.#noteRevision(listAllChildren(this.#rpc, path, undefined, options.stale));
     return { children, revision };
   }
 
@@ -230,7 +230,7 @@ class Client implements NuwaClient {
     assertPath(path);
     assertOptions(options, PAGE_OPTIONS);
     const { after, limit, stale } = options;
-    return await this.#seen(this.#rpc.list({ path, after, limit, stale }));
+    return await this.#noteRevision(this.#rpc.list({ path, after, limit, stale }));
   }
 
   watch(path: string, options: WatchArguments = {}): AsyncIterable<NuwaEvent> {
@@ -257,15 +257,15 @@ class Client implements NuwaClient {
   }
 
   async register(service: string, instance: string, info: ServiceInfo): Promise<Registration> {
-    return this.#keep(`${SERVICES_PATH}/${validName('service', service)}/${validName('instance', instance)}`, encodeServiceInfo(info));
+    return this.#keepRegistered(`${SERVICES_PATH}/${validName('service', service)}/${validName('instance', instance)}`, encodeServiceInfo(info));
   }
 
   async present(path: string, value: Uint8Array): Promise<Presence> {
     assertPath(path);
-    return this.#keep(path, value);
+    return this.#keepRegistered(path, value);
   }
 
-  async #keep(path: string, value: Uint8Array): Promise<RegistrationKeeper> {
+  async #keepRegistered(path: string, value: Uint8Array): Promise<RegistrationKeeper> {
     assertValue(value);
     const registration = new RegistrationKeeper(path, value, this.#registrationPort(), this.#log);
     await registration.start();
@@ -276,30 +276,30 @@ class Client implements NuwaClient {
   async lock(path: string, options?: LockOptions): Promise<HeldLock> {
     assertPath(path);
     assertOptions(options, LOCK_OPTIONS);
-    return await lock(this.#recipes(await this.#sessionFor(true)), path, options);
+    return await lock(this.#recipeContext(await this.#sessionFor(true)), path, options);
   }
 
   async elect(path: string, value: Uint8Array, options?: { signal?: AbortSignal }): Promise<Leadership> {
     assertPath(path);
     assertValue(value);
     assertOptions(options, WAIT_OPTIONS);
-    return await elect(this.#recipes(await this.#sessionFor(true)), path, value, options);
+    return await elect(this.#recipeContext(await this.#sessionFor(true)), path, value, options);
   }
 
   observe(path: string, options: { signal?: AbortSignal } = {}): AsyncIterable<{ value: Uint8Array; token: number } | undefined> {
     assertPath(path);
     assertOptions(options, WAIT_OPTIONS);
-    return observe(this.#recipes(), path, options.signal);
+    return observe(this.#recipeContext(), path, options.signal);
   }
 
   barrier(path: string, parties: number): Barrier {
     assertPath(path);
-    return new DoubleBarrier(this.#recipes(), path, parties);
+    return new DoubleBarrier(this.#recipeContext(), path, parties);
   }
 
   sequence(path: string): { next(): Promise<number> } {
     assertPath(path);
-    return { next: () => nextNumber(this.#recipes(), path) };
+    return { next: () => nextNumber(this.#recipeContext(), path) };
   }
 
   close(): Promise<void> {
@@ -313,7 +313,7 @@ class Client implements NuwaClient {
     await this.#kuafu.close();
   }
 
-  #recipes(session = this.session): RecipeContext {
+  #recipeContext(session = this.session): RecipeContext {
     return { rpc: this.#rpc, log: this.#log, sessions: this.#sessions, session, watches: this.#watches };
   }
 
@@ -325,7 +325,7 @@ class Client implements NuwaClient {
     return main;
   }
 
-  async #seen<T extends { revision: number }>(reply: Promise<T>): Promise<T> {
+  async #noteRevision<T extends { revision: number }>(reply: Promise<T>): Promise<T> {
     const result = await reply;
     if (result.revision > this.#seenRevision) this.#seenRevision = result.revision;
     return result;

@@ -16,7 +16,7 @@ const INTERNAL = 'Internal';
 export function measureQueries({ queries, running, querySeconds }: Metrics<typeof ODPS_METRICS>): MeasureQuery {
   // Create this counter at 0, so that Prometheus sees the first failure as an increase.
   queries.inc({ result: INTERNAL }, 0);
-  const ended = (result: string, startedMs: number): void => {
+  const recordEnd = (result: string, startedMs: number): void => {
     queries.inc({ result });
     querySeconds.observe((performance.now() - startedMs) / 1_000);
   };
@@ -25,7 +25,7 @@ export function measureQueries({ queries, running, querySeconds }: Metrics<typeo
     try {
       return await work();
     } catch (error) {
-      ended(codeOf(error), startedMs);
+      recordEnd(codeOf(error), startedMs);
       throw error;
     } finally {
       running.dec();
@@ -40,7 +40,7 @@ export function measureQueries({ queries, running, querySeconds }: Metrics<typeo
       const startedMs = performance.now() - preparingMs;
       preparingMs = 0;
       const answer = await measured(startedMs, () => query.run(...values));
-      ended('done', startedMs);
+      recordEnd('done', startedMs);
       return answer;
     };
     return { ...query, run };

@@ -3,7 +3,7 @@ import type { createSqlEngine } from './engine/engine.ts';
 import type { ODPS_METRICS } from './metrics.ts';
 import type { PostgresServer } from './postgres/serve-postgres.ts';
 
-interface Used {
+interface UsageSources {
   postgres: Pick<PostgresServer, 'clients'>;
   engine: Pick<Awaited<ReturnType<typeof createSqlEngine>>, 'used'>;
   memoryMiB: number;
@@ -13,9 +13,9 @@ interface Used {
 /** Exports memory, disk and connection usage as shares of their limits. @returns a function that stops reporting */
 export function reportUse(
   { clients, usedShare }: Pick<Metrics<typeof ODPS_METRICS>, 'clients' | 'usedShare'>,
-  { postgres, engine, memoryMiB, spillMiB }: Used,
+  { postgres, engine, memoryMiB, spillMiB }: UsageSources,
 ): () => void {
-  const ends = [
+  const stops = [
     collectOnScrape(clients, () => [{ value: postgres.clients.connected }]),
     collectOnScrape(usedShare, async () => {
       const { memoryBytes, diskBytes } = await engine.used();
@@ -28,6 +28,6 @@ export function reportUse(
     }),
   ];
   return () => {
-    for (const end of ends) end();
+    for (const end of stops) end();
   };
 }

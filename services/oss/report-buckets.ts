@@ -13,17 +13,17 @@ const CACHE_MS = 1_000;
 /** Exports the metrics of buckets, read from the database at each scrape; missing while Postgres is down. @returns a function that stops it */
 export function reportBuckets({ db, log, registry = processRegistry }: { db: Database; log: Logger; registry?: Registry }): () => void {
   const metrics = createMetrics(OSS_METRICS, registry);
-  let read: { atMs: number; buckets: Promise<BucketUsage[]> } | undefined;
+  let cache: { atMs: number; buckets: Promise<BucketUsage[]> } | undefined;
   const buckets = (): Promise<BucketUsage[]> => {
-    if (!read || performance.now() - read.atMs > CACHE_MS)
-      read = {
+    if (!cache || performance.now() - cache.atMs > CACHE_MS)
+      cache = {
         atMs: performance.now(),
         buckets: bucketsWithUsage(db).catch((error) => {
           log.warn({ error: messageOf(error) }, 'metrics.not_read');
           return [];
         }),
       };
-    return read.buckets;
+    return cache.buckets;
   };
   const sampler = (valueIn: (bucket: BucketUsage) => number | undefined) => async () =>
     (await buckets()).flatMap((bucket) => {

@@ -23,7 +23,7 @@ export class RequestLimits {
 
   /** Counts `count` reads or writes. Errors: RequestLimitExceeded, ProvisionedThroughputExceededException; clients retry after both. */
   async admit(right: 'read' | 'write', count: number, tableName: string, accessKeyId: string | undefined): Promise<void> {
-    const all = await this.#current();
+    const all = await this.#loadLimits();
     if (all.size === 0) return;
     // The key is checked first, so that its throttled requests do not use up the table's budget.
     for (const id of [`key ${accessKeyId ?? ''}`, `table ${tableName}`]) {
@@ -43,7 +43,7 @@ export class RequestLimits {
     this.#cache = undefined;
   }
 
-  #current(): Promise<Map<string, Limit>> {
+  #loadLimits(): Promise<Map<string, Limit>> {
     const nowMs = this.#clock.monotonicMs();
     if (this.#cache && nowMs - this.#cache.atMs < CACHE_MS) return this.#cache.limits;
     const read = this.#db

@@ -136,7 +136,7 @@ class Client implements PanguClient {
 
   async stat(path: string): Promise<FileStat> {
     const canonical = this.#path(path);
-    return { path: this.#plain(path), ...(await this.#masters.stat({ path: canonical })) };
+    return { path: this.#pathWithoutSlash(path), ...(await this.#masters.stat({ path: canonical })) };
   }
 
   async *readdir(path: string): AsyncIterable<FileStat> {
@@ -144,7 +144,7 @@ class Client implements PanguClient {
     let after: string | undefined;
     for (;;) {
       const { entries, more } = await this.#masters.readdir({ path: canonical, after, limit: READDIR_PAGE });
-      for (const { name, ...stat } of entries) yield { path: childPath(this.#plain(path), name), ...stat };
+      for (const { name, ...stat } of entries) yield { path: childPath(this.#pathWithoutSlash(path), name), ...stat };
       if (!more) return;
       after = entries.at(-1)!.name;
     }
@@ -156,7 +156,7 @@ class Client implements PanguClient {
 
   async clone(from: string | PanguFile, to: string, options?: CloneOptions): Promise<FileStat> {
     const source = typeof from === 'string' ? this.#path(from) : from;
-    return { path: this.#plain(to), ...(await clone(this.#context, source, this.#path(to), options)) };
+    return { path: this.#pathWithoutSlash(to), ...(await clone(this.#context, source, this.#path(to), options)) };
   }
 
   async rename(from: string, to: string): Promise<void> {
@@ -283,7 +283,7 @@ class Client implements PanguClient {
     return names.length > 0 && directory ? `${formatPath(names)}/` : formatPath(names);
   }
 
-  #plain(path: string): string {
+  #pathWithoutSlash(path: string): string {
     return formatPath(parsePath(path, this.cluster).names);
   }
 }

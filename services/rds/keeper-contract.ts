@@ -72,7 +72,7 @@ export type DatabaseInstance = z.output<typeof instanceSchema>;
 
 export const KEEPER_SERVICE = 'rds-keeper';
 
-const named = z.object({ database: z.string() });
+const keeperRequest = z.object({ database: z.string() });
 const access = (operation: 'read' | 'run') =>
   ({
     operation,
@@ -82,28 +82,28 @@ const access = (operation: 'read' | 'run') =>
 export const keeperService = defineService(KEEPER_SERVICE, {
   errors: RdsError,
   methods: {
-    status: idempotentMethod({ request: named, response: instanceSchema, access: access('read') }),
+    status: idempotentMethod({ request: keeperRequest, response: instanceSchema, access: access('read') }),
     /** Refreshes the inventory, if Postgres is running. */
-    inspect: idempotentMethod({ request: named, response: inspectionSchema, access: access('run') }),
+    inspect: idempotentMethod({ request: keeperRequest, response: inspectionSchema, access: access('run') }),
     /** Asks Postgres whether it accepts these values. `changed`: the names whose value is new. Errors: InvalidParameter. */
     checkParameters: idempotentMethod({
-      request: named.extend({ parameters: z.record(z.string(), z.string()), changed: z.array(z.string()) }),
+      request: keeperRequest.extend({ parameters: z.record(z.string(), z.string()), changed: z.array(z.string()) }),
       response: z.object({ needsRestart: z.boolean() }),
       access: access('run'),
     }),
     /** Restarts Postgres if a parameter needs that. */
-    restartIfNeeded: idempotentMethod({ request: named, access: access('run') }),
+    restartIfNeeded: idempotentMethod({ request: keeperRequest, access: access('run') }),
     /** Primary only: hands over to the synchronous standby. Errors: NotPossible, which may be transient. */
-    switchover: idempotentMethod({ request: named.extend({ to: z.string() }), access: access('run') }),
+    switchover: idempotentMethod({ request: keeperRequest.extend({ to: z.string() }), access: access('run') }),
     /** Primary only: resolves when every commit is in the archive. Errors: BackupFailed. */
-    flushLog: idempotentMethod({ request: named, access: access('run') }),
+    flushLog: idempotentMethod({ request: keeperRequest, access: access('run') }),
     /** Primary only: makes a base backup (`isNew`: even if one exists) and test-restores it. `problem`: why that failed. Errors: BackupFailed. */
     backUp: idempotentMethod({
-      request: named.extend({ isNew: z.boolean() }),
+      request: keeperRequest.extend({ isNew: z.boolean() }),
       response: z.object({ problem: z.string().optional() }),
       access: access('run'),
     }),
     /** Primary only: runs the checks for an upgrade while Postgres is online. Errors: PostgresFailed, NoRoom. */
-    checkUpgrade: idempotentMethod({ request: named.extend({ to: majorVersion }), access: access('run') }),
+    checkUpgrade: idempotentMethod({ request: keeperRequest.extend({ to: majorVersion }), access: access('run') }),
   },
 });

@@ -30,7 +30,7 @@ import { isH2cUpgrade, withoutUpgrade } from './without-upgrade.ts';
 /** How long a request waits for an instance: about the time that a service on one node needs for a new version. */
 const WAIT_MS = 10_000;
 /** The wait for a service that is scaled to zero: enough for its rollout and for an instance to become healthy. */
-const WAIT_FOR_FIRST_MS = 60_000;
+const COLD_START_WAIT_MS = 60_000;
 
 export interface RouterOptions {
   services: Services;
@@ -201,7 +201,7 @@ export class Router {
     // A request moves off a frozen instance only once, so that a request that freezes instances cannot freeze them all.
     let mayMove = true;
     const isScaledToZero = service.isScaled && service.instances.size === 0;
-    const untilMs = performance.now() + (isScaledToZero ? WAIT_FOR_FIRST_MS : this.#waitMs);
+    const untilMs = performance.now() + (isScaledToZero ? COLD_START_WAIT_MS : this.#waitMs);
     while (!isOver()) {
       const nowMs = performance.now();
       const instance = chooseInstance({ instances: instances() }, { tried, isMeant }, nowMs);

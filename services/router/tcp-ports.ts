@@ -8,9 +8,9 @@ import type { Service } from './core/services.ts';
 import { TCP_OPTIONS } from './forward.ts';
 
 /** Retry delays for a port in use. Fast at first: in an upgrade the old router releases it soon, and clients are refused meanwhile. */
-const SOON_MS = 20;
-const SOON_ATTEMPTS = 500;
-const LATER_MS = 1_000;
+const FAST_RETRY_MS = 20;
+const FAST_RETRIES = 500;
+const SLOW_RETRY_MS = 1_000;
 
 interface OpenPort {
   service: Service;
@@ -23,7 +23,7 @@ export interface TcpPortsOptions {
   host: string;
   onConnection(service: Service, socket: Socket): void;
   /** Called when a port can't be opened. `retriesEnded` resolves when the port is open after all, or no longer wanted. */
-  onClosed(closed: Omit<ClosedPort, 'host'>, over: Promise<void>): void;
+  onClosed(closed: Omit<ClosedPort, 'host'>, retriesEnded: Promise<void>): void;
   log: Logger;
 }
 
@@ -69,7 +69,7 @@ export class TcpPorts {
   async #listenLater(port: number, open: OpenPort): Promise<void> {
     const { signal } = open.closing;
     for (let attempts = 1; !signal.aborted; attempts++) {
-      await delay(attempts < SOON_ATTEMPTS ? SOON_MS : LATER_MS, undefined, { signal }).catch(() => {});
+      await delay(attempts < FAST_RETRIES ? FAST_RETRY_MS : SLOW_RETRY_MS, undefined, { signal }).catch(() => {});
       if (signal.aborted || (await this.#attempt(port, open)) === undefined) return;
     }
   }

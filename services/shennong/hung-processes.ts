@@ -7,7 +7,7 @@ import { hostname } from 'node:os';
 import type { Sample } from '../base/metrics.ts';
 import { serviceInfoSchema } from '../nuwa/contract.ts';
 
-const SILENT_MS = 5_000;
+const HUNG_AFTER_MS = 5_000;
 /** TCP keep-alive, so that the probe also ends if the host is switched off. */
 const KEEP_ALIVE_MS = 10_000;
 
@@ -38,10 +38,10 @@ export class HungProcesses {
   }
 
   samples(): Sample<Labels>[] {
-    const silent = [...this.#probes.values()].filter(
-      ({ connectedAtMs = Number.POSITIVE_INFINITY }) => performance.now() - connectedAtMs > SILENT_MS,
+    const hung = [...this.#probes.values()].filter(
+      ({ connectedAtMs = Number.POSITIVE_INFINITY }) => performance.now() - connectedAtMs > HUNG_AFTER_MS,
     );
-    return silent.map(({ labels }) => ({ labels, value: 1 }));
+    return hung.map(({ labels }) => ({ labels, value: 1 }));
   }
 
   close(): void {

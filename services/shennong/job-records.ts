@@ -46,12 +46,12 @@ export function recordJob(db: Database, given: JobRecord): Promise<boolean> {
 }
 
 /** The last run of each workflow id, for each group, date and set of parameters. Only runs whose date begins with `datePrefix` count. */
-export async function endedRuns(db: Database, name: string, days: string): Promise<LedgerRun[]> {
+export async function endedRuns(db: Database, name: string, datePrefix: string): Promise<LedgerRun[]> {
   const found = await rows<Omit<LedgerRun, 'period' | 'schedule'> & { period: string | null; schedule: string | null }>(
     db,
     sql`select distinct on (quota_group, parameters, date, workflow_id) workflow_id as "workflowId", run_id as "runId", quota_group as "quotaGroup",
         date, period, schedule, parameters, is_dated as "isDated", outcome, (extract(epoch from at) * 1000)::float8 as "atMs"
-      from shennong.jobs where name = ${name} and outcome <> 'late' and starts_with(date, ${days})
+      from shennong.jobs where name = ${name} and outcome <> 'late' and starts_with(date, ${datePrefix})
       order by quota_group, parameters, date, workflow_id, at desc`,
   );
   return found.map(({ period, schedule, ...run }) => ({ ...run, period: period ?? undefined, schedule: schedule ?? undefined }));
@@ -89,7 +89,7 @@ export function usage(
 }
 
 export async function failedOrLateJobs(db: Database, { sinceMs, limit }: { sinceMs: number; limit: number }) {
-  const troubles = await rows<JobTrouble>(
+  const failedOrLate = await rows<JobTrouble>(
     db,
     sql`select workflow_id as "workflowId", outcome, (extract(epoch from at) * 1000)::float8 as "atMs", reason,
         exists (select from shennong.jobs later where later.name = j.name and later.at > j.at and later.outcome = 'done'
@@ -101,7 +101,7 @@ export async function failedOrLateJobs(db: Database, { sinceMs, limit }: { since
     db,
     sql`select distinct target as "to", error from shennong.messages where error is not null`,
   );
-  return { jobs: troubles, unsent: failed.map(({ to, error }) => ({ to: redactedTarget(to), error })) };
+  return { jobs: failedOrLate, unsent: failed.map(({ to, error }) => ({ to: redactedTarget(to), error })) };
 }
 
 export async function forgetJobs(db: Database, olderThanMs: number): Promise<void> {

@@ -16,8 +16,8 @@ import { listTeams, setTeam } from './teams.ts';
 const DAY_MS = 86_400_000;
 /** Retention of job records, so that a month can be compared with the same month of the year before. */
 const KEEP_MS = 400 * DAY_MS;
-const USAGE_MS = 15_000;
-const ENDS_MS = 10_000;
+const USAGE_INTERVAL_MS = 15_000;
+const JOB_END_INTERVAL_MS = 10_000;
 
 type Handlers = Pick<ServiceHandlers<typeof shennongService>, keyof typeof JOB_METHODS>;
 
@@ -28,20 +28,20 @@ export function serveJobs(
   metrics: Metrics<typeof SHENNONG_METRICS>,
   timing: { clock: Clock; log: Logger; signal: AbortSignal },
 ): { handlers: Handlers; ended: Promise<unknown> } {
-  const sending = sendMessages({ db, ...timing });
+  const messageLoop = sendMessages({ db, ...timing });
   const record = async (job: JobRecord): Promise<void> => {
-    if (await recordJob(db, job)) sending.wake();
+    if (await recordJob(db, job)) messageLoop.wake();
   };
   const recordEnds = createEndRecorder(db, jobRuns, record);
   // All errors count as transient, because Temporal and Postgres have their own alerts.
-  const ending = startLoop({ name: 'jobs.ends', intervalMs: ENDS_MS, firstMs: 0, isPassing: () => true, ...timing, round: recordEnds });
+  const jobEndLoop = startLoop({ name: 'jobs.ends', intervalMs: JOB_END_INTERVAL_MS, firstMs: 0, isPassing: () => true, ...timing, round: recordEnds });
   let used: UsageRow[] = [];
   const round = async (): Promise<void> => {
     const nowMs = Date.now();
     used = await usage(db, { by: ['user', 'group'], fromMs: nowMs - DAY_MS, untilMs: nowMs });
     await forgetJobs(db, KEEP_MS);
   };
-  const counting = startLoop({ name: 'jobs.count', intervalMs: USAGE_MS, firstMs: 0, isPassing: isDatabaseUnavailable, ...timing, round });
+  const usageLoop = startLoop({ name: 'jobs.count', intervalMs: USAGE_INTERVAL_MS, firstMs: 0, isPassing: isDatabaseUnavailable, ...timing, round });
   const samples = (value: (row: UsageRow) => number) => () =>
     used.map((row) => ({ labels: { user: row.user!, group: row.group! }, value: value(row) }));
   const stops = [
@@ -71,9 +71,9 @@ export function serveJobs(
       succeededJob: (request) => succeededJob({ db, jobRuns, recordEnds }, request),
       usage: async (request) => ({ rows: await usage(db, request) }),
       jobTroubles: (request) => failedOrLateJobs(db, request),
-      setTeam: async (request) => ({ sent: await setTeam(db, request).finally(sending.wake) }),
+      setTeam: async (request) => ({ sent: await setTeam(db, request).finally(messageLoop.wake) }),
       teams: async () => ({ teams: await listTeams(db) }),
     },
-    ended: Promise.all([sending.ended, ending.ended, counting.ended]).then(() => stops.map((stop) => stop())),
+    ended: Promise.all([messageLoop.ended, jobEndLoop.ended, usageLoop.ended]).then(() => stops.map((stop) => stop())),
   };
 }

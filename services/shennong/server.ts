@@ -43,8 +43,8 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
   return runRole(config, { service: SHENNONG_SERVICE, log }, async ({ nuwa, openDatabase, closing }) => {
     const db = await openDatabase({ connectionsMax: 4 });
     const store = createAnomalyStore(db);
-    const ending = new AbortController();
-    const following = { log, signal: ending.signal };
+    const stopping = new AbortController();
+    const following = { log, signal: stopping.signal };
     const hung = new HungProcesses();
     closing(() => hung.close());
     const [processes, nodes, tubos] = await Promise.all([
@@ -64,7 +64,7 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
       prometheus && resolveEndedAlerts({ prometheus, store, ...timing }),
     ]);
     closing(async () => {
-      ending.abort();
+      stopping.abort();
       await loops;
     });
 

@@ -58,7 +58,7 @@ export class GuardedCaller implements Caller {
   readonly from?: string;
   readonly grant: Grant;
   readonly #issuer: string;
-  readonly #sources: GuardState;
+  readonly #state: GuardState;
   readonly #clock: GuardState['clock'];
   readonly #trust: Trust;
   readonly #revocations: RevocationView;
@@ -70,7 +70,7 @@ export class GuardedCaller implements Caller {
   #lastResource = '';
   #last: Verdict | undefined;
   /** The limits for calls that name no resource, by scheme (such as `pangu`). A server has few schemes, so the map stays small. */
-  readonly #unnamed = new Map<string, readonly (readonly Allowance[])[]>();
+  readonly #schemeLimits = new Map<string, readonly (readonly Allowance[])[]>();
 
   constructor({ grant, links }: VerifiedToken, sources: GuardState) {
     const [first] = links;
@@ -80,7 +80,7 @@ export class GuardedCaller implements Caller {
     if (first!.name !== grant.name) this.from = first!.name;
     this.grant = grant;
     this.#issuer = first!.signer;
-    this.#sources = sources;
+    this.#state = sources;
     this.#clock = sources.clock;
     this.#trust = sources.trust;
     this.#revocations = sources.revocations;
@@ -92,16 +92,16 @@ export class GuardedCaller implements Caller {
 
   limit(operation: string, resources: string | readonly string[], bytes: number): LimitRefusal | undefined {
     if (this.grant.limitedBy.length === 0) return undefined;
-    if (resources.length === 0) return this.#sources.limiter.charge(this.#resourcelessLimits(operation), bytes);
+    if (resources.length === 0) return this.#state.limiter.charge(this.#resourcelessLimits(operation), bytes);
     const needed: (readonly Allowance[])[] = [];
     for (const resource of typeof resources === 'string' ? [resources] : resources)
       needed.push(...(this.#verdict(operation, resource).allowances ?? []));
-    return this.#sources.limiter.charge(needed, bytes);
+    return this.#state.limiter.charge(needed, bytes);
   }
 
   #resourcelessLimits(scheme: string): readonly (readonly Allowance[])[] {
-    let allowances = this.#unnamed.get(scheme);
-    if (!allowances) this.#unnamed.set(scheme, (allowances = allowancesForUnnamed(this.grant.limitedBy, scheme)));
+    let allowances = this.#schemeLimits.get(scheme);
+    if (!allowances) this.#schemeLimits.set(scheme, (allowances = allowancesForUnnamed(this.grant.limitedBy, scheme)));
     return allowances;
   }
 
@@ -116,7 +116,7 @@ export class GuardedCaller implements Caller {
   /** Why the token is no longer valid, if so; `ended` returns only the text. `RevocationsStale` is temporary, which `undecided` reports. */
   end(): Refusal | undefined {
     if (this.#isCachedValid()) return undefined;
-    const { clock, trust, revocations, trustStale } = this.#sources;
+    const { clock, trust, revocations, trustStale } = this.#state;
     this.#seenTrust = trust.version;
     this.#seenRevocations = revocations.version;
     this.#validUntilMs = Number.NEGATIVE_INFINITY;
@@ -176,7 +176,7 @@ export class GuardedCaller implements Caller {
     if (problem !== undefined) return { ...REFUSED, operation, refusal: `${JSON.stringify(truncate(resource))} ${problem}`, next };
     const covering = coveringCapability(this.grant.capabilities, operation, resource);
     if (covering) {
-      const allowances = this.#sources.limiter.allowancesFor(this.grant.limitedBy, operation, resource);
+      const allowances = this.#state.limiter.allowancesFor(this.grant.limitedBy, operation, resource);
       return { operation, refusal: undefined, prefix: covering.resource, allowances, next };
     }
     return { ...REFUSED, operation, refusal: `${this.name} has no capability to ${operation} ${truncate(resource)}`, next };

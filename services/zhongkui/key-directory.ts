@@ -41,7 +41,7 @@ export function keyDirectory(path: string): KeyDirectory {
       throw new ZhongkuiError('KeyMalformed', `${JSON.stringify(name)} is not a valid key name: use user/<name> or service/<name>`);
     return name === ADMIN ? join(path, 'admin.pem') : `${join(path, FOLDERS[kind], ...rest)}.pem`;
   };
-  const below = async (folder: string): Promise<string[]> => {
+  const keyNamesIn = async (folder: string): Promise<string[]> => {
     const found = await readdir(join(path, folder), { recursive: true }).catch(() => []);
     return found
       .filter((file) => file.endsWith('.pem') && !file.includes('/.') && !file.startsWith('.'))
@@ -55,8 +55,8 @@ export function keyDirectory(path: string): KeyDirectory {
     fileOf,
     async names() {
       const admin = (await readdir(path).catch(() => [] as string[])).includes('admin.pem') ? [ADMIN] : [];
-      const users = (await below(FOLDERS.user)).map((name) => `user/${name}`);
-      const services = (await below(FOLDERS.service)).map((name) => `service/${name}`);
+      const users = (await keyNamesIn(FOLDERS.user)).map((name) => `user/${name}`);
+      const services = (await keyNamesIn(FOLDERS.service)).map((name) => `service/${name}`);
       return [...admin, ...[...users, ...services].filter(isName).sort()];
     },
   };

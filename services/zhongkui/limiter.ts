@@ -27,13 +27,13 @@ export function allowancesForUnnamed(links: readonly LimitedLink[], scheme: stri
     for (const [i, { resource, limits }] of capabilities.entries()) {
       if (!resource.startsWith(`${scheme}://`)) continue;
       if (limits === undefined) return [];
-      allowances.push({ limits, bucket: bucketOf(digest, i) });
+      allowances.push({ limits, bucket: bucketIdOf(digest, i) });
     }
     return allowances.length > 0 ? [allowances] : [];
   });
 }
 
-const bucketOf = (link: string, capability: number): string => `${link} ${capability}`;
+const bucketIdOf = (link: string, capability: number): string => `${link} ${capability}`;
 
 /** Each bucket needs about 200 bytes. Full buckets are evicted first, because a new bucket is full too. */
 const BUCKETS_MAX = 16_384;
@@ -57,7 +57,7 @@ export class Limiter {
       for (const [i, { resource: prefix, operations, limits }] of capabilities.entries()) {
         if (!(operations as readonly string[]).includes(operation) || !covers(prefix, resource)) continue;
         if (limits === undefined) return [];
-        allowances.push({ limits, bucket: bucketOf(digest, i) });
+        allowances.push({ limits, bucket: bucketIdOf(digest, i) });
       }
       return allowances;
     });

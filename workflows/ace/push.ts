@@ -41,25 +41,25 @@ export async function acePush(document: unknown): Promise<BuiltPackage> {
   const progress: PushProgress = { phase: 'building', steps: [] };
   setHandler(progressQuery, () => progress, { description: 'The phase, and the workflows of this push' });
   upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.user, value: push.user }]);
-  const enter = (phase: PushProgress['phase']): void => {
+  const enterPhase = (phase: PushProgress['phase']): void => {
     progress.phase = phase;
     setCurrentDetails(`**${push.app} ${push.version}**: ${phase}`);
     upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
   };
   try {
-    const built = await run(push, progress, enter);
-    enter('done');
+    const built = await run(push, progress, enterPhase);
+    enterPhase('done');
     return built;
   } catch (error) {
-    enter(isCancellation(error) ? 'cancelled' : 'failed');
+    enterPhase(isCancellation(error) ? 'cancelled' : 'failed');
     throw rootFailureOf(error);
   }
 }
 
-async function run(push: Push, progress: PushProgress, enter: (phase: PushProgress['phase']) => void): Promise<BuiltPackage> {
+async function run(push: Push, progress: PushProgress, enterPhase: (phase: PushProgress['phase']) => void): Promise<BuiltPackage> {
   const { app, version, release } = push;
   const { steps } = progress;
-  const child = async (kind: 'build' | 'release' | 'rollout', workflowId: string, argument: object): Promise<unknown> => {
+  const runChild = async (kind: 'build' | 'release' | 'rollout', workflowId: string, argument: object): Promise<unknown> => {
     const handle = await startChild(kind === 'rollout' ? 'dayuRollout' : 'fuxiJob', {
       workflowId,
       args: [argument],
@@ -70,16 +70,16 @@ async function run(push: Push, progress: PushProgress, enter: (phase: PushProgre
     return await handle.result();
   };
 
-  enter('building');
-  await child('build', buildId(push), await planBuild.executeWithOptions({ summary: `plan the build of ${version}` }, [push]));
+  enterPhase('building');
+  await runChild('build', buildId(push), await planBuild.executeWithOptions({ summary: `plan the build of ${version}` }, [push]));
   const built = await measureBuild.executeWithOptions({ summary: 'compute the checksum of the package' }, [push]);
   progress.built = built;
   await registerBuild.executeWithOptions({ summary: `register ${version}` }, [{ push, ...built }]);
 
   if (release !== undefined) {
-    enter('releasing');
+    enterPhase('releasing');
     const plan = await planRelease.executeWithOptions({ summary: 'plan the release' }, [{ push, digest: built.digest }]);
-    if ('job' in plan) await child('release', releaseId(push), plan.job);
+    if ('job' in plan) await runChild('release', releaseId(push), plan.job);
     else {
       steps.push({ kind: 'releaseBeside', ...plan });
       const summary = `release beside ${plan.instance} on ${plan.node}`;
@@ -87,8 +87,8 @@ async function run(push: Push, progress: PushProgress, enter: (phase: PushProgre
     }
   }
 
-  enter('deploying');
-  const result = (await child('rollout', rolloutWorkflowId(app, uuid4().slice(0, 6)), push.rollout)) as RolloutResult;
+  enterPhase('deploying');
+  const result = (await runChild('rollout', rolloutWorkflowId(app, uuid4().slice(0, 6)), push.rollout)) as RolloutResult;
   if (result.outcome === 'done' || result.outcome === 'unchanged') return built;
   const message = `${result.outcome}${result.reason ? `: ${result.reason}` : ''}`;
   throw ApplicationFailure.create({ nonRetryable: true, type: 'RolloutFailed', message });

@@ -27,17 +27,17 @@ const TRIES = 20;
 /** During a pause, Pangu's deletion of chunks is held off for this long, and the hold is renewed every half hour. */
 const HOLD_MS = 3_600_000;
 
-const LIMITS = {
+const ACTIVITY_OPTIONS = {
   startToCloseTimeout: '1 day',
   heartbeatTimeout: '15 seconds',
   retry: { initialInterval: '500 milliseconds', maximumInterval: '30 seconds', maximumAttempts: TRIES },
 } as const;
-const { beginBackup, saveParts, endBackup, holdDeletions, reportBackup } = proxyActivities<Activities>(LIMITS);
+const { beginBackup, saveParts, endBackup, holdDeletions, reportBackup } = proxyActivities<Activities>(ACTIVITY_OPTIONS);
 /** A cancelled step returns what it has copied before it ends, so wait for it. */
-const { saveChunks } = proxyActivities<Activities>({ ...LIMITS, cancellationType: ActivityCancellationType.WAIT_CANCELLATION_COMPLETED });
+const { saveChunks } = proxyActivities<Activities>({ ...ACTIVITY_OPTIONS, cancellationType: ActivityCancellationType.WAIT_CANCELLATION_COMPLETED });
 
 export async function clusterBackup(document: unknown): Promise<BackupResult> {
-  const { to, keep, files, bytesPerSecond, takeOver, user } = parsed(document);
+  const { to, keep, files, bytesPerSecond, takeOver, user } = parseOrThrow(document);
   const state = new BackupState(setName(Date.now(), uuid4()), bytesPerSecond, Date.now());
   const longWork = new LongWork(state, { user, details: () => backupDetails(state.progress(), to), unit: 'bytes', recordsRate: false });
   const { set } = state;
@@ -56,7 +56,7 @@ export async function clusterBackup(document: unknown): Promise<BackupResult> {
       longWork.record();
     });
 
-  const body = async (): Promise<BackupResult> => {
+  const saveEverything = async (): Promise<BackupResult> => {
     await step(() => beginBackup.executeWithOptions({ summary: `begin ${set}` }, [{ to, set, takeOver }]));
     for (const name of Object.keys(SAVE_STEPS) as SaveStep[]) {
       const summary = `save ${SAVE_STEPS[name].join(' and ')}`;
@@ -90,7 +90,7 @@ export async function clusterBackup(document: unknown): Promise<BackupResult> {
 
   const main = async (): Promise<BackupResult> => {
     try {
-      const result = await body();
+      const result = await saveEverything();
       await report(state.lost);
       const removedNote = result.removed.length > 0 ? `older sets were removed: ${result.removed.join(', ')}` : '';
       longWork.end(result.outcome === 'done' ? 'done' : 'incomplete', state.lost || removedNote);
@@ -116,7 +116,7 @@ export async function clusterBackup(document: unknown): Promise<BackupResult> {
   }
 }
 
-function parsed(document: unknown): Backup {
+function parseOrThrow(document: unknown): Backup {
   const result = parseBackup(document);
   if (result.ok) return result.backup;
   throw invalidDocument('InvalidBackup', result.problems);

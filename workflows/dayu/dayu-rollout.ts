@@ -57,8 +57,8 @@ const { beginRollout, place, splitRequests, endRollout } = proxyActivities<
 /** Attempts to roll back a node, each with several activity retries. A lost node gets fewer: each takes a minute or more, and delays other nodes. */
 const ROLLBACK_TRIES = 4;
 const ROLLBACK_TRIES_LOST = 2;
-const REASON_MAX = 4_000;
-const WHY_MAX = 500;
+const REASON_LENGTH_MAX = 4_000;
+const WHY_LENGTH_MAX = 500;
 
 export async function dayuRollout(document: unknown): Promise<RolloutResult> {
   const parsed = parseRollout(document);
@@ -93,7 +93,7 @@ export async function dayuRollout(document: unknown): Promise<RolloutResult> {
 class RolloutRun {
   readonly state: RolloutState;
   readonly #rollout: Rollout;
-  readonly #self = { workflowId: workflowInfo().workflowId, runId: workflowInfo().runId };
+  readonly #runKey = { workflowId: workflowInfo().workflowId, runId: workflowInfo().runId };
   /** The plan's input, read under the application's lock: the nodes, what each ran before, and the new deployment. */
   #facts: PlanFacts | undefined;
   /** Every interruption cancels `#interruptible`. Only a rollback cancels `#deploying`: an abort must not leave a node half deployed. */
@@ -146,17 +146,17 @@ class RolloutRun {
   // ---- planning and waves ----
 
   async #begin(): Promise<void> {
-    this.#show();
+    this.#showDetails();
     const rollout = this.#rollout;
     const summary = `begin ${rollout.application} ${rollout.version}`;
     try {
-      this.#facts = await this.#interruptible.run(() => beginRollout.executeWithOptions({ summary }, [{ ...this.#self, rollout }]));
+      this.#facts = await this.#interruptible.run(() => beginRollout.executeWithOptions({ summary }, [{ ...this.#runKey, rollout }]));
     } catch (error) {
       if (this.state.stopped && isCancellation(error)) return;
       throw error;
     }
     this.state.planned(plan(rollout, this.#facts));
-    this.#show();
+    this.#showDetails();
     for (const node of this.state.plan?.lost ?? [])
       await this.#place(node, undefined, `${node} is down, and its instances start elsewhere`);
   }
@@ -209,15 +209,15 @@ class RolloutRun {
     const { healthyWithinMs } = this.#rollout.gate;
     const restart = this.#rollout.restart ? { startedBeforeMs: this.state.progress().startedAtMs } : {};
     const smokeTest = gateChecksResponses(this.#rollout, this.#facts!) ? { page: { path: this.#rollout.gate.health } } : {};
-    this.#show();
+    this.#showDetails();
     try {
-      const why = `${this.#self.workflowId}, ${name}`;
+      const why = `${this.#runKey.workflowId}, ${name}`;
       const summary = `${name}, ${node}: ${describeChange(from, to)}`;
       if (this.#rollout.stop) {
         const deployment = this.#previousDeployment(node)!;
         const request = { deployment: withoutInstances(deployment), healthyWithinMs };
         await this.#deploying.run(() => activitiesOnNode(node).deploy.executeWithOptions({ summary }, [request]));
-        await this.#place(node, deployment, `stopped by ${this.#self.workflowId}`);
+        await this.#place(node, deployment, `stopped by ${this.#runKey.workflowId}`);
       } else if (to === NO_VERSION) {
         const { application } = this.#rollout;
         await this.#deploying.run(() => activitiesOnNode(node).removeApplication.executeWithOptions({ summary }, [{ application }]));
@@ -234,7 +234,7 @@ class RolloutRun {
     } catch (error) {
       this.state.becomeFailed(node, isCancellation(error) ? 'interrupted' : describeAgentFailure(node, error));
     }
-    this.#show();
+    this.#showDetails();
   }
 
   #deploymentFor(node: string): Deployment {
@@ -250,7 +250,7 @@ class RolloutRun {
     const summary = share === undefined ? 'requests go to all instances' : `${version} gets ${share} of the requests`;
     await splitRequests.executeWithOptions({ summary }, [{ application, shares }]);
     this.state.limitTraffic(share);
-    this.#show();
+    this.#showDetails();
   }
 
   /** Watches a wave for the bake time, once for each traffic share. */
@@ -340,7 +340,7 @@ class RolloutRun {
     const summary = `roll back, ${node}: ${to} → ${from ?? '(none)'}`;
     const agent = activitiesOnNode(node);
     this.state.becomeRollingBack(node);
-    this.#show();
+    this.#showDetails();
     for (let attempt = 1; ; attempt++) {
       try {
         const deployment = this.#previousDeployment(node);
@@ -349,12 +349,12 @@ class RolloutRun {
         else await agent.removeApplication.executeWithOptions({ summary }, [{ application }]);
         await this.#place(node, deployment, `rolled back: ${oneLine(reason)}`);
         this.state.becomeRolledBack(node);
-        return this.#show();
+        return this.#showDetails();
       } catch (error) {
         const failure = describeAgentFailure(node, error);
         if (attempt >= (failure.startsWith('NodeLost: ') ? ROLLBACK_TRIES_LOST : ROLLBACK_TRIES)) {
           this.state.becomeFailed(node, failure);
-          this.#show();
+          this.#showDetails();
           return failure;
         }
         await sleep(2 ** attempt * 500, { summary: `roll back, ${node}: try ${attempt + 1} after ${oneLine(failure)}` });
@@ -377,20 +377,20 @@ class RolloutRun {
     const { application } = this.#rollout;
     const version = deployment?.release.version;
     const request = {
-      ...this.#self,
+      ...this.#runKey,
       application,
       node,
       ...(version === undefined ? {} : { version }),
       configuration: deployment?.configuration.version ?? 0,
       ...(deployment?.instances ? { instances: deployment.instances } : {}),
       settled,
-      why: why.slice(0, WHY_MAX),
+      why: why.slice(0, WHY_LENGTH_MAX),
     };
     await place.executeWithOptions({ summary: `record: ${node} ${settled ? 'runs' : 'should run'} ${version ?? 'nothing'}` }, [request]);
   }
 
   async #end(state: Exclude<RolloutOutcome, 'running'>, reason: string): Promise<void> {
-    const request = { ...this.#self, state, reason: reason.slice(0, REASON_MAX) };
+    const request = { ...this.#runKey, state, reason: reason.slice(0, REASON_LENGTH_MAX) };
     await endRollout.executeWithOptions({ summary: `unlock ${this.#rollout.application}: ${state}` }, [request]);
   }
 
@@ -423,10 +423,10 @@ class RolloutRun {
     const { phase } = this.state;
     if (phase !== this.#publishedPhase) upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
     this.#publishedPhase = phase;
-    this.#show();
+    this.#showDetails();
   }
 
-  #show(): undefined {
+  #showDetails(): undefined {
     setCurrentDetails(rolloutDetails(this.state.progress(), this.state.plan));
   }
 }

@@ -35,7 +35,7 @@ class ShrinkRun {
   readonly #holder = { workflowId: workflowInfo().workflowId, runId: workflowInfo().runId };
   #facts: ShrinkFacts | undefined;
   /** Whether a Pangu child workflow moves the replicas. False only in runs that an older version started. */
-  #byPangu = false;
+  #usesMoveWorkflow = false;
 
   constructor(shrink: Shrink) {
     this.#shrink = shrink;
@@ -93,8 +93,8 @@ class ShrinkRun {
     // Mark all nodes before any replica moves, so that replicas do not move from one leaving node to another. This also waits for nodes that are down, because
     // their services could not be stopped.
     await Promise.all(nodes.map((node) => this.#setDraining(node, true)));
-    this.#byPangu = patched(PANGU_MOVES_PATCH);
-    if (this.#byPangu) return await this.#run.move('drain', nodes);
+    this.#usesMoveWorkflow = patched(PANGU_MOVES_PATCH);
+    if (this.#usesMoveWorkflow) return await this.#run.move('drain', nodes);
     const sealAtMs = Date.now() + OPEN_CHUNKS_MS;
     await Promise.all(
       nodes.map(async (node) => {
@@ -120,7 +120,7 @@ class ShrinkRun {
       const request = { node, stepMs: longStepMs(step), sealAfterMs, bytesPerSecond: this.#state.rate };
       const run = (): Promise<MoveStep> =>
         longActivities.drainNode.executeWithOptions({ summary: `copy replicas of ${node} to other nodes, step ${step + 1}` }, [request]);
-      if (this.#byPangu) {
+      if (this.#usesMoveWorkflow) {
         await work.unpaused();
         done = (await work.step(run, count))?.done ?? false;
       } else {
@@ -143,8 +143,8 @@ class ShrinkRun {
     this.#run.enter('leaving');
     await Promise.all(
       nodes.map(async (node) => {
-        const showWaiting = (waiting: string): void =>
-          this.#run.show(node, { state: 'leaving', message: waiting || 'stopping services and jobs' });
+        const showWaiting = (waitReason: string): void =>
+          this.#run.show(node, { state: 'leaving', message: waitReason || 'stopping services and jobs' });
         showWaiting('');
         await removeApplications(node, showWaiting);
         await this.#leaveTubo(node);

@@ -24,12 +24,12 @@ export function ecsCreate(document: unknown): Promise<GuestResult> {
     const added = await CancellationScope.nonCancellable(() =>
       quickActivity.addMachines.executeWithOptions({ summary: 'record it' }, [{ drafts }]),
     );
-    const all = added.map((guest) => new GuestSteps(run, guest));
+    const guestSteps = added.map((guest) => new GuestSteps(run, guest));
     const start = async (): Promise<void> => {
-      notes.push(...new Set((await allOrNone(all.map((steps) => () => cloneAndBoot(steps, origin)))).flat()));
-      await Promise.all(all.map((steps) => steps.change({ phase: null })));
+      notes.push(...new Set((await allOrNone(guestSteps.map((steps) => () => cloneAndBoot(steps, origin)))).flat()));
+      await Promise.all(guestSteps.map((steps) => steps.change({ phase: null })));
     };
-    await orUndo(start, () => Promise.all(all.map(undo)));
+    await orUndo(start, () => Promise.all(guestSteps.map(undo)));
     const ready = added.map(({ name, node }) => `${name} on ${node}`).join(', ');
     const kind = kindOf(added[0]!.engine);
     return [`${ready} ${added.length > 1 ? `are ready, as ${kind}s` : `is ready, as a ${kind}`}`, ...notes].join('. ');
@@ -69,14 +69,14 @@ function notesOnSharedRacks(probed: readonly ProbedNode[], nodes: readonly strin
 async function cloneAndBoot(steps: GuestSteps, { name, source }: Origin): Promise<string[]> {
   const { guest } = steps;
   const options = steps.step(`clone the disk of ${guest.name} from ${name}`);
-  const [unsynced] = await allOrNone([
+  const [syncProblem] = await allOrNone([
     () => longActivity.cloneMachineDisk.executeWithOptions(options, [{ source, to: diskPath(guest), bytesMax: guest.diskBytes }]),
     () => steps.deploy(guest.node!).then(() => null),
   ]);
   await steps.untilRunning();
   const { closedPorts } = await steps.inspect();
   if (closedPorts[0]) throw new EcsError('NoRoom', `${closedPorts[0]}; another try takes another port`);
-  return unsynced ? [`${name} could not sync first (${unsynced}), so the clone is as after a power cut`] : [];
+  return syncProblem ? [`${name} could not sync first (${syncProblem}), so the clone is as after a power cut`] : [];
 }
 
 async function undo(steps: GuestSteps): Promise<void> {

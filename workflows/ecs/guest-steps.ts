@@ -60,12 +60,12 @@ export class GuestSteps {
   }
 
   async change(change: Change): Promise<void> {
-    this.guest = await changeRecord(quickActivity.changeMachine, { machine: this.#named, change });
+    this.guest = await changeRecord(quickActivity.changeMachine, { machine: this.#guestKey, change });
   }
 
   /** Like `change`, for changes that count against the quota. */
   async enlarge(change: Partial<Guest>): Promise<void> {
-    this.guest = await changeRecord(quickActivity.enlargeMachine, { machine: this.#named, change });
+    this.guest = await changeRecord(quickActivity.enlargeMachine, { machine: this.#guestKey, change });
   }
 
   inspect(): Promise<ObservedGuest> {
@@ -150,7 +150,7 @@ export class GuestSteps {
     return status?.wasCutOff && !force ? '. It did not shut down by itself, so it has lost what it had not synced' : '';
   }
 
-  get #named(): Pick<Guest, 'name' | 'id'> {
+  get #guestKey(): Pick<Guest, 'name' | 'id'> {
     return { name: this.name, id: this.guest.id };
   }
 }

@@ -28,11 +28,11 @@ export function ecsSnapshot(document: unknown): Promise<GuestResult> {
     // A workflow that was terminated may have left a file of this name, with older data.
     await removeFile(true);
     try {
-      const unsynced = await longActivity.cloneMachineDisk.executeWithOptions(steps.step('clone the disk'), [
+      const syncProblem = await longActivity.cloneMachineDisk.executeWithOptions(steps.step('clone the disk'), [
         { source: { machine: name }, to: path, bytesMax: diskBytes },
       ]);
       await steps.enlarge({ snapshots: [...snapshots, { name: snapshot, bytes: diskBytes, atMs: Date.now() }] });
-      const note = unsynced ? `. The guest could not sync first (${unsynced}), so it is as after a power cut` : '';
+      const note = syncProblem ? `. The guest could not sync first (${syncProblem}), so it is as after a power cut` : '';
       return { snapshot, summary: `${name}@${snapshot} is made${note}` };
     } catch (error) {
       await CancellationScope.nonCancellable(() => removeFile(true));

@@ -76,17 +76,17 @@ async function runJob(run: JobRun, masters: TaskMasters): Promise<JobResult> {
   run.timersWait = run.turns !== undefined || patched('tasks-in-job');
   run.shortSteps = run.timersWait || patched('short-steps');
   let failure: unknown;
-  let corrected: unknown;
+  let restartDocument: unknown;
   try {
     return await runPhases(run, masters);
   } catch (error) {
     failure = error;
-    corrected = correctedDocument(run, error);
-    if (corrected === undefined) throw jobFailureOf(run, error);
+    restartDocument = correctedDocument(run, error);
+    if (restartDocument === undefined) throw jobFailureOf(run, error);
   } finally {
-    await CancellationScope.nonCancellable(() => cleanUp(run, masters, failure, corrected !== undefined));
+    await CancellationScope.nonCancellable(() => cleanUp(run, masters, failure, restartDocument !== undefined));
   }
-  return await continueAsNew<typeof fuxiJob>(corrected, run.state.steered());
+  return await continueAsNew<typeof fuxiJob>(restartDocument, run.state.steered());
 }
 
 async function runPhases(run: JobRun, masters: TaskMasters): Promise<JobResult> {

@@ -22,7 +22,7 @@ import {
 import { beginCountingTask } from './metrics.ts';
 import { runStep, StepQueue } from './short-steps.ts';
 import {
-  ignoreCancellation,
+  logAndIgnore,
   TaskMasterRunner,
   type TaskMasterRunnerInput,
   type TaskOwner,
@@ -62,7 +62,7 @@ class ParentJob implements TaskOwner {
   readonly turns: StepQueue | undefined;
   readonly #input: TaskMasterRunnerInput;
   #reportedAtMs: number;
-  #reported = '';
+  #lastReportJson = '';
 
   constructor(input: TaskMasterRunnerInput) {
     this.#input = input;
@@ -77,15 +77,15 @@ class ParentJob implements TaskOwner {
     const { task, shard, shards = 1 } = this.#input;
     setCurrentDetails(taskDetails(task.name, progress));
     const counts = JSON.stringify(progress);
-    const nothingNew = counts === this.#reported || (progress.containers === 0 && progress.waits === undefined);
+    const nothingNew = counts === this.#lastReportJson || (progress.containers === 0 && progress.waits === undefined);
     if (ended || !parent || nothingNew) return Number.POSITIVE_INFINITY;
     const nowMs = Date.now();
     const dueAtMs = this.#reportedAtMs + Math.min(shards, SHARDS_AT_ONCE) * progressIntervalMs(nowMs - (progress.startedAtMs ?? nowMs));
     if (nowMs < dueAtMs) return dueAtMs;
     this.#reportedAtMs = nowMs;
-    this.#reported = counts;
+    this.#lastReportJson = counts;
     const report = { task: task.name, shard, progress: { ...progress }, decisions: master.takeNewDecisions() };
-    void getExternalWorkflowHandle(parent.workflowId, parent.runId).signal(taskProgressSignal, report).catch(ignoreCancellation);
+    void getExternalWorkflowHandle(parent.workflowId, parent.runId).signal(taskProgressSignal, report).catch(logAndIgnore);
     return Number.POSITIVE_INFINITY;
   }
 

@@ -16,8 +16,8 @@ export async function repairLoop(run: JobRun, masters: TaskMasters, repairing: M
     if (failure !== undefined) throw failure;
     const { task, instances, generation } = run.lostOutputs.shift()!;
     // Repairs of one task run in sequence, so that each skips what the previous one repaired. Different tasks run in parallel.
-    const before = repairing.get(task) ?? Promise.resolve();
-    const repair = before
+    const previousRepair = repairing.get(task) ?? Promise.resolve();
+    const repair = previousRepair
       .then(() => repairTask(run, masters, task, instances, generation))
       .catch((error) => {
         failure ??= error;

@@ -16,10 +16,10 @@ export async function runTasks(run: JobRun, masters: TaskMasters): Promise<void>
   await scope.run(async () => {
     const started = new Map<string, Promise<void>>();
     for (const name of run.job.order) {
-      const before = run.state.after(name).map((earlier) => started.get(earlier)!);
+      const predecessors = run.state.after(name).map((earlier) => started.get(earlier)!);
       started.set(
         name,
-        Promise.all(before).then(() => runTask(run, masters, run.job.tasks[name]!)),
+        Promise.all(predecessors).then(() => runTask(run, masters, run.job.tasks[name]!)),
       );
     }
     const repairing = new Map<string, Promise<void>>();
@@ -58,20 +58,20 @@ async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<v
   if (run.state.isFinished(task.name)) return;
   const planned = run.planned!.tasks[task.name]!;
   const shards = shardsOf(planned.instances);
-  let ended = 0;
+  let shardsEnded = 0;
   const runShard = ({ from, to }: { from: number; to: number }, shard: number): Promise<TaskRunResult> => {
     const indexes = Array.from({ length: to - from }, (_, i) => from + i);
     const suffix = shards.length > 1 ? `.${shard}` : '';
     const running = masters.runInstances(task, indexes, { shard, shards: shards.length, firstAttempt: 1, suffix });
     running.then(
-      () => ended++,
+      () => shardsEnded++,
       () => {},
     );
     return running;
   };
   const results = await Promise.all(
     shards.map((range, shard) =>
-      shard < SHARDS_AT_ONCE ? runShard(range, shard) : condition(() => ended > shard - SHARDS_AT_ONCE).then(() => runShard(range, shard)),
+      shard < SHARDS_AT_ONCE ? runShard(range, shard) : condition(() => shardsEnded > shard - SHARDS_AT_ONCE).then(() => runShard(range, shard)),
     ),
   );
   run.state.finished(task.name, joinWinners(results.map((result) => result.winners)), Date.now());

@@ -107,27 +107,27 @@ export class TaskMasterRunner {
   readonly #batches = new Map<number, { container: string; scope: CancellationScope; ended: Promise<void> }>();
   #dirty = true;
   /** Attempts on lost nodes, which could not be killed. The next exchange revokes their tokens. */
-  #givenUp: AttemptId[] = [];
-  #source: TaskInput;
-  #generation = 0;
+  #toRevoke: AttemptId[] = [];
+  #taskInput: TaskInput;
+  #inputRepairs = 0;
   #priority: number;
   #sequence = 0;
   #epoch = '';
   #grantSeen = 0;
-  #exchanged = false;
+  #hasExchanged = false;
   /** Grants that arrived out of order and wait for their predecessors. */
-  #early: GrantSignal[] = [];
+  #earlyGrants: GrantSignal[] = [];
   readonly #shortSteps: boolean;
   /** Number of exchanges that are currently running as local activities. */
-  #shortExchanges = 0;
+  #localExchanges = 0;
   /** Number of finished instances that the metric `instances` already includes. */
-  #counted = 0;
+  #countedDone = 0;
 
   constructor(input: TaskMasterRunnerInput, owner: TaskOwner) {
     const { task, instances } = input;
     this.#input = input;
     this.#owner = owner;
-    this.#source = input.input;
+    this.#taskInput = input.input;
     this.#priority = input.job.priority;
     this.#shortSteps = input.shortSteps ?? false;
     this.master = new TaskMaster(
@@ -152,17 +152,17 @@ export class TaskMasterRunner {
     this.master.pause(input.paused);
   }
 
-  #event(apply: () => void): void {
+  #applyEvent(apply: () => void): void {
     apply();
     this.#dirty = true;
   }
 
   containersLost({ containers, reason }: ContainersLostSignal): void {
-    this.#event(() => this.master.lose(containers, reason, Date.now()));
+    this.#applyEvent(() => this.master.lose(containers, reason, Date.now()));
   }
 
   giveBack(wanted: GiveBackSignal): void {
-    this.#event(() => this.master.giveBack(wanted, Date.now()));
+    this.#applyEvent(() => this.master.giveBack(wanted, Date.now()));
   }
 
   runs({ batch, container }: Pick<PartialSignal, 'batch' | 'container'>): boolean {
@@ -170,7 +170,7 @@ export class TaskMasterRunner {
   }
 
   partial({ batch, results, released }: PartialSignal): void {
-    this.#event(() => this.master.partial(batch, results, released, Date.now()));
+    this.#applyEvent(() => this.master.partial(batch, results, released, Date.now()));
   }
 
   /** Applies grants in the order of their numbers. They arrive in replies and as signals, so one can overtake another. */
@@ -179,12 +179,12 @@ export class TaskMasterRunner {
     this.#enterEpoch(grant.epoch);
     if (grant.number <= this.#grantSeen) return;
     if (this.#shortSteps && grant.number > this.#grantSeen + 1) {
-      this.#early.push(grant);
+      this.#earlyGrants.push(grant);
       return;
     }
     this.#grantSeen = grant.number;
-    this.#event(() => this.master.grant(grant.containers));
-    const next = this.#early.find(({ number }) => number === grant.number + 1);
+    this.#applyEvent(() => this.master.grant(grant.containers));
+    const next = this.#earlyGrants.find(({ number }) => number === grant.number + 1);
     if (next) this.granted(next);
   }
 
@@ -197,24 +197,24 @@ export class TaskMasterRunner {
     if (epoch === this.#epoch) return;
     this.#epoch = epoch;
     this.#grantSeen = 0;
-    this.#early = [];
+    this.#earlyGrants = [];
   }
 
   /** FuxiMaster has restarted with a new epoch, so it needs a full exchange, and grant numbers start again. */
   resync(epoch: string): void {
     if (this.#isOutdated(epoch)) return;
     this.#enterEpoch(epoch);
-    this.#event(() => this.master.resync());
+    this.#applyEvent(() => this.master.resync());
   }
 
   repaired({ input, generation }: InputsRepaired): void {
-    this.#source = input;
-    this.#generation = generation;
-    this.#event(() => this.master.repaired(generation));
+    this.#taskInput = input;
+    this.#inputRepairs = generation;
+    this.#applyEvent(() => this.master.repaired(generation));
   }
 
   controlled({ paused, priority, backup, retry }: Control): void {
-    this.#event(() => {
+    this.#applyEvent(() => {
       if (backup !== undefined) this.master.setBackup(backup);
       if (retry !== undefined) this.master.retry(retry, Date.now());
       if (paused !== undefined) this.master.pause(paused);
@@ -238,7 +238,7 @@ export class TaskMasterRunner {
         const wakeAtMs = Math.min(reportAtMs, decisions.wakeAtMs ?? Number.POSITIVE_INFINITY);
         const waitMs = wakeAtMs === Number.POSITIVE_INFINITY ? undefined : Math.max(1, wakeAtMs - Date.now());
         // Start no timer while an exchange runs as a local activity (see short-steps.ts), which ends within seconds.
-        if (waitMs === undefined || (this.#input.timersWait && this.#shortExchanges > 0)) await condition(() => this.#dirty);
+        if (waitMs === undefined || (this.#input.timersWait && this.#localExchanges > 0)) await condition(() => this.#dirty);
         else
           await condition(() => this.#dirty, waitMs, {
             summary: 'next check: progress report, retry delay, straggler or missing containers',
@@ -256,21 +256,21 @@ export class TaskMasterRunner {
     for (const batch of start) this.#start(batch);
     if (exchange) void this.#askForContainers(exchange);
     for (const { task, instances } of lost)
-      void this.#owner.shuffleLost({ task, instances, generation: this.#generation }).catch((error) => this.#failOnLostSignal(task, error));
+      void this.#owner.shuffleLost({ task, instances, generation: this.#inputRepairs }).catch((error) => this.#failOnLostSignal(task, error));
   }
 
   /** Fails the task if the job could not be told about lost inputs. Only the job can reproduce them, so the task would wait forever. */
   #failOnLostSignal(task: string, error: unknown): void {
-    ignoreCancellation(error);
+    logAndIgnore(error);
     if (!this.#shortSteps || isCancellation(error)) return;
     const reason = error instanceof Error ? error.message : String(error);
-    this.#event(() => this.master.giveUp('ShuffleLost', `outputs of ${task} are lost, and the job could not be told: ${reason}`));
+    this.#applyEvent(() => this.master.giveUp('ShuffleLost', `outputs of ${task} are lost, and the job could not be told: ${reason}`));
   }
 
   #countDone(): void {
     const { done } = this.master.progress;
-    if (done > this.#counted) countMetric('instances', done - this.#counted);
-    this.#counted = done;
+    if (done > this.#countedDone) countMetric('instances', done - this.#countedDone);
+    this.#countedDone = done;
   }
 
   #start(batch: Batch): void {
@@ -312,7 +312,7 @@ export class TaskMasterRunner {
       ...(task.image === undefined ? {} : { image: task.image }),
       ...(task.network === undefined ? {} : { network: task.network }),
       ...(task.variables ? { variables: task.variables } : {}),
-      input: this.#source,
+      input: this.#taskInput,
       ...(sideInputs ? { sideInputs } : {}),
       output,
       attempts: batch.attempts,
@@ -334,10 +334,10 @@ export class TaskMasterRunner {
     } else if (isCancellation(error)) {
       this.master.finish(batch.id, [], Date.now());
     } else if (cause instanceof TimeoutFailure) {
-      this.#giveUp(batch);
+      this.#queueRevocation(batch);
       this.master.fail(batch.id, 'NodeLost', `the Tubo on ${node} did not answer (${cause.timeoutType})`, Date.now());
     } else {
-      this.#giveUp(batch);
+      this.#queueRevocation(batch);
       this.master.fail(
         batch.id,
         'NodeLost',
@@ -347,18 +347,18 @@ export class TaskMasterRunner {
     }
   }
 
-  #giveUp({ attempts }: Batch): void {
+  #queueRevocation({ attempts }: Batch): void {
     const { job, task } = this.#input;
-    for (const { instance, attempt } of attempts) this.#givenUp.push({ runId: job.runId, task: task.name, instance, attempt });
+    for (const { instance, attempt } of attempts) this.#toRevoke.push({ runId: job.runId, task: task.name, instance, attempt });
   }
 
   /** Sends FuxiMaster everything that this task wants and holds. The sequence number lets it ignore older exchanges that arrive late. */
   async #askForContainers(exchanged: NonNullable<Decisions['exchange']>): Promise<void> {
     const { task, job } = this.#input;
     const { workflowId, runId } = workflowInfo();
-    this.#exchanged = true;
-    const givenUp = this.#givenUp;
-    this.#givenUp = [];
+    this.#hasExchanged = true;
+    const toRevoke = this.#toRevoke;
+    this.#toRevoke = [];
     const request = {
       taskWorkflowId: workflowId,
       taskRunId: runId,
@@ -376,12 +376,12 @@ export class TaskMasterRunner {
       ...(this.#shortSteps ? { grantInReply: true } : {}),
       ...exchanged,
     };
-    let isShort = this.#shortSteps;
-    if (isShort) this.#shortExchanges++;
-    const endShort = (): void => {
-      if (!isShort) return;
-      isShort = false;
-      this.#event(() => this.#shortExchanges--);
+    let isLocal = this.#shortSteps;
+    if (isLocal) this.#localExchanges++;
+    const endLocal = (): void => {
+      if (!isLocal) return;
+      isLocal = false;
+      this.#applyEvent(() => this.#localExchanges--);
     };
     try {
       const summary = `${task.name}: ${exchanged.want} containers wanted, ${exchanged.holding.length} held`;
@@ -389,25 +389,25 @@ export class TaskMasterRunner {
       const answer: { never?: string; grant?: GrantSignal } | undefined = await runStep(
         this.#shortSteps,
         EXCHANGE_OPTIONS,
-        (steps) => steps.exchange.executeWithOptions({ summary }, givenUp.length > 0 ? [request, givenUp] : [request]),
-        { onLong: endShort, turns: this.#owner.turns },
+        (steps) => steps.exchange.executeWithOptions({ summary }, toRevoke.length > 0 ? [request, toRevoke] : [request]),
+        { onLong: endLocal, turns: this.#owner.turns },
       );
-      if (this.#shortSteps) this.#event(() => this.master.acknowledge());
+      if (this.#shortSteps) this.#applyEvent(() => this.master.acknowledge());
       if (answer?.grant) this.granted(answer.grant);
-      const never = answer?.never;
-      if (never !== undefined) this.#event(() => this.master.waitsFor(never, Date.now()));
+      const unsatisfiableReason = answer?.never;
+      if (unsatisfiableReason !== undefined) this.#applyEvent(() => this.master.waitsFor(unsatisfiableReason, Date.now()));
     } catch (error) {
-      this.#givenUp.push(...givenUp);
-      ignoreCancellation(error);
+      this.#toRevoke.push(...toRevoke);
+      logAndIgnore(error);
     } finally {
-      endShort();
+      endLocal();
     }
   }
 
   async #shutDown(): Promise<void> {
     for (const { scope } of this.#batches.values()) scope.cancel();
     await Promise.all([...this.#batches.values()].map(({ ended }) => ended));
-    if (this.#exchanged && (!this.#owner.names || this.#givenUp.length > 0))
+    if (this.#hasExchanged && (!this.#owner.names || this.#toRevoke.length > 0))
       await this.#askForContainers({ want: 0, holding: [], avoid: [], prefer: {} });
   }
 
@@ -443,6 +443,6 @@ function resultsOf(failure: ApplicationFailure): BatchResult['results'] {
 }
 
 /** Logs any error of a signal or activity, and drops it. The usual cause is that this workflow or the receiver is ending. */
-export function ignoreCancellation(error: unknown): void {
+export function logAndIgnore(error: unknown): void {
   log.debug('message.dropped', { error: String(error) });
 }

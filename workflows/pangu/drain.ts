@@ -19,9 +19,9 @@ export async function panguDrain(document: unknown): Promise<WorkResult> {
       const { done } = await run.step(node, (stepMs) => {
         const { rate: bytesPerSecond } = run.state;
         const sealAfterMs = Math.max(0, sealAtMs - Date.now());
-        const share = bytesPerSecond === undefined ? undefined : Math.max(1, Math.floor(bytesPerSecond / run.work.nodes.length));
+        const nodeRate = bytesPerSecond === undefined ? undefined : Math.max(1, Math.floor(bytesPerSecond / run.work.nodes.length));
         return stepActivities.drainStep.executeWithOptions({ summary: `copy replicas of ${node} to other nodes, step ${count}` }, [
-          { node, stepMs, sealAfterMs, bytesPerSecond: share },
+          { node, stepMs, sealAfterMs, bytesPerSecond: nodeRate },
         ]);
       });
       if (done) return;

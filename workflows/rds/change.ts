@@ -87,15 +87,15 @@ async function moveInstances(
       await run.deploy(added);
       await run.until('copy the database to the new instances', { kind: 'ready', nodes: [...new Set([primary, ...reachable])] });
     }
-    const now = requirePrimary(run, await run.readFacts());
-    if (!nodes.includes(now)) await switchTo(run, reachable[0]!, [now, ...reachable]);
+    const currentPrimary = requirePrimary(run, await run.readFacts());
+    if (!nodes.includes(currentPrimary)) await switchTo(run, reachable[0]!, [currentPrimary, ...reachable]);
     await run.change({ nodes, instances });
     await run.untilReady(reachable);
   };
   await orUndo(move, async () => {
     // A new instance that may have the only copy of some commits must stay.
-    const { primary: now, synchronous } = await run.readFacts();
-    const needed = added.filter((node) => now === undefined || node === now || node === synchronous);
+    const { primary: currentPrimary, synchronous } = await run.readFacts();
+    const needed = added.filter((node) => currentPrimary === undefined || node === currentPrimary || node === synchronous);
     await run.change({ nodes: [...before.nodes, ...needed], instances: before.instances });
     await run.release(
       added.filter((node) => !needed.includes(node)),

@@ -15,7 +15,7 @@ import type { OpenReplayRequest } from '../../../services/ots/host.ts';
 import { databasePrograms } from '../../setup/database-programs.ts';
 import { postgresPrograms, publicDirectory } from '../../setup/postgres.ts';
 import { canEnter, postgresUser } from '../../setup/postgres-user.ts';
-import { startPostgresOnCopy } from './past-postgres.ts';
+import { startPostgresOnCopy } from './postgres-on-copy.ts';
 import { makeScratchDirectory, removeAbandonedScratch, removeScratchDirectory } from './scratch-directory.ts';
 
 /** Disk space to leave free. The original database may share the disk, and drops its WAL when less than 512 MiB is free. */
@@ -33,8 +33,8 @@ export async function openDatabaseAtTime(
   { span, moment, user, database, ...request }: OpenReplayRequest,
 ): Promise<OpenDatabase> {
   const closers = new Closers();
-  const isFull = new AbortController();
-  const signal = AbortSignal.any([request.signal, isFull.signal]);
+  const diskFull = new AbortController();
+  const signal = AbortSignal.any([request.signal, diskFull.signal]);
   let diskCheckTimer: NodeJS.Timeout | undefined;
   try {
     await removeAbandonedCopies(directory);
@@ -52,7 +52,7 @@ export async function openDatabaseAtTime(
       home,
       manifest.files.reduce((sum, { bytes }) => sum + bytes, 0),
     );
-    diskCheckTimer = setInterval(() => assertFreeSpace(home, 0).catch((error) => isFull.abort(error)), DISK_CHECK_INTERVAL_MS);
+    diskCheckTimer = setInterval(() => assertFreeSpace(home, 0).catch((error) => diskFull.abort(error)), DISK_CHECK_INTERVAL_MS);
     const [store, dataDir] = [abortableStore(request.store, signal), join(home, 'data')];
     await unpackBase(store, span, dataDir, runAs);
     const opened = await replayLog({ store, span, moment, dataDir, runAs }, (recovery) =>

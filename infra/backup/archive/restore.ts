@@ -102,9 +102,9 @@ export async function restoreToPointInTime(options: PointInTimeOptions): Promise
     acceptPartsAtNextStart(clusterLayoutOf(clusterDir), ['postgres']);
     await movePostgresDataBack(restoring);
     await movePostgresData(restoring, restored);
-    const before =
+    const oldPath =
       workDir === path ? await replaceMountContents(path, oldDatabaseName(Date.now())) : await replaceDirectory(restored, path);
-    return { ...(lastTransactionMs === undefined ? {} : { lastTransactionMs }), ...(before ? { before } : {}) };
+    return { ...(lastTransactionMs === undefined ? {} : { lastTransactionMs }), ...(oldPath ? { before: oldPath } : {}) };
   } finally {
     await discard(restoring);
   }
@@ -112,13 +112,13 @@ export async function restoreToPointInTime(options: PointInTimeOptions): Promise
 
 /** Puts `restored` in place of `path`, and renames the old database. @returns its new path, if there was one */
 async function replaceDirectory(restored: string, path: string): Promise<string | undefined> {
-  const before = (await lstat(path).catch(() => undefined)) ? join(dirname(path), oldDatabaseName(Date.now())) : undefined;
-  if (before) {
+  const oldPath = (await lstat(path).catch(() => undefined)) ? join(dirname(path), oldDatabaseName(Date.now())) : undefined;
+  if (oldPath) {
     await movePostgresDataBack(path); // after a crash, `path` may be a link to data in another directory
-    await movePostgresData(path, before);
+    await movePostgresData(path, oldPath);
   }
   await movePostgresData(restored, path);
-  return before;
+  return oldPath;
 }
 
 async function assertDown(clusterDir: string): Promise<void> {

@@ -34,7 +34,7 @@ async function serviceAddress(member: ClusterConnection, app: string, target: st
 
 async function bindDatabase(app: string, name: string, options: Options): Promise<void> {
   const { dir, json, user, variable = 'DATABASE_URL' } = options;
-  const before = await withClusterConnection(dir, async (member) => {
+  const oldApp = await withClusterConnection(dir, async (member) => {
     const found = await requireApp(member, app);
     await dayuMasterOf(member).configure({
       application: app,
@@ -44,13 +44,13 @@ async function bindDatabase(app: string, name: string, options: Options): Promis
     });
     return found;
   });
-  const hadValue = variable in before.configuration.values || variable in (before.configuration.secrets ?? {});
+  const hadValue = variable in oldApp.configuration.values || variable in (oldApp.configuration.secrets ?? {});
   if (json) printJson({ application: app, database: name, variable });
   else print(`${app} has the address of the database ${name} in the secret ${variable}${hadValue ? ', in place of the value before' : ''}`);
-  await restartWithVariables(before, options).catch((error) => {
-    if (!before.desired) throw error;
-    const now = `${app} does not use the database ${name} yet. It will from the next push, rollback or change of a variable on`;
-    throw new Error(`${messageOf(error)}\n${now}`, { cause: error });
+  await restartWithVariables(oldApp, options).catch((error) => {
+    if (!oldApp.desired) throw error;
+    const advice = `${app} does not use the database ${name} yet. It will from the next push, rollback or change of a variable on`;
+    throw new Error(`${messageOf(error)}\n${advice}`, { cause: error });
   });
 }
 

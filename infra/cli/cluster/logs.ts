@@ -42,12 +42,12 @@ async function printLogs(given: readonly string[], { dir, json, job, since, foll
     throw new Error("the logs of this cluster are on its hosts; under systemd, on each one: journalctl -u 'feitian-*' --since -10m");
   if (!existsSync(logs)) throw new Error(`there is no cluster in ${dir}`);
   const sinceMs = since === undefined && job !== undefined ? 0 : parseSince(since ?? '10m');
-  const isNamed = (process: string, name: string): boolean => `-${process}-`.includes(`-${name}-`);
+  const matchesName = (process: string, name: string): boolean => `-${process}-`.includes(`-${name}-`);
   const names = existsSync(clusterLayoutOf(dir).logOf('masters')) ? given.flatMap(withSharedLog) : given;
-  const reader = new LogsReader(logs, (process) => names.length === 0 || names.some((name) => isNamed(process, name)));
+  const reader = new LogsReader(logs, (process) => names.length === 0 || names.some((name) => matchesName(process, name)));
   const all = await reader.processes();
   const unknown = given.find(
-    (name) => !withSharedLog(name).some((each) => names.includes(each) && all.some((process) => isNamed(process, each))),
+    (name) => !withSharedLog(name).some((each) => names.includes(each) && all.some((process) => matchesName(process, each))),
   );
   if (unknown !== undefined) throw new UsageError(`there is no log of ${unknown}; there are ${all.join(', ')}`);
   // Match the job id only as a whole word. A slash may follow it, as in the workflow ids of the job's tasks.

@@ -27,15 +27,15 @@ export interface RunRolesOptions<Name extends string> {
 
 export async function runRoles<Name extends string>({ roles, configs, start, stopMsMax, log }: RunRolesOptions<Name>): Promise<void> {
   const names: readonly string[] = roles;
-  const { cluster, nuwa: nuwaServers, security: given, proxy } = configs[0]!;
+  const { cluster, nuwa: nuwaServers, security: securityConfig, proxy } = configs[0]!;
   bypassProxyFor(nuwaServers);
   // The proxy itself connects directly.
   if (proxy && !names.includes('kuafu-proxy')) useProxy(proxy);
   feedWatchdog(log);
   const creator = `feitian run ${roles.join(' ')}`;
   const startsFirst = names.includes('nuwa') || names.includes('zhongkui');
-  const hostTls = given?.tls ? await openHostTls(given.tls, { log }) : undefined;
-  const security = given ? await openSecurity({ cluster, security: given, nuwa: nuwaServers, startsFirst, creator, log }) : undefined;
+  const hostTls = securityConfig?.tls ? await openHostTls(securityConfig.tls, { log }) : undefined;
+  const security = securityConfig ? await openSecurity({ cluster, security: securityConfig, nuwa: nuwaServers, startsFirst, creator, log }) : undefined;
   if (!security) log.warn({}, 'role.insecure');
 
   const running: RunningRole[] = [];
@@ -87,8 +87,8 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
   const addresses = nuwaAddresses(roles, configs, running);
   if (security) hostTls?.renewBy(renewThroughNuwa({ cluster, nuwa: addresses, creator, identity: security.identity, log }));
   // In a local cluster, the launcher renews the tokens instead.
-  if (given && !process.env.FEITIAN_LAUNCH_ID)
-    keepTokenFresh({ file: given.identityFile, cluster, nuwa: addresses, creator, identity: security!.identity, log });
+  if (securityConfig && !process.env.FEITIAN_LAUNCH_ID)
+    keepTokenFresh({ file: securityConfig.identityFile, cluster, nuwa: addresses, creator, identity: security!.identity, log });
   metrics = startMetricsEndpoint({
     ...configs[0]!,
     listen: configs[0]!.metrics!,

@@ -79,7 +79,7 @@ async function findMissing(
   dir: string,
   launcherStatus: typeof EXTERNAL_STATUS,
 ): Promise<{ registered?: RegisteredProcess[]; missing: string[] }> {
-  const unknown = (what: string) => (error: unknown) =>
+  const reportUnknown = (what: string) => (error: unknown) =>
     hasCode(error, 'PermissionDenied') ? [] : [`the state of ${what} is unknown: ${messageOf(error)}`];
   const ask = async (member: ClusterConnection) => {
     const registered = await registeredProcesses(member.nuwa);
@@ -88,10 +88,10 @@ async function findMissing(
     const missingProcesses =
       launcherStatus === EXTERNAL_STATUS ? await describeMissingProcesses(member, registered) : silent.map(describeUnregistered);
     const hasMaster = registered.some(({ roles }) => roles.includes('dayu-master'));
-    const missingServices = hasMaster ? await describeMissingServices(member, dir).catch(unknown('the services')) : [];
+    const missingServices = hasMaster ? await describeMissingServices(member, dir).catch(reportUnknown('the services')) : [];
     return { ...(launcherStatus === EXTERNAL_STATUS ? { registered } : {}), missing: [...missingProcesses, ...missingServices] };
   };
-  return await withClusterConnection(dir, ask).catch((error) => ({ missing: unknown('the processes')(error) }));
+  return await withClusterConnection(dir, ask).catch((error) => ({ missing: reportUnknown('the processes')(error) }));
 }
 
 /** The status (`elsewhere`) of a cluster that `feitian up` did not start. It has no launcher, so only its services can be queried. */

@@ -57,8 +57,8 @@ export function registerRolloutVerbs(dayu: Command): void {
     .option('--nodes <a,b>', 'roll out to these nodes (default: where it runs, or all nodes when it runs nowhere)', list)
     .option('--racks <a,b>', 'roll out to all nodes of these racks', list)
     .option('--canary <n>', 'number of nodes in the first wave; 0 skips it (default: 1)', number)
-    .option('--wave-size <n|%>', 'number or percentage of nodes in each later wave (default: 50%)', count)
-    .option('--max-unavailable <n|%>', 'how many nodes may be without a healthy instance at the same time (default: 1)', count)
+    .option('--wave-size <n|%>', 'number or percentage of nodes in each later wave (default: 50%)', countOrPercent)
+    .option('--max-unavailable <n|%>', 'how many nodes may be without a healthy instance at the same time (default: 1)', countOrPercent)
     .option('--bake <time>', 'how long each wave must stay healthy, such as 10s or 2m (default: 10s)', duration)
     .option('--healthy-within <time>', 'how long an instance may take to become healthy (default: 30s)', duration)
     .option('--health <path>', 'new instances must answer it with 200 to 299; "none" judges no answers (default: / must not answer 5xx)')
@@ -354,9 +354,9 @@ async function currentDeployment(application: string, { dir }: VerbOptions): Pro
 function parseCounts(counts: readonly string[], roles: readonly string[]): Record<string, number> {
   return Object.fromEntries(
     counts.flatMap((text) => {
-      const [, role, count] = /^(?:([^=]+)=)?(\d+)$/.exec(text) ?? [];
-      if (count === undefined) throw new UsageError(`${text} is neither a number nor ROLE=NUMBER`);
-      return (role === undefined ? roles : [role]).map((name) => [name, Number(count)]);
+      const [, role, countOrPercent] = /^(?:([^=]+)=)?(\d+)$/.exec(text) ?? [];
+      if (countOrPercent === undefined) throw new UsageError(`${text} is neither a number nor ROLE=NUMBER`);
+      return (role === undefined ? roles : [role]).map((name) => [name, Number(countOrPercent)]);
     }),
   );
 }
@@ -366,7 +366,7 @@ function number(text: string): number {
   return Number(text);
 }
 
-const count = (text: string): number | string => (/^-?\d+$/.test(text) ? Number(text) : text);
+const countOrPercent = (text: string): number | string => (/^-?\d+$/.test(text) ? Number(text) : text);
 
 function assignment(text: string, before: Record<string, string> = {}): Record<string, string> {
   const at = text.indexOf('=');

@@ -91,8 +91,8 @@ function volumeTable(volumeSets: readonly Omit<StoredVolumeSet, 'path' | 'versio
     if (names.length === 0) return [[id, '', ...common, '', '', '(none)']];
     return names.map((name) => {
       const copy = copies[name];
-      const of = copy ? [formatBytes(copy.bytes), String(copy.files), formatTime(copy.atMs)] : ['', '', '(none yet)'];
-      return [id, name, ...common, ...of];
+      const copyCells = copy ? [formatBytes(copy.bytes), String(copy.files), formatTime(copy.atMs)] : ['', '', '(none yet)'];
+      return [id, name, ...common, ...copyCells];
     });
   });
   const problemLines = volumeSets.flatMap(({ id, problems = {} }) =>

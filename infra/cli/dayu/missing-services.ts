@@ -105,8 +105,8 @@ export function differenceOf(
 /** Why instances are missing. `held`: the service has not been started since a restore. An automatic rollout is one that Dayu started itself. */
 function causeOf({ placements, rollout, held }: Application, reports: readonly AgentReport[], instances: readonly Instance[]): string {
   if (held) return 'the cluster was restored from a backup';
-  const silent = placements.map(({ node }) => node).filter((node) => !reports.some((report) => report.node === node));
-  if (silent.length > 0) return `no answer from ${silent.join(', ')}`;
+  const unreachable = placements.map(({ node }) => node).filter((node) => !reports.some((report) => report.node === node));
+  if (unreachable.length > 0) return `no answer from ${unreachable.join(', ')}`;
   const unhealthy = instances.find(({ state }) => state !== 'healthy');
   if (unhealthy) return `${unhealthy.state} on ${unhealthy.node}${unhealthy.message ? `: ${oneLine(unhealthy.message)}` : ''}`;
   if (rollout?.state === 'running') return `${rollout.workflowId} is under way`;

@@ -27,18 +27,18 @@ const READ_BYTES = 1_048_576;
 export async function attemptLogs(member: ClusterConnection, filter: LogFilter): Promise<{ logs: AttemptLog[]; silent: string[] }> {
   const { children } = await member.nuwa.list(`${SERVICES_PATH}/${TUBO_SERVICE}`);
   const nodes = children.map((child) => child.path.slice(child.path.lastIndexOf('/') + 1));
-  const silent: string[] = [];
+  const unreachableNodes: string[] = [];
   const perNode = await Promise.all(
     nodes.map((node) =>
       logsOfNode(member, node, filter).catch((error) => {
-        silent.push(`${node} (${messageOf(error)})`);
+        unreachableNodes.push(`${node} (${messageOf(error)})`);
         return [];
       }),
     ),
   );
   const logs = perNode.flat();
   logs.sort((a, b) => (a.task < b.task ? -1 : a.task > b.task ? 1 : 0) || a.instance - b.instance || a.attempt - b.attempt);
-  return { logs, silent };
+  return { logs, silent: unreachableNodes };
 }
 
 async function logsOfNode(

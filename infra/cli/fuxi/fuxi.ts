@@ -122,11 +122,11 @@ const amounts = (text: string): Amounts =>
 const labels = (text: string): Record<string, string> => Object.fromEntries(pairs(text, /^/, 'team=research'));
 
 /** Parses `name=value,…`, or `none`. */
-function pairs(text: string, wanted: RegExp, example: string): [string, string][] {
+function pairs(text: string, valuePattern: RegExp, example: string): [string, string][] {
   if (text === 'none') return [];
   return text.split(',').map((part) => {
     const [, name, value] = /^\s*([^=\s]+)\s*=\s*(.*?)\s*$/.exec(part) ?? [];
-    if (name === undefined || !wanted.test(value!)) throw new InvalidArgumentError(`write it as ${example}.`);
+    if (name === undefined || !valuePattern.test(value!)) throw new InvalidArgumentError(`write it as ${example}.`);
     return [name, value!];
   });
 }
@@ -194,8 +194,8 @@ async function withExpectedWaits(dir: string, explanations: readonly Explanation
 async function whatIf(file: string, { dir }: VerbOptions) {
   const { name } = await readClusterFile(dir);
   const { user, quotaGroup, priority, order, tasks } = (await readJobDocument(file, name)).job;
-  const first = order.map((each) => tasks[each]!).filter(({ input }) => input.kind !== 'shuffle');
-  const requests = first.map((task) => {
+  const firstTasks = order.map((each) => tasks[each]!).filter(({ input }) => input.kind !== 'shuffle');
+  const requests = firstTasks.map((task) => {
     const { name, resources, labels = {}, gang = false } = task;
     return { name, want: containersOf(task), resources, labels, gang };
   });

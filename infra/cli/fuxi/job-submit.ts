@@ -85,8 +85,8 @@ async function submit({ document, source }: PreparedJob, options: SubmitOptions)
     // Don't add the user to a retry or to an already signed document: both need the job unchanged.
     const withOwner = document.retryOf || document.submitter ? document : await withUser(document, cluster, isSigned);
     const sent = isSigned ? await signJob(withOwner, id, cluster) : withOwner;
-    const more = { staticSummary: document.name as string, ...(source ? { memo: { source } } : {}) };
-    return await startWorkflow(client, JOB_WORKFLOW_TYPE, id, sent, more).catch((error: Error) => {
+    const startOptions = { staticSummary: document.name as string, ...(source ? { memo: { source } } : {}) };
+    return await startWorkflow(client, JOB_WORKFLOW_TYPE, id, sent, startOptions).catch((error: Error) => {
       if (error.name !== 'WorkflowExecutionAlreadyStartedError') throw error;
       throw new Error(`a job with the id ${id} is running; see it with: feitian job watch ${id}`, { cause: error });
     });

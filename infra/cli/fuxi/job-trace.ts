@@ -108,16 +108,16 @@ function attemptsOf({ request, startMs, endMs, results, released }: TracedBatch)
     const result = results.find((each) => each.instance === instance && each.attempt === attempt);
     if (!result && (released.has(instance) || traced.some(({ endMs }) => endMs === undefined))) continue;
     const { node, id: container } = request.container;
-    const one = { task: request.task, instance, attempt, backup, node, container, startMs: atMs };
+    const common = { task: request.task, instance, attempt, backup, node, container, startMs: atMs };
     if (result) {
       atMs += result.ms;
       const outcome = result.ok ? 'done' : result.code === 'Killed' ? 'killed' : 'failed';
       const more = result.ok
         ? { read: { bytes: result.bytesIn, records: result.recordsIn } }
         : { message: `${result.code}: ${result.message}` };
-      traced.push({ ...one, endMs: atMs, outcome, ...more });
+      traced.push({ ...common, endMs: atMs, outcome, ...more });
     } else {
-      traced.push({ ...one, ...(endMs === undefined ? {} : { endMs }), outcome: endMs === undefined ? 'running' : 'killed' });
+      traced.push({ ...common, ...(endMs === undefined ? {} : { endMs }), outcome: endMs === undefined ? 'running' : 'killed' });
       break;
     }
   }

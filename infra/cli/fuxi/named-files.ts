@@ -38,7 +38,7 @@ export async function findNamedFiles(
   const sources = new Set<string>();
   const patterns = new Set<string>();
   /** Maps patterns of names built at run time (`*.json`), which are too broad to upload, to the program that builds them. */
-  const computed = new Map<string, string>();
+  const computedPatterns = new Map<string, string>();
   const warnings: string[] = [];
   const add = (path: string, { size, mode }: Stats, isSource: boolean): void => {
     found.set(path, { path, kind: 'file', bytes: size, executable: (mode & 0o100) !== 0 });
@@ -65,20 +65,20 @@ export async function findNamedFiles(
   ): void => {
     for (const word of wordsOf(text)) for (const each of from) addNamed(word, each, extension);
     for (const mention of mentionedPatterns(text, isShell)) for (const each of from) addMatching(mention, each);
-    for (const pattern of computedNames(text)) computed.set(join(from[0]!, pattern), name);
+    for (const pattern of computedNames(text)) computedPatterns.set(join(from[0]!, pattern), name);
     if (listsOwnDirectory(text)) warnings.push(`${name} lists its own directory, but only the files that it names are sent`);
   };
 
-  const given = { name: 'a program', from: ['.'], end: commands.includes('-m') ? '.py' : '' };
-  for (const text of commands) scan(text, { ...given, isShell: !isOnPath(text) });
-  for (const text of queries) scan(text, { ...given, isShell: false });
+  const defaults = { name: 'a program', from: ['.'], end: commands.includes('-m') ? '.py' : '' };
+  for (const text of commands) scan(text, { ...defaults, isShell: !isOnPath(text) });
+  for (const text of queries) scan(text, { ...defaults, isShell: false });
   // The set grows during the iteration, so newly found sources are scanned too.
   for (const path of sources) {
     const text = await readFile(join(directory, path), 'utf8');
     const isShell = /\.(ba)?sh$/.test(path) || SHELL_SCRIPT.test(text);
     scan(text, { name: path, from: [...new Set([dirname(path), '.'])], end: extname(path), isShell });
   }
-  for (const [pattern, name] of computed)
+  for (const [pattern, name] of computedPatterns)
     if (matchesWithinLimits(directory, pattern)?.some(({ path }) => !found.has(path)) ?? true)
       warnings.push(`${name} computes names such as ${pattern}, but only the files that it names are sent`);
   return { files: [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1)), warnings };

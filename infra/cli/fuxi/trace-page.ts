@@ -16,8 +16,8 @@ export interface Trace {
 /** Browsers become slow with more bars. */
 export const BARS_MAX = 20_000;
 const WIDTH = 1_200;
-const LANE = 18;
-const LEFT = 150;
+const LANE_HEIGHT = 18;
+const LABEL_WIDTH = 150;
 
 const STYLE = `
 body { font: 14px/1.5 system-ui, sans-serif; margin: 2rem; color: #1c2330; background: #fff }
@@ -32,12 +32,12 @@ export function tracePage(trace: Trace): string {
   const colorOf = (task: string): string => `hsl(${(tasks.indexOf(task) * 137 + 210) % 360} 55% 60%)`;
   const shown = attempts.slice(0, BARS_MAX);
   const more = attempts.length - shown.length;
-  const keys = tasks.map((task) => `<span class="key" style="background:${colorOf(task)}"></span>${escapeHtml(task)}`).join('');
+  const legend = tasks.map((task) => `<span class="key" style="background:${colorOf(task)}"></span>${escapeHtml(task)}`).join('');
   return `<!doctype html>
 <html lang="en"><meta charset="utf-8"><title>${escapeHtml(id)}</title><style>${STYLE}</style>
 <h1>${escapeHtml(id)}</h1>
 <p>${escapeHtml(status)}, ${formatMs(endedAtMs - startedAtMs)}, ${quantity(attempts.length, 'attempt')}${more > 0 ? `; the first ${formatCount(shown.length)} are shown` : ''}</p>
-<p>${keys}<span class="key" style="border:2px solid #c22"></span>failed<span class="key" style="border:1px dashed #222"></span>backup<span class="key" style="background:#ccc"></span>pale: killed</p>
+<p>${legend}<span class="key" style="border:2px solid #c22"></span>failed<span class="key" style="border:1px dashed #222"></span>backup<span class="key" style="background:#ccc"></span>pale: killed</p>
 ${timeline(shown, startedAtMs, Math.max(1, endedAtMs - startedAtMs), colorOf)}
 ${reasons(decisions, startedAtMs)}
 </html>
@@ -49,13 +49,13 @@ function timeline(attempts: readonly TracedAttempt[], startedAtMs: number, tookM
     nodeA === nodeB ? (a < b ? -1 : 1) : nodeA < nodeB ? -1 : 1,
   );
   const laneOf = new Map(lanes.map(([container], lane) => [container, lane]));
-  const x = (atMs: number): number => Math.round(LEFT + ((atMs - startedAtMs) / tookMs) * (WIDTH - LEFT));
-  const height = (lanes.length + 1) * LANE + 8;
+  const x = (atMs: number): number => Math.round(LABEL_WIDTH + ((atMs - startedAtMs) / tookMs) * (WIDTH - LABEL_WIDTH));
+  const height = (lanes.length + 1) * LANE_HEIGHT + 8;
   const names = lanes.map(([, node], lane) =>
-    lanes[lane - 1]?.[1] === node ? '' : `<text x="0" y="${lane * LANE + 13}">${escapeHtml(node)}</text>`,
+    lanes[lane - 1]?.[1] === node ? '' : `<text x="0" y="${lane * LANE_HEIGHT + 13}">${escapeHtml(node)}</text>`,
   );
   const ticks = [0, 0.25, 0.5, 0.75, 1].map((share) => {
-    const at = LEFT + share * (WIDTH - LEFT);
+    const at = LABEL_WIDTH + share * (WIDTH - LABEL_WIDTH);
     const anchor = share === 1 ? 'end' : 'start';
     return `<path d="M${at} 0V${height - 18}" stroke="#dde"/><text x="${at}" y="${height - 4}" text-anchor="${anchor}">${formatMs(share * tookMs)}</text>`;
   });
@@ -64,7 +64,7 @@ function timeline(attempts: readonly TracedAttempt[], startedAtMs: number, tookM
     const message = read ? `read ${formatBytes(read.bytes)}, ${quantity(read.records, 'record')}` : each.message;
     const marks = [outcome, ...(backup ? ['backup'] : [])].join(' ');
     const title = `${task} ${instance}, attempt ${attempt}${backup ? ' (backup)' : ''} on ${each.node}: ${outcome}, ${formatMs(endMs - startMs)}`;
-    const geometry = `x="${x(startMs)}" y="${laneOf.get(each.container)! * LANE + 2}" width="${Math.max(1, x(endMs) - x(startMs))}" height="${LANE - 4}"`;
+    const geometry = `x="${x(startMs)}" y="${laneOf.get(each.container)! * LANE_HEIGHT + 2}" width="${Math.max(1, x(endMs) - x(startMs))}" height="${LANE_HEIGHT - 4}"`;
     return `<rect class="${marks}" ${geometry} fill="${colorOf(task)}"><title>${escapeHtml(message ? `${title}\n${message}` : title)}</title></rect>`;
   });
   return `<svg viewBox="0 0 ${WIDTH} ${height}" role="img" aria-label="attempts by node">\n${[...ticks, ...names, ...bars].join('\n')}\n</svg>`;

@@ -8,7 +8,7 @@ import { durationOption } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { callByName, describeServices, formatReply, parseMethod, parseRequest, withRpcClient } from './rpc-calls.ts';
 
-const ADDRESSES = `
+const ADDRESS_HELP = `
 <address> is host:port, tcp://host:port, tls://host:port, nuwa://<cluster>/<service>/ (any instance) or
 nuwa://<cluster>/<service>/<instance>. Names are looked up in the cluster of --dir.`;
 
@@ -23,7 +23,7 @@ export function register(program: Command): void {
     'feitian rpc ls nuwa://local/pangu-master/',
     'feitian rpc ls 127.0.0.1:20500 nuwa.get',
   )
-    .addHelpText('after', `${ADDRESSES}\nFor a single method it prints the JSON schemas; --json prints the schemas of all.`)
+    .addHelpText('after', `${ADDRESS_HELP}\nFor a single method it prints the JSON schemas; --json prints the schemas of all.`)
     .answer(async (address: string, what: string | undefined, options: VerbOptions) => {
       const services = await withRpcClient(options.dir, address, (kuafu, at) => describeServices(kuafu, at, undefined));
       const chosen = what === undefined ? services : selectMethods(services, what);
@@ -43,7 +43,7 @@ export function register(program: Command): void {
   )
     .addHelpText(
       'after',
-      `${ADDRESSES}\nOnly the server checks the request. Bytes are written as {"$base64": "…"} in requests and replies.`,
+      `${ADDRESS_HELP}\nOnly the server checks the request. Bytes are written as {"$base64": "…"} in requests and replies.`,
     )
     .option('--attachment <file>', 'send the bytes of this file with the request')
     .option('--out <file>', 'write the attachment of the reply to this file')

@@ -71,9 +71,9 @@ async function checkOnce(dir: string): Promise<CheckedFiles> {
   // The `birth` file has the id of this server's data and its voting state. Older versions did not write it, and are recognized by other files.
   const birth = await readFile(join(dir, BIRTH_FILE)).catch(ignoreErrno('ENOENT'));
   const record = birth && decodeBirth(birth);
-  const lost = record && missingFiles(record, { holds: true, reached });
+  const lossProblem = record && missingFiles(record, { holds: true, reached });
   if (birth && !record) problems.push(`${BIRTH_FILE} is damaged`);
-  if (lost !== undefined) problems.push(lost);
+  if (lossProblem !== undefined) problems.push(lossProblem);
   const lostWithoutBirth = birth ? undefined : missingWithoutBirth({ segments, snapshots, reached });
   if (lostWithoutBirth !== undefined) problems.push(`${BIRTH_FILE}: ${lostWithoutBirth}`);
   if (restoring) problems.push('a restore into this directory was interrupted: no server starts from it; restore again');

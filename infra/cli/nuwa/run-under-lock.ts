@@ -87,7 +87,7 @@ export async function runUnderLock({ command, held, interrupted, graceMs }: Lock
 }
 
 /** The watchdog's script. $0: the process group; $1: seconds between SIGTERM and SIGKILL. A line on stdin makes it exit without killing. */
-const SCRIPT = 'read -r _ && exit; kill -s TERM -- "-$0" || exit; sleep "$1"; kill -s KILL -- "-$0"';
+const WATCHDOG_SCRIPT = 'read -r _ && exit; kill -s TERM -- "-$0" || exit; sleep "$1"; kill -s KILL -- "-$0"';
 
 /**
  * Kills a process group when this process dies, even by SIGKILL. The watchdog is a shell that reads from a pipe. Only this process has the other end,
@@ -95,7 +95,7 @@ const SCRIPT = 'read -r _ && exit; kill -s TERM -- "-$0" || exit; sleep "$1"; ki
  * it
  */
 function guardGroup(pid: number, graceMs: number): () => void {
-  const watchdog = spawn('/bin/sh', ['-c', SCRIPT, `${pid}`, `${graceMs / 1000}`], { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
+  const watchdog = spawn('/bin/sh', ['-c', WATCHDOG_SCRIPT, `${pid}`, `${graceMs / 1000}`], { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
   // Without a shell there is no watchdog; everything else still works.
   watchdog.on('error', () => {});
   watchdog.stdin.on('error', () => {});

@@ -34,10 +34,10 @@ export function completeNames({ kind, text, table }: PartialWord, tables: readon
   const parts = tables.map(({ name }) => splitTableName(name));
   const before = table?.toLowerCase();
   const namedTables = tables.filter((_, i) => parts[i]!.table === before);
-  const ofSchema = parts.filter(({ schema }) => schema === before).map((each) => each.table);
+  const schemaTables = parts.filter(({ schema }) => schema === before).map((each) => each.table);
   const columns = (namedTables.length > 0 ? namedTables : tables).flatMap((each) => each.columns);
   const topLevelNames = parts.map(({ schema, table }) => (schema === DEFAULT_SCHEMA ? table : schema));
-  const names = (kind !== 'column' ? [...topLevelNames, ...columns] : ofSchema.length > 0 ? ofSchema : columns).map(quoteIfNeeded);
+  const names = (kind !== 'column' ? [...topLevelNames, ...columns] : schemaTables.length > 0 ? schemaTables : columns).map(quoteIfNeeded);
   const isUpperCase = text !== '' && text === text.toUpperCase();
   const words = kind === 'column' ? [] : KEYWORDS.map((word) => (isUpperCase ? word.toUpperCase() : word));
   const found = [...names, ...words].filter((name) => name.toLowerCase().startsWith(text.toLowerCase()));

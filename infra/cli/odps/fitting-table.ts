@@ -14,8 +14,8 @@ export class FittingTable {
   readonly #widthMax: number;
   readonly #table: GrowingTable;
   /** The buffered rows; undefined once the layout is decided. */
-  #first: string[][] | undefined = [];
-  #records = 0;
+  #bufferedRows: string[][] | undefined = [];
+  #recordCount = 0;
   #isTable = true;
 
   constructor(columns: readonly (Column | string)[], widthMax: number, write: (text: string) => Promise<boolean>) {
@@ -27,9 +27,9 @@ export class FittingTable {
 
   /** @returns false when stdout was closed, as by `| head` */
   async add(row: string[]): Promise<boolean> {
-    if (!this.#first) return this.#isTable ? this.#table.add(row) : this.#record(row);
-    this.#first.push(row);
-    return this.#first.length < SAMPLE_ROWS || this.#decide();
+    if (!this.#bufferedRows) return this.#isTable ? this.#table.add(row) : this.#printRecord(row);
+    this.#bufferedRows.push(row);
+    return this.#bufferedRows.length < SAMPLE_ROWS || this.#decide();
   }
 
   async end(): Promise<boolean> {
@@ -37,8 +37,8 @@ export class FittingTable {
   }
 
   async #decide(): Promise<boolean> {
-    const rows = this.#first ?? [];
-    this.#first = undefined;
+    const rows = this.#bufferedRows ?? [];
+    this.#bufferedRows = undefined;
     const widths = this.#columns.map(({ title }, i) =>
       rows.reduce((width, row) => Math.max(width, widthOf(sanitizeLine(row[i]!))), widthOf(title)),
     );
@@ -48,10 +48,10 @@ export class FittingTable {
     return true;
   }
 
-  #record(row: readonly string[]): Promise<boolean> {
+  #printRecord(row: readonly string[]): Promise<boolean> {
     const titles = this.#columns.map(({ title }) => title);
     const width = Math.max(...titles.map(widthOf));
     const lines = titles.map((title, i) => `${title}${' '.repeat(width - widthOf(title))}  ${sanitizeLine(row[i]!)}`.trimEnd());
-    return this.#write(`${`-- row ${++this.#records} `.padEnd(Math.min(this.#widthMax, 40), '-')}\n${lines.join('\n')}\n`);
+    return this.#write(`${`-- row ${++this.#recordCount} `.padEnd(Math.min(this.#widthMax, 40), '-')}\n${lines.join('\n')}\n`);
   }
 }

@@ -40,12 +40,12 @@ export interface SqlEdit {
 
 export class LocalFiles {
   readonly #odps: Odps;
-  readonly #tell: (text: string) => void;
+  readonly #notify: (text: string) => void;
   readonly #loans: Loan[] = [];
 
   constructor(odps: Odps, notify: (text: string) => void) {
     this.#odps = odps;
-    this.#tell = notify;
+    this.#notify = notify;
   }
 
   /** Uploads the local files that a statement names. @returns the edits that replace their names */
@@ -101,7 +101,7 @@ export class LocalFiles {
         () => new Error('the cluster did not take the file'),
         (error) => error,
       );
-    this.#tell(`sent ${files.length === 1 ? name : quantity(files.length, 'file')} (${formatBytes(bytes)}) for this query`);
+    this.#notify(`sent ${files.length === 1 ? name : quantity(files.length, 'file')} (${formatBytes(bytes)}) for this query`);
     const loan = {
       key,
       directory: answer.value.body.directory,

@@ -43,7 +43,7 @@ export function registerCopy(fs: Command): void {
     .addHelpText('after', `${RESUME_HELP} Symbolic links are followed.`)
     .answer((paths: string[], options: VerbOptions & SkipSameOptions & { replicas?: number; chunk?: string }) => {
       const { sources, destination } = splitPaths(paths);
-      const written = writeOptions(options);
+      const writeSettings = writeOptions(options);
       const command = [
         'put',
         ...sources.map((source) => resolve(source)),
@@ -51,7 +51,7 @@ export function registerCopy(fs: Command): void {
         String(options.replicas ?? ''),
         options.chunk ?? '',
       ];
-      return runCopy(command, options, (pangu, copyOptions) => put(pangu, sources, destination, written, copyOptions));
+      return runCopy(command, options, (pangu, copyOptions) => put(pangu, sources, destination, writeSettings, copyOptions));
     });
 
   withSkipSame(

@@ -40,11 +40,11 @@ export function registerUsers(rds: Command): void {
     .answer(
       async (database: string, user: string, { dir, json, access: given }: VerbOptions & { access?: (typeof ACCESSES)[number] }) => {
         const { users: all } = await withClusterConnection(dir, ({ nuwa }) => new DatabaseRecords(nuwa).get(database));
-        const before = Object.hasOwn(all, user) ? all[user]!.access : undefined;
-        if (before && !given)
+        const oldAccess = Object.hasOwn(all, user) ? all[user]!.access : undefined;
+        if (oldAccess && !given)
           throw new Error(`${database} has the user ${user} already; for its address: feitian rds url ${database} --user ${user}`);
         const address = await changeUser({ dir, json }, user, { database, users: { [user]: given ?? 'write' } });
-        if (address && before && before !== given) say(`${user} has the access ${given} now, in place of ${before}`);
+        if (address && oldAccess && oldAccess !== given) say(`${user} has the access ${given} now, in place of ${oldAccess}`);
         return address;
       },
       ({ url }) => url,

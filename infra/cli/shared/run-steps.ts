@@ -30,19 +30,19 @@ export interface ChangeRequest {
 }
 
 /** @returns undefined after Ctrl-C, which does not stop the workflow */
-export async function runChangeWorkflow<Result>(dir: string, work: ChangeRequest): Promise<Result | undefined> {
-  const { workflowId, status } = work;
-  const document = checkedDocument(work);
+export async function runChangeWorkflow<Result>(dir: string, change: ChangeRequest): Promise<Result | undefined> {
+  const { workflowId, status } = change;
+  const document = checkedDocument(change);
   return await withTemporal(dir, async (client, cluster) => {
-    const handle = await start(client, work, document);
+    const handle = await start(client, change, document);
     let shown = 0;
     const show = ({ steps, startedAtMs }: { steps: string[]; startedAtMs: number }): undefined => {
       for (const step of steps.slice(shown)) say(`${formatMs(Math.max(0, Date.now() - startedAtMs)).padStart(9)}  ${step}`);
       shown = steps.length;
     };
     if (!(await untilInterrupted((signal) => followProgress(handle, show, { signal })))) {
-      const page = workflowRunUrl(cluster, workflowId, handle.firstExecutionRunId);
-      say(`the workflow ${workflowId} goes on; to follow it: ${status}${page ? `. To cancel it: ${page}` : ''}`);
+      const webUiUrl = workflowRunUrl(cluster, workflowId, handle.firstExecutionRunId);
+      say(`the workflow ${workflowId} goes on; to follow it: ${status}${webUiUrl ? `. To cancel it: ${webUiUrl}` : ''}`);
       return undefined;
     }
     return await handle.result().catch((cause) => {
@@ -71,8 +71,8 @@ function checkedDocument({ schema, given, fields }: ChangeRequest): object {
   );
 }
 
-async function start(client: Client, work: ChangeRequest, document: object): Promise<WorkflowHandleWithFirstExecutionRunId> {
-  const { type, name, workflowId, status, waitsFor, cancels } = work;
+async function start(client: Client, change: ChangeRequest, document: object): Promise<WorkflowHandleWithFirstExecutionRunId> {
+  const { type, name, workflowId, status, waitsFor, cancels } = change;
   for (;;) {
     try {
       return await startWorkflow(client, type, workflowId, document, { staticSummary: `${type} ${name}` });

@@ -82,11 +82,11 @@ async function list({
       throw error;
     });
     const { events } = await shennong.events({ limit });
-    const unknown = (error: unknown): Remedy[] => {
+    const reportUnknown = (error: unknown): Remedy[] => {
       say(`what remedies have done is unknown, because Temporal does not answer: ${messageOf(error)}`);
       return [];
     };
-    return { events, remedies: events.some(troubleOf) ? await listRemedies(dir, limit).catch(unknown) : [], jobs };
+    return { events, remedies: events.some(troubleOf) ? await listRemedies(dir, limit).catch(reportUnknown) : [], jobs };
   });
 }
 

@@ -36,7 +36,7 @@ async function top(
   member: ClusterConnection,
   { json, repeats, signal }: { json?: boolean | undefined; repeats: boolean; signal: AbortSignal },
 ): Promise<void> {
-  let before = { atMs: performance.now(), ...(await instancesOf(member)) };
+  let previous = { atMs: performance.now(), ...(await instancesOf(member)) };
   for (let ms = SAMPLE_MS.first; ; ms = SAMPLE_MS.next) {
     await pause(ms, signal);
     if (signal.aborted) return;
@@ -48,23 +48,23 @@ async function top(
       instancesOf(member),
       downNodes(member),
     ]);
-    const services = servicesOf(before.instances, now.instances, atMs - before.atMs);
+    const services = servicesOf(previous.instances, now.instances, atMs - previous.atMs);
     const load = { nodes, jobs, services, silent: [...now.silent, ...down] };
     if (json) printJson(load);
-    else print((repeats ? CLEAR : '') + page(load));
+    else print((repeats ? CLEAR : '') + formatLoad(load));
     if (!repeats) return;
-    before = { atMs, ...now };
+    previous = { atMs, ...now };
   }
 }
 
 /** Sums up the instances by service. `cpu` is the average number of cores used since the previous sample. */
-function servicesOf(before: readonly Instance[], now: readonly Instance[], ms: number) {
+function servicesOf(previous: readonly Instance[], now: readonly Instance[], ms: number) {
   const services = new Map<string, { service: string; healthy: number; instances: number; cpu: number; restarts: number }>();
   for (const { application, role, node, pid, state, restarts, processorSeconds = 0 } of now) {
     const name = `${application} ${role}`;
     const service = services.get(name) ?? { service: name, healthy: 0, instances: 0, cpu: 0, restarts: 0 };
     services.set(name, service);
-    const secondsBefore = before.find((each) => each.node === node && each.pid === pid)?.processorSeconds ?? 0;
+    const secondsBefore = previous.find((each) => each.node === node && each.pid === pid)?.processorSeconds ?? 0;
     service.healthy += Number(state === 'healthy');
     service.instances++;
     service.cpu += (1_000 * Math.max(0, processorSeconds - secondsBefore)) / ms;
@@ -80,7 +80,7 @@ interface Load {
   silent: string[];
 }
 
-function page({ nodes, jobs, services, silent }: Load): string {
+function formatLoad({ nodes, jobs, services, silent }: Load): string {
   const table = (none: string, columns: Parameters<typeof renderTable>[0], rows: string[][]): string =>
     rows.length === 0
       ? none

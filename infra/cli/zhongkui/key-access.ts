@@ -11,20 +11,20 @@ import { type VerbOptions, verb } from '../shared/verb.ts';
 export const isForAwsClients = ({ capabilities }: AccessKey): boolean => capabilities.every(({ resource }) => /^(oss|ots):/.test(resource));
 
 /** `group` is the parent command, such as `feitian key s3`; `keysName` names its keys in help texts; `isShown` selects its keys. */
-export function registerList(parent: Command, group: string, things: string, isShown: (key: AccessKey) => boolean): void {
-  verb(parent, 'list', `list the ${things} that you may manage, and their rights`, `${group} list`, `${group} list --all`)
+export function registerList(parent: Command, group: string, keysName: string, isShown: (key: AccessKey) => boolean): void {
+  verb(parent, 'list', `list the ${keysName} that you may manage, and their rights`, `${group} list`, `${group} list --all`)
     .option('--all', 'also those that were revoked')
     .run(
       onOss,
       async (oss, { all }: VerbOptions & { all?: boolean }) =>
         (await oss.keys({})).keys.filter((key) => isShown(key) && (all || key.revokedAtMs === undefined)),
-      (keys, { all }) => (keys.length > 0 ? keyTable(keys, { all }) : `there are no ${things}; make one with: ${group} create`),
+      (keys, { all }) => (keys.length > 0 ? keyTable(keys, { all }) : `there are no ${keysName}; make one with: ${group} create`),
     );
 }
 
 /** `keyName` says what is revoked, with its article, for the help text: "an access key". */
-export function registerRevoke(parent: Command, group: string, thing: string): void {
-  const about = `end ${thing}; takes effect everywhere within 5 seconds`;
+export function registerRevoke(parent: Command, group: string, keyName: string): void {
+  const about = `end ${keyName}; takes effect everywhere within 5 seconds`;
   verb(parent, 'revoke <accessKeyId>', about, `${group} revoke FTABCDEFGHIJKLMNOPQR`).run(
     onOss,
     async (oss, accessKeyId: string) => {

@@ -176,10 +176,10 @@ function stateOf(
   token: { expiresAtMs: number; issuerUntilMs?: number } | undefined,
   revoked: { fromMs: number; reason: string } | undefined,
   nowMs: number,
-  without = '',
+  noTokenText = '',
 ): string {
   if (revoked) return revoked.fromMs <= nowMs ? `revoked: ${revoked.reason}` : `until ${formatTime(revoked.fromMs)}: ${revoked.reason}`;
-  if (!token) return without;
+  if (!token) return noTokenText;
   const { issuerUntilMs = Number.POSITIVE_INFINITY } = token;
   if (issuerUntilMs <= nowMs)
     return `ended${issuerUntilMs > 0 ? ` ${formatTime(issuerUntilMs)}` : ''}: the issuer has a new key, so this one needs a new token (feitian key grant)`;

@@ -262,8 +262,8 @@ async function revokeEverywhere(
   });
   await withKeysLock(keys.path, async () => {
     const known = (await keys.store.list()).find(({ id }) => id === of);
-    const blank = { id: of, name, holder: of, issuer: '', capabilities: [], issuedAtMs: nowMs, expiresAtMs: until };
-    await keys.store.put({ ...(known ?? blank), revoked: { fromMs: fromMs ?? nowMs, reason } });
+    const placeholderRecord = { id: of, name, holder: of, issuer: '', capabilities: [], issuedAtMs: nowMs, expiresAtMs: until };
+    await keys.store.put({ ...(known ?? placeholderRecord), revoked: { fromMs: fromMs ?? nowMs, reason } });
   });
 }
 

@@ -4,14 +4,14 @@ import { readClusterFile } from '../../connect/cluster.ts';
 import { commandIdentity } from '../../connect/identity.ts';
 
 /** Returns why revoking `revokedId` (a key's fingerprint or a token id) would lock the caller out, or undefined if it would not. */
-export async function lockoutWarning(dir: string, of: string): Promise<string | undefined> {
+export async function lockoutWarning(dir: string, revokedId: string): Promise<string | undefined> {
   const identity = await commandIdentity(await readClusterFile(dir).catch(() => undefined));
-  if (!identity?.grant.revocableBy.includes(of)) return undefined;
+  if (!identity?.grant.revocableBy.includes(revokedId)) return undefined;
   const file = process.env.FEITIAN_IDENTITY;
   // Rotating helps only for a token from the issuer. A delegated token depends on the keys above it, and so would its replacement.
   const wasIssued = decodeToken(identity.token).links.length === 1;
   return [
-    `this command runs as ${identity.name}, which would lose its rights with ${of}. After that, all commands are refused, also the one that revokes the next stolen key.`,
+    `this command runs as ${identity.name}, which would lose its rights with ${revokedId}. After that, all commands are refused, also the one that revokes the next stolen key.`,
     ...(wasIssued
       ? ['To replace it by a new key with the same rights instead:', `  feitian key rotate ${file || 'admin'} --overlap 1m`]
       : []),

@@ -7,11 +7,11 @@ export type IgnoreRules = Ignore;
 export const noRules = (): IgnoreRules => ignore({ ignorecase: false });
 
 /** Adds the rules of a `.gitignore` to those of its ancestors. `directory`: its directory with a trailing slash, or empty for the root. */
-export function withIgnoreFile(above: IgnoreRules, text: string, below = ''): IgnoreRules {
+export function withIgnoreFile(inherited: IgnoreRules, text: string, directory = ''): IgnoreRules {
   const lines = text.split(/\r?\n/);
   return noRules()
-    .add(above)
-    .add(below === '' ? lines : lines.map((line) => relativeToRoot(line, below)));
+    .add(inherited)
+    .add(directory === '' ? lines : lines.map((line) => relativeToRoot(line, directory)));
 }
 
 /** `path` is relative to the app's root. */
@@ -20,11 +20,11 @@ export function isIgnored(rules: IgnoreRules, path: string, isDirectory: boolean
 }
 
 /** Rewrites a pattern of a nested `.gitignore` relative to the root. A pattern with a slash before its end is anchored to its directory. */
-function relativeToRoot(line: string, below: string): string {
+function relativeToRoot(line: string, directory: string): string {
   if (line.trim() === '' || line.startsWith('#')) return '';
   const [, not, pattern] = /^(!?)(.*)$/s.exec(line)!;
   const isAnchored = /\/(?=.*\S)/.test(pattern!);
-  return `${not}/${below.replaceAll(/[\\*?[\]]/g, '\\$&')}${isAnchored ? '' : '**/'}${pattern!.replace(/^\//, '')}`;
+  return `${not}/${directory.replaceAll(/[\\*?[\]]/g, '\\$&')}${isAnchored ? '' : '**/'}${pattern!.replace(/^\//, '')}`;
 }
 
 /** Git history, cluster data, secrets, and files that the build installs itself. */

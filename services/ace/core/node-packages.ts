@@ -48,17 +48,17 @@ function namedTool({ packageManager, volta }: Record<string, unknown>): Tool | u
 function lockedTool({ texts }: AppSource, name: Tool['name']): Tool {
   if (name === 'npm') return { name };
   if (name === 'bun') return { name, version: '1' };
-  return { name, version: name === 'pnpm' ? pnpmOf(texts['pnpm-lock.yaml'] ?? '') : yarnOf(texts['yarn.lock'] ?? '') };
+  return { name, version: name === 'pnpm' ? pnpmVersionOf(texts['pnpm-lock.yaml'] ?? '') : yarnVersionOf(texts['yarn.lock'] ?? '') };
 }
 
 /** The major version of pnpm for a lock file. 9 and 10 write the same format, but 10 refuses the shorter checksums of 9. */
-function pnpmOf(lock: string): string {
+function pnpmVersionOf(lock: string): string {
   const format = Number(/^lockfileVersion: *'?(\d+)/m.exec(lock)?.[1] ?? 9);
   if (format >= 9) return /^(?: {4}hash|packageExtensionsChecksum|pnpmfileChecksum): *[a-z0-9]{26,32}$/m.test(lock) ? '9' : '10';
   return format === 6 ? '8' : '7';
 }
 
-function yarnOf(lock: string): string {
+function yarnVersionOf(lock: string): string {
   const format = /^__metadata:\s+version: *"?(\d+)/m.exec(lock)?.[1];
   if (format === undefined) return '1';
   return Number(format) >= 7 ? '4' : Number(format) >= 5 ? '3' : '2';

@@ -15,7 +15,7 @@ export interface PythonApp {
 const GUNICORN = 'gunicorn --preload';
 
 /** Matches the creation of the application object: `NAME = Flask(…)` or `FastAPI(…)`, also with a type annotation or as `flask.Flask(…)`. */
-const OBJECT = /^([A-Za-z_]\w*)[ \t]*(?::[^=\n]+)?=[ \t]*(?:\w+\.)?(Flask|FastAPI)\(/m;
+const APP_OBJECT = /^([A-Za-z_]\w*)[ \t]*(?::[^=\n]+)?=[ \t]*(?:\w+\.)?(Flask|FastAPI)\(/m;
 const FACTORY = /^def (create_app|make_app)\(/m;
 
 export function pythonApp(source: AppSource): PythonApp | undefined {
@@ -59,7 +59,7 @@ function findAppObject(texts: AppSource['texts']): DetectedFramework | undefined
     .sort((a, b) => rank(a) - rank(b));
   for (const path of files) {
     const text = texts[path]!;
-    const [, name, framework] = OBJECT.exec(text) ?? [];
+    const [, name, framework] = APP_OBJECT.exec(text) ?? [];
     const [, factory] = FACTORY.exec(text) ?? [];
     const module = moduleOf(path);
     if (framework === 'FastAPI')

@@ -82,7 +82,7 @@ export class ColumnKinds {
     else if ((kinds & AS_INTEGER) !== 0) this.#hasPlain = true;
     if ((kinds & (AS_INTEGER | DOUBLE)) === AS_INTEGER) this.#isLong = true;
     if ((this.#kinds & DECIMAL) !== 0)
-      this.#number(
+      this.#noteDigits(
         (kinds & ZERO_FRACTION) === 0 ? decimalsOf(kinds) : 0,
         (kinds & ZERO_FRACTION) === 0 ? 0 : decimalsOf(kinds),
         digitsOf(kinds),
@@ -98,11 +98,11 @@ export class ColumnKinds {
     this.#hasPlain ||= other.#hasPlain;
     this.#hasZeros ||= other.#hasZeros;
     this.#kinds &= other.#kinds;
-    if ((this.#kinds & DECIMAL) !== 0 && other.values > 0) this.#number(other.#decimals, other.#zeros, other.#digits);
+    if ((this.#kinds & DECIMAL) !== 0 && other.values > 0) this.#noteDigits(other.#decimals, other.#zeros, other.#digits);
   }
 
   /** Records a number's digit counts. Fractions of different lengths, such as 1.5 and 1.25, rule out DECIMAL, which would pad them. */
-  #number(decimals: number, zeros: number, digits: number): void {
+  #noteDigits(decimals: number, zeros: number, digits: number): void {
     if (zeros > this.#zeros) this.#zeros = zeros;
     if (decimals > 0 && this.#decimals > 0 && decimals !== this.#decimals) this.#kinds &= ~DECIMAL;
     if (decimals > 0) this.#decimals = decimals;

@@ -25,24 +25,24 @@ const BINARY_MAGIC: readonly [RegExp, DetectedCompression][] = [
   [/^1f8b08/, { kind: 'gzip' }],
   // The second alternative is a skippable frame of zstd, which parallel compressors write first.
   [/^(28b52ffd|5.2a4d18)/, { kind: 'zstd' }],
-  [/^fd377a585a00/, other('packed with xz')],
-  [/^5d0000/, other('packed with lzma')],
-  [/^504b(0304|0506|0708)/, other('packed with zip, as a spreadsheet in .xlsx is too')],
-  [/^377abcaf271c/, other('packed with 7-Zip')],
-  [/^526172211a07/, other('packed with RAR')],
-  [/^(04224d18|02214c18)/, other('packed with lz4')],
-  [/^(ff060000734e61507059|82534e4150505900)/, other('packed with Snappy')],
-  [/^894c5a4f000d0a1a0a/, other('packed with lzop')],
-  [/^1f9d/, other('packed with compress')],
-  [/^d0cf11e0a1b11ae1/, other('a file of Microsoft Office', 'save it as CSV or as text first')],
-  [/^4f626a01/, other('an Avro file', CONVERT)],
-  [/^53455106/, other('a SequenceFile of Hadoop', CONVERT)],
+  [/^fd377a585a00/, unreadable('packed with xz')],
+  [/^5d0000/, unreadable('packed with lzma')],
+  [/^504b(0304|0506|0708)/, unreadable('packed with zip, as a spreadsheet in .xlsx is too')],
+  [/^377abcaf271c/, unreadable('packed with 7-Zip')],
+  [/^526172211a07/, unreadable('packed with RAR')],
+  [/^(04224d18|02214c18)/, unreadable('packed with lz4')],
+  [/^(ff060000734e61507059|82534e4150505900)/, unreadable('packed with Snappy')],
+  [/^894c5a4f000d0a1a0a/, unreadable('packed with lzop')],
+  [/^1f9d/, unreadable('packed with compress')],
+  [/^d0cf11e0a1b11ae1/, unreadable('a file of Microsoft Office', 'save it as CSV or as text first')],
+  [/^4f626a01/, unreadable('an Avro file', CONVERT)],
+  [/^53455106/, unreadable('a SequenceFile of Hadoop', CONVERT)],
 ];
 /** Magic bytes that are printable, so they count only if the file also has control characters. */
 const PRINTABLE_MAGIC: readonly [RegExp, DetectedCompression][] = [
   [/^425a683[1-9](314159265359|177245385090)/, { kind: 'bzip2' }],
-  [/^50415231/, other('a Parquet file', 'a query reads it with "format": "parquet"')],
-  [/^4f5243/, other('an ORC file', CONVERT)],
+  [/^50415231/, unreadable('a Parquet file', 'a query reads it with "format": "parquet"')],
+  [/^4f5243/, unreadable('an ORC file', CONVERT)],
 ];
 
 /** Number of leading bytes needed to detect every format. The tar header is the longest. */
@@ -52,16 +52,16 @@ export const COMPRESSION_HEADER_BYTES = 512;
 export function detectCompression(path: string, start: Uint8Array): DetectedCompression | undefined {
   const bytes = Buffer.from(start.subarray(0, COMPRESSION_HEADER_BYTES));
   const hex = bytes.toString('hex', 0, 16);
-  const [, compression] = BINARY_MAGIC.find(([begins]) => begins.test(hex)) ?? [];
+  const [, compression] = BINARY_MAGIC.find(([magic]) => magic.test(hex)) ?? [];
   if (compression) return compression;
-  if (isTar(bytes)) return other('a tar archive');
+  if (isTar(bytes)) return unreadable('a tar archive');
   if (!hasControls(bytes)) return undefined;
-  const [, printable] = PRINTABLE_MAGIC.find(([begins]) => begins.test(hex)) ?? [];
+  const [, printable] = PRINTABLE_MAGIC.find(([magic]) => magic.test(hex)) ?? [];
   if (printable) return printable;
-  return COMPRESSED_NAME.test(path) && textStart(bytes).kind === 'text' ? other('damaged, or packed in an unknown format') : undefined;
+  return COMPRESSED_NAME.test(path) && textStart(bytes).kind === 'text' ? unreadable('damaged, or packed in an unknown format') : undefined;
 }
 
-function other(what: string, todo = UNPACK): DetectedCompression {
+function unreadable(what: string, todo = UNPACK): DetectedCompression {
   return { kind: 'other', what, todo };
 }
 

@@ -28,10 +28,10 @@ export const AMBIGUOUS_DOTS = 'its dots, which can separate thousands or decimal
 const DOTS_HINT: ConversionHint = { is: '', write: ["replace(?, '.', '')::double", '?::double'] };
 
 /** A note that tells the user how to convert a text column, if there is a way. `earlierType` is the type of the values before the example. */
-export function conversionNote(column: string, because: string, before?: 'DOUBLE' | 'TIMESTAMP'): string | undefined {
+export function conversionNote(column: string, because: string, earlierType?: 'DOUBLE' | 'TIMESTAMP'): string | undefined {
   if (because === AMBIGUOUS_DOTS) return `${column}: text, because of ${because}; to compare it, write ${conversionsOf(column, DOTS_HINT)}`;
   const value = exampleIn(because);
-  const hint = dateHint(value) ?? numberHint(value) ?? (before && NO_VALUE.test(value) ? strayWordHint(because, before) : undefined);
+  const hint = dateHint(value) ?? numberHint(value) ?? (earlierType && NO_VALUE.test(value) ? strayWordHint(because, earlierType) : undefined);
   if (!hint) return undefined;
   return `${column}: text, because ${because} ${hint.is}; to compare it, write ${conversionsOf(column, hint)}`;
 }

@@ -29,9 +29,9 @@ export type CsvResult = { ok: true; reading: TableReading } | { ok: false; probl
 export function csvReading(inspections: readonly CsvInspection[], files: number, options: TableOptions): CsvResult {
   const repeated = repeatedRows(inspections);
   const hasHeader = ({ start }: CsvInspection): boolean => options.header ?? (start.header || repeated.has(rowKey(start.rows[0]!)));
-  const headed = inspections.filter(hasHeader);
-  const header = headed[0];
-  const isOneHeader = new Set(headed.map(({ start }) => rowKey(start.rows[0]!))).size === 1;
+  const withHeader = inspections.filter(hasHeader);
+  const header = withHeader[0];
+  const isOneHeader = new Set(withHeader.map(({ start }) => rowKey(start.rows[0]!))).size === 1;
   const table = new Columns();
   const forms = new Map<string, number>();
   const formOf = Array.from({ length: files }, () => 0);

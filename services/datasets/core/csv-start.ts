@@ -51,15 +51,15 @@ export function sniffCsv(
   const delimiters = given !== undefined ? [given] : separatorLine ? [separatorLine[1]!] : DELIMITERS;
   const hasBackslash = Buffer.from(table.buffer, table.byteOffset, table.length).includes('\\"');
   const tries = delimiters.flatMap((delimiter) => {
-    const plain = tryDialect(table, isWhole, { delimiter }, sniffOptions);
-    return hasBackslash && plain.problems > 0 ? [plain, tryDialect(table, isWhole, { delimiter, backslash: true }, sniffOptions)] : [plain];
+    const candidate = tryDialect(table, isWhole, { delimiter }, sniffOptions);
+    return hasBackslash && candidate.problems > 0 ? [candidate, tryDialect(table, isWhole, { delimiter, backslash: true }, sniffOptions)] : [candidate];
   });
   const regular = tries.filter(({ share, width }) => width > 1 && share > 0.5);
   // If the rows all differ in length, a header still reveals the delimiter. Such rows are rejected later, with their row numbers.
-  const headed = tries.filter(({ start }) => start.header && start.rows[0]!.length > 1);
-  const [best] = (regular.length > 0 ? regular : headed).sort(compareCandidates);
-  const plain = best ?? oneColumn(table, isWhole, hasBackslash, sniffOptions);
-  const found = isPadded(plain.start) ? tryDialect(table, isWhole, { ...plain.start.syntax, padded: true }, sniffOptions) : plain;
+  const withHeader = tries.filter(({ start }) => start.header && start.rows[0]!.length > 1);
+  const [best] = (regular.length > 0 ? regular : withHeader).sort(compareCandidates);
+  const candidate = best ?? oneColumn(table, isWhole, hasBackslash, sniffOptions);
+  const found = isPadded(candidate.start) ? tryDialect(table, isWhole, { ...candidate.start.syntax, padded: true }, sniffOptions) : candidate;
   return { ...found.start, skip: skip + found.start.skip };
 }
 
@@ -112,10 +112,10 @@ function hasDecimalCommas(cells: readonly string[]): boolean {
 }
 
 function oneColumn(bytes: Uint8Array, isWhole: boolean, hasBackslash: boolean, sniffOptions: SniffOptions): Candidate {
-  const plain = tryDialect(bytes, isWhole, { delimiter: '' }, sniffOptions);
-  if (plain.problems === 0 || !hasBackslash) return plain;
+  const candidate = tryDialect(bytes, isWhole, { delimiter: '' }, sniffOptions);
+  if (candidate.problems === 0 || !hasBackslash) return candidate;
   const other = tryDialect(bytes, isWhole, { delimiter: '', backslash: true }, sniffOptions);
-  return other.problems < plain.problems ? other : plain;
+  return other.problems < candidate.problems ? other : candidate;
 }
 
 function firstRows(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax): { rows: Row[]; problems: number } {

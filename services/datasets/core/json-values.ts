@@ -7,9 +7,9 @@ export class JsonValues {
   areLines = true;
   /** The start of a value that continues in the next part, and how many of its bytes have been scanned. */
   #rest: Uint8Array = Buffer.alloc(0);
-  #read = 0;
+  #scannedBytes = 0;
   #depth = 0;
-  #inText = false;
+  #inString = false;
   #isList: boolean | undefined;
   readonly #onValue: (text: string) => void;
 
@@ -34,7 +34,7 @@ export class JsonValues {
   /** @returns false if a value is longer than `bytesMax` */
   push(part: Uint8Array, bytesMax: number): boolean {
     const bytes = this.#rest.length === 0 ? part : Buffer.concat([this.#rest, part]);
-    let at = this.#read;
+    let at = this.#scannedBytes;
     if (this.#isList === undefined) {
       while (at < bytes.length && bytes[at]! <= 0x20) at++;
       if (at === bytes.length) return true; // blank so far
@@ -45,13 +45,13 @@ export class JsonValues {
       }
     }
     let start = this.#depth > 0 ? 0 : at;
-    let [depth, inText] = [this.#depth, this.#inText];
+    let [depth, inString] = [this.#depth, this.#inString];
     for (; at < bytes.length; at++) {
       const byte = bytes[at]!;
-      if (inText) {
+      if (inString) {
         if (byte === BACKSLASH) at++;
-        else if (byte === QUOTE) inText = false;
-      } else if (byte === QUOTE) inText = true;
+        else if (byte === QUOTE) inString = false;
+      } else if (byte === QUOTE) inString = true;
       else if (byte === OPEN || byte === OPEN_LIST) {
         if (depth++ === 0) start = at;
       } else if ((byte === CLOSE || byte === CLOSE_LIST) && depth > 0 && --depth === 0) {
@@ -62,8 +62,8 @@ export class JsonValues {
       }
     }
     this.#rest = bytes.subarray(depth > 0 ? start : at);
-    this.#read = depth > 0 ? at - start : 0;
-    [this.#depth, this.#inText] = [depth, inText];
+    this.#scannedBytes = depth > 0 ? at - start : 0;
+    [this.#depth, this.#inString] = [depth, inString];
     return this.#rest.length <= bytesMax;
   }
 }

@@ -15,24 +15,24 @@ export interface FirstRow {
 const filledCells = ({ cells }: Pick<FirstRow, 'cells'>): string[] => cells.map((cell) => cell.trim()).filter((cell) => cell !== '');
 
 /** How many rows are above the header of a table with `width` columns. `queryColumns`: the column names that the query uses. */
-export function preambleRows(rows: readonly FirstRow[], width: number, named: ReadonlySet<string>): number {
+export function preambleRows(rows: readonly FirstRow[], width: number, queryColumns: ReadonlySet<string>): number {
   const below = (header: number): string[][] => rows.slice(header + 1).map(({ cells }) => cells);
   const canBeHeader = (at: number): boolean =>
-    at > 0 && at <= PREAMBLE_ROWS_MAX && at + 1 < rows.length && isHeader(rows[at]!.cells, below(at), named);
+    at > 0 && at <= PREAMBLE_ROWS_MAX && at + 1 < rows.length && isHeader(rows[at]!.cells, below(at), queryColumns);
   const fitting = rows.filter(({ cells }) => cells.length === width);
   const filledMax = Math.max(0, ...fitting.map((row) => filledCells(row).length));
   if (filledMax < 2) return 0;
 
-  if (rows[1]?.cells.length === width && canBeHeader(1) && isSentence(rows[0]!, rows[1], named)) return 1;
+  if (rows[1]?.cells.length === width && canBeHeader(1) && isSentence(rows[0]!, rows[1], queryColumns)) return 1;
   const header = rows.findIndex((row) => row.cells.length === width && filledCells(row).length === filledMax);
-  if (canBeHeader(header) && arePlainLines(rows.slice(0, header), rows[header]!, below(header), named)) return header;
+  if (canBeHeader(header) && arePlainLines(rows.slice(0, header), rows[header]!, below(header), queryColumns)) return header;
   // Lines with a single non-empty cell count as a title above any header.
   const first = rows.findIndex((row) => filledCells(row).length > 1);
   return rows[first]!.cells.length === width && canBeHeader(first) ? first : 0;
 }
 
 /** Whether the lines with several cells are prose or label-value pairs, rather than part of a table. */
-function arePlainLines(above: readonly FirstRow[], header: FirstRow, below: readonly string[][], named: ReadonlySet<string>): boolean {
+function arePlainLines(above: readonly FirstRow[], header: FirstRow, below: readonly string[][], queryColumns: ReadonlySet<string>): boolean {
   const names = filledCells(header);
   const lines = above.filter((row) => filledCells(row).length > 1);
   if (lines.some((row) => filledCells(row).length >= names.length || row.cells[0]!.trim() === '' || isTypedValue(row.cells[0]!)))
@@ -42,7 +42,7 @@ function arePlainLines(above: readonly FirstRow[], header: FirstRow, below: read
   const isApart = header.isBelowBlank || lines.every((row) => row.cells[0]!.trim().endsWith(':'));
   const isWider = 2 * below.filter((cells) => filledCells({ cells }).length > widest).length > below.length;
   if (lines.some((row) => row.cells.length === header.cells.length) && !(isApart && isWider)) return false;
-  const isName = columnNameTest(named);
+  const isName = columnNameTest(queryColumns);
   const [first, ...others] = lines.map(filledCells);
   if (!first || first.every((cell) => isName(cell) || names.includes(cell)) || (isSmallTable(first, others) && !isSummary(lines, header)))
     return false;
@@ -51,14 +51,14 @@ function arePlainLines(above: readonly FirstRow[], header: FirstRow, below: read
 }
 
 const columnNameTest =
-  (named: ReadonlySet<string>) =>
+  (queryColumns: ReadonlySet<string>) =>
   (cell: string): boolean =>
-    isColumnName(cell) || named.has(cell.toLowerCase());
+    isColumnName(cell) || queryColumns.has(cell.toLowerCase());
 
 /** A title such as `Sales, March 2026` has a space after each comma, unlike the header below it. */
-function isSentence(title: FirstRow, header: FirstRow, named: ReadonlySet<string>): boolean {
+function isSentence(title: FirstRow, header: FirstRow, queryColumns: ReadonlySet<string>): boolean {
   const isSpaced = ({ cells }: FirstRow): boolean => cells.length > 1 && cells.slice(1).every((cell) => /^ \S/.test(cell));
-  const [isName, names] = [columnNameTest(named), filledCells(header)];
+  const [isName, names] = [columnNameTest(queryColumns), filledCells(header)];
   const hasNames = 2 * names.filter(isName).length >= names.length && !names.some(isTypedValue);
   return isSpaced(title) && !isSpaced(header) && hasNames && !filledCells(title).every((cell) => isName(cell) || isTypedValue(cell));
 }

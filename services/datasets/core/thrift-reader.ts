@@ -44,19 +44,19 @@ export class ThriftReader {
 
   /** Reads a zigzag varint. Values above 2^53 lose precision. */
   number(): number {
-    const value = this.#size();
+    const value = this.#varint();
     return value % 2 === 0 ? value / 2 : -(value + 1) / 2;
   }
 
   text(): Buffer {
-    const size = this.#size();
+    const size = this.#varint();
     if (this.at + size > this.#bytes.length) throw damaged();
     this.at += size;
     return this.#bytes.subarray(this.at - size, this.at);
   }
 
   items(): Span[] {
-    const { type, size } = this.#list();
+    const { type, size } = this.#listHeader();
     const spans: Span[] = [];
     for (let i = 0; i < size; i++) {
       const start = this.at;
@@ -72,7 +72,7 @@ export class ThriftReader {
     return byte;
   }
 
-  #size(): number {
+  #varint(): number {
     let value = 0;
     for (let factor = 1; ; factor *= 0x80) {
       const byte = this.#byte();
@@ -81,9 +81,9 @@ export class ThriftReader {
     }
   }
 
-  #list(): { type: number; size: number } {
+  #listHeader(): { type: number; size: number } {
     const head = this.#byte();
-    return { type: head & 0x0f, size: head >> 4 === 15 ? this.#size() : head >> 4 };
+    return { type: head & 0x0f, size: head >> 4 === 15 ? this.#varint() : head >> 4 };
   }
 
   #skip(type: number, depth: number): void {
@@ -98,31 +98,31 @@ export class ThriftReader {
       case I16:
       case I32:
       case I64:
-        this.#size();
+        this.#varint();
         break;
       case DOUBLE:
         this.at += 8;
         break;
       case BINARY: {
-        const size = this.#size();
+        const size = this.#varint();
         this.at += size;
         break;
       }
       case LIST:
       case SET: {
-        const items = this.#list();
+        const items = this.#listHeader();
         for (let i = 0; i < items.size; i++) this.#skipItem(items.type, depth + 1);
         break;
       }
       case MAP: {
-        const size = this.#size();
+        const size = this.#varint();
         const types = size > 0 ? this.#byte() : 0;
         for (let i = 0; i < 2 * size; i++) this.#skipItem(i % 2 === 0 ? types >> 4 : types & 0x0f, depth + 1);
         break;
       }
       case STRUCT:
         for (let head = this.#byte(); head !== 0; head = this.#byte()) {
-          if (head >> 4 === 0) this.#size();
+          if (head >> 4 === 0) this.#varint();
           this.#skip(head & 0x0f, depth + 1);
         }
         break;

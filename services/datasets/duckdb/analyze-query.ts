@@ -60,7 +60,7 @@ function dependenceOfQuery(node: Node, outer: CteDependences, aggregates: Readon
   const rows = dependenceOfTable(from as Node, ctes, aggregates);
   if (readsInput([rest, ...(rows === 'none' ? [] : [conditionsIn(from as Node)])], ctes)) return 'several';
   if (rows !== 'each') return rows;
-  const needsSeveral = nodesIn(rest).some(
+  const needsSeveralRows = nodesIn(rest).some(
     ({ class: kind, function_name: name }) => kind === 'WINDOW' || (kind === 'FUNCTION' && aggregates.has(String(name))),
   );
   const isGrouped =
@@ -68,7 +68,7 @@ function dependenceOfQuery(node: Node, outer: CteDependences, aggregates: Readon
     (node.group_sets as unknown[]).length > 0 ||
     node.aggregate_handling !== 'STANDARD_HANDLING' ||
     Boolean(node.having || node.qualify || node.sample);
-  return needsSeveral || isGrouped || hasModifiers ? 'several' : 'each';
+  return needsSeveralRows || isGrouped || hasModifiers ? 'several' : 'each';
 }
 
 /** By join type, the sides of the join on which `input` can be split across instances without changing the result. */

@@ -15,7 +15,7 @@ const BLOCK_BYTES = 2 << 20;
 export async function inferFromOwnFiles(
   pieces: AsyncIterable<InputSlice>,
   format: 'csv' | 'json',
-  named: ReadonlySet<string>,
+  queryColumns: ReadonlySet<string>,
   directory: string,
 ): Promise<{ reading: TableReading; rows: AsyncIterable<InputSlice>; files: string[] }> {
   const { files } = await storeFiles(pieces, `own.${format}`, directory, { bytesIn: 0, recordsIn: 0 });
@@ -30,7 +30,7 @@ export async function inferFromOwnFiles(
       return { path: source, size, isCompressed: false, read: (start, length) => read(path, start, length) };
     }),
   );
-  const reading = await inferTable(found, format, named);
+  const reading = await inferTable(found, format, queryColumns);
   async function* rows(): AsyncGenerator<InputSlice> {
     for (const { path, source } of files) {
       let first = true;

@@ -19,7 +19,7 @@ const EVERYTHING: TableReads = { filters: [new Map()], rowsMax: Number.POSITIVE_
 /** The columns, filters and row limit that the query needs, by table name. Pins `now()` in `queryConnection` too, to match the plan. */
 export async function derivePushdown(
   planner: Planner,
-  running: DuckDBConnection,
+  queryConnection: DuckDBConnection,
   sql: string,
   tables: readonly PlannedTable[],
 ): Promise<ReadonlyMap<string, TableReads>> {
@@ -27,7 +27,7 @@ export async function derivePushdown(
   const connection = await planner.connect();
   try {
     const time = pinTimeSql(sql, new Date());
-    if (time !== '') for (const each of [connection, running]) await each.run(time);
+    if (time !== '') for (const each of [connection, queryConnection]) await each.run(time);
     const stubs = new Map<string, Stub>();
     for (const [i, table] of tables.entries())
       if (table.query !== undefined) await connection.run(`create temp view ${quotedName(table.name)} as ${table.query}`);
@@ -98,9 +98,9 @@ function scanOf(node: Node, rowsMax: number): Scan {
 }
 
 function limitOf({ limit_val: limit, offset_val: offset }: Node): number {
-  const [rows, before] = [limit, offset].map((value) => {
+  const [rows, skippedRows] = [limit, offset].map((value) => {
     const { type, constant_integer: count } = value as { type: string; constant_integer: number };
     return type === 'CONSTANT_VALUE' ? count : type === 'UNSET' ? 0 : Number.POSITIVE_INFINITY;
   });
-  return (limit as { type: string }).type === 'UNSET' ? Number.POSITIVE_INFINITY : rows! + before!;
+  return (limit as { type: string }).type === 'UNSET' ? Number.POSITIVE_INFINITY : rows! + skippedRows!;
 }

@@ -34,7 +34,7 @@ function useOf(nodes: readonly Node[], name: string): Use {
   for (const node of nodes) if (node.alias && node.class && isColumn(node)) names.add(String(node.alias).toLowerCase());
 
   const parents = nodes.filter((node) => node.class && operandsOf(node).some(isColumn));
-  const asText = parents.filter((node) => keepsText(node) || takesText(node));
+  const textUses = parents.filter((node) => keepsText(node) || takesText(node));
   const selected = nodes.flatMap((node) => (node.select_list ?? []) as Node[]);
   const hasStar = selected.some((item) => item.class === 'STAR');
   const isSorted = nodes.some((node) =>
@@ -45,14 +45,14 @@ function useOf(nodes: readonly Node[], name: string): Use {
       return items.some((item) => item.class === 'STAR') || isColumn(items[Number((key.value as Node).value) - 1] ?? {});
     }),
   );
-  const needsNumbers = isSorted || nodes.some(hidesNames) || parents.some((node) => !asText.includes(node) && !takesEither(node));
-  if (asText.length === 0) {
+  const needsNumbers = isSorted || nodes.some(hidesNames) || parents.some((node) => !textUses.includes(node) && !takesEither(node));
+  if (textUses.length === 0) {
     const isOnlySelected = names.size === 1 && nodes.filter(isColumn).every((node) => selected.includes(node)) && !nodes.some(combinesRows);
     return isOnlySelected && !needsNumbers ? 'text' : 'numbers';
   }
   // Whether the query converts the column itself, as in `replace(amount, ',', '.')::double as amount`. Other uses then mean that result.
   const isRedefined = selected.some(
-    (item) => names.has(String(item.alias).toLowerCase()) && nodesIn(item).some((node) => takesText(node) && asText.includes(node)),
+    (item) => names.has(String(item.alias).toLowerCase()) && nodesIn(item).some((node) => takesText(node) && textUses.includes(node)),
   );
   return needsNumbers && !isRedefined ? 'both' : 'text';
 }

@@ -17,7 +17,7 @@ import { TextTable } from './text-table.ts';
 /** Yield to the event loop this often, so that progress gets reported. */
 const ROWS_PER_TURN = 1 << 16;
 const NEWLINE = 0x0a;
-const RETURN = 0x0d;
+const CARRIAGE_RETURN = 0x0d;
 const LINES_BYTES = 1 << 16;
 
 type Pieces = AsyncIterable<InputSlice>;
@@ -34,7 +34,7 @@ export async function storeLines(pieces: Pieces, path: string, counts: InputCoun
     const joined = rest.length === 0 ? end : Buffer.concat([...rest, end]);
     rest = [];
     const text = isUtf8(joined) ? joined : Buffer.from(textOfBytes(joined));
-    const lines = text.includes(RETURN) ? withoutReturns(text) : text;
+    const lines = text.includes(CARRIAGE_RETURN) ? withoutReturns(text) : text;
     counts.recordsIn += countNewlines(lines, 0, lines.length) + 1;
     table.add(0, lines, 0, lines.length);
     table.endRow();

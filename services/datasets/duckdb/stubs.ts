@@ -37,19 +37,19 @@ export async function createStub(connection: DuckDBConnection, table: PlannedTab
   const { name, columns, partitions = { columns: [], values: [] } } = table;
   const isPartitioned = partitions.values.length > 0 && partitions.values.every(areValidDirectoryNames);
   const keys = isPartitioned ? partitions.columns : [];
-  const named = columns.map((column, i) => ({ ...column, as: keys.includes(column.name) ? `p${keys.indexOf(column.name)}` : `c${i}` }));
+  const aliased = columns.map((column, i) => ({ ...column, as: keys.includes(column.name) ? `p${keys.indexOf(column.name)}` : `c${i}` }));
   await mkdir(join(directory, 'files'), { recursive: true });
   const file = join(directory, 'files', 'empty.parquet');
-  const stored = named.filter(({ as }) => as.startsWith('c')).map(({ as, type }) => `null::${type} as ${as}`);
+  const stored = aliased.filter(({ as }) => as.startsWith('c')).map(({ as, type }) => `null::${type} as ${as}`);
   await connection.run(`copy (select ${['null as nothing', ...stored].join(', ')} where false) to ${quoted(file)} (format parquet)`);
   const paths = isPartitioned ? await linkPartitions(directory, partitions.values) : [file];
-  const types = named.filter(({ as }) => as.startsWith('p')).map(({ as, type }) => `${as}: ${quoted(type)}`);
+  const types = aliased.filter(({ as }) => as.startsWith('p')).map(({ as, type }) => `${as}: ${quoted(type)}`);
   const options = isPartitioned ? `hive_partitioning = true, hive_types = {${types.join(', ')}}` : 'hive_partitioning = false';
   // Parquet lacks some of DuckDB's types, so cast.
-  const typed = named.map((column) => `cast(${column.as} as ${column.type}) as ${quotedName(column.name)}`);
+  const typed = aliased.map((column) => `cast(${column.as} as ${column.type}) as ${quotedName(column.name)}`);
   const rows = `read_parquet([${paths.map(quoted).join(', ')}], ${options})`;
   await connection.run(`create or replace temp view ${quotedName(name)} as select ${typed.join(', ')} from ${rows}`);
-  return { paths, names: new Map(named.map((column) => [column.as, column.name])) };
+  return { paths, names: new Map(aliased.map((column) => [column.as, column.name])) };
 }
 
 /** Whether the values can be directory names. DuckDB would read the text "null" as null. */

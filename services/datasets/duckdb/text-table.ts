@@ -74,14 +74,14 @@ class TextColumn {
     if (needed > this.bytes.length) this.bytes = grown(this.bytes, needed, 2 * GROUP_BYTES);
     const { bytes } = this;
     const at = this.used + 4;
-    let seen = 0;
+    let bitsSeen = 0;
     if (end - start > LOOP_BYTES_MAX) {
       copyBytes(from, start, end, bytes, at);
-      seen = 0x80;
+      bitsSeen = 0x80;
     } else {
-      for (let i = start, o = at; i < end; i++, o++) seen |= bytes[o] = from[i]!;
+      for (let i = start, o = at; i < end; i++, o++) bitsSeen |= bytes[o] = from[i]!;
     }
-    if (seen >= 0x80 && !isUtf8(bytes.subarray(at, needed))) {
+    if (bitsSeen >= 0x80 && !isUtf8(bytes.subarray(at, needed))) {
       const repaired = Buffer.from(textOfBytes(from.subarray(start, end)));
       this.add(repaired, 0, repaired.length);
       return false;

@@ -27,14 +27,14 @@ export async function findObjects(
   onPage: () => void = () => {},
 ): Promise<FoundObject[]> {
   const { bucket, key } = parseObjectPath(pattern);
-  const wild = key.search(WILDCARD);
+  const wildcardAt = key.search(WILDCARD);
   const below = key === '' || key.endsWith('/') ? key : `${key}/`;
   const matches =
-    wild >= 0 ? globMatcher(key.replace(ANY_DIRECTORIES, '{,**/}')) : (each: string): boolean => each === key || each.startsWith(below);
+    wildcardAt >= 0 ? globMatcher(key.replace(ANY_DIRECTORIES, '{,**/}')) : (each: string): boolean => each === key || each.startsWith(below);
   const found: FoundObject[] = [];
   let after: string | undefined;
   do {
-    const { objects, next } = await files.list({ bucket, prefix: wild >= 0 ? key.slice(0, wild) : key, after });
+    const { objects, next } = await files.list({ bucket, prefix: wildcardAt >= 0 ? key.slice(0, wildcardAt) : key, after });
     for (const { key: each, size, version } of objects) {
       if (!matches(each) || (size === 0 && DIRECTORY.test(each))) continue;
       found.push({ path: objectPath(bucket, each), size, version });
@@ -42,6 +42,6 @@ export async function findObjects(
     onPage();
     after = next;
   } while (after !== undefined);
-  const named = found.find(({ path }) => path === objectPath(bucket, key));
-  return named && wild < 0 ? [named] : found;
+  const exactMatch = found.find(({ path }) => path === objectPath(bucket, key));
+  return exactMatch && wildcardAt < 0 ? [exactMatch] : found;
 }

@@ -9,13 +9,13 @@ const isHiddenName = (name: string): boolean =>
   name.startsWith('.') || (name.startsWith('_') && !name.includes('=')) || name.endsWith('._COPYING_');
 
 /** Matches a pattern segment that starts like a hidden name, also inside braces. */
-const NAMES_HIDDEN = /(?:^|[{,])\\?[._]|\._COPYING_$/;
+const HIDDEN_SEGMENT = /(?:^|[{,])\\?[._]|\._COPYING_$/;
 
 /** @returns a test for whether a matched file or one of its directories is hidden. Names that the pattern spells out don't count as hidden. */
-export function hiddenFor(pattern: string): (path: string) => boolean {
+export function hiddenFileTest(pattern: string): (path: string) => boolean {
   const named = pattern
     .split('/')
-    .filter((part) => NAMES_HIDDEN.test(part))
+    .filter((part) => HIDDEN_SEGMENT.test(part))
     .map(matcherOfName);
   return (path) => path.split('/').some((name) => isHiddenName(name) && !named.some((isNamed) => isNamed(name)));
 }

@@ -247,9 +247,9 @@ export class FileInput {
 }
 
 function requestNextBlock(range: OpenRange): void {
-  const certain = range.trimmer.certainEnd - range.position;
-  const asked = certain > 0 ? Math.min(BLOCK_BYTES, certain + BEYOND_BYTES) : range.beyondBytes;
-  if (certain <= 0) range.beyondBytes = Math.min(BLOCK_BYTES, 2 * range.beyondBytes);
+  const bytesLeft = range.trimmer.certainEnd - range.position;
+  const asked = bytesLeft > 0 ? Math.min(BLOCK_BYTES, bytesLeft + BEYOND_BYTES) : range.beyondBytes;
+  if (bytesLeft <= 0) range.beyondBytes = Math.min(BLOCK_BYTES, 2 * range.beyondBytes);
   const bytes = range.file.read(range.position, asked);
   bytes.catch(() => {});
   range.reads.push({ asked, bytes });

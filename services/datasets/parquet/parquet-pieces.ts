@@ -35,7 +35,7 @@ export interface ParquetPiece {
 /** Limits of a piece's size. Small pieces save bytes when a query needs few rows, but DuckDB has to open each of them. */
 const PIECE_BYTES_MIN = 16 << 20;
 const PIECE_BYTES_MAX = 64 << 20;
-const PIECES = 32;
+const PIECES_PER_FILE = 32;
 /** Ranges with a smaller gap are fetched together, because another request costs more than the unneeded bytes. */
 const GAP_BYTES_MAX = 256 << 10;
 const READS_AT_ONCE = 4;
@@ -63,7 +63,7 @@ export async function footerOf(cache: UsedFiles, file: ParquetFile): Promise<Par
 
 /** @param ranges the row groups to read. Errors: RangeError if the file lacks them. */
 export function splitIntoPieces(file: ParquetFile, footer: ParsedFooter, ranges: readonly GroupRange[]): ParquetPiece[] {
-  const bytesMax = Math.min(PIECE_BYTES_MAX, Math.max(PIECE_BYTES_MIN, file.size / PIECES));
+  const bytesMax = Math.min(PIECE_BYTES_MAX, Math.max(PIECE_BYTES_MIN, file.size / PIECES_PER_FILE));
   const groups = footer.rowGroups;
   const bytesOf = ({ chunks }: RowGroup): number => chunks.reduce((sum, { start, end }) => sum + end - start, 0);
   return ranges.flatMap(([first, count]) => {

@@ -8,26 +8,26 @@ export interface ParsedFooter extends ParquetFooter {
 const BYTES_MAX = 8 << 20;
 
 /** LRU cache. Parsing a large file's footer takes longer than answering a small query. */
-const parsed = new Map<string, ParsedFooter>();
-let bytes = 0;
+const cache = new Map<string, ParsedFooter>();
+let cachedBytes = 0;
 
 /** Parses a Parquet footer, with a cache. `path`, the cache key, is an immutable local file. Errors: RangeError if the footer can't be parsed. */
 export async function parsedFooter(path: string, read: () => Promise<Buffer>): Promise<ParsedFooter> {
-  const known = parsed.get(path);
+  const known = cache.get(path);
   if (known) {
-    parsed.delete(path);
-    parsed.set(path, known);
+    cache.delete(path);
+    cache.set(path, known);
     return known;
   }
   const footer = readFooter(await read());
   const { description, groups } = footer;
   const whole = { ...footer, rowGroups: groups.map((range) => readRowGroup(description, range)) };
-  if (!parsed.has(path)) bytes += description.length;
-  parsed.set(path, whole);
-  for (const [oldest, { description }] of parsed) {
-    if (bytes <= BYTES_MAX) break;
-    parsed.delete(oldest);
-    bytes -= description.length;
+  if (!cache.has(path)) cachedBytes += description.length;
+  cache.set(path, whole);
+  for (const [oldest, { description }] of cache) {
+    if (cachedBytes <= BYTES_MAX) break;
+    cache.delete(oldest);
+    cachedBytes -= description.length;
   }
   return whole;
 }

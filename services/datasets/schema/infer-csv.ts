@@ -7,7 +7,7 @@ import { samplesOf, type TableFile } from './samples.ts';
 const FILES_AT_ONCE = 8;
 
 /** Infers from samples how to read CSV files as one table. `usedColumns`, the names that the query references, help to detect a header. */
-export async function inferCsv(files: readonly TableFile[], named: ReadonlySet<string>, options: TableOptions): Promise<TableReading> {
+export async function inferCsv(files: readonly TableFile[], usedColumns: ReadonlySet<string>, options: TableOptions): Promise<TableReading> {
   const samples = samplesOf(files);
   const inspections: (CsvInspection | undefined)[] = [];
   await inParallel(
@@ -15,7 +15,7 @@ export async function inferCsv(files: readonly TableFile[], named: ReadonlySet<s
     FILES_AT_ONCE,
     () => true,
     async ([i, file]) => {
-      inspections[i] = await inspectCsv(file, i, samples[i]!, named, options);
+      inspections[i] = await inspectCsv(file, i, samples[i]!, usedColumns, options);
     },
   );
   const result = csvReading(

@@ -20,7 +20,7 @@ export async function inspectCsv(
   file: TableFile,
   fileIndex: number,
   sample: Sample,
-  named: ReadonlySet<string>,
+  queriedColumns: ReadonlySet<string>,
   options: TableOptions,
 ): Promise<CsvInspection | undefined> {
   let head: Uint8Array = Buffer.alloc(0);
@@ -31,7 +31,7 @@ export async function inspectCsv(
   for await (const part of toUtf8(file.read(0, sample.bytes), options.encoding)) {
     if (!isUtf8Fragment(part)) {
       if (!isAsciiSoFar || !looksWestern(part)) throw notUtf8(file.path);
-      const inspection = await inspectCsv(file, fileIndex, sample, named, { ...options, encoding: WESTERN });
+      const inspection = await inspectCsv(file, fileIndex, sample, queriedColumns, { ...options, encoding: WESTERN });
       return inspection && { ...inspection, encoding: WESTERN };
     }
     isAsciiSoFar &&= isAscii(part);
@@ -40,7 +40,7 @@ export async function inspectCsv(
     else {
       head = head.length === 0 ? part : Buffer.concat([head, part]);
       if (head.length < wanted) continue;
-      const start = sniffCsv(head, false, named, options);
+      const start = sniffCsv(head, false, queriedColumns, options);
       // Detecting the dialect needs at least two rows to compare. The second may be long, so read more.
       if (start.rows.length > 1) (scan = new CsvScan(file.path, start)).push(head.subarray(start.skip));
       else wanted *= 4;
@@ -49,7 +49,7 @@ export async function inspectCsv(
   }
   const isWhole = bytes < sample.bytes;
   if (!scan) {
-    const start = sniffCsv(head, isWhole, named, options);
+    const start = sniffCsv(head, isWhole, queriedColumns, options);
     if (start.rows.length === 0) return undefined;
     (scan = new CsvScan(file.path, start)).push(head.subarray(start.skip));
   }

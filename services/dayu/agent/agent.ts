@@ -59,7 +59,7 @@ export class Agent implements DayuAgent {
   readonly #hurry = new AbortController();
   readonly #closing = new AbortController();
   readonly #metrics = createMetrics(DAYU_AGENT_METRICS);
-  #tending: NodeJS.Timeout | undefined;
+  #logTimer: NodeJS.Timeout | undefined;
   #stopReporting: (() => void) | undefined;
   #use: ReservedResources = { cpu: 0, memoryMiB: 0 };
 
@@ -73,7 +73,7 @@ export class Agent implements DayuAgent {
     const { directory, log } = this.#options;
     await mkdir(directory, { recursive: true });
     this.#changes.listen(() => {
-      this.#count();
+      this.#countInstances();
       this.#reportResources();
     });
     for (const name of await readdir(directory)) {
@@ -86,8 +86,8 @@ export class Agent implements DayuAgent {
       }
     }
     this.#stopReporting = reportResourceUse(() => this.list());
-    this.#tending = setInterval(() => this.#tendLogs(), LOG_MAINTENANCE_MS);
-    this.#tending.unref();
+    this.#logTimer = setInterval(() => this.#tendLogs(), LOG_MAINTENANCE_MS);
+    this.#logTimer.unref();
   }
 
   async deploy(given: Deployment, control: DayuControl & DeployOptions): Promise<Instance[]> {
@@ -148,7 +148,7 @@ export class Agent implements DayuAgent {
   }
 
   async #end(how: (application: Application) => Promise<void>): Promise<void> {
-    clearInterval(this.#tending);
+    clearInterval(this.#logTimer);
     this.#stopReporting?.();
     this.#hurry.abort();
     await Promise.all([...this.#applications.values()].map(how));
@@ -211,7 +211,7 @@ export class Agent implements DayuAgent {
     return number === undefined ? this.node : `${this.node}.${number}`;
   }
 
-  #count(): void {
+  #countInstances(): void {
     const { instances } = this.#metrics;
     instances.reset();
     for (const { application, role, version, state } of this.list()) instances.inc({ application, service: role, version, state });

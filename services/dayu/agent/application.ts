@@ -67,7 +67,7 @@ export class Application {
   readonly #leaving = new Map<string, RoleInstance>();
   /** Restart counts of instances whose process ended while no agent ran, for example in a reboot of the host. */
   readonly #restarts = new Map<string, number>();
-  readonly #marks = new Map<string, LogMarks>();
+  readonly #logMarks = new Map<string, LogMarks>();
   #state: ApplicationState = { instances: {} };
   #converging: Promise<void> = Promise.resolve();
   readonly #stopping = new AbortController();
@@ -94,7 +94,7 @@ export class Application {
     }
     for (const [name, record] of Object.entries(state.leaving ?? {})) {
       const run = await findProcessRun(record, paths.pidFile(name));
-      if (run) this.#finish(name, this.#create(name, record.deployment, { run, record, isLeaving: true }));
+      if (run) this.#stopInBackground(name, this.#create(name, record.deployment, { run, record, isLeaving: true }));
       else await killRemainingGroup(record);
     }
     this.#converge({ repair: false }).catch((error) => log.error({ error }, 'application.not_converged'));
@@ -122,41 +122,41 @@ export class Application {
     { signal, heartbeat, healthyWithinMs, startedBeforeMs = 0, page }: DayuControl & DeployOptions,
   ): Promise<Instance[]> {
     const { application, version } = deployment.release;
-    return this.#requests.run(AbortSignal.any([signal, this.#stopping.signal]), async (given) => {
+    return this.#requests.run(AbortSignal.any([signal, this.#stopping.signal]), async (callSignal) => {
       heartbeat(`fetching ${application} ${version}`);
-      await ensureRelease(this.#options.pangu, this.paths, deployment.release, given);
+      await ensureRelease(this.#options.pangu, this.paths, deployment.release, callSignal);
       const { desired, previous } = this.#state;
       if (!isDeepStrictEqual(desired, deployment)) {
-        const left = desired && desired.release.digest !== deployment.release.digest ? desired.release.digest : previous;
-        await this.#saveDesired({ desired: deployment, previous: left });
+        const previousDigest = desired && desired.release.digest !== deployment.release.digest ? desired.release.digest : previous;
+        await this.#saveDesired({ desired: deployment, previous: previousDigest });
       }
       heartbeat(`starting ${application} ${version}`);
-      await orAborted(this.#converge({ repair: true, startedBeforeMs }), given);
+      await orAborted(this.#converge({ repair: true, startedBeforeMs }), callSignal);
       heartbeat(`waiting until ${application} ${version} is healthy`);
-      await this.#untilServing(healthyWithinMs, given);
-      if (page) await probePages([...this.#instances.values()], { path: page.path, withinMs: healthyWithinMs, signal: given });
+      await this.#untilServing(healthyWithinMs, callSignal);
+      if (page) await probePages([...this.#instances.values()], { path: page.path, withinMs: healthyWithinMs, signal: callSignal });
       heartbeat(`waiting until the instances of ${application} before have answered their requests`);
-      await orAborted(this.#untilFinished(), given);
+      await orAborted(this.#untilDrained(), callSignal);
       await removeReleasesExcept(this.paths, [deployment.release.digest, ...(this.#state.previous ? [this.#state.previous] : [])]);
       return this.list();
     });
   }
 
   async remove({ signal, heartbeat }: DayuControl): Promise<void> {
-    return this.#requests.run(AbortSignal.any([signal, this.#stopping.signal]), async (given) => {
+    return this.#requests.run(AbortSignal.any([signal, this.#stopping.signal]), async (callSignal) => {
       heartbeat(`stopping ${this.#options.application}`);
       if (this.#state.desired) await this.#saveDesired({ desired: undefined, previous: undefined });
-      await orAborted(this.#converge({ repair: false }), given);
-      await orAborted(this.#untilFinished(), given);
+      await orAborted(this.#converge({ repair: false }), callSignal);
+      await orAborted(this.#untilDrained(), callSignal);
       // Keep the logs for later investigation.
       const { releases, run, temporary } = this.paths;
       for (const path of [releases, run, temporary]) await rm(path, { recursive: true, force: true });
     });
   }
 
-  async observe({ signal: given, heartbeat, ms, rolloutMs }: DayuControl & ObserveOptions): Promise<Instance[]> {
+  async observe({ signal: callSignal, heartbeat, ms, rolloutMs }: DayuControl & ObserveOptions): Promise<Instance[]> {
     const { changes, application, node } = this.#options;
-    const signal = AbortSignal.any([given, this.#stopping.signal]);
+    const signal = AbortSignal.any([callSignal, this.#stopping.signal]);
     heartbeat(`watching ${application}`);
     await this.#converging;
     const all = (): RoleInstance[] => [...this.#instances.values()];
@@ -164,14 +164,14 @@ export class Application {
     // Wait for instances that the agent is restarting after its own restart.
     await changes.until(() => (all().some(isRestarting) ? undefined : true), { signal, withinMs: RESUME_GRACE_MS });
     if (all().length === 0) throw new DayuError('Unhealthy', `no instance of ${application} is running on ${node}`);
-    const over = new AbortController();
-    const watching = AbortSignal.any([signal, over.signal]);
+    const stopWatching = new AbortController();
+    const watching = AbortSignal.any([signal, stopWatching.signal]);
     const comparingResponses = watchResponses(this.#options.nuwa, all(), { rolloutMs, baked: watching, signal });
     const responsesWorse = comparingResponses.then((verdicts) =>
       verdicts.some(({ failure }) => failure) ? undefined : new Promise<never>(() => {}),
     );
     const checking = changes.until(() => all().find(({ state }) => state !== 'healthy'), { signal: watching, withinMs: ms });
-    const unhealthy = await Promise.race([checking, responsesWorse]).finally(() => over.abort());
+    const unhealthy = await Promise.race([checking, responsesWorse]).finally(() => stopWatching.abort());
     if (unhealthy) throw await unhealthy.failure('Unhealthy');
     const verdicts = await orAborted(comparingResponses, signal);
     const bad = verdicts.find(({ failure }) => failure);
@@ -189,7 +189,7 @@ export class Application {
   async stop(): Promise<void> {
     await this.#refuseRequests();
     await Promise.all([...this.#instances.values()].map((instance) => instance.stop(this.#options.hurry)));
-    await this.#untilFinished();
+    await this.#untilDrained();
   }
 
   /** Leaves the instances running for the next agent. */
@@ -199,17 +199,17 @@ export class Application {
     const detach = async (instance: RoleInstance): Promise<void> => {
       await instance.detach(hurry).catch((error) => log.warn({ error, name: instance.name }, 'instance.entry_not_left'));
     };
-    await Promise.all([...[...this.#instances.values()].map(detach), this.#untilFinished()]);
+    await Promise.all([...[...this.#instances.values()].map(detach), this.#untilDrained()]);
   }
 
   /** Updates the log marks (which version wrote which bytes, and when) and rotates long logs. Call this every second. */
   async tendLogs(): Promise<void> {
-    for (const name of this.#marks.keys()) {
+    for (const name of this.#logMarks.keys()) {
       const end = (await this.marksOf(name)).at(-1)?.end ?? 0;
       if (end > LOG_BYTES_MAX && (await rotateLog(this.paths.log(name), LOG_BYTES_MAX))) await this.marksOf(name);
       if (!this.#instances.has(name) && !this.#leaving.has(name)) {
-        const marks = this.#marks.get(name);
-        this.#marks.delete(name);
+        const marks = this.#logMarks.get(name);
+        this.#logMarks.delete(name);
         await marks?.mark([]);
       }
     }
@@ -218,12 +218,12 @@ export class Application {
   /** Returns the marks of an instance's log, up to its current end. */
   async marksOf(name: string): Promise<LogMark[]> {
     const running = [this.#leaving.get(name), this.#instances.get(name)].flatMap((each) => each?.deployment.release.version ?? []);
-    return await (this.#marks.get(name)?.mark(running) ?? readMarks(this.paths.log(name)));
+    return await (this.#logMarks.get(name)?.mark(running) ?? readMarks(this.paths.log(name)));
   }
 
   #noteWriter(name: string, { release }: Deployment): void {
-    if (!this.#marks.has(name)) this.#marks.set(name, new LogMarks(this.paths.log(name)));
-    this.#marks.get(name)!.add(release.version);
+    if (!this.#logMarks.has(name)) this.#logMarks.set(name, new LogMarks(this.paths.log(name)));
+    this.#logMarks.get(name)!.add(release.version);
   }
 
   async #refuseRequests(): Promise<void> {
@@ -256,7 +256,7 @@ export class Application {
             await instance.leave(hurry);
             const { [name]: record, ...instances } = this.#state.instances;
             this.#state = { ...this.#state, instances, leaving: { ...this.#state.leaving, ...(record ? { [name]: record } : {}) } };
-            this.#finish(name, instance);
+            this.#stopInBackground(name, instance);
           } else await instance.stop(hurry);
           this.#instances.delete(name);
         }),
@@ -270,13 +270,13 @@ export class Application {
   }
 
   /** Stops a deregistered instance in the background, once it has answered its requests. Its name is free for the successor. */
-  #finish(name: string, instance: RoleInstance): void {
+  #stopInBackground(name: string, instance: RoleInstance): void {
     this.#leaving.set(name, instance);
     const finished = instance.stop(this.#options.hurry).finally(() => this.#leaving.delete(name));
     finished.catch((error) => this.#options.log.error({ error, name }, 'instance.not_stopped'));
   }
 
-  async #untilFinished(): Promise<void> {
+  async #untilDrained(): Promise<void> {
     await Promise.all([...this.#leaving.values()].map((instance) => instance.stop(this.#options.hurry)));
   }
 

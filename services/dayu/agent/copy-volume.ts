@@ -91,8 +91,8 @@ class PackWriter {
   readonly #name: string;
   readonly #written = new Map<string, Block>();
   #file: PanguFile | undefined;
-  #waiting: Buffer[] = [];
-  #waitingBytes = 0;
+  #unsent: Buffer[] = [];
+  #unsentBytes = 0;
   bytes = 0;
 
   constructor(pangu: PanguClient, path: string, name: string) {
@@ -109,22 +109,22 @@ class PackWriter {
     const block = { hash, pack: this.#name, offset: this.bytes, bytes: piece.length };
     this.#written.set(hash, block);
     this.bytes += piece.length;
-    this.#waiting.push(piece);
-    this.#waitingBytes += piece.length;
-    if (this.#waitingBytes >= SEND_BYTES) await this.#send();
+    this.#unsent.push(piece);
+    this.#unsentBytes += piece.length;
+    if (this.#unsentBytes >= SEND_BYTES) await this.#send();
     return block;
   }
 
   async #send(): Promise<void> {
     this.#file ??= await this.#pangu.open(this.#path, 'w', { parents: true });
-    const pieces = this.#waiting;
-    this.#waiting = [];
-    this.#waitingBytes = 0;
+    const pieces = this.#unsent;
+    this.#unsent = [];
+    this.#unsentBytes = 0;
     await this.#file.write(Buffer.concat(pieces));
   }
 
   async close(): Promise<void> {
-    if (this.#waitingBytes > 0) await this.#send();
+    if (this.#unsentBytes > 0) await this.#send();
     await this.#file?.close();
   }
 

@@ -22,11 +22,11 @@ const HOST = '127.0.0.1';
 export async function checkHealth(
   health: RoleDescriptor['health'],
   context: HealthContext,
-  giveUp: AbortSignal,
+  stopSignal: AbortSignal,
 ): Promise<string | undefined> {
   const { http, tcp, command, timeoutMs } = health;
   const timeout = AbortSignal.timeout(timeoutMs);
-  const signal = AbortSignal.any([giveUp, timeout]);
+  const signal = AbortSignal.any([stopSignal, timeout]);
   try {
     if (http) return await checkHttp(http, context, signal);
     if (tcp) return await checkTcp(context.ports[tcp.port]!, signal);

@@ -20,7 +20,7 @@ import { HeldVolumeSet, readVolumeSet, takeVolumeSet } from './volume-sets.ts';
 import { waitFor } from './wait-for.ts';
 
 /** How long to wait after finding that another node took over a volume: Dayu usually stops the instance here within this time. */
-const MOVED_MS = 15_000;
+const MOVED_WAIT_MS = 15_000;
 /** Time limits for the final, incremental copy. The second applies once `hurrySignal` aborts: a stopping node has only a few seconds in total. */
 const LAST_COPY_MS = 10 * 60_000;
 const LAST_COPY_HURRIED_MS = 1_500;
@@ -113,28 +113,28 @@ export class InstanceVolumes {
   }
 
   /** Makes a final copy after the process has ended. Then releases the set for other nodes, unless this node is only stopping temporarily. */
-  async close(hurry: AbortSignal): Promise<void> {
+  async close(hurrySignal: AbortSignal): Promise<void> {
     const { log } = this.#options;
     const held = this.#held;
     await this.#stopCopying();
     if (!held || held.lost.aborted) return;
-    const isCopied = await this.copy(hurry);
-    if (!isCopied || hurry.aborted) return held.leave();
+    const isCopied = await this.copy(hurrySignal);
+    if (!isCopied || hurrySignal.aborted) return held.leave();
     await this.#directories.mark(held.number, { generation: held.generation, inUse: false });
     await held.release().catch((error) => log.warn({ error, volume: held.number }, 'volume.not_released'));
   }
 
   /** Copies all volumes now, within the time limits of a final copy. @returns whether that succeeded */
-  async copy(hurry: AbortSignal): Promise<boolean> {
-    const over = new AbortController();
-    const copying = Promise.all(this.#copiers.map((copier) => copier.copy(over.signal)));
+  async copy(hurrySignal: AbortSignal): Promise<boolean> {
+    const finished = new AbortController();
+    const copying = Promise.all(this.#copiers.map((copier) => copier.copy(finished.signal)));
     copying.catch((error) => this.#options.log.warn({ error, volume: this.#held?.number }, 'volume.not_copied'));
     try {
-      return await waitFor(copying, { ms: LAST_COPY_MS, hurry, hurriedMs: LAST_COPY_HURRIED_MS });
+      return await waitFor(copying, { ms: LAST_COPY_MS, hurry: hurrySignal, hurriedMs: LAST_COPY_HURRIED_MS });
     } catch {
       return false;
     } finally {
-      over.abort(new Error('there was no time for the last copy'));
+      finished.abort(new Error('there was no time for the last copy'));
     }
   }
 
@@ -154,7 +154,7 @@ export class InstanceVolumes {
     }
     if (movedTo === undefined) return;
     onWait(`a new deployment, because its volume is now on ${movedTo}`);
-    await delay(MOVED_MS, undefined, { signal });
+    await delay(MOVED_WAIT_MS, undefined, { signal });
   }
 
   async #restore(held: HeldVolumeSet, signal: AbortSignal): Promise<void> {

@@ -92,21 +92,21 @@ export class RoleInstance {
   /** How often the process has exited unexpectedly under this agent. */
   exitCount = 0;
   readonly #services: InstanceServices;
-  readonly #ending = new AbortController();
+  readonly #stopping = new AbortController();
   readonly #volumes: InstanceVolumes | undefined;
   #record: InstanceRecord;
   #health: InstanceHealth;
   #isPrimary = false;
-  #tail = '';
+  #logTail = '';
   #run: ProcessRun | undefined;
   /** Pending while a process is being started. */
-  #beginning: Promise<unknown> = Promise.resolve();
-  #left: Promise<void> | undefined;
+  #pendingStart: Promise<unknown> = Promise.resolve();
+  #deregistered: Promise<void> | undefined;
   /** Whether the instance was registered in Nuwa when its stop began, so that callers need time to notice. */
   #wasRegistered = false;
   /** Whether routers may still have requests in flight to the stopping instance, and can report them through Nuwa. */
   #mayHaveRequests = false;
-  #writing: Promise<void> = Promise.resolve();
+  #lastWrite: Promise<void> = Promise.resolve();
   readonly #supervision: Promise<void>;
   #stopped: Promise<void> | undefined;
 
@@ -177,12 +177,12 @@ export class RoleInstance {
 
   /** Resolves when the current state is saved, so that it survives a restart of the agent. */
   get saved(): Promise<void> {
-    return this.#writing;
+    return this.#lastWrite;
   }
 
   toInstance(): Instance {
     const { release } = this.deployment;
-    const message = this.#health.message && withTail(this.#health.message, this.#tail);
+    const message = this.#health.message && withTail(this.#health.message, this.#logTail);
     const number = numberIn(this.name);
     return {
       application: release.application,
@@ -215,8 +215,8 @@ export class RoleInstance {
 
   /** The first part of `stop`: removes the instance from Nuwa, so that it gets no new requests. */
   leave(hurry: AbortSignal): Promise<void> {
-    this.#left ??= this.#leave(hurry);
-    return this.#left;
+    this.#deregistered ??= this.#leave(hurry);
+    return this.#deregistered;
   }
 
   /** Deregisters, waits for callers to notice and get their replies, sends SIGTERM, later SIGKILL. Resolves when the process group is gone. */
@@ -227,9 +227,9 @@ export class RoleInstance {
 
   /** Leaves the process running, and registered in Nuwa if it is healthy, so that the next agent can adopt it. */
   async detach(hurry: AbortSignal): Promise<void> {
-    this.#ending.abort();
-    await this.#beginning;
-    await this.#writing;
+    this.#stopping.abort();
+    await this.#pendingStart;
+    await this.#lastWrite;
     const { entry } = this.#services;
     if (entry) await waitFor(entry.detach(), { ms: DEREGISTER_MS, hurry, hurriedMs: DEREGISTER_MS });
   }
@@ -241,8 +241,8 @@ export class RoleInstance {
     this.#wasRegistered = entry?.isRegistered ?? false;
     this.#mayHaveRequests ||= this.canOverlap;
     this.#step({ kind: 'stop' });
-    this.#ending.abort();
-    await this.#beginning;
+    this.#stopping.abort();
+    await this.#pendingStart;
     // If Nuwa is unreachable, routers cannot report their in-flight requests.
     if (entry && !(await waitFor(entry.leave({ isEnding: true }), { ms: DEREGISTER_MS, hurry, hurriedMs: HURRIED.leaveMs })))
       this.#mayHaveRequests = false;
@@ -284,12 +284,12 @@ export class RoleInstance {
   }
 
   async #supervise(adopted: ProcessRun | undefined): Promise<void> {
-    const ending = this.#ending.signal;
+    const stopSignal = this.#stopping.signal;
     let run = adopted;
-    for (let failures = 0; !ending.aborted; ) {
+    for (let failures = 0; !stopSignal.aborted; ) {
       const beganMs = performance.now();
       const how = run ? await this.#watch(run) : await this.#begin();
-      if (ending.aborted) return;
+      if (stopSignal.aborted) return;
       if (typeof how !== 'string') {
         run = how;
         continue;
@@ -297,8 +297,8 @@ export class RoleInstance {
       run = undefined;
       failures = performance.now() - beganMs > STABLE_RUN_MS ? 1 : failures + 1;
       await this.#becomeFailed(how);
-      await pause(backoffMs(failures, systemRandom, RESTART), ending);
-      if (ending.aborted) return;
+      await pause(backoffMs(failures, systemRandom, RESTART), stopSignal);
+      if (stopSignal.aborted) return;
       this.#record = { ...this.#record, restarts: this.#record.restarts + 1 };
       this.#services.onRestart();
       this.#step({ kind: 'started' });
@@ -308,7 +308,7 @@ export class RoleInstance {
   /** Starts a process, and lets `leave` and `detach` wait for that. @returns the new process, or why it could not be started */
   async #begin(): Promise<ProcessRun | string> {
     const beginning = this.#start().catch((error) => `could not be started: ${messageOf(error)}`);
-    this.#beginning = beginning;
+    this.#pendingStart = beginning;
     return await beginning;
   }
 
@@ -316,7 +316,7 @@ export class RoleInstance {
     const { paths, log } = this.#services;
     const { name, deployment } = this;
     const [tmp, file, pidFile] = [paths.tmp(this.tmp), paths.log(name), paths.pidFile(name)];
-    const volume = await this.#volumes?.open(this.#ending.signal);
+    const volume = await this.#volumes?.open(this.#stopping.signal);
     const ports = await choosePorts(this.descriptor.ports);
     const { restarts } = this.#record;
     const logFrom = await fileBytes(file);
@@ -328,12 +328,12 @@ export class RoleInstance {
     await rm(tmp, { recursive: true, force: true });
     await mkdir(tmp, { recursive: true });
     const env = await this.#environment();
-    if (this.#ending.signal.aborted) return 'was stopped';
+    if (this.#stopping.signal.aborted) return 'was stopped';
     const command = [...((this.descriptor.builtIn && this.#services.facts.builtIn?.command) || []), ...this.descriptor.command];
     this.#isPrimary = false;
     const run = await startProcessRun({ command, cwd: paths.release(deployment.release.digest), env, log: file, pidFile });
     this.#run = run;
-    this.#endWithoutVolumes();
+    this.#killIfVolumesLost();
     this.#record = { ...this.#record, pid: run.pid, startTime: run.startTime };
     log.info({ pid: run.pid, ports, restarts }, 'instance.started');
     await this.#write(this.#record);
@@ -344,11 +344,11 @@ export class RoleInstance {
   /** Checks the process until it ends. @returns how it ended. */
   async #watch(run: ProcessRun): Promise<string> {
     const over = new AbortController();
-    const given = AbortSignal.any([over.signal, this.#ending.signal]);
-    const checking = this.#check(run, given);
-    const limiting = this.#limitMemory(run, given);
+    const watchSignal = AbortSignal.any([over.signal, this.#stopping.signal]);
+    const checking = this.#check(run, watchSignal);
+    const limiting = this.#limitMemory(run, watchSignal);
     const { volume } = this.#record;
-    const resuming = volume === undefined ? undefined : this.#volumes?.resume(volume, given);
+    const resuming = volume === undefined ? undefined : this.#volumes?.resume(volume, watchSignal);
     const how = await run.ended;
     over.abort();
     const [memoryKill, healthKill] = await Promise.all([limiting, checking, resuming]);
@@ -357,15 +357,15 @@ export class RoleInstance {
   }
 
   /** Kills the process if it uses more than `memoryMaxMiB`. @returns the reason, if it was killed */
-  async #limitMemory(run: ProcessRun, giveUp: AbortSignal): Promise<string | undefined> {
+  async #limitMemory(run: ProcessRun, stopSignal: AbortSignal): Promise<string | undefined> {
     const { memoryMaxMiB } = this.descriptor.resources;
-    while (memoryMaxMiB !== undefined && !giveUp.aborted) {
+    while (memoryMaxMiB !== undefined && !stopSignal.aborted) {
       const usedMiB = (await memoryOfGroups([run.pid])).get(run.pid)!;
       if (usedMiB > memoryMaxMiB) {
         await run.signal('SIGKILL');
         return `was killed, because it used ${Math.round(usedMiB)} MiB, and "resources.memoryMaxMiB" is ${memoryMaxMiB}`;
       }
-      await pause(MEMORY_INTERVAL_MS, giveUp);
+      await pause(MEMORY_INTERVAL_MS, stopSignal);
     }
     return undefined;
   }
@@ -379,34 +379,34 @@ export class RoleInstance {
       const message = `waits for ${why}`;
       if (this.state === 'starting' && this.#health.message !== message) this.#step({ kind: 'ill', why: message });
     };
-    const onLost = (): void => this.#endWithoutVolumes();
+    const onLost = (): void => this.#killIfVolumesLost();
     const identity = { application, role: this.role, instance: this.name, node: facts.node, root: paths.volumes(this.role) };
     return new InstanceVolumes({ ...identity, volumes, nuwa, pangu, onWait, onLost, log });
   }
 
   /** Kills the process at once if its volumes were lost, because further writes would vanish without its callers knowing. */
-  #endWithoutVolumes(): void {
+  #killIfVolumesLost(): void {
     if (this.#volumes?.lostWhy !== undefined) void this.#run?.signal('SIGKILL');
   }
 
   /** Runs the health checks. @returns the reason, if the process was killed because of `health.killAfterMs` */
-  async #check(run: ProcessRun, giveUp: AbortSignal): Promise<string | undefined> {
+  async #check(run: ProcessRun, stopSignal: AbortSignal): Promise<string | undefined> {
     const { health, primary } = this.descriptor;
     const cwd = this.#services.paths.release(this.deployment.release.digest);
     const context = { ports: this.#record.ports, cwd, env: () => this.#environment(), killAfterMs: 0 };
     const hasCheck = health.http ?? health.tcp ?? health.command;
     let healthyAtMs = this.state === 'healthy' ? performance.now() : undefined;
-    for (let first = true; !giveUp.aborted; first = false) {
+    for (let first = true; !stopSignal.aborted; first = false) {
       // Without a health check, a process counts as healthy if it did not crash within the first interval.
-      if (!first || !hasCheck) await pause(this.#intervalMs(hasCheck !== undefined), giveUp);
-      if (giveUp.aborted) return;
-      const why = await checkHealth(health, context, giveUp);
+      if (!first || !hasCheck) await pause(this.#intervalMs(hasCheck !== undefined), stopSignal);
+      if (stopSignal.aborted) return;
+      const why = await checkHealth(health, context, stopSignal);
       if (primary && why === undefined) {
         const isPrimary =
-          (await checkHealth({ ...health, http: primary, tcp: undefined, command: undefined }, context, giveUp)) === undefined;
-        if (isPrimary !== this.#isPrimary && !giveUp.aborted) this.#becomePrimary(isPrimary);
+          (await checkHealth({ ...health, http: primary, tcp: undefined, command: undefined }, context, stopSignal)) === undefined;
+        if (isPrimary !== this.#isPrimary && !stopSignal.aborted) this.#becomePrimary(isPrimary);
       }
-      if (giveUp.aborted) return;
+      if (stopSignal.aborted) return;
       this.#step(why === undefined ? { kind: 'well' } : { kind: 'ill', why });
       if (!hasCheck && !primary) return;
       const killAfterMs = Math.max(health.killAfterMs ?? Number.POSITIVE_INFINITY, context.killAfterMs);
@@ -424,9 +424,9 @@ export class RoleInstance {
   }
 
   async #becomeFailed(how: string): Promise<void> {
-    this.#tail = await this.#readTail();
+    this.#logTail = await this.#readTail();
     this.exitCount++;
-    if (!this.#ending.signal.aborted) this.#step({ kind: 'ended', how });
+    if (!this.#stopping.signal.aborted) this.#step({ kind: 'ended', how });
   }
 
   #step(event: InstanceEvent): void {
@@ -437,7 +437,7 @@ export class RoleInstance {
       const { entry, log } = this.#services;
       log.info({ pid: this.#run?.pid, from: before.state, why: message }, `instance.${state}`);
       void (state === 'healthy' ? entry?.enter(this.#serviceInfo()) : entry?.leave({ isEnding: state === 'stopping' }));
-      if (state === 'unhealthy') void this.#readTail().then((tail) => (this.#tail = tail));
+      if (state === 'unhealthy') void this.#readTail().then((tail) => (this.#logTail = tail));
       const healthy = state === 'healthy';
       if (healthy !== this.#record.healthy && state !== 'stopping') {
         this.#record = { ...this.#record, healthy };
@@ -482,8 +482,8 @@ export class RoleInstance {
 
   /** Saves the record. Errors are only logged, because a missing record can be recovered from the pid file or the next health checks. */
   #write(record: InstanceRecord | undefined): Promise<void> {
-    this.#writing = this.#services.record(record).catch((error) => this.#services.log.warn({ error }, 'instance.not_written_down'));
-    return this.#writing;
+    this.#lastWrite = this.#services.record(record).catch((error) => this.#services.log.warn({ error }, 'instance.not_written_down'));
+    return this.#lastWrite;
   }
 }
 

@@ -29,9 +29,9 @@ async function read(pangu: PanguClient, from: string, name: string): Promise<Las
 }
 
 /** Removes the manifests and packs (data files) that the last two copies don't need. A running cluster backup may refer to the older copy. */
-export async function removeOldCopies(pangu: PanguClient, from: string, last: LastCopy, before: LastCopy | undefined): Promise<void> {
+export async function removeOldCopies(pangu: PanguClient, from: string, last: LastCopy, previous: LastCopy | undefined): Promise<void> {
   const needed = new Set(
-    [last, ...(before ? [before] : [])].flatMap(({ name, manifest }) => [
+    [last, ...(previous ? [previous] : [])].flatMap(({ name, manifest }) => [
       `${name}.json`,
       ...manifest.packs.map((pack) => `${pack.name}.pack`),
     ]),

@@ -6,8 +6,8 @@ import { DayuError } from '../contract.ts';
  * Range for ports that the agent chooses. It is below the ephemeral range (from 32768 on Linux, 49152 elsewhere), where an outgoing connection could
  * take a port between the check and the instance's start. The processes of a local cluster use the ports above this range.
  */
-const FIRST = 20_000;
-const COUNT = 4_000;
+const FIRST_PORT = 20_000;
+const PORT_COUNT = 4_000;
 const TRIES_MAX = 100;
 
 /** Chooses the ports of a new service instance, by name; 0 in `wanted` means any free port. Errors: StartFailed if a fixed port is in use. */
@@ -23,8 +23,8 @@ export async function choosePorts(wanted: Readonly<Record<string, number>>): Pro
 
 async function anyFree(taken: readonly number[]): Promise<number> {
   for (let i = 0; i < TRIES_MAX; i++) {
-    const port = FIRST + systemRandom.int(COUNT);
+    const port = FIRST_PORT + systemRandom.int(PORT_COUNT);
     if (!taken.includes(port) && (await isPortFree(port))) return port;
   }
-  throw new DayuError('StartFailed', `no free port was found between ${FIRST} and ${FIRST + COUNT - 1}`);
+  throw new DayuError('StartFailed', `no free port was found between ${FIRST_PORT} and ${FIRST_PORT + PORT_COUNT - 1}`);
 }

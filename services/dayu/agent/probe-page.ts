@@ -1,7 +1,7 @@
 /** Smoke test during a rollout: Dayu's agent sends an HTTP GET to each new instance, and the deployment fails on a bad response. */
 import { pause } from '../../base/pause.ts';
 import type { Instance } from '../contract.ts';
-import { rolesWithPage } from '../core/rollout.ts';
+import { rolesWithHealthPath } from '../core/rollout.ts';
 import { httpStatusOf } from './health.ts';
 import type { RoleInstance } from './instance.ts';
 
@@ -23,7 +23,7 @@ interface ProbeOptions {
 /** Probes all instances with an `http` port. One with its own HTTP health check is probed only if `path` is given. Errors: Unhealthy. */
 export async function probePages(instances: readonly RoleInstance[], options: ProbeOptions): Promise<void> {
   const probe = async (instance: RoleInstance): Promise<void> => {
-    const path = rolesWithPage(instance.deployment.release.descriptor).includes(instance.role) ? options.path : undefined;
+    const path = rolesWithHealthPath(instance.deployment.release.descriptor).includes(instance.role) ? options.path : undefined;
     const { ports, health } = instance.descriptor;
     if (!('http' in ports) || (path === undefined && (health.http || health.ignoreAnswers))) return;
     const problem = await probePage(instance.toInstance(), { ...options, path });

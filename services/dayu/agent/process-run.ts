@@ -70,23 +70,23 @@ export async function findProcess(
 ): Promise<ProcessIdentity | undefined> {
   const { pid, startTime } = record;
   if (pid !== undefined && startTime !== undefined) return (await isSameProcess(pid, startTime)) ? { pid, startTime } : undefined;
-  const written = Number((await readFile(pidFile, 'utf8').catch(() => '')).trim());
-  const started = await processStartTime(written);
+  const writtenPid = Number((await readFile(pidFile, 'utf8').catch(() => '')).trim());
+  const started = await processStartTime(writtenPid);
   if (started === undefined) return undefined;
   // The pid may have been reused, so check the instance id in the process's environment. Off Linux, trust the pid file: each start deletes the old
   // one.
-  const environment = await readFile(`/proc/${written}/environ`, 'latin1').catch(() => undefined);
+  const environment = await readFile(`/proc/${writtenPid}/environ`, 'latin1').catch(() => undefined);
   if (process.platform === 'linux' && !environment?.includes(instanceIdEntry(record.id))) return undefined;
-  return { pid: written, startTime: started };
+  return { pid: writtenPid, startTime: started };
 }
 
 function processRunOf(identity: ProcessIdentity, exit: Promise<string>): ProcessRun {
   const { pid, startTime } = identity;
   let mayFinish = false;
-  const ended = exit.then(async (how) => {
+  const ended = exit.then(async (exitDescription) => {
     while (mayFinish && (await hasMembers(pid))) await delay(POLL_MS, undefined, { ref: false });
     await killProcessGroup(pid, startTime);
-    return how;
+    return exitDescription;
   });
   return {
     ...identity,

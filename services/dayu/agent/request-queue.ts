@@ -12,12 +12,12 @@ export class RequestQueue {
   /** Errors: those of `work`, Superseded, the signal's reason. */
   async run<T>(signal: AbortSignal, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const own = new AbortController();
-    const either = AbortSignal.any([signal, own.signal]);
-    const before = this.#last;
-    before?.abort(new DayuError('Superseded', `it was replaced by a newer request for ${this.#application}`));
-    const running = (before?.ended ?? Promise.resolve()).then(() => {
-      either.throwIfAborted();
-      return work(either);
+    const stopSignal = AbortSignal.any([signal, own.signal]);
+    const previous = this.#last;
+    previous?.abort(new DayuError('Superseded', `it was replaced by a newer request for ${this.#application}`));
+    const running = (previous?.ended ?? Promise.resolve()).then(() => {
+      stopSignal.throwIfAborted();
+      return work(stopSignal);
     });
     this.#last = { abort: (reason) => own.abort(reason), ended: running.catch(() => {}) };
     return await running;

@@ -66,7 +66,7 @@ export async function startDayuAgent(
         instances: createInstances(agent),
         logs: createLogs(directory),
         log: createLog(directory, agent),
-        exec: createExec((...of) => agent.execContext(...of)),
+        exec: createExec((...args) => agent.execContext(...args)),
       };
       return {
         implementations: [implement(dayuAgentService, handlers)],

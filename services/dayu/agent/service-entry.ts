@@ -21,7 +21,7 @@ export interface EntryOptions {
 export class ServiceEntry {
   readonly #options: EntryOptions;
   #wanted: ServiceInfo | undefined;
-  #held: { registration: Registration; info: ServiceInfo } | undefined;
+  #registered: { registration: Registration; info: ServiceInfo } | undefined;
   #working: Promise<void> | undefined;
   #isEnding = false;
 
@@ -31,7 +31,7 @@ export class ServiceEntry {
 
   /** Whether the entry in Nuwa matches the desired state. */
   get isRegistered(): boolean {
-    return this.#held !== undefined && this.#held.info === this.#wanted;
+    return this.#registered !== undefined && this.#registered.info === this.#wanted;
   }
 
   /** Resolves when the instance is registered, or no longer should be. */
@@ -51,37 +51,37 @@ export class ServiceEntry {
    * Detaches the entry from the agent's session, so that the instance stays registered for a while after the agent has exited. Errors: those of Nuwa.
    */
   async detach(): Promise<void> {
-    if (!this.#held || !this.isRegistered) return;
-    const { registration } = this.#held;
+    if (!this.#registered || !this.isRegistered) return;
+    const { registration } = this.#registered;
     await detachEntry(this.#options.nuwa, registration.path);
     // `detachEntry` has replaced the registration's own entry, so this deletes nothing: it only stops the registration from recreating it.
     await registration.unregister();
   }
 
   #work(): Promise<void> {
-    if (this.#held?.info === this.#wanted || this.#options.closing.aborted) return Promise.resolve();
+    if (this.#registered?.info === this.#wanted || this.#options.closing.aborted) return Promise.resolve();
     this.#working ??= this.#reconcile();
     return this.#working;
   }
 
   async #reconcile(): Promise<void> {
     const { service, onChange, closing, log } = this.#options;
-    for (let failures = 0; this.#held?.info !== this.#wanted && !closing.aborted; ) {
+    for (let failures = 0; this.#registered?.info !== this.#wanted && !closing.aborted; ) {
       try {
-        if (this.#held && this.#wanted && this.#held.info.pid === this.#wanted.pid) {
+        if (this.#registered && this.#wanted && this.#registered.info.pid === this.#wanted.pid) {
           const info = this.#wanted;
-          await this.#held.registration.update(info);
-          this.#held.info = info;
+          await this.#registered.registration.update(info);
+          this.#registered.info = info;
           continue;
         }
-        if (this.#held) {
-          const { registration, info } = this.#held;
+        if (this.#registered) {
+          const { registration, info } = this.#registered;
           if (this.#isEnding) await registration.update({ ...info, attributes: { ...info.attributes, leaving: true } });
           await registration.unregister();
-          this.#held = undefined;
+          this.#registered = undefined;
         }
         const info = this.#wanted;
-        if (info) this.#held = { registration: await this.#register(info), info };
+        if (info) this.#registered = { registration: await this.#register(info), info };
         failures = 0;
         onChange();
       } catch (error) {

@@ -50,7 +50,7 @@ export async function readState(file: string): Promise<ApplicationState | undefi
 /** Writes one state at a time, so that an old state can't overwrite a newer one. */
 export class StateFile {
   readonly #file: string;
-  #turn: Promise<unknown> = Promise.resolve();
+  #lastWrite: Promise<unknown> = Promise.resolve();
 
   constructor(file: string) {
     this.#file = file;
@@ -58,8 +58,8 @@ export class StateFile {
 
   write(state: ApplicationState): Promise<void> {
     const text = JSON.stringify(state);
-    const writing = this.#turn.then(() => this.#write(text));
-    this.#turn = writing.catch(() => {});
+    const writing = this.#lastWrite.then(() => this.#write(text));
+    this.#lastWrite = writing.catch(() => {});
     return writing;
   }
 

@@ -32,7 +32,7 @@ export class VolumeCopier {
   /** The name of the newest copy, whether it is recorded or not. */
   #name: string | undefined;
   #problem: string | undefined;
-  #turn: Promise<void> = Promise.resolve();
+  #pendingCopy: Promise<void> = Promise.resolve();
 
   constructor(options: CopierOptions) {
     this.#options = options;
@@ -47,8 +47,8 @@ export class VolumeCopier {
 
   /** Makes a copy, after any running one. Errors: those of the disk, Pangu and Nuwa; StorageFailed if too large; the reason of `held.lost`. */
   copy(signal: AbortSignal): Promise<void> {
-    const copying = this.#turn.then(() => this.#copyOrReport(signal));
-    this.#turn = copying.catch(() => {});
+    const copying = this.#pendingCopy.then(() => this.#copyOrReport(signal));
+    this.#pendingCopy = copying.catch(() => {});
     return copying;
   }
 

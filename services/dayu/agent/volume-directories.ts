@@ -27,12 +27,12 @@ export class VolumeDirectories {
 
   async list(): Promise<Map<number, Marker>> {
     const names = (await readdir(this.#root).catch(() => [])).filter((name) => /^\d+$/.test(name));
-    const found = await Promise.all(names.map(async (name) => [Number(name), await readMarker(this.#of(Number(name)))] as const));
+    const found = await Promise.all(names.map(async (name) => [Number(name), await readMarker(this.#dirOf(Number(name)))] as const));
     return new Map(found.filter((each): each is [number, Marker] => each[1] !== undefined));
   }
 
   async mark(number: number, mark: Marker): Promise<void> {
-    await replaceFile(join(this.#of(number), MARKER_FILE), JSON.stringify(mark));
+    await replaceFile(join(this.#dirOf(number), MARKER_FILE), JSON.stringify(mark));
   }
 
   async ensure(number: number, volume: string): Promise<string> {
@@ -42,49 +42,49 @@ export class VolumeDirectories {
   }
 
   pathOf(number: number, volume: string): string {
-    return join(this.#of(number), volume);
+    return join(this.#dirOf(number), volume);
   }
 
   /** Creates a set's directory atomically, even across a power failure. `fill` writes the volumes into a staging directory. */
   async make(number: number, mark: Marker, fill: (directory: string) => Promise<void>): Promise<void> {
-    const aside = `${this.#of(number)}.new`;
+    const aside = `${this.#dirOf(number)}.new`;
     await rm(aside, { recursive: true, force: true });
     await mkdir(aside, { recursive: true });
     await fill(aside);
     await replaceFile(join(aside, MARKER_FILE), JSON.stringify(mark));
     await syncTree(aside);
-    await rm(this.#of(number), { recursive: true, force: true });
-    await rename(aside, this.#of(number));
+    await rm(this.#dirOf(number), { recursive: true, force: true });
+    await rename(aside, this.#dirOf(number));
     await syncDirectory(this.#root);
   }
 
   /** Renames an outdated directory to `<number>.old` for manual recovery, replacing the previous one. */
   async setAside(number: number, { generation }: Marker): Promise<void> {
-    const aside = `${this.#of(number)}.old`;
+    const aside = `${this.#dirOf(number)}.old`;
     await rm(aside, { recursive: true, force: true });
     // Check the generation, because another instance of the role may have just created a new directory.
-    if ((await readMarker(this.#of(number)))?.generation === generation) await rename(this.#of(number), aside);
+    if ((await readMarker(this.#dirOf(number)))?.generation === generation) await rename(this.#dirOf(number), aside);
   }
 
   /** Removes older generations of a set, including `.old`. Keeps a newer one, which an instance may just have made. @returns whether any existed */
   async removeBefore(number: number, generation: number): Promise<boolean> {
-    let isAny = false;
-    for (const path of [this.#of(number), `${this.#of(number)}.old`]) {
+    let removedAny = false;
+    for (const path of [this.#dirOf(number), `${this.#dirOf(number)}.old`]) {
       const mark = await readMarker(path);
       if (!mark || mark.generation >= generation) continue;
       // Rename before deleting, because an instance may create a new directory at this path meanwhile.
       await rename(path, `${path}.removed`);
       await rm(`${path}.removed`, { recursive: true, force: true });
-      isAny = true;
+      removedAny = true;
     }
-    return isAny;
+    return removedAny;
   }
 
   async remove(number: number): Promise<void> {
-    await rm(this.#of(number), { recursive: true, force: true });
+    await rm(this.#dirOf(number), { recursive: true, force: true });
   }
 
-  #of(number: number): string {
+  #dirOf(number: number): string {
     return join(this.#root, String(number));
   }
 }

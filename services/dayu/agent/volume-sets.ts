@@ -52,15 +52,15 @@ export async function takeVolumeSet(options: TakeOptions): Promise<{ held: HeldV
     }
     const { number } = choice;
     const path = volumeSetPath(application, role, number);
-    const before = facts.sets.find((each) => each.number === number)?.set;
-    const { set, isHere } = takenSet(facts, number, before);
+    const oldSet = facts.sets.find((each) => each.number === number)?.set;
+    const { set, isHere } = takenSet(facts, number, oldSet);
     const value = encode(set);
     const version = versions.get(number);
     const operations: Operation[] = [
       { kind: 'check', path: `${TUBOS_PATH}/${node}` },
       version === undefined ? { kind: 'create', path, value, parents: true } : { kind: 'set', path, value, version },
     ];
-    if (before?.inUse && before.node !== node) operations.push({ kind: 'check', path: `${TUBOS_PATH}/${before.node}`, absent: true });
+    if (oldSet?.inUse && oldSet.node !== node) operations.push({ kind: 'check', path: `${TUBOS_PATH}/${oldSet.node}`, absent: true });
     try {
       await nuwa.transact(operations);
     } catch (error) {
@@ -114,7 +114,7 @@ export class HeldVolumeSet {
   readonly copies: VolumeSet['copies'];
   readonly #options: HoldOptions;
   readonly #lost = new AbortController();
-  readonly #over = new AbortController();
+  readonly #stopWatching = new AbortController();
 
   constructor(options: HoldOptions, number: number, { generation, copies }: Pick<VolumeSet, 'generation' | 'copies'>) {
     this.number = number;
@@ -124,7 +124,7 @@ export class HeldVolumeSet {
     const { nuwa, path, log } = options;
     void keepFollowing(nuwa, path, {
       withSelf: true,
-      signal: this.#over.signal,
+      signal: this.#stopWatching.signal,
       take: (update) => {
         const value = update.kind === 'snapshot' ? update.nodes[0]?.value : update.event.value;
         if (value) this.#checkGeneration(parseVolumeSet(value));
@@ -164,7 +164,7 @@ export class HeldVolumeSet {
 
   /** Stops watching the record but keeps the set for this instance, which will start again with its node. */
   leave(): void {
-    this.#over.abort();
+    this.#stopWatching.abort();
   }
 
   /** Ignores older generations, because a Nuwa follower may be stale. Taking over or removing a set always starts a new generation. */
@@ -172,7 +172,7 @@ export class HeldVolumeSet {
     if (generation <= this.generation) return;
     const what = node === undefined ? 'was removed' : `was taken over by ${node}`;
     this.#lost.abort(new Error(`its volume ${volumeSetId(this.#options.role, this.number)} ${what}`));
-    this.#over.abort();
+    this.#stopWatching.abort();
   }
 }
 

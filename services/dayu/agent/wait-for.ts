@@ -10,20 +10,20 @@ export interface WaitLimits {
 }
 
 /** Waits for `work` up to a time limit, which shrinks if the node shuts down. @returns whether it resolved in time. */
-export async function waitFor(what: Promise<unknown>, limits: WaitLimits): Promise<boolean> {
-  const over = new AbortController();
+export async function waitFor(work: Promise<unknown>, limits: WaitLimits): Promise<boolean> {
+  const waitEnded = new AbortController();
   try {
-    return await Promise.race([what.then(() => true), runOut(limits, over.signal)]);
+    return await Promise.race([work.then(() => true), runOut(limits, waitEnded.signal)]);
   } finally {
-    over.abort();
+    waitEnded.abort();
   }
 }
 
-async function runOut({ ms, hurry, hurriedMs }: WaitLimits, over: AbortSignal): Promise<false> {
+async function runOut({ ms, hurry, hurriedMs }: WaitLimits, waitEnded: AbortSignal): Promise<false> {
   try {
-    await delay(ms, undefined, { signal: AbortSignal.any([hurry, over]) });
+    await delay(ms, undefined, { signal: AbortSignal.any([hurry, waitEnded]) });
   } catch {
-    if (!over.aborted) await pause(Math.min(ms, hurriedMs), over);
+    if (!waitEnded.aborted) await pause(Math.min(ms, hurriedMs), waitEnded);
   }
   return false;
 }

@@ -50,8 +50,8 @@ export class ArchiveCheck {
     if (entry.kind === 'other') return refuse('is neither a file, nor a directory, nor a link');
 
     for (let i = 1; i < segments.length; i++) {
-      const above = this.#kinds.get(segments.slice(0, i).join('/'));
-      if (above !== undefined && above !== 'directory') return refuse(`is below a ${above}`);
+      const parentKind = this.#kinds.get(segments.slice(0, i).join('/'));
+      if (parentKind !== undefined && parentKind !== 'directory') return refuse(`is below a ${parentKind}`);
       this.#kinds.set(segments.slice(0, i).join('/'), 'directory');
     }
     const before = this.#kinds.get(path);
@@ -68,9 +68,9 @@ export class ArchiveCheck {
 
   #linkProblem({ kind, target = '' }: ArchiveEntry, segments: string[]): string | undefined {
     if (kind === 'hardlink') {
-      const aim = target.split('/').filter((segment) => segment !== '' && segment !== '.');
-      if (target.startsWith('/') || aim.includes('..')) return `is a hard link that leads out of the package: ${target}`;
-      return this.#kinds.get(aim.join('/')) === 'file' ? undefined : `is a hard link to ${target}, which is not an earlier file`;
+      const targetNames = target.split('/').filter((segment) => segment !== '' && segment !== '.');
+      if (target.startsWith('/') || targetNames.includes('..')) return `is a hard link that leads out of the package: ${target}`;
+      return this.#kinds.get(targetNames.join('/')) === 'file' ? undefined : `is a hard link to ${target}, which is not an earlier file`;
     }
     if (kind !== 'symlink') return undefined;
     if (target === '') return 'is a link without a target';

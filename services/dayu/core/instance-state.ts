@@ -34,8 +34,8 @@ const HEALTHY: InstanceHealth = { state: 'healthy', failures: 0 };
 const STOPPING: InstanceHealth = { state: 'stopping', failures: 0 };
 
 /** Returns the health after an event. Throws for a transition that `InstanceHealth`'s diagram lacks, because then the caller has a bug. */
-export function stepInstance(now: InstanceHealth, event: InstanceEvent, failuresMax: number): InstanceHealth {
-  const { state } = now;
+export function stepInstance(health: InstanceHealth, event: InstanceEvent, failuresMax: number): InstanceHealth {
+  const { state } = health;
   switch (event.kind) {
     case 'stop':
       return STOPPING;
@@ -50,7 +50,7 @@ export function stepInstance(now: InstanceHealth, event: InstanceEvent, failures
       return HEALTHY;
     case 'ill': {
       assertInvariant(state !== 'failed' && state !== 'stopping', `an instance that is ${state} is not checked`);
-      const failures = now.failures + 1;
+      const failures = health.failures + 1;
       // An instance that was never healthy stays `starting`. The caller decides how long a start may take.
       const next = state === 'healthy' && failures >= failuresMax ? 'unhealthy' : state;
       return { state: next, failures, message: event.why };

@@ -21,11 +21,11 @@ export function compareResponses(ofNew: readonly Counts[], ofOld: readonly Count
 }
 
 function failsMore(now: Counts, before: Counts | undefined): boolean {
-  const more = now.errors / now.requests - (before ? before.errors / before.requests : 0);
-  if (now.errors < ERRORS.countMin || more <= ERRORS.moreShare) return false;
+  const excess = now.errors / now.requests - (before ? before.errors / before.requests : 0);
+  if (now.errors < ERRORS.countMin || excess <= ERRORS.moreShare) return false;
   if (!before) return true;
   const share = (now.errors + before.errors) / (now.requests + before.requests);
-  return more > ERRORS.standardErrors * Math.sqrt(share * (1 - share) * (1 / now.requests + 1 / before.requests));
+  return excess > ERRORS.standardErrors * Math.sqrt(share * (1 - share) * (1 / now.requests + 1 / before.requests));
 }
 
 /** Combines the counts of several instances. The median is the request-weighted median of their medians. */

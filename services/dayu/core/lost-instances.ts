@@ -29,8 +29,8 @@ export function releaseToStart(application: Application, lost: ReadonlySet<strin
   const wanted = release && wantedInstances(release.descriptor, scale);
   if (!wanted) return undefined;
   const placed = (role: string): number => placements.reduce((sum, { instances }) => sum + (instances ? (instances[role] ?? 0) : 1), 0);
-  const isShort = Object.entries(wanted).some(([role, count]) => placed(role) < count);
-  return isShort || placements.some(({ node }) => lost.has(node)) ? chosen : undefined;
+  const lacksInstances = Object.entries(wanted).some(([role, count]) => placed(role) < count);
+  return lacksInstances || placements.some(({ node }) => lost.has(node)) ? chosen : undefined;
 }
 
 function chooseRelease({ placements, rollout }: Application, desired: Desired, lost: ReadonlySet<string>): Desired | undefined {

@@ -31,7 +31,7 @@ export function expandProblems({ nodes }: Expand, { members, servers }: ClusterF
 /** `holder`: workflow id of another running shrink. */
 export function shrinkProblems({ nodes }: Shrink, facts: ClusterFacts, holder?: string): Problem[] {
   const { members, servers, replicasMax, replicasMaxPath } = facts;
-  const such = replicasMaxPath === undefined ? '' : `, such as ${replicasMaxPath}`;
+  const exampleText = replicasMaxPath === undefined ? '' : `, such as ${replicasMaxPath}`;
   const problems: Problem[] = [];
   nodes.forEach((id, i) => {
     if (members.some((member) => member.id === id)) return;
@@ -52,7 +52,7 @@ export function shrinkProblems({ nodes }: Shrink, facts: ClusterFacts, holder?: 
   else if (left < replicasMax)
     problems.push({
       path: 'nodes',
-      message: `${left} ${left === 1 ? 'node that is up' : 'nodes that are up'} would be left, but some files need ${replicasMax} replicas${such}`,
+      message: `${left} ${left === 1 ? 'node that is up' : 'nodes that are up'} would be left, but some files need ${replicasMax} replicas${exampleText}`,
     });
   if (holder !== undefined) problems.push({ path: '', message: `another shrink is running: ${holder}` });
   return problems;

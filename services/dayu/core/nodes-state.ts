@@ -4,7 +4,7 @@ import { DayuError } from '../contract.ts';
 import type { MoveStep, NodeProgress, NodesPhase, NodesPlan, NodesProgress, NodesResult } from '../nodes-contract.ts';
 
 const FINAL_PHASES: readonly NodesPhase[] = ['done', 'aborted', 'failed', 'cancelled'];
-const TOO_LATE: readonly NodesPhase[] = ['leaving', 'removing', ...FINAL_PHASES];
+const UNABORTABLE_PHASES: readonly NodesPhase[] = ['leaving', 'removing', ...FINAL_PHASES];
 
 export class NodesState extends LongWorkState<NodesPhase> {
   readonly kind: NodesProgress['kind'];
@@ -52,13 +52,13 @@ export class NodesState extends LongWorkState<NodesPhase> {
 
   assertCanAbort(): void {
     if (this.aborting) throw new DayuError(this.#code, 'it is already being aborted');
-    if (!TOO_LATE.includes(this.unpausedPhase)) return;
+    if (!UNABORTABLE_PHASES.includes(this.unpausedPhase)) return;
     if (this.over) throw new DayuError(this.#code, `it is already ${this.phase}`);
     throw new DayuError(this.#code, 'its nodes are already leaving, so it is too late to abort');
   }
 
   get canAbort(): boolean {
-    return !TOO_LATE.includes(this.unpausedPhase);
+    return !UNABORTABLE_PHASES.includes(this.unpausedPhase);
   }
 
   progress(): NodesProgress {

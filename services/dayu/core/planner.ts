@@ -25,7 +25,7 @@ export function plan(rollout: Rollout, facts: PlanFacts): RolloutPlan {
   const { assignment } = facts;
   const targets = assignment ? assignedNodes(rollout, facts) : targetsOf(rollout, facts);
   const runsAlready = ({ id }: Node): boolean =>
-    !rollout.restart && runsDeployment(placements.get(id), facts) && isDeepEqual(placements.get(id)?.instances, assignment?.[id]);
+    !rollout.restart && runsDeployment(placements.get(id), facts) && haveSameCounts(placements.get(id)?.instances, assignment?.[id]);
   const hasVolumes = Object.values(facts.deployment.release.descriptor.roles).some(({ volumes }) => volumes !== undefined);
   const releasesVolumes = ({ id }: Node): boolean => hasVolumes && hasMoreOfAnyRole(placements.get(id)?.instances, assignment?.[id]);
   const all = targets.filter((node) => !runsAlready(node));
@@ -42,8 +42,8 @@ export function plan(rollout: Rollout, facts: PlanFacts): RolloutPlan {
     byRack(nodes).flatMap(([rack, members]) =>
       slices(members, size).map((wave) => ({ kind, rack, steps: wave.map(step), because: because(wave, members) })),
     );
-  const of = targets.length;
-  const share = typeof rollout.waveSize === 'string' ? `${rollout.waveSize} of ${of}` : `${rollout.waveSize}`;
+  const total = targets.length;
+  const sizeText = typeof rollout.waveSize === 'string' ? `${rollout.waveSize} of ${total}` : `${rollout.waveSize}`;
   const vacated = assignment ? facts.nodes.filter(({ id }) => placements.has(id) && !assignment[id]) : [];
   // Placements on nodes that are down. A node with an assignment is not lost: it came back after the nodes were listed, and keeps what it runs.
   const lost = assignment ? facts.placements.filter(({ node }) => !assignment[node] && !facts.nodes.some(({ id }) => id === node)) : [];
@@ -51,13 +51,13 @@ export function plan(rollout: Rollout, facts: PlanFacts): RolloutPlan {
     const steps = nodes.map(({ id }) => ({ node: id, from: placements.get(id)!.version, to: NO_VERSION }));
     return { kind: 'wave', rack, steps, because: 'no instance is needed there any more' };
   });
-  const rackNote = (rack: Node[], kind: string): string => `${rack.length} of ${of} targets are ${kind} in ${rack[0]!.rack}`;
+  const rackNote = (rack: Node[], kind: string): string => `${rack.length} of ${total} targets are ${kind} in ${rack[0]!.rack}`;
   const laterWaves = (nodes: Node[]): Wave[] =>
     wavesOf(
       'wave',
       nodes,
       waveSize,
-      (_wave, rack) => `${rackNote(rack, 'left')}; a wave has at most ${waveSize} nodes (${share}), all in one rack`,
+      (_wave, rack) => `${rackNote(rack, 'left')}; a wave has at most ${waveSize} nodes (${sizeText}), all in one rack`,
     );
   return {
     application: rollout.application,
@@ -68,7 +68,7 @@ export function plan(rollout: Rollout, facts: PlanFacts): RolloutPlan {
         'canary',
         canaries,
         Math.max(1, canaries.length),
-        (wave) => `${wave.length} of ${of} targets first, to test ${rollout.version} before the other targets get it`,
+        (wave) => `${wave.length} of ${total} targets first, to test ${rollout.version} before the other targets get it`,
       ),
       ...laterWaves(others.filter(releasesVolumes)),
       ...laterWaves(others.filter((node) => !releasesVolumes(node))),
@@ -76,7 +76,7 @@ export function plan(rollout: Rollout, facts: PlanFacts): RolloutPlan {
     ],
     unchanged: targets.filter(runsAlready).map(({ id }) => id),
     ...(lost.length > 0 ? { lost: lost.map(({ node }) => node) } : {}),
-    maxUnavailable: resolveCount(rollout.maxUnavailable, of, 'down'),
+    maxUnavailable: resolveCount(rollout.maxUnavailable, total, 'down'),
   };
 }
 
@@ -108,10 +108,10 @@ function assignedNodes({ application, targets, partly }: Rollout, { nodes, place
       'InvalidRollout',
       `${application} says how many instances it needs, and Fuxi chooses their nodes; leave out "targets"`,
     );
-  const without = Object.entries(missing).filter(([, count]) => count > 0);
+  const unplaced = Object.entries(missing).filter(([, count]) => count > 0);
   const areAllUp = placements.every(({ node }) => nodes.some(({ id }) => id === node));
-  if (without.length > 0 && ((areAllUp && !partly) || Object.keys(assignment).length === 0)) {
-    const counts = without.map(([role, count]) => `${count} of ${role}`).join(' and ');
+  if (unplaced.length > 0 && ((areAllUp && !partly) || Object.keys(assignment).length === 0)) {
+    const counts = unplaced.map(([role, count]) => `${count} of ${role}`).join(' and ');
     throw new DayuError('NoRoom', `no node has capacity for ${counts}; see "resources" in the package, and: feitian fuxi nodes`);
   }
   return sorted(nodes.filter(({ id }) => assignment[id]));
@@ -120,7 +120,7 @@ function assignedNodes({ application, targets, partly }: Rollout, { nodes, place
 const hasMoreOfAnyRole = (a: Instances = {}, b: Instances = {}): boolean =>
   Object.entries(a).some(([role, count]) => count > (b[role] ?? 0));
 
-function isDeepEqual(a: Instances | undefined, b: Instances | undefined): boolean {
+function haveSameCounts(a: Instances | undefined, b: Instances | undefined): boolean {
   const text = (counts: Instances = {}): string => JSON.stringify(Object.entries(counts).sort());
   return text(a) === text(b);
 }
@@ -148,8 +148,8 @@ function targetsOf({ application, targets }: Rollout, { nodes, placements }: Pla
   if (missing.length > 0)
     throw unknown(
       targets
-        ? `${list(missing)} not up`
-        : `${application} runs on ${missing.join(', ')}, but ${list(missing)} not up: name the target nodes, or start ${missing.length > 1 ? 'them' : 'it'} again`,
+        ? `${namesWithVerb(missing)} not up`
+        : `${application} runs on ${missing.join(', ')}, but ${namesWithVerb(missing)} not up: name the target nodes, or start ${missing.length > 1 ? 'them' : 'it'} again`,
     );
   if (wanted.size === 0) throw unknown('there is no node to run it on');
   return sorted([...wanted].map((id) => nodesUp.get(id)!));
@@ -157,7 +157,7 @@ function targetsOf({ application, targets }: Rollout, { nodes, placements }: Pla
 
 const sorted = (nodes: Node[]): Node[] => nodes.sort((a, b) => compareNames(a.rack, b.rack) || compareNames(a.id, b.id));
 
-const list = (nodes: string[]): string => `${nodes.join(', ')} ${nodes.length > 1 ? 'are' : 'is'}`;
+const namesWithVerb = (nodes: string[]): string => `${nodes.join(', ')} ${nodes.length > 1 ? 'are' : 'is'}`;
 
 function runsDeployment(placement: Placement | undefined, { deployment, stopped }: PlanFacts): boolean {
   if (!placement || stopped || placement.settled === false || (placement.found ?? 'all') !== 'all') return false;

@@ -7,19 +7,19 @@ import { wantedInstances } from './instances.ts';
 
 type Variables = Omit<Configuration, 'version'>;
 
-const ADDRESS = /^[a-z][a-z0-9+.:-]*:\/\//i;
+const URL_START = /^[a-z][a-z0-9+.:-]*:\/\//i;
 
-const isKeptIn = ({ values, secrets = {} }: Variables, name: string): boolean =>
-  Object.hasOwn(secrets, name) || ADDRESS.test(values[name] ?? '');
+const isSecretOrUrl = ({ values, secrets = {} }: Variables, name: string): boolean =>
+  Object.hasOwn(secrets, name) || URL_START.test(values[name] ?? '');
 
 /** Names of the secrets and URLs: variables that may lead to a database or another service. */
 export const bindingsIn = (variables: Variables): string[] =>
-  Object.keys({ ...variables.values, ...variables.secrets }).filter((name) => isKeptIn(variables, name));
+  Object.keys({ ...variables.values, ...variables.secrets }).filter((name) => isSecretOrUrl(variables, name));
 
 /** The variables for a rollback to a version that ran with `earlier`. URLs come from `running`, because `newest` may have failed a rollout. */
 export function rollbackVariables({ earlier, running, newest }: Record<'earlier' | 'running' | 'newest', Variables>): Variables {
   const { secrets } = newest;
-  const isKept = (name: string): boolean => [earlier, running, newest].some((each) => isKeptIn(each, name));
+  const isKept = (name: string): boolean => [earlier, running, newest].some((each) => isSecretOrUrl(each, name));
   // A secret that has become a plain value is only in the newest configuration.
   const replacesSecret = (name: string): boolean => Object.hasOwn(running.secrets ?? {}, name);
   const values = [
@@ -42,7 +42,7 @@ export function changedVariables(a: Variables, b: Variables): string[] {
 export function describeVariables({ running, earlier, next }: Record<'running' | 'earlier' | 'next', Variables>): string[] {
   const changed = changedVariables(running, next);
   const describe = (name: string): string => {
-    if ([running, earlier, next].some((each) => isKeptIn(each, name)))
+    if ([running, earlier, next].some((each) => isSecretOrUrl(each, name)))
       return `${name} takes its newest value, which has passed no rollout yet`;
     const [from, to] = [running, next].map(({ values }) => (Object.hasOwn(values, name) ? JSON.stringify(values[name]) : 'not set'));
     return `${name}: ${from} → ${to}`;

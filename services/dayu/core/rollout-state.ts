@@ -19,7 +19,7 @@ import {
   type StepState,
 } from '../contract.ts';
 
-const MOVES: Readonly<Record<StepState, readonly StepState[]>> = {
+const STEP_TRANSITIONS: Readonly<Record<StepState, readonly StepState[]>> = {
   pending: ['deploying'],
   deploying: ['healthy', 'failed'],
   healthy: ['failed', 'rollingBack'],
@@ -33,8 +33,8 @@ const MOVES: Readonly<Record<StepState, readonly StepState[]>> = {
 
 /** `paused` is not a phase here but a flag, so that the rollout can continue in the phase in which it was paused. */
 type Phase = Exclude<RolloutPhase, 'paused' | 'removed'>;
-const ENDS = ['done', 'unchanged', 'rolledBack', 'aborted', 'failed'] as const satisfies Phase[];
-const PHASES: Readonly<Record<Phase, readonly Phase[]>> = {
+const FINAL_PHASES = ['done', 'unchanged', 'rolledBack', 'aborted', 'failed'] as const satisfies Phase[];
+const PHASE_TRANSITIONS: Readonly<Record<Phase, readonly Phase[]>> = {
   planning: ['rolling', 'unchanged', 'aborted', 'rollingBack', 'failed'],
   rolling: ['baking', 'rollingBack', 'aborted', 'failed'],
   baking: ['rolling', 'waiting', 'done', 'rollingBack', 'aborted', 'failed'],
@@ -73,7 +73,7 @@ export class RolloutState {
   readonly #startedAtMs: number;
   readonly #steps = new Map<string, Step>();
   /** Changed nodes, in the order of their last change. */
-  readonly #touched: string[] = [];
+  readonly #changedNodes: string[] = [];
   #reason: string | undefined;
   #finishedAtMs: number | undefined;
 
@@ -87,7 +87,7 @@ export class RolloutState {
   }
 
   get ended(): boolean {
-    return (ENDS as readonly Phase[]).includes(this.#phase);
+    return (FINAL_PHASES as readonly Phase[]).includes(this.#phase);
   }
 
   // ---- phases of the rollout ----
@@ -100,7 +100,7 @@ export class RolloutState {
 
   enter(phase: Phase, nowMs: number, reason?: string): void {
     if (phase === this.#phase) return; // the wave is retried
-    assertInvariant(PHASES[this.#phase].includes(phase), `a rollout does not go from ${this.#phase} to ${phase}`);
+    assertInvariant(PHASE_TRANSITIONS[this.#phase].includes(phase), `a rollout does not go from ${this.#phase} to ${phase}`);
     this.#phase = phase;
     if (reason !== undefined) this.#reason = reason;
     if (this.ended) this.#finishedAtMs = nowMs;
@@ -176,8 +176,8 @@ export class RolloutState {
   next(wave: number): string | undefined {
     if (this.stopped || this.paused || this.gateFailure(wave) !== undefined) return undefined;
     const ofWave = this.#ofWave(wave);
-    const again = ofWave.find(([, { state }]) => state === 'failed'); // it is already out of service
-    if (again) return again[0];
+    const failedStep = ofWave.find(([, { state }]) => state === 'failed'); // it is already out of service
+    if (failedStep) return failedStep[0];
     if (this.outOfService().length >= this.plan!.maxUnavailable) return undefined;
     return ofWave.find(([, { state }]) => state === 'pending')?.[0];
   }
@@ -207,7 +207,7 @@ export class RolloutState {
 
   /** The nodes to roll back, in order: first those that are already out of service, then the most recently changed ones. */
   changed(): string[] {
-    const newestFirst = [...this.#touched].reverse();
+    const newestFirst = [...this.#changedNodes].reverse();
     const isFailed = (node: string): boolean => this.#step(node).state === 'failed';
     return [...newestFirst.filter(isFailed), ...newestFirst.filter((node) => !isFailed(node))];
   }
@@ -311,15 +311,15 @@ export class RolloutState {
 
   #move(node: string, state: StepState, message?: string): void {
     const step = this.#step(node);
-    assertInvariant(MOVES[step.state].includes(state), `${node} does not go from ${step.state} to ${state}`);
+    assertInvariant(STEP_TRANSITIONS[step.state].includes(state), `${node} does not go from ${step.state} to ${state}`);
     step.state = state;
     if (message === undefined) delete step.message;
     else step.message = message;
   }
 
   #touch(node: string): void {
-    const at = this.#touched.indexOf(node);
-    if (at >= 0) this.#touched.splice(at, 1);
-    this.#touched.push(node);
+    const at = this.#changedNodes.indexOf(node);
+    if (at >= 0) this.#changedNodes.splice(at, 1);
+    this.#changedNodes.push(node);
   }
 }

@@ -65,13 +65,13 @@ export function gateChecksResponses(
 ): boolean {
   if (gate.health !== undefined) return gate.health !== 'none';
   if (stop) return false;
-  const isOther = ({ version, configuration }: Placement): boolean =>
+  const runsOtherDeployment = ({ version, configuration }: Placement): boolean =>
     version !== deployment.release.version || configuration !== deployment.configuration.version;
-  return placements.length === 0 ? !instances : placements.some(isOther);
+  return placements.length === 0 ? !instances : placements.some(runsOtherDeployment);
 }
 
 /** The roles on which a rollout requests the health-check path in `gate.health`: `web`, or else all that have a port named `http`. */
-export function rolesWithPage({ roles }: Descriptor): string[] {
+export function rolesWithHealthPath({ roles }: Descriptor): string[] {
   const all = Object.keys(roles).filter((role) => 'http' in roles[role]!.ports);
   return all.includes('web') ? ['web'] : all;
 }

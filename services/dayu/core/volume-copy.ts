@@ -9,7 +9,7 @@ export const BLOCK_BYTES = 1024 * 1024;
 /** If a copy has more packs than this, the blocks of all but the largest `PACKS_MAX / 2` are copied into the new pack. */
 const PACKS_MAX = 32;
 /** Worst-case timestamp granularity. A file that changed this shortly before it was read may have changed again with the same timestamp. */
-const COARSE_MS = 1_000;
+const GRANULARITY_MS = 1_000;
 
 const blockSchema = z.object({ hash: z.string(), pack: z.string(), offset: z.int(), bytes: z.int() });
 export type Block = z.output<typeof blockSchema>;
@@ -65,19 +65,19 @@ export function reusableBlocks({ beganAtMs, packs, entries }: Manifest): Reusabl
   const byHash = new Map(files.flatMap(({ blocks }) => blocks.map((block) => [block.hash, block])));
   const used = new Map<string, number>();
   for (const { pack, bytes } of byHash.values()) used.set(pack, (used.get(pack) ?? 0) + bytes);
-  const good = packs.filter(({ name, bytes }) => (used.get(name) ?? 0) * 2 >= bytes).sort((a, b) => b.bytes - a.bytes);
-  const isKept = new Set((good.length > PACKS_MAX ? good.slice(0, PACKS_MAX / 2) : good).map(({ name }) => name));
+  const usefulPacks = packs.filter(({ name, bytes }) => (used.get(name) ?? 0) * 2 >= bytes).sort((a, b) => b.bytes - a.bytes);
+  const keptPacks = new Set((usefulPacks.length > PACKS_MAX ? usefulPacks.slice(0, PACKS_MAX / 2) : usefulPacks).map(({ name }) => name));
   const byPath = new Map(files.map((file) => [file.path, file]));
   return {
     blocksOf(found) {
       const before = byPath.get(found.path);
-      if (!before || found.kind !== 'file' || !before.blocks.every(({ pack }) => isKept.has(pack))) return undefined;
+      if (!before || found.kind !== 'file' || !before.blocks.every(({ pack }) => keptPacks.has(pack))) return undefined;
       const isSame = before.bytes === found.bytes && before.modifiedAtMs === found.modifiedAtMs && before.changedAtMs === found.changedAtMs;
-      return isSame && found.changedAtMs < beganAtMs - COARSE_MS ? before.blocks : undefined;
+      return isSame && found.changedAtMs < beganAtMs - GRANULARITY_MS ? before.blocks : undefined;
     },
     blockWith(hash) {
       const block = byHash.get(hash);
-      return block && isKept.has(block.pack) ? block : undefined;
+      return block && keptPacks.has(block.pack) ? block : undefined;
     },
   };
 }

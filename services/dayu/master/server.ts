@@ -33,7 +33,7 @@ export interface DayuMasterPorts {
 
 /** Size of the Postgres connection pool. The master only gets a few requests per minute. */
 const CONNECTIONS_MAX = 4;
-const AGENT_MS_MAX = 2_000;
+const AGENT_CALL_MS_MAX = 2_000;
 
 /** Starts the role `dayu-master`. All state is in Postgres, so any number of masters can run. */
 export function startDayuMaster(config: RoleConfig, ports: DayuMasterPorts): Promise<RunningRole & { address: string }> {
@@ -41,7 +41,7 @@ export function startDayuMaster(config: RoleConfig, ports: DayuMasterPorts): Pro
   return runRole(config, { service: DAYU_MASTER_SERVICE, log }, async ({ nuwa, kuafu, openDatabase, openPangu, closing }) => {
     const db = await openDatabase({ connectionsMax: CONNECTIONS_MAX });
     const agentOf = (node: string) => kuafu.service(dayuAgentService, `nuwa://${config.cluster}/${DAYU_AGENT_SERVICE}/${node}`);
-    const agentTimeout = { timeoutMs: AGENT_MS_MAX };
+    const agentTimeout = { timeoutMs: AGENT_CALL_MS_MAX };
     const context: MasterContext = {
       db,
       workflows,

@@ -74,11 +74,11 @@ async function problemOf(directory: string, command: readonly string[], entries:
   if (!entry) return `there is no file "${program}" in the package`;
   if (entry.kind === 'symlink') return undefined;
   if (!entry.executable) return `"${program}" is not executable`;
-  const isFromWindows = /^#!.*\r/.test(await startOf(join(directory, path)));
+  const isFromWindows = /^#!.*\r/.test(await readFileStart(join(directory, path)));
   return isFromWindows ? `"${program}" has line ends of Windows, so it can't be started; save it with those of Linux (LF)` : undefined;
 }
 
-async function startOf(file: string): Promise<string> {
+async function readFileStart(file: string): Promise<string> {
   await using handle = await open(file);
 
   const { buffer, bytesRead } = await handle.read(Buffer.alloc(FIRST_LINE_BYTES), 0, FIRST_LINE_BYTES, 0);

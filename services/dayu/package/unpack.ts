@@ -30,17 +30,17 @@ const ANY_RATIO = Number.POSITIVE_INFINITY;
 
 /** Unpacks `file` to `into`, which must not exist yet; its parent must exist. Errors: BadPackage, StorageFailed. */
 export async function unpackPackage(file: string, into: string, digest: string): Promise<void> {
-  const aside = `${into}.${newId()}.new`;
+  const temporary = `${into}.${newId()}.new`;
   try {
     await checkDigest(file, digest);
     await checkEntries(file);
-    await mkdir(aside);
-    await extract({ file, cwd: aside, strict: true, preserveOwner: false, maxDecompressionRatio: ANY_RATIO });
-    await syncTree(aside);
-    await rename(aside, into);
+    await mkdir(temporary);
+    await extract({ file, cwd: temporary, strict: true, preserveOwner: false, maxDecompressionRatio: ANY_RATIO });
+    await syncTree(temporary);
+    await rename(temporary, into);
     await syncDirectory(dirname(into));
   } catch (error) {
-    await rm(aside, { recursive: true, force: true });
+    await rm(temporary, { recursive: true, force: true });
     if (error instanceof FeitianError) throw error;
     // Errors of the operating system have an `errno`. Errors in the archive have none, except for zlib's.
     if ((error as NodeJS.ErrnoException).errno !== undefined && !isZlibError(error))
@@ -63,7 +63,7 @@ async function checkDigest(file: string, digest: string): Promise<void> {
 async function checkEntries(file: string): Promise<void> {
   const check = new ArchiveCheck();
   const problems: Problem[] = [];
-  let broken: unknown;
+  let parseError: unknown;
   const parser = new Parser({
     strict: true,
     maxDecompressionRatio: ANY_RATIO,
@@ -78,19 +78,19 @@ async function checkEntries(file: string): Promise<void> {
   const ended = new Promise<void>((resolve) => {
     parser.on('end', resolve);
     parser.on('error', (error: unknown) => {
-      broken ??= error;
+      parseError ??= error;
       resolve();
     });
   });
   for await (const bytes of createReadStream(file)) {
     parser.write(bytes as Buffer);
-    if (problems.length > 0 || broken) break;
+    if (problems.length > 0 || parseError) break;
   }
-  if (problems.length === 0 && !broken) {
+  if (problems.length === 0 && !parseError) {
     parser.end();
     await ended;
   }
-  if (broken) throw broken;
+  if (parseError) throw parseError;
   const [problem] = problems;
   if (problem) throw new DayuError('BadPackage', `${problem.path} ${problem.message}`, { details: { problems: [problem] } });
 }

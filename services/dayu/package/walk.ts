@@ -10,11 +10,11 @@ export interface FoundEntry extends ArchiveEntry {
  * Lists the entries of a directory for a package, sorted by name, each directory before its contents. Leaves out `.git`, the cache of `node_modules`,
  * and the data and keys of a cluster (`.feitian`).
  */
-export async function* walk(root: string, below = ''): AsyncGenerator<FoundEntry> {
-  const names = (await readdir(join(root, below))).sort();
+export async function* walk(root: string, subdirectory = ''): AsyncGenerator<FoundEntry> {
+  const names = (await readdir(join(root, subdirectory))).sort();
   for (const name of names) {
-    if (name === '.git' || name === '.feitian' || (name === '.cache' && /(^|\/)node_modules$/.test(below))) continue;
-    const path = below === '' ? name : `${below}/${name}`;
+    if (name === '.git' || name === '.feitian' || (name === '.cache' && /(^|\/)node_modules$/.test(subdirectory))) continue;
+    const path = subdirectory === '' ? name : `${subdirectory}/${name}`;
     const found = await lstat(join(root, path));
     const executable = (found.mode & 0o100) !== 0;
     if (found.isDirectory()) {

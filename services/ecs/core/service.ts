@@ -7,7 +7,7 @@ export const OVERHEAD_MIB = 256;
 /** A guest that has not shut down after this time is powered off. systemd gives each service 90 s. */
 export const SHUTDOWN_MS_MAX = 120_000;
 /** A keeper that fails its health check this long is killed. A hung one stalls the guest's disk, but killing it kills the guest too. */
-const SILENT_MS_MAX = 60_000;
+const UNHEALTHY_MS_MAX = 60_000;
 
 export function descriptorOf({ name, id, cpu, memoryMiB }: Guest) {
   return {
@@ -19,7 +19,7 @@ export function descriptorOf({ name, id, cpu, memoryMiB }: Guest) {
         command: ['ecs', 'keep', name, id],
         ports: { keeper: 0 },
         resources: { cpu, memoryMiB: memoryMiB + OVERHEAD_MIB },
-        health: { http: { port: 'keeper' }, killAfterMs: SILENT_MS_MAX },
+        health: { http: { port: 'keeper' }, killAfterMs: UNHEALTHY_MS_MAX },
         drainMs: 0,
         stopGraceMs: SHUTDOWN_MS_MAX + 15_000,
       },

@@ -12,7 +12,7 @@ const LOGGED_PER_MINUTE_MAX = 1024 * 1024;
 
 export class GuestConsole {
   readonly #write: (line: string) => void;
-  readonly #viewers = new Set<Duplex>();
+  readonly #clients = new Set<Duplex>();
   #scrollback: Buffer = Buffer.alloc(0);
   #logged = { minute: 0, length: 0 };
 
@@ -25,9 +25,9 @@ export class GuestConsole {
     let line = '';
     output.on('data', (chunk: Buffer) => {
       this.#scrollback = Buffer.concat([this.#scrollback, chunk]).subarray(-SCROLLBACK_BYTES);
-      for (const viewer of this.#viewers) {
-        if (viewer.readableLength > BACKLOG_BYTES_MAX) viewer.destroy(new Error('the console prints faster than it is read'));
-        else viewer.push(chunk);
+      for (const client of this.#clients) {
+        if (client.readableLength > BACKLOG_BYTES_MAX) client.destroy(new Error('the console prints faster than it is read'));
+        else client.push(chunk);
       }
       const lines = (line + decoder.decode(chunk, { stream: true })).split('\n');
       line = lines.at(-1)!.length > LINE_LENGTH_MAX ? '' : lines.pop()!;
@@ -38,18 +38,18 @@ export class GuestConsole {
 
   /** Attaches a client. `keyboard` returns the console input of the current boot. The returned stream ends when the client closes its input. */
   attach(keyboard: () => Writable | undefined): Duplex {
-    const viewer: Duplex = new Duplex({
+    const client: Duplex = new Duplex({
       read: () => {},
       write: (chunk, _encoding, done) => void (keyboard()?.write(chunk, () => done()) ?? done()),
       final: (done) => {
-        this.#viewers.delete(viewer);
-        viewer.push(null);
+        this.#clients.delete(client);
+        client.push(null);
         done();
       },
     });
-    viewer.push(this.#scrollback.subarray(this.#scrollback.length === SCROLLBACK_BYTES ? this.#scrollback.indexOf('\n') + 1 : 0));
-    this.#viewers.add(viewer.once('close', () => this.#viewers.delete(viewer)));
-    return viewer;
+    client.push(this.#scrollback.subarray(this.#scrollback.length === SCROLLBACK_BYTES ? this.#scrollback.indexOf('\n') + 1 : 0));
+    this.#clients.add(client.once('close', () => this.#clients.delete(client)));
+    return client;
   }
 
   #log(raw: string): void {

@@ -42,11 +42,11 @@ export class Disk {
   /** Set while requests are being retried: since when, and the last error. */
   wait: { sinceMs: number; why: string } | undefined;
   readonly #options: DiskOptions;
-  readonly #ending = new AbortController();
+  readonly #endController = new AbortController();
   #opening: OpenAttempt | undefined;
   #closed: Promise<unknown> = Promise.resolve();
   #isWriter = false;
-  #failing = 0;
+  #failingRequests = 0;
 
   constructor(options: DiskOptions) {
     this.#options = options;
@@ -54,7 +54,7 @@ export class Disk {
 
   /** Aborts when the disk is closed, or has another owner. Requests then fail. */
   get ended(): AbortSignal {
-    return this.#ending.signal;
+    return this.#endController.signal;
   }
 
   /** Makes the disk writable; until then it is read-only. Resolves when the file is open for writing. */
@@ -72,7 +72,7 @@ export class Disk {
   }
 
   close(reason = new Error('the disk is closed')): Promise<void> {
-    this.#ending.abort(reason);
+    this.#endController.abort(reason);
     return this.release();
   }
 
@@ -128,7 +128,7 @@ export class Disk {
           return await work(await opening.file, opening.pangu);
         } catch (error) {
           this.ended.throwIfAborted();
-          if (++failures === 1) this.#failing++;
+          if (++failures === 1) this.#failingRequests++;
           const why = messageOf(error);
           if (why !== this.wait?.why) this.#options.log.warn({ why }, 'disk.waits');
           this.wait = { sinceMs: this.wait?.sinceMs ?? Date.now(), why };
@@ -138,7 +138,7 @@ export class Disk {
         }
       }
     } finally {
-      if (failures > 0 && --this.#failing === 0) this.wait = undefined;
+      if (failures > 0 && --this.#failingRequests === 0) this.wait = undefined;
     }
   }
 
@@ -146,7 +146,7 @@ export class Disk {
     const { path, connect, isOwner } = this.#options;
     const [pangu, isWriter, closed] = [connect(), this.#isWriter, this.#closed];
     const assertOwner = async (): Promise<void> => {
-      if (!(await isOwner())) this.#ending.abort(new Error('another keeper has taken over the disk'));
+      if (!(await isOwner())) this.#endController.abort(new Error('another keeper has taken over the disk'));
       this.ended.throwIfAborted();
     };
     const open = async (): Promise<PanguFile> => {

@@ -7,8 +7,8 @@ import { keeperService } from '../keeper-contract.ts';
 import type { GuestConsole } from './console.ts';
 import type { Keeper } from './keeper.ts';
 
-const done = (): Record<string, never> => ({});
-const problemOf = (work: Promise<void>): Promise<{ problem?: string }> => work.then(done, (error) => ({ problem: reasonOf(error) }));
+const emptyReply = (): Record<string, never> => ({});
+const problemOf = (work: Promise<void>): Promise<{ problem?: string }> => work.then(emptyReply, (error) => ({ problem: reasonOf(error) }));
 
 /**
  * The RPC handlers of a guest's keeper. `machine` is the guest's name, and a run is one boot of the guest. `keeper.running()` returns the current
@@ -26,7 +26,7 @@ export function createKeeperHandlers(keeper: Keeper, console: GuestConsole) {
       if ((await keeperFor(machine).refresh()).wanted === 'stopped') keeper.run?.kill('its power was cut');
       return {};
     },
-    rest: ({ machine }) => keeperFor(machine).rest().then(done),
+    rest: ({ machine }) => keeperFor(machine).rest().then(emptyReply),
     async cloneDisk({ machine, to }) {
       const run = keeperFor(machine).running();
       run.running();
@@ -41,20 +41,20 @@ export function createKeeperHandlers(keeper: Keeper, console: GuestConsole) {
       run.boot.diskBytes = await run.disk.growTo(diskBytes);
       return await problemOf(guest.growDisk(run.boot.diskBytes, login));
     },
-    move: ({ machine }) => keeperFor(machine).move().then(done),
+    move: ({ machine }) => keeperFor(machine).move().then(emptyReply),
     async attach({ machine, to }, stream) {
       keeperFor(machine);
       if (to === 'console')
         return await serveTunnel(
           console.attach(() => keeper.run?.parts?.guest.keyboard),
           stream,
-        ).then(done);
+        ).then(emptyReply);
       const { vm } = keeper.running().running();
       if (!vm) throw new EcsError('NotPossible', 'a container has no screen');
-      return await serveTunnel(connect({ path: vm.screen, allowHalfOpen: true }), stream).then(done);
+      return await serveTunnel(connect({ path: vm.screen, allowHalfOpen: true }), stream).then(emptyReply);
     },
     link: async ({ machine, from, port }, stream) =>
-      serveTunnel(await keeperFor(machine).connections.accept(from, port), stream).then(done),
+      serveTunnel(await keeperFor(machine).connections.accept(from, port), stream).then(emptyReply),
     receive: async ({ machine, boot }, stream) => ({ owner: await keeperFor(machine).receive(boot, stream) }),
   });
 }

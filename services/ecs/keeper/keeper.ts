@@ -42,14 +42,14 @@ export class Keeper {
   readonly #services: KeeperServices;
   readonly #stopping = new AbortController();
   readonly #changes = new EventEmitter();
-  #all: readonly Guest[] = [];
+  #allGuests: readonly Guest[] = [];
   #hosts: readonly string[] = [];
-  #bridge: number | null = null;
+  #bridgePid: number | null = null;
   #applying: Promise<unknown> = Promise.resolve();
   #applied = { revision: 0, links: [] as string[] };
-  #last: Pick<KeeperStatus, 'failures' | 'problem' | 'wasCutOff'> = { failures: 0 };
+  #lastRun: Pick<KeeperStatus, 'failures' | 'problem' | 'wasCutOff'> = { failures: 0 };
   /** The `owner` token of the last incoming migration whose guest was resumed, so that it is resumed only once. */
-  #resumed: string | undefined;
+  #resumedOwner: string | undefined;
   #stayDownTimer: NodeJS.Timeout | undefined;
   #outgoingMigration: { done: Promise<void>; cancel: AbortController; sentBytes: number } | undefined;
 
@@ -63,7 +63,7 @@ export class Keeper {
   get status(): KeeperStatus {
     const { run } = this;
     return {
-      ...{ node: this.#services.node, ...this.#applied, ...this.#last },
+      ...{ node: this.#services.node, ...this.#applied, ...this.#lastRun },
       ...(run?.wasUp ? { failures: 0, problem: undefined } : {}),
       ...(run?.problem ? { problem: run.problem } : {}),
       ...{ state: run?.state ?? 'stopped', boot: run?.boot, diskWait: run?.disk.wait, sentBytes: this.#outgoingMigration?.sentBytes },
@@ -76,10 +76,10 @@ export class Keeper {
     return this.run;
   }
 
-  follow({ all = this.#all, hosts = this.#hosts, bridge = this.#bridge }: ClusterUpdate): void {
-    [this.#all, this.#hosts, this.#bridge] = [all, hosts, bridge];
+  follow({ all = this.#allGuests, hosts = this.#hosts, bridge = this.#bridgePid }: ClusterUpdate): void {
+    [this.#allGuests, this.#hosts, this.#bridgePid] = [all, hosts, bridge];
     const ownRecord = all.find(({ id }) => id === this.record.id);
-    this.#applyRecord(ownRecord ?? this.#removed());
+    this.#applyRecord(ownRecord ?? this.#removedRecord());
   }
 
   /** Rereads the record, because a caller may know a newer revision than `follow` has delivered. */
@@ -134,10 +134,10 @@ export class Keeper {
       if (!after) run.kill('its keeper stopped during a migration');
       return after?.owner === owner;
     };
-    const onProgress = (sentBytes: number): unknown => Object.assign(departure, { sentBytes });
+    const onProgress = (sentBytes: number): unknown => Object.assign(migration, { sentBytes });
     const done = sendGuest(run, { machine: this.record.name, target, signal: cancel.signal, onProgress, handOver });
-    const departure = { done, cancel, sentBytes: 0 };
-    this.#outgoingMigration = departure;
+    const migration = { done, cancel, sentBytes: 0 };
+    this.#outgoingMigration = migration;
     await done.finally(() => (this.#outgoingMigration = undefined));
   }
 
@@ -169,8 +169,8 @@ export class Keeper {
     const firewall = () => ({ ...this.record, hosts: this.#hosts, links: this.connections.links });
     const bridge = (): number | undefined => {
       if (this.record.owner !== owner) return undefined;
-      if (this.#bridge === null) throw new EcsError('NotPossible', `no bridge runs on the host of ${this.#services.node}`);
-      return this.#bridge;
+      if (this.#bridgePid === null) throw new EcsError('NotPossible', `no bridge runs on the host of ${this.#services.node}`);
+      return this.#bridgePid;
     };
     const run = new Run({ ...this.#services, firewall, bridge }, this.record, owner, arriving);
     this.run = run;
@@ -185,9 +185,9 @@ export class Keeper {
     const isFailure = !wasRequested && (end instanceof Error || !run.wasUp);
     if (end === 'poweroff' && !wasRequested && !isFailure)
       await this.#updateWithRetries((record) => (record.owner === run.owner ? { wanted: 'stopped' } : undefined));
-    const failures = isFailure ? (run.wasUp ? 0 : this.#last.failures) + 1 : 0;
+    const failures = isFailure ? (run.wasUp ? 0 : this.#lastRun.failures) + 1 : 0;
     const problem = end instanceof Error ? how : `its guest has ended (${how}) before a login worked`;
-    this.#last = { failures, problem: isFailure ? problem : undefined, wasCutOff: end instanceof Error && run.parts !== undefined };
+    this.#lastRun = { failures, problem: isFailure ? problem : undefined, wasCutOff: end instanceof Error && run.parts !== undefined };
     this.run = undefined;
     this.#applyRecord(this.record);
     if (isFailure) await pause(backoffMs(failures, systemRandom, REBOOT_BACKOFF), this.#stopping.signal);
@@ -208,15 +208,15 @@ export class Keeper {
     if (owner !== run.owner) {
       if (run.state !== 'arriving' || moveTo !== this.#services.node) run.kill(node ? `it now belongs on ${node}` : 'it was stopped');
     } else if (wanted === 'stopped') void run.shutDown();
-    else if (run.state === 'arriving' && this.#resumed !== owner) {
-      this.#resumed = owner;
+    else if (run.state === 'arriving' && this.#resumedOwner !== owner) {
+      this.#resumedOwner = owner;
       run.resume().catch((error) => run.kill(`it could not go on after a migration: ${reasonOf(error)}`));
     }
   }
 
   async #applyRules(): Promise<void> {
     const { record, run } = this;
-    await this.connections.update(record, this.#all, run !== undefined && run.owner === record.owner);
+    await this.connections.update(record, this.#allGuests, run !== undefined && run.owner === record.owner);
     await run?.applyFirewall();
     this.#applied = { revision: record.revision, links: this.connections.links.map(({ name }) => name) };
   }
@@ -224,7 +224,7 @@ export class Keeper {
   async #update(decide: (record: Guest) => Partial<Guest> | undefined): Promise<Guest> {
     const after = await new Guests(this.#services.nuwa).update(this.record, decide).catch((error) => {
       if (!hasCode(error, 'UnknownMachine')) throw error;
-      return this.#removed();
+      return this.#removedRecord();
     });
     this.#applyRecord(after);
     return after;
@@ -237,7 +237,7 @@ export class Keeper {
   }
 
   /** A placeholder record for a guest that was removed. */
-  #removed(): Guest {
+  #removedRecord(): Guest {
     return { ...this.record, revision: Number.MAX_SAFE_INTEGER, node: undefined, owner: undefined, moveTo: undefined };
   }
 }

@@ -52,14 +52,14 @@ async function sendMemory(run: Run, { machine, target, signal, onProgress }: Out
   const { sandbox, vm } = run.running();
   const { qmp } = vm!;
   const finished = new AbortController();
-  const stopping = AbortSignal.any([signal, finished.signal, run.disk.ended]);
+  const stopSignal = AbortSignal.any([signal, finished.signal, run.disk.ended]);
   const server = await sandbox.listen('departure');
-  const received = once(server, 'connection', { signal: stopping }).then(([socket]) =>
-    openTunnel(socket as Socket, target.receive({ machine, boot: run.boot }, { signal: stopping })),
+  const received = once(server, 'connection', { signal: stopSignal }).then(([socket]) =>
+    openTunnel(socket as Socket, target.receive({ machine, boot: run.boot }, { signal: stopSignal })),
   );
   const watch = async (): Promise<never> => {
-    for (let [sent, sentAtMs] = [0, performance.now()]; ; await pause(POLL_MS, stopping)) {
-      stopping.throwIfAborted();
+    for (let [sent, sentAtMs] = [0, performance.now()]; ; await pause(POLL_MS, stopSignal)) {
+      stopSignal.throwIfAborted();
       const { transferred = sent } = (await qmp.call<{ ram?: { transferred: number } }>('query-migrate')).ram ?? {};
       if (transferred > sent) [sent, sentAtMs] = [transferred, performance.now()];
       onProgress(sent);

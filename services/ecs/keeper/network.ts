@@ -22,7 +22,7 @@ export class Network {
   readonly #sandbox: Sandbox;
   readonly #forwards = new Map<number, Promise<number>>();
   #rules = '';
-  #plugged: number | undefined;
+  #bridgePid: number | undefined;
 
   private constructor(sandbox: Sandbox, slirp: Program) {
     this.#sandbox = sandbox;
@@ -52,8 +52,8 @@ export class Network {
 
   /** Connects the guest to its host's bridge, or disconnects it. `bridge` is the pid of the bridge's sandbox. Calls must not overlap. */
   async plug(address: string, bridge: number | undefined): Promise<void> {
-    if (bridge === this.#plugged) return;
-    this.#plugged = undefined;
+    if (bridge === this.#bridgePid) return;
+    this.#bridgePid = undefined;
     await this.#sandbox.run(['ip', 'link', 'delete', 'nodes']).catch(() => {}); // the device does not exist, or disappeared with its bridge
     if (bridge === undefined) return;
     const port = `m${this.#sandbox.pid}`;
@@ -69,7 +69,7 @@ export class Network {
       `neighbour add proxy ${address} dev nodes`,
     ];
     await this.#sandbox.run(['sh', '-ec', settings], `${commands.join('\n')}\n`);
-    this.#plugged = bridge;
+    this.#bridgePid = bridge;
   }
 
   /** @returns a port on 127.0.0.1 that is forwarded to this port of the guest */

@@ -125,9 +125,9 @@ export class Run {
   async applyFirewall(): Promise<void> {
     this.#applyingFirewall = Promise.all([this.started, this.#applyingFirewall])
       .then(async ([{ network }]) => {
-        const facts = this.#services.firewall();
-        await network.applyFirewall(facts);
-        this.unbridged = await this.#plug(network, facts.address).then(() => undefined, reasonOf);
+        const firewallInput = this.#services.firewall();
+        await network.applyFirewall(firewallInput);
+        this.unbridged = await this.#plug(network, firewallInput.address).then(() => undefined, reasonOf);
       })
       .catch((error) => this.kill(`its firewall could not be changed: ${reasonOf(error)}`));
     if (this.parts) await this.#applyingFirewall;

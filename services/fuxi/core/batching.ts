@@ -14,7 +14,7 @@ const BATCH_MS_MIN = 100;
 /** When a batch has run this long, its attempts that have not started are returned to the TaskMaster. */
 export const BATCH_BUDGET_MS = 3_000;
 /** Maximum number of instances in a batch that lasts longer than BATCH_MS_MIN. */
-const SHARE_MAX = 200;
+const LONG_BATCH_INSTANCES_MAX = 200;
 /** Keeps one activity's input and result well below Temporal's payload limits. */
 export const BATCH_INSTANCES_MAX = 500;
 
@@ -28,7 +28,7 @@ export function batchSize(
   timings: Timings,
   usesNewRules: () => boolean = () => true,
 ): number {
-  const share = Math.min(SHARE_MAX, Math.max(1, Math.ceil(waiting.length / (2 * Math.max(1, containers)))));
+  const share = Math.min(LONG_BATCH_INSTANCES_MAX, Math.max(1, Math.ceil(waiting.length / (2 * Math.max(1, containers)))));
   const sizeMax = Math.min(BATCH_INSTANCES_MAX, waiting.length);
   const isFirst = timings.finished.length === 0;
   const expectedMs = durationEstimator(timings);

@@ -91,19 +91,19 @@ function writeNumber(from: Uint8Array, start: number, end: number, to: Uint8Arra
   const negative = i < end && from[i] === MINUS;
   if (negative) i++;
   while (i < end && from[i] === ZERO) i++;
-  const whole = i;
+  const integerStart = i;
   i = endOfDigits(from, i, end);
   const point = i;
   // Trailing zeros of the fraction are insignificant.
   let fractionEnd = i < end && from[i] === DECIMAL_POINT ? endOfDigits(from, i + 1, end) : point;
   while (fractionEnd > point + 1 && from[fractionEnd - 1] === ZERO) fractionEnd--;
-  if (point === whole && fractionEnd <= point + 1) {
+  if (point === integerStart && fractionEnd <= point + 1) {
     to[at] = ZERO_VALUE;
     return at + 1;
   }
   to[at] = negative ? NEGATIVE : POSITIVE;
-  let next = writeLength(point - whole, to, at + 1);
-  next = copyBytes(from, whole, point, to, next);
+  let next = writeLength(point - integerStart, to, at + 1);
+  next = copyBytes(from, integerStart, point, to, next);
   if (fractionEnd > point + 1) next = copyBytes(from, point + 1, fractionEnd, to, next);
   to[next++] = 0;
   if (negative) invert(to, at + 1, next);

@@ -25,28 +25,28 @@ const ANY_DATE = '2000-01-01';
 
 function readDatedJob(document: Readonly<Record<string, unknown>>): ParsedJob {
   const date = RUN_FIELDS.date.safeParse(document.date).data ?? ANY_DATE;
-  const given = RUN_FIELDS.parameters.safeParse(document.parameters);
-  if (!given.success) {
+  const parameters = RUN_FIELDS.parameters.safeParse(document.parameters);
+  if (!parameters.success) {
     // Report only the parameters. Paths would look invalid too, because their placeholders are not filled in.
     const { problems } = readJob(document) as { problems: Problem[] };
     return { ok: false, problems: problems.filter(({ path }) => path.startsWith('parameters')) };
   }
-  const values = { date, timetable: timetableOf(document), parameters: given.data ?? {} };
+  const values = { date, timetable: timetableOf(document), parameters: parameters.data ?? {} };
   const { filled, problems } = fillDocument(document, values);
   if (problems.length > 0) return { ok: false, problems };
   const parsed = readJob(filled);
   if (!parsed.ok) return parsed;
   const { after, due, schedule, timezone = 'UTC' } = runFieldsSchema.parse(filled);
   const job: Job = { ...parsed.job, date: dateOf(localMsOf(date)), ...(due === undefined ? {} : { due: { at: due, timezone } }) };
-  if (given.data) job.parameters = given.data as Record<string, string>;
+  if (parameters.data) job.parameters = parameters.data as Record<string, string>;
   const variables = variablesOf(values);
   for (const task of Object.values(job.tasks)) task.variables = variables;
   if (!after) return { ok: true, job };
-  const unclear = schedule && isSeveralTimesADay(schedule.cron) ? after.jobs.findIndex((each) => !each.includes('@')) : -1;
-  if (unclear >= 0) {
-    const name = after.jobs[unclear];
+  const ambiguousIndex = schedule && isSeveralTimesADay(schedule.cron) ? after.jobs.findIndex((each) => !each.includes('@')) : -1;
+  if (ambiguousIndex >= 0) {
+    const name = after.jobs[ambiguousIndex];
     const message = `must say which run it means, since this job runs several times a day: ${name}@{date}T{hour}, or ${name}@{date}`;
-    return { ok: false, problems: [{ path: `after.jobs[${unclear}]`, message }] };
+    return { ok: false, problems: [{ path: `after.jobs[${ambiguousIndex}]`, message }] };
   }
   const jobs = after.jobs
     .map((each) => each.split('@'))
@@ -58,7 +58,7 @@ function readJob(document: unknown): ParsedJob {
   const parsed = jobSchema.safeParse(document);
   const problems = [...(parsed.error?.issues ?? []).flatMap((issue) => problemsOf(issue, document)), ...protoKeyProblems(document)];
   if (parsed.success && problems.length === 0) return buildJob(parsed.data);
-  const more = buildJob(usableParts(document));
+  const built = buildJob(usableParts(document));
   const reported = (path: string): boolean => problems.some((problem) => problem.path === path || problem.path.startsWith(`${path}.`));
-  return { ok: false, problems: [...problems, ...(more.ok ? [] : more.problems.filter(({ path }) => !reported(path)))] };
+  return { ok: false, problems: [...problems, ...(built.ok ? [] : built.problems.filter(({ path }) => !reported(path)))] };
 }

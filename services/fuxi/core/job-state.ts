@@ -43,12 +43,12 @@ export class JobState {
   #notes: string[] = [];
   readonly #pausedTasks = new Set<string>();
   /** The job as its document defines it. */
-  readonly #declared: Job;
+  readonly #declaredJob: Job;
   /** The job with its SQL tasks expanded into stages, once it is planned. */
   #job: Job;
   readonly #startedAtMs: number;
   /** When planning began, after any wait for other jobs. */
-  #begunAtMs: number;
+  #planningAtMs: number;
   /** The latest progress of each TaskMaster, by task and shard. Shard -1 is a placeholder with the counts of the plan. */
   readonly #reports = new Map<string, Map<number, TaskProgress>>();
   readonly #winners = new Map<string, Winners>();
@@ -60,10 +60,10 @@ export class JobState {
   #failure: string | undefined;
 
   constructor(job: Job, nowMs: number) {
-    this.#declared = job;
+    this.#declaredJob = job;
     this.#job = job;
     this.#startedAtMs = nowMs;
-    this.#begunAtMs = nowMs;
+    this.#planningAtMs = nowMs;
     this.priority = job.priority;
   }
 
@@ -71,12 +71,12 @@ export class JobState {
 
   waited(runs: EarlierRun[], nowMs: number): void {
     this.cameAfter = runs;
-    this.#begunAtMs = nowMs;
+    this.#planningAtMs = nowMs;
   }
 
   planned(planned: PlannedJob, nowMs: number): void {
     this.#plannedAtMs = nowMs;
-    this.#job = withStages(this.#declared, planned.stages);
+    this.#job = withStages(this.#declaredJob, planned.stages);
     const tasks: JobPlan['tasks'] = {};
     for (const name of this.#job.order) {
       const { resources } = this.#job.tasks[name]!;
@@ -128,8 +128,8 @@ export class JobState {
   /** The finished tasks that a retry can take over if this run fails. */
   done(): FinishedTasks['done'] {
     // SQL stages are excluded, because a retry plans the query again and may get different stages.
-    const written = [...this.#winners].filter(([task]) => this.#declared.order.includes(task));
-    return Object.fromEntries(written.map(([task, winners]) => [task, { winners, progress: this.#taskProgress(task) }]));
+    const declaredTasks = [...this.#winners].filter(([task]) => this.#declaredJob.order.includes(task));
+    return Object.fromEntries(declaredTasks.map(([task, winners]) => [task, { winners, progress: this.#taskProgress(task) }]));
   }
 
   published(nowMs: number): void {
@@ -207,7 +207,7 @@ export class JobState {
   publications(): TaskPublication[] {
     return this.#outputs().map((output) => ({
       ...output,
-      ...(output.overwrite && holdsInput(this.#declared, output.directory) ? { useTrash: true } : {}),
+      ...(output.overwrite && holdsInput(this.#declaredJob, output.directory) ? { useTrash: true } : {}),
       winners: this.winners(output.task),
     }));
   }
@@ -229,7 +229,7 @@ export class JobState {
     if (notes.length > 0) progress.notes = notes;
     if (this.#failure !== undefined) progress.failure = this.#failure;
     if (this.#finishedAtMs !== undefined) progress.finishedAtMs = this.#finishedAtMs;
-    if (this.#plannedAtMs !== undefined) progress.planMs = this.#plannedAtMs - this.#begunAtMs;
+    if (this.#plannedAtMs !== undefined) progress.planMs = this.#plannedAtMs - this.#planningAtMs;
     if (this.#publishingAtMs !== undefined && this.#finishedAtMs !== undefined)
       progress.publishMs = this.#finishedAtMs - this.#publishingAtMs;
     return progress;

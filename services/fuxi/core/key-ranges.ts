@@ -12,12 +12,12 @@ export interface KeyRange {
 /** `runs`: sampled keys of the sorted outputs of the upstream instances. @returns `ranges - 1` bounds, in order */
 export function chooseBounds(runs: readonly SampledRun[], ranges: number): Uint8Array[] {
   const weightedKeys = bytesByKey(runs);
-  const total = weightedKeys.reduce((sum, { bytes }) => sum + bytes, 0);
+  const totalBytes = weightedKeys.reduce((sum, { bytes }) => sum + bytes, 0);
   const bounds: Uint8Array[] = [];
   let before = 0;
   for (const { key, bytes } of weightedKeys) {
     // A key is assigned to the range that contains the midpoint of its bytes.
-    while (bounds.length < ranges - 1 && before + bytes / 2 >= ((bounds.length + 1) * total) / ranges) bounds.push(key);
+    while (bounds.length < ranges - 1 && before + bytes / 2 >= ((bounds.length + 1) * totalBytes) / ranges) bounds.push(key);
     before += bytes;
   }
   const last = weightedKeys.at(-1)?.key ?? new Uint8Array(0);

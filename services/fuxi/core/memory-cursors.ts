@@ -21,20 +21,20 @@ class BufferCursor extends BaseCursor {
   readonly #buffer: SortBuffer;
   readonly #order: Uint32Array;
   #at: number;
-  readonly #past: number;
+  readonly #end: number;
 
   constructor(buffer: SortBuffer, order: Uint32Array, first: number, end: number) {
     super();
     this.#buffer = buffer;
     this.#order = order;
     this.#at = first;
-    this.#past = end;
+    this.#end = end;
     this.key = buffer.arena;
     this.value = buffer.arena;
   }
 
   next(): boolean {
-    if (this.#at >= this.#past) return false;
+    if (this.#at >= this.#end) return false;
     const entry = this.#order[this.#at++]!;
     this.keyStart = this.#buffer.offsets[entry]!;
     this.keyEnd = this.keyStart + this.#buffer.keyLengths[entry]!;
@@ -49,7 +49,7 @@ class TableCursor extends BaseCursor {
   readonly #sorted: SortedTable;
   #at: number;
   readonly #past: number;
-  readonly #refuse: (sum: number) => never;
+  readonly #onInvalidSum: (sum: number) => never;
 
   constructor(table: SumTable, sorted: SortedTable, partition: number, onInvalidSum: (sum: number) => never) {
     super();
@@ -57,7 +57,7 @@ class TableCursor extends BaseCursor {
     this.#sorted = sorted;
     this.#at = sorted.starts[partition]!;
     this.#past = sorted.starts[partition + 1]!;
-    this.#refuse = onInvalidSum;
+    this.#onInvalidSum = onInvalidSum;
     this.key = table.records;
     this.value = allocate(DECIMAL_BYTES_MAX);
   }
@@ -68,7 +68,7 @@ class TableCursor extends BaseCursor {
     this.keyStart = this.#sorted.offsets[entry]!;
     this.keyEnd = this.keyStart + this.#sorted.lengths[entry]!;
     const sum = this.#table.sumAt(this.keyStart);
-    if (!Number.isSafeInteger(sum)) this.#refuse(sum);
+    if (!Number.isSafeInteger(sum)) this.#onInvalidSum(sum);
     this.valueEnd = writeDecimal(sum, this.value, 0);
     return true;
   }

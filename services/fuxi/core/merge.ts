@@ -53,7 +53,7 @@ class MergeCursor extends BaseCursor {
         losers[node] = winner;
         return;
       }
-      if (this.#before(other, winner)) {
+      if (this.#sortsBefore(other, winner)) {
         losers[node] = winner;
         winner = other;
       }
@@ -61,7 +61,7 @@ class MergeCursor extends BaseCursor {
     this.#champion = winner;
   }
 
-  #before(a: number, b: number): boolean {
+  #sortsBefore(a: number, b: number): boolean {
     const prefixA = this.#prefixes[a]!;
     const prefixB = this.#prefixes[b]!;
     if (prefixA !== prefixB) return prefixA < prefixB;

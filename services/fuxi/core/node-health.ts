@@ -11,18 +11,18 @@ const SLOW_WRITES_MIN = 3;
 const FREE_BYTES_MIN = 256 << 20;
 
 export class NodeHealth {
-  #failures: string[] = [];
+  #failedJobs: string[] = [];
   #cooldownUntilMs = 0;
   #slowWrites: number[] = [];
   #freeBytes = Number.POSITIVE_INFINITY;
 
   /** Records the outcome of an attempt that was not killed. */
   ended(job: string, isOk: boolean, nowMs: number): void {
-    if (isOk) this.#failures = [];
-    else this.#failures = [...this.#failures, job].slice(-FAILURES_MIN);
-    if (this.#failures.length < FAILURES_MIN || new Set(this.#failures).size < FAILING_JOBS_MIN) return;
+    if (isOk) this.#failedJobs = [];
+    else this.#failedJobs = [...this.#failedJobs, job].slice(-FAILURES_MIN);
+    if (this.#failedJobs.length < FAILURES_MIN || new Set(this.#failedJobs).size < FAILING_JOBS_MIN) return;
     this.#cooldownUntilMs = nowMs + COOLDOWN_MS;
-    this.#failures = [];
+    this.#failedJobs = [];
   }
 
   /** Records the duration of a small probe write; Infinity if it failed. */

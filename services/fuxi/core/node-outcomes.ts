@@ -5,15 +5,15 @@ export class NodeOutcomes {
   readonly #nodes = new Map<string, { done: number; failedInstances: Set<number> }>();
 
   used(node: string): void {
-    this.#of(node);
+    this.#recordOf(node);
   }
 
   done(node: string): void {
-    this.#of(node).done++;
+    this.#recordOf(node).done++;
   }
 
   failed(node: string, instance: number): void {
-    this.#of(node).failedInstances.add(instance);
+    this.#recordOf(node).failedInstances.add(instance);
   }
 
   known(): string[] {
@@ -26,7 +26,7 @@ export class NodeOutcomes {
     return bad.slice(0, Math.floor(this.#nodes.size / 2)).map(([node]) => node);
   }
 
-  #of(node: string): { done: number; failedInstances: Set<number> } {
+  #recordOf(node: string): { done: number; failedInstances: Set<number> } {
     const record = this.#nodes.get(node) ?? { done: 0, failedInstances: new Set<number>() };
     this.#nodes.set(node, record);
     return record;

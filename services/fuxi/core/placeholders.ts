@@ -19,7 +19,7 @@ const TOKEN_POSITIONS: Readonly<Record<string, [from: number, to: number]>> = {
 const FORMAT_TOKEN = /yyyy|yy|MM|dd|HH|mm/g;
 const UNIT_MS: Readonly<Record<string, number>> = { d: 86_400_000, w: 604_800_000 };
 /** Values that are safe in a shell, in an SQL string and in a glob. `..` could escape a directory, and `--` starts an SQL comment. */
-const PLAIN = /^(?!.*(\.\.|--))[\p{L}\p{N}_.,:/=@+-]+$/u;
+const SAFE_VALUE = /^(?!.*(\.\.|--))[\p{L}\p{N}_.,:/=@+-]+$/u;
 
 export interface PlaceholderValues {
   date: string;
@@ -68,7 +68,7 @@ function fillText(text: string, values: PlaceholderValues, isArgument: boolean):
   if (spaced) throw new PlaceholderError(`has ${spaced}; write it without spaces, as in {date-1d}`);
   return text.replace(PLACEHOLDER, (found, escaped?: string, name = '', shift?: string, format?: string) => {
     if (escaped !== undefined) return escaped;
-    if (Object.hasOwn(FORMATS, name)) return formatted(shifted(values, shift), format ?? FORMATS[name]!);
+    if (Object.hasOwn(FORMATS, name)) return formatDate(shiftDate(values, shift), format ?? FORMATS[name]!);
     const isKnown = Object.hasOwn(parameters, name);
     // Not a placeholder, but for example the SQL struct {a:1}.
     if (!isKnown && format?.search(FORMAT_TOKEN) === -1) return found;
@@ -79,7 +79,7 @@ function fillText(text: string, values: PlaceholderValues, isArgument: boolean):
     if (shift !== undefined || format !== undefined)
       throw new PlaceholderError(`has ${found}, but only date and hour can be moved or formatted`);
     const value = parameters[name] ?? name;
-    if (PLAIN.test(value) || (isArgument && found === text)) return value;
+    if (SAFE_VALUE.test(value) || (isArgument && found === text)) return value;
     const variable = variableOf(name);
     throw new PlaceholderError(
       `has ${found}, whose value ${JSON.stringify(value)} could change its meaning; pass it as an argument of its own, or read ${variable}`,
@@ -88,7 +88,7 @@ function fillText(text: string, values: PlaceholderValues, isArgument: boolean):
 }
 
 /** Shifts the date. Days are calendar days, even across clock changes. One month before 31 March is the last day of February. */
-function shifted({ date, timetable }: PlaceholderValues, shift = '+0d'): string {
+function shiftDate({ date, timetable }: PlaceholderValues, shift = '+0d'): string {
   const [, count, unit = ''] = /^([+-]\d{1,4})([hdwM])$/.exec(shift) ?? [];
   if (count === undefined)
     throw new PlaceholderError(`moves a date by ${shift}; write hours, days, weeks or months, such as -1h, -1d, +2w or -1M`);
@@ -101,7 +101,7 @@ function shifted({ date, timetable }: PlaceholderValues, shift = '+0d'): string 
   return dateOf(day.setUTCFullYear(year, month, Math.min(day.getUTCDate(), last)));
 }
 
-function formatted(date: string, format: string): string {
+function formatDate(date: string, format: string): string {
   if (/[^-_/.: T]/.test(format.replace(FORMAT_TOKEN, '')))
     throw new PlaceholderError(`has the format ${format}; write it with yyyy, yy, MM, dd, HH and mm, and - _ / . : or T between them`);
   if (/HH\W?MM/.test(format) || (format.includes('mm') && !format.includes('HH') && format !== 'mm'))

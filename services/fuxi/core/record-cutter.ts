@@ -37,7 +37,7 @@ class LineCutter implements RecordCutter {
   #blockEnd = 0;
   /** Parts of a line that started in earlier blocks. */
   #carried: Uint8Array[] = [];
-  #last: Uint8Array | undefined;
+  #lastLine: Uint8Array | undefined;
 
   feed(block: Uint8Array, start: number, end: number): void {
     this.#block = block;
@@ -46,9 +46,9 @@ class LineCutter implements RecordCutter {
   }
 
   next(): boolean {
-    if (this.#last) {
-      this.#show(this.#last, 0, this.#last.length);
-      this.#last = undefined;
+    if (this.#lastLine) {
+      this.#setRecord(this.#lastLine, 0, this.#lastLine.length);
+      this.#lastLine = undefined;
       return true;
     }
     if (this.#at >= this.#blockEnd) return false;
@@ -61,20 +61,20 @@ class LineCutter implements RecordCutter {
     if (this.#carried.length > 0) {
       this.#carried.push(this.#block.subarray(this.#at, newline));
       const whole = this.#join();
-      this.#show(whole, 0, whole.length);
+      this.#setRecord(whole, 0, whole.length);
     } else {
-      this.#show(this.#block, this.#at, newline);
+      this.#setRecord(this.#block, this.#at, newline);
     }
     this.#at = newline + 1;
     return true;
   }
 
   finish(): number {
-    if (this.#carried.length > 0) this.#last = this.#join();
+    if (this.#carried.length > 0) this.#lastLine = this.#join();
     return 0;
   }
 
-  #show(buffer: Uint8Array, start: number, end: number): void {
+  #setRecord(buffer: Uint8Array, start: number, end: number): void {
     this.buffer = buffer;
     this.start = start;
     this.end = end > start && buffer[end - 1] === RETURN ? end - 1 : end;

@@ -78,12 +78,12 @@ function sortGroup(keys: Keys, order: Uint32Array, first: number, end: number, s
     for (let i = from; i < to; i++) {
       const entry = order[i]!;
       const at = offsets[entry]! + depth;
-      const left = Math.min(KEY_BYTES, lengths[entry]! - depth);
+      const byteCount = Math.min(KEY_BYTES, lengths[entry]! - depth);
       let code = 0;
-      if (left === KEY_BYTES) code = (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
-      else for (let byte = 0; byte < left; byte++) code |= bytes[at + byte]! << (24 - 8 * byte);
+      if (byteCount === KEY_BYTES) code = (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
+      else for (let byte = 0; byte < byteCount; byte++) code |= bytes[at + byte]! << (24 - 8 * byte);
       halves[2 * i + 1] = code;
-      halves[2 * i] = (left << POSITION_BITS) | (i - from);
+      halves[2 * i] = (byteCount << POSITION_BITS) | (i - from);
       entries[i] = entry;
     }
     codes.subarray(from, to).sort();

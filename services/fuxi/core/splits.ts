@@ -51,7 +51,7 @@ export function estimateSplitCounts(files: readonly InputFile[], instances: numb
 export type Range = [file: number, offset: number, length: number];
 
 export function planSplits(files: readonly InputFile[], instances: number | 'auto'): PlannedSplits {
-  const packed = instances === 'auto' ? pack(files.flatMap(cut), files) : divide(files, instances);
+  const packed = instances === 'auto' ? pack(files.flatMap(cutIntoRanges), files) : divide(files, instances);
   return { splits: { files: files.map((file) => file.path), instances: packed }, ...instanceInputsOf(files, packed) };
 }
 
@@ -66,7 +66,7 @@ export function instanceInputsOf(files: readonly Pick<InputFile, 'chunks'>[], in
   };
 }
 
-function cut(file: InputFile, index: number): Range[] {
+function cutIntoRanges(file: InputFile, index: number): Range[] {
   const ranges: Range[] = file.record && file.size === 0 ? [[index, 0, 0]] : [];
   const length = file.whole ? Math.max(1, file.size) : file.splitBytes;
   for (let offset = 0; offset < file.size; offset += length) ranges.push([index, offset, Math.min(length, file.size - offset)]);
@@ -121,8 +121,8 @@ function divide(files: readonly InputFile[], instances: number): Range[][] {
   });
 }
 
-function endOfPart(files: readonly InputFile[], starts: readonly number[], part: number, parts: number): number {
-  const wanted = part * parts;
+function endOfPart(files: readonly InputFile[], starts: readonly number[], partBytes: number, parts: number): number {
+  const wanted = partBytes * parts;
   let [low, high] = [0, files.length];
   while (high - low > 1) {
     const middle = (low + high) >> 1;
@@ -130,7 +130,7 @@ function endOfPart(files: readonly InputFile[], starts: readonly number[], part:
     else high = middle;
   }
   const nearest = wanted - starts[low]! < starts[high]! - wanted ? starts[low]! : starts[high]!;
-  return files[low]!.whole || Math.abs(nearest - wanted) <= SNAP_FRACTION * part ? nearest : Math.round(wanted);
+  return files[low]!.whole || Math.abs(nearest - wanted) <= SNAP_FRACTION * partBytes ? nearest : Math.round(wanted);
 }
 
 /** Binary search for the index of the last chunk that begins at or before `offset`. A large file has many chunks and ranges. */

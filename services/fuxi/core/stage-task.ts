@@ -31,12 +31,12 @@ export function checkStage(
   if (instances === 'auto') refuse(`tasks.${name}.instances`, 'must be a number for the operator "query": that in its plan');
   if (input.kind === 'files') refuse(at, '"query" reads the files that its plan names; remove the pipe from files');
   const outputs = outputsOf<OneDestination>(output);
-  const sent = outputs.filter((one) => one.kind === 'shuffle');
+  const shuffles = outputs.filter((one) => one.kind === 'shuffle');
   const published = outputs.find((one) => one.kind === 'files');
-  const others = [...(input.kind === 'shuffle' ? input.from : []), ...sent.map(({ to }) => to)];
-  const other = others.find((each) => tasks[each]?.run.operator !== 'query');
-  if (other !== undefined) refuse(at, `"query" can exchange rows only with other tasks that run "query", and not with ${other}`);
-  if (sent.some(({ by = 'hash' }) => by !== 'hash' && by !== 'broadcast')) refuse(at, '"query" sends its rows by "hash" or "broadcast"');
-  if (published ? sent.length > 0 : sent.length === 0) refuse(at, '"query" gives its rows either to other tasks or to one directory');
+  const peers = [...(input.kind === 'shuffle' ? input.from : []), ...shuffles.map(({ to }) => to)];
+  const nonQueryPeer = peers.find((each) => tasks[each]?.run.operator !== 'query');
+  if (nonQueryPeer !== undefined) refuse(at, `"query" can exchange rows only with other tasks that run "query", and not with ${nonQueryPeer}`);
+  if (shuffles.some(({ by = 'hash' }) => by !== 'hash' && by !== 'broadcast')) refuse(at, '"query" sends its rows by "hash" or "broadcast"');
+  if (published ? shuffles.length > 0 : shuffles.length === 0) refuse(at, '"query" gives its rows either to other tasks or to one directory');
   if (published && !published.format) refuse(at, '"query" writes tables; add a "format" beside the "filePattern" of its destination');
 }

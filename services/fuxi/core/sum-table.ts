@@ -18,19 +18,19 @@ import { hashBytes } from './partition.ts';
 import { type KeyOrder, sortKeys } from './sort-keys.ts';
 
 const SLOTS_MIN = 1 << 12;
-const RECORD_BYTES_MIN = 1 << 16;
+const BUFFER_BYTES_MIN = 1 << 16;
 const HEADER_BYTES = 16;
 /** Memory per record besides the record itself: 11 bytes as its share of the slots, and 26 for the working arrays of `sort`. */
 const ENTRY_BYTES = 11 + 26;
 /** Maximum size of the buffer with all records: the largest position that 25 bits can address. */
-const RECORDS_BYTES_MAX = 2 ** 28 - 8;
+const BUFFER_BYTES_MAX = 2 ** 28 - 8;
 const TAG_BITS = 7;
 const TAG_MASK = (1 << TAG_BITS) - 1;
 
 export class SumTable {
   count = 0;
   /** The memory of all records, as bytes here, and below as 32-bit and as 64-bit numbers. */
-  records: Uint8Array = allocate(RECORD_BYTES_MIN);
+  records: Uint8Array = allocate(BUFFER_BYTES_MIN);
   #words: Int32Array = new Int32Array(this.records.buffer);
   #sums: Float64Array = new Float64Array(this.records.buffer);
   #used = 0;
@@ -39,7 +39,7 @@ export class SumTable {
   readonly #bytesMax: number;
 
   constructor(bytesMax: number) {
-    this.#bytesMax = Math.min(bytesMax, RECORDS_BYTES_MAX);
+    this.#bytesMax = Math.min(bytesMax, BUFFER_BYTES_MAX);
   }
 
   get bytes(): number {

@@ -77,12 +77,12 @@ export class TaskMaster {
   #nextBatch = 1;
   #generation = 0;
   readonly #wants = new ContainerWants();
-  #cancel: number[] = [];
-  #lost = new Map<string, Set<number>>();
+  #batchesToCancel: number[] = [];
+  #lostInputs = new Map<string, Set<number>>();
   #failure: { code: FuxiCode; message: string } | undefined;
   #paused = false;
   #backup: BackupRule;
-  #done = 0;
+  #doneCount = 0;
   readonly progress: TaskProgress;
   readonly decisions: Decision[] = [];
   #newDecisions: Decision[] = [];
@@ -112,7 +112,7 @@ export class TaskMaster {
       if (!held) continue;
       this.#containers.delete(id);
       if (held.batch !== undefined) {
-        this.#cancel.push(held.batch);
+        this.#batchesToCancel.push(held.batch);
         this.#failOpen(held.batch, 'NodeLost', reason, nowMs);
       }
     }
@@ -125,7 +125,7 @@ export class TaskMaster {
       if (!held) continue;
       held.isLeaving = true;
       if (!kill || held.batch === undefined) continue;
-      this.#cancel.push(held.batch);
+      this.#batchesToCancel.push(held.batch);
       this.#note(nowMs, 'give-back', `the program on ${held.container.node} is killed, and runs again later: ${reason}`);
     }
   }
@@ -194,7 +194,7 @@ export class TaskMaster {
     if (instance?.state !== 'running') return;
     const nodes = [...instance.live.values()].map(({ node }) => node);
     for (const attempt of instance.live.values()) {
-      this.#cancel.push(attempt.batch);
+      this.#batchesToCancel.push(attempt.batch);
       attempt.leavesNode = true;
     }
     this.#note(nowMs, 'asked', `instance ${index} on ${nodes.join(' and ')} is killed and starts again, as a user asked for it`);
@@ -219,27 +219,27 @@ export class TaskMaster {
   // ---- decisions ----
 
   decide(nowMs: number): Decisions {
-    const wakes: number[] = [];
+    const wakeTimes: number[] = [];
     const start: Batch[] = [];
     const held = this.#paused || this.#waitsForRepair();
     if (!this.#failure && !held) {
-      this.#startWaiting(nowMs, start, wakes);
-      this.#startBackups(nowMs, start, wakes);
+      this.#startWaiting(nowMs, start, wakeTimes);
+      this.#startBackups(nowMs, start, wakeTimes);
     }
-    const cancel = this.#cancel.splice(0);
-    const lost = [...this.#lost].map(([task, instances]) => ({ task, instances: [...instances].sort((a, b) => a - b) }));
-    this.#lost.clear();
+    const cancel = this.#batchesToCancel.splice(0);
+    const lost = [...this.#lostInputs].map(([task, instances]) => ({ task, instances: [...instances].sort((a, b) => a - b) }));
+    this.#lostInputs.clear();
     this.progress.running = [...this.#instances.values()].filter((instance) => instance.state === 'running').length;
     this.progress.containers = this.#containers.size;
 
     const decided: Decisions = { start, cancel, lost };
     if (this.#failure) decided.outcome = { kind: 'failed', ...this.#failure };
-    else if (this.#done === this.#instances.size) decided.outcome = { kind: 'done' };
+    else if (this.#doneCount === this.#instances.size) decided.outcome = { kind: 'done' };
     else {
-      const exchange = this.#askForContainers(nowMs, wakes, held);
+      const exchange = this.#askForContainers(nowMs, wakeTimes, held);
       if (exchange) decided.exchange = exchange;
     }
-    const next = wakes.filter((at) => at > nowMs).sort((a, b) => a - b)[0];
+    const next = wakeTimes.filter((at) => at > nowMs).sort((a, b) => a - b)[0];
     if (next !== undefined) decided.wakeAtMs = next;
     return decided;
   }
@@ -249,11 +249,11 @@ export class TaskMaster {
     return waits && (this.#options.waitsForRepair?.() ?? false);
   }
 
-  #startWaiting(nowMs: number, start: Batch[], wakes: number[]): void {
+  #startWaiting(nowMs: number, start: Batch[], wakeTimes: number[]): void {
     let waiting: Instance[] = [];
     for (const instance of this.#instances.values()) {
       if (instance.state !== 'waiting') continue;
-      wakes.push(...wakeTimesOf(instance, nowMs));
+      wakeTimes.push(...wakeTimesOf(instance, nowMs));
       if (instance.notBeforeMs <= nowMs) waiting.push(instance);
     }
     const badNodes = this.#nodes.bad();
@@ -269,10 +269,10 @@ export class TaskMaster {
     }
   }
 
-  #startBackups(nowMs: number, start: Batch[], wakes: number[]): void {
+  #startBackups(nowMs: number, start: Batch[], wakeTimes: number[]): void {
     for (const { batch, instance, limitMs, overdue } of this.#backupCandidates(nowMs)) {
       if (!overdue) {
-        wakes.push(batch.openSinceMs + limitMs);
+        wakeTimes.push(batch.openSinceMs + limitMs);
         continue;
       }
       const { node } = batch.container;
@@ -285,7 +285,7 @@ export class TaskMaster {
       this.#note(
         nowMs,
         'backup',
-        `instance ${instance.index} has run ${seconds(nowMs - batch.openSinceMs)} on ${node}; ${this.#done} of ${this.#instances.size} are done and ` +
+        `instance ${instance.index} has run ${seconds(nowMs - batch.openSinceMs)} on ${node}; ${this.#doneCount} of ${this.#instances.size} are done and ` +
           `${seconds(usualMs)} is usual, limit ${seconds(limitMs)}; second attempt on ${idle.container.node}`,
       );
       start.push(this.#begin(idle, [instance], true, nowMs));
@@ -294,7 +294,7 @@ export class TaskMaster {
 
   /** Attempts that run alone in their batch and have no backup, if the age at which they count as stragglers (`limitMs`) is known. */
   #backupCandidates(nowMs: number): { batch: RunningBatch; instance: Instance; limitMs: number; overdue: boolean }[] {
-    const view = { rule: this.#backup, instances: this.#instances.size, done: this.#done, timings: this.#timings };
+    const view = { rule: this.#backup, instances: this.#instances.size, done: this.#doneCount, timings: this.#timings };
     return [...this.#batches.values()].flatMap((batch) => {
       const instance = batch.alone && batch.open[0] ? this.#instances.get(batch.open[0].instance)! : undefined;
       if (instance?.state !== 'running' || instance.live.size > 1) return [];
@@ -319,7 +319,7 @@ export class TaskMaster {
     return { id, container: held.container, attempts };
   }
 
-  #askForContainers(nowMs: number, wakes: number[], held: boolean): Decisions['exchange'] {
+  #askForContainers(nowMs: number, wakeTimes: number[], held: boolean): Decisions['exchange'] {
     const containers = [...this.#containers.values()];
     const idle = containers.filter((held) => held.batch === undefined).map((held) => held.container);
     const leaving = containers.filter((held) => held.isLeaving && held.batch === undefined).map((held) => held.container);
@@ -329,7 +329,7 @@ export class TaskMaster {
     const avoid = this.#uselessNodes(waiting, stragglers, nowMs);
     const startable = held ? 0 : waiting.length + stragglers.length;
     const wants = this.#wants.decide({ nowMs, busy, idle, leaving, startable, avoid });
-    if (wants.wakeAtMs !== undefined) wakes.push(wants.wakeAtMs);
+    if (wants.wakeAtMs !== undefined) wakeTimes.push(wants.wakeAtMs);
     if (!wants.tell) return undefined;
     for (const { id } of wants.tell.release) this.#containers.delete(id);
     const prefer: Record<string, number> = {};
@@ -370,11 +370,11 @@ export class TaskMaster {
 
     instance.state = 'done';
     instance.winner = result.attempt;
-    this.#done++;
+    this.#doneCount++;
     recordTiming(this.#timings, instance.bytes, result.ms);
     this.#nodes.done(batch.container.node);
     const { progress } = this;
-    progress.done = this.#done;
+    progress.done = this.#doneCount;
     progress.bytesIn += result.bytesIn;
     progress.bytesOut += result.bytesOut;
     progress.recordsIn += result.recordsIn;
@@ -386,7 +386,7 @@ export class TaskMaster {
         'first-wins',
         `instance ${instance.index}: attempt ${result.attempt} on ${batch.container.node} finished first; attempt ${attempt} on ${node} is killed`,
       );
-      this.#cancel.push(loser);
+      this.#batchesToCancel.push(loser);
     }
   }
 
@@ -423,9 +423,9 @@ export class TaskMaster {
     // If the attempt could not read its inputs from other nodes, its own node is not the cause.
     if (result.code !== 'ShuffleLost') instance.avoidUntilMs.set(node, nowMs + AVOID_NODE_MS);
     if (kind === 'awaits-repair' && result.lost) {
-      const lost = this.#lost.get(result.lost.task) ?? new Set<number>();
+      const lost = this.#lostInputs.get(result.lost.task) ?? new Set<number>();
       for (const index of result.lost.instances) lost.add(index);
-      this.#lost.set(result.lost.task, lost);
+      this.#lostInputs.set(result.lost.task, lost);
     }
     if (hasOtherAttempt) return; // another attempt is still running
     instance.state = kind === 'awaits-repair' ? 'awaiting-repair' : 'waiting';

@@ -20,7 +20,7 @@ const EPOCH_PATH = '/fuxi/epoch';
 const HEALTH_CHECK_INTERVAL_MS = 500;
 const ANSWER_MS_MAX = 1_000;
 /** A live leader is replaced if this many health checks find it not registered in Nuwa, where clients look for it. Registering takes milliseconds. */
-const UNREGISTERED_MAX = 10;
+const UNREGISTERED_CHECKS_MAX = 10;
 
 export interface CandidateOptions {
   nuwa: NuwaClient;
@@ -51,7 +51,7 @@ export async function becomeLeader({
     const leader = addressIn(node);
     if (leader !== undefined && leader !== address && (await isServing(options.kuafu, leader))) {
       unregistered = (await isRegistered(nuwa, leader)) ? 0 : unregistered + 1;
-      if (unregistered < UNREGISTERED_MAX) {
+      if (unregistered < UNREGISTERED_CHECKS_MAX) {
         if (!isStandby) {
           log.info({ leader }, 'fuxi-master.standby');
           onStandby(leader);

@@ -48,11 +48,11 @@ export class FuxiMaster {
     this.#alarm?.timer.abort();
   }
 
-  #schedule(before: PoolEffect[], replyTo?: string): GrantSignal | undefined {
+  #schedule(earlierEffects: PoolEffect[], replyTo?: string): GrantSignal | undefined {
     const { effects, wakeAtMs } = schedule(this.pool, this.nowMs);
     this.#wakeAt(wakeAtMs);
     let reply: GrantSignal | undefined;
-    for (const effect of [...before, ...effects]) {
+    for (const effect of [...earlierEffects, ...effects]) {
       if (effect.kind === 'grant' && requesterKey(effect.to) === replyTo) reply = effect.signal;
       else void this.#outbox.send(effect.to, SIGNALS[effect.kind], effect.signal);
       this.#report(effect);

@@ -28,13 +28,13 @@ export class AttemptLog {
   #parts: string[] = [];
   #written = 0;
   #tail: Buffer = Buffer.alloc(0);
-  readonly #takeOthers: () => Iterable<Uint8Array>;
+  readonly #takeChildOutput: () => Iterable<Uint8Array>;
   #polledAtMs = 0;
 
   /** `takeChildOutput` returns what child processes have printed since the last call. `writeOthers` writes that, before own output. */
   constructor(path: string, takeChildOutput: () => Iterable<Uint8Array> = () => []) {
     this.#path = path;
-    this.#takeOthers = takeChildOutput;
+    this.#takeChildOutput = takeChildOutput;
   }
 
   write(bytes: Uint8Array): void {
@@ -44,7 +44,7 @@ export class AttemptLog {
 
   writeOthers(): void {
     this.#polledAtMs = performance.now();
-    for (const bytes of this.#takeOthers()) this.#write(bytes);
+    for (const bytes of this.#takeChildOutput()) this.#write(bytes);
   }
 
   #write(bytes: Uint8Array): void {

@@ -10,8 +10,8 @@ import { FuxiError } from '../contract.ts';
 import type { Bytes, Emit, Value } from '../sdk.d.ts';
 import type { AttemptOutput } from './output.ts';
 
-const LATE = 'emit was called after the module had returned';
-const AWAIT_IT = 'await all work that emits: use "for … of" or Promise.all in place of forEach(async …), and "for await" for streams';
+const LATE_MESSAGE = 'emit was called after the module had returned';
+const AWAIT_ADVICE = 'await all work that emits: use "for … of" or Promise.all in place of forEach(async …), and "for await" for streams';
 
 let output: AttemptOutput;
 let lease: { isValid: boolean } | undefined;
@@ -41,7 +41,7 @@ export function revokeEmit(): WeakRef<object> {
 /** Records a call of a revoked `emit`. It does not throw, because the module could catch the error and go on. */
 function recordLate(attempt: number, called: (...args: never[]) => void): void {
   if (lateCall) return;
-  lateCall = { attempt, error: new Error(`${LATE}; ${AWAIT_IT}`) };
+  lateCall = { attempt, error: new Error(`${LATE_MESSAGE}; ${AWAIT_ADVICE}`) };
   Error.captureStackTrace(lateCall.error, called);
 }
 

@@ -44,7 +44,7 @@ done
 { rm "$tmp/entering"; cd "$root" && pivot_root . feitian/node/root && echo entered >&3; } 3> "$tmp/entering" &
 exec setpriv --reuid "$uid" --regid "$uid" --clear-groups --no-new-privs --inh-caps=-all -- sh -c "$become" feitian "$tmp/entering" "$@"`;
 
-const PATH = 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+const DEFAULT_PATH = 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 export interface ImageEntry {
   image: ImageOfTask;
@@ -57,7 +57,7 @@ export interface ImageEntry {
 export function enterImage([file, ...rest]: readonly string[], { image, uid, workDirectory, tmpDirectory }: ImageEntry): string[] {
   const program = file!.startsWith(`${workDirectory}/`) ? join(WORK_IN_IMAGE, file!.slice(workDirectory.length)) : file!;
   const own = ['TMPDIR=/tmp', `FEITIAN_PROGRAMS_DIR=${WORK_IN_IMAGE}`];
-  const environment = [PATH, 'HOME=/tmp', 'SHELL=/bin/sh', ...image.environment, ...own];
+  const environment = [DEFAULT_PATH, 'HOME=/tmp', 'SHELL=/bin/sh', ...image.environment, ...own];
   return [
     'sh',
     '-c',

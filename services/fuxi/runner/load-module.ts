@@ -70,7 +70,7 @@ async function importAny(
   { directories: places, tmpDirectory }: RunnerServices,
 ): Promise<Record<string, unknown>> {
   Object.assign(process.env, variables);
-  const url = pathToFileURL(await loadable(file, places.fetched)).href;
+  const url = pathToFileURL(await importablePath(file, places.fetched)).href;
   const exports = await callModule(() => importModule(url));
   // Set only after the import, because the TypeScript loader caches in the host's TMPDIR, which all containers share.
   process.env.TMPDIR = tmpDirectory;
@@ -78,7 +78,7 @@ async function importAny(
 }
 
 /** Returns a path that Node can import. For TypeScript, strips the types if possible, and only otherwise registers the loader, which is slow. */
-async function loadable(file: string, directory: string): Promise<string> {
+async function importablePath(file: string, directory: string): Promise<string> {
   if (!/\.[mc]?tsx?$/.test(file) || process.execArgv.includes('--import')) return file;
   const stripped = await withoutTypes(file, directory);
   if (stripped) return stripped;

@@ -26,11 +26,11 @@ interface Work {
 }
 
 const BUILT_IN = new Set(['TickObject', ...Object.keys((asyncHooks as { asyncWrapProviders?: object }).asyncWrapProviders ?? {})]);
-const ALWAYS_CALLS_BACK = /^(FSREQ|FILEHANDLECLOSEREQ|GETADDRINFO|GETNAMEINFO|QUERYWRAP)/;
+const ALWAYS_PENDING_TYPE = /^(FSREQ|FILEHANDLECLOSEREQ|GETADDRINFO|GETNAMEINFO|QUERYWRAP)/;
 const PRUNE_SIZE_MIN = 1_024;
 
 const inModule = new asyncHooks.AsyncLocalStorage<boolean>();
-const started = new Map<number, Work>();
+const trackedWork = new Map<number, Work>();
 let pruneSize = PRUNE_SIZE_MIN;
 let hook: asyncHooks.AsyncHook | undefined;
 
@@ -45,26 +45,26 @@ export const callRunner = <T>(call: () => T): T => (hook ? inModule.run(false, c
 
 /** Node's names for the types of pending work, such as `Timeout` or `TCPWRAP`. */
 export function pendingWork(): string[] {
-  return [...new Set([...started.values()].filter(isPending).map(({ type }) => type))];
+  return [...new Set([...trackedWork.values()].filter(isPending).map(({ type }) => type))];
 }
 
 /** The longest delay of a pending timer that fires only once. */
 export function longestTimerMs(): number {
-  const timers = [...started.values()].filter((work) => work.type === 'Timeout' && isPending(work)).map(({ resource }) => resource.deref());
+  const timers = [...trackedWork.values()].filter((work) => work.type === 'Timeout' && isPending(work)).map(({ resource }) => resource.deref());
   return timers.reduce((longest, timer) => Math.max(longest, timer?._repeat ? 0 : (timer?._idleTimeout ?? 0)), 0);
 }
 
 function init(id: number, type: string, _trigger: number, resource: Resource): void {
   if (type === 'PROMISE' || !inModule.getStore() || resource instanceof asyncHooks.AsyncResource) return;
   const kind = typeof resource.hasRef === 'function' || type === 'ZLIB' ? 'handle' : 'request';
-  started.set(id, { type, resource: new WeakRef(resource), kind });
-  if (started.size < pruneSize) return;
-  for (const [each, { resource }] of started) if (resource.deref()?._destroyed ?? !resource.deref()) started.delete(each);
-  pruneSize = Math.max(PRUNE_SIZE_MIN, 2 * started.size);
+  trackedWork.set(id, { type, resource: new WeakRef(resource), kind });
+  if (trackedWork.size < pruneSize) return;
+  for (const [each, { resource }] of trackedWork) if (resource.deref()?._destroyed ?? !resource.deref()) trackedWork.delete(each);
+  pruneSize = Math.max(PRUNE_SIZE_MIN, 2 * trackedWork.size);
 }
 
 function after(id: number): void {
-  if (started.get(id)?.kind === 'request') started.delete(id);
+  if (trackedWork.get(id)?.kind === 'request') trackedWork.delete(id);
 }
 
 function isPending({ type, resource: reference, kind }: Work): boolean {
@@ -72,5 +72,5 @@ function isPending({ type, resource: reference, kind }: Work): boolean {
   if (!resource) return false;
   if (type === 'ZLIB') return Boolean(resource.buffer);
   if (kind === 'handle') return resource.hasRef!() === true && !resource._destroyed;
-  return ALWAYS_CALLS_BACK.test(type) || !BUILT_IN.has(type) || resource.ondone !== undefined;
+  return ALWAYS_PENDING_TYPE.test(type) || !BUILT_IN.has(type) || resource.ondone !== undefined;
 }

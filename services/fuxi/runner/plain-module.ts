@@ -27,21 +27,21 @@ const SOURCE_LENGTH_MAX = 256 * 1024;
 const MODULES_MAX = 100;
 
 /** Compiled modules, by the hash of their file name and source. */
-const known = new Map<string, PlainModule | undefined>();
+const compiledModules = new Map<string, PlainModule | undefined>();
 
 /** Compiles a plain module. Returns undefined if the module is not plain, or has errors, which the normal loader reports better. */
 export async function compilePlain(file: string, directory: string): Promise<PlainModule | undefined> {
   if (!/\.m?[jt]s$/.test(file)) return undefined;
   const source = await readFile(file, 'utf8');
   const hash = createHash('sha256').update(`${file}\0${source}`).digest('hex');
-  if (!known.has(hash) && known.size < MODULES_MAX && source.length <= SOURCE_LENGTH_MAX)
-    known.set(hash, await compile(source, file, join(directory, hash)));
-  return known.get(hash);
+  if (!compiledModules.has(hash) && compiledModules.size < MODULES_MAX && source.length <= SOURCE_LENGTH_MAX)
+    compiledModules.set(hash, await compile(source, file, join(directory, hash)));
+  return compiledModules.get(hash);
 }
 
 async function compile(source: string, file: string, directory: string): Promise<PlainModule | undefined> {
-  const others = [...Object.getOwnPropertyNames(globalThis), ...NOT_GLOBAL].filter((name) => !SHARED_GLOBALS.includes(name));
-  const define = Object.fromEntries(others.filter((name) => /^[\w$.]+$/.test(name)).map((name) => [name, OTHER_GLOBAL]));
+  const forbidden = [...Object.getOwnPropertyNames(globalThis), ...NOT_GLOBAL].filter((name) => !SHARED_GLOBALS.includes(name));
+  const define = Object.fromEntries(forbidden.filter((name) => /^[\w$.]+$/.test(name)).map((name) => [name, OTHER_GLOBAL]));
   let code: string;
   try {
     ({ code } = compiler().transformSync(source, {

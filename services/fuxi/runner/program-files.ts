@@ -27,11 +27,11 @@ const PANGU = 'pangu://';
 
 export async function findModule(name: string, searchPath: ProgramDirectories, pangu: () => Promise<PanguClient>): Promise<string> {
   if (name.startsWith(PANGU)) return fetchModule(name, searchPath.fetched, await pangu());
-  const inside = insidePath(name);
-  if (inside === undefined)
+  const relativePath = insidePath(name);
+  if (relativePath === undefined)
     throw new FuxiError('ProgramNotFound', `${name}: the path of a module must be relative to its package and must not contain ".."`);
   const directories = directoriesOf(searchPath);
-  const [found, ...others] = directories.map((directory) => join(directory, inside)).filter(isFile);
+  const [found, ...others] = directories.map((directory) => join(directory, relativePath)).filter(isFile);
   // Instead of an uploaded file, prefer an identical one in a program directory, where its imports and its compiled code are available.
   if (found) return searchPath.sent === undefined ? found : (others.find((other) => sameContent(found, other)) ?? found);
   const where = searchPath.package === undefined ? directories.join(', ') || 'any program directory' : 'its package';
@@ -60,9 +60,9 @@ async function fetchModule(path: string, directory: string, pangu: PanguClient):
  * name such files too, because these are copied into the working directory (see tubo/container.ts).
  */
 export function findCommand([name, ...rest]: readonly string[], searchPath: ProgramDirectories): string[] {
-  const inside = insidePath(name!);
-  if (inside === undefined) return [name!, ...rest];
-  const files = directoriesOf(searchPath).map((directory) => join(directory, inside));
+  const relativePath = insidePath(name!);
+  if (relativePath === undefined) return [name!, ...rest];
+  const files = directoriesOf(searchPath).map((directory) => join(directory, relativePath));
   return [files.find(isFile) ?? name!, ...rest];
 }
 

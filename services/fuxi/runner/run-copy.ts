@@ -96,14 +96,14 @@ async function copyFile(
     }
     if (existing && !overwrite)
       throw new FuxiError('OutputExists', `${path} exists, and is not equal to ${found.path}; set "overwrite": true to replace it`);
-    const sent = createHash('sha256');
+    const writtenHash = createHash('sha256');
     await target.write(
       observed(read(), (block) => {
-        sent.update(block);
+        writtenHash.update(block);
         onRead(block.length);
       }),
     );
-    if (sent.digest('hex') !== (await digestOf(target.readPart())))
+    if (writtenHash.digest('hex') !== (await digestOf(target.readPart())))
       throw new FuxiError('StorageFailed', `the copy of ${found.path} had other bytes when it was read again`);
     await target.publish(path, found.modifiedAtMs);
     return true;

@@ -1,12 +1,12 @@
 /** The globals that plain modules (users' modules without imports) share in one process, and the checks and cleanup needed between tasks. */
 
-const NUMBERS = ['Int8', 'Uint8', 'Uint8Clamped', 'Int16', 'Uint16', 'Int32', 'Uint32', 'Float32', 'Float64', 'BigInt64', 'BigUint64'];
+const TYPED_ARRAY_KINDS = ['Int8', 'Uint8', 'Uint8Clamped', 'Int16', 'Uint16', 'Int32', 'Uint32', 'Float32', 'Float64', 'BigInt64', 'BigUint64'];
 export const SHARED_GLOBALS = [
   ...['undefined', 'NaN', 'Infinity', 'isNaN', 'isFinite', 'parseInt', 'parseFloat', 'structuredClone', 'atob', 'btoa'],
   ...['encodeURI', 'decodeURI', 'encodeURIComponent', 'decodeURIComponent', 'URL', 'URLSearchParams', 'TextEncoder', 'TextDecoder'],
   ...['Object', 'Array', 'String', 'Number', 'Boolean', 'BigInt', 'Symbol', 'Date', 'RegExp', 'Promise', 'Math', 'JSON', 'Intl'],
   ...['Map', 'Set', 'WeakMap', 'WeakSet', 'Error', 'TypeError', 'RangeError', 'SyntaxError'],
-  ...['Buffer', 'ArrayBuffer', 'DataView', ...NUMBERS.map((name) => `${name}Array`)],
+  ...['Buffer', 'ArrayBuffer', 'DataView', ...TYPED_ARRAY_KINDS.map((name) => `${name}Array`)],
 ];
 
 /** Instances of built-ins whose prototypes have no global name, such as iterators and generators. */

@@ -21,7 +21,7 @@ import { ownPids } from './guard.ts';
  * second line it reads the request's length, and then its NUL-separated words. 1031 is F_SETPIPE_SZ. `feed`, `drain` and `listen` are the runner's
  * ends of stdin, stdout and stderr; the child reports a failed start through the pipe from `tell` to `why`.
  */
-const PROGRAM = String.raw`$| = 1;
+const PERL_SCRIPT = String.raw`$| = 1;
 for (my $ended = "";;) {
   pipe(my $in, my $feed) and pipe(my $drain, my $out) and pipe(my $listen, my $err) and pipe(my $why, my $tell) or exit 1;
   print $ended . join(" ", map { fileno $_ } $feed, $drain, $listen) . "\n";
@@ -50,7 +50,7 @@ export class Starter {
   readonly #onLost: () => void;
   #perl: ChildProcessByStdio<Writable, Readable, null> | undefined;
   #lines: AsyncIterator<string> | undefined;
-  #works = process.platform === 'linux';
+  #isAvailable = process.platform === 'linux';
   #hasStarted = false;
 
   /** `onLost` is called if the starter dies, because the exit status of its command is then lost. */
@@ -63,15 +63,15 @@ export class Starter {
     const { command, directory, env, hasInput } = start;
     const words = [Number(hasInput), directory, command.length, ...command, ...Object.entries(env).flat()].map(String);
     // The protocol can't carry NUL, so such a command goes to Node, which rejects it with a clear message.
-    const pipes = this.#works && !words.some((word) => word.includes('\0')) && (await this.#openPipes(hasInput));
+    const pipes = this.#isAvailable && !words.some((word) => word.includes('\0')) && (await this.#openPipes(hasInput));
     if (!pipes) return spawnCommand(start);
     this.#hasStarted = true;
     const request = words.join('\0');
     this.#perl!.stdin.write(`${Buffer.byteLength(request)}\n${request}`);
-    const pid = (await this.#numbers())[0] || undefined;
+    const pid = (await this.#readNumbers())[0] || undefined;
     const [stdout, stderr, stdin = null] = pipes.map((fd, i) => new Socket({ fd, readable: i < 2, writable: i === 2 }));
     let isOver = false;
-    const exited = this.#numbers().then(([status, errno]) => {
+    const exited = this.#readNumbers().then(([status, errno]) => {
       isOver = true;
       stdin?.destroy();
       return exitOf(status!, errno!, command[0]!);
@@ -84,28 +84,28 @@ export class Starter {
     const opened: number[] = [];
     try {
       const { pid } = (this.#perl ??= this.#spawn());
-      const [feed, drain, listen] = await this.#numbers();
+      const [feed, drain, listen] = await this.#readNumbers();
       for (const fd of hasInput ? [drain, listen, feed] : [drain, listen])
         opened.push(openSync(`/proc/${pid}/fd/${fd}`, (fd === feed ? constants.O_WRONLY : constants.O_RDONLY) | constants.O_NONBLOCK));
       return opened;
     } catch {
       for (const fd of opened) closeSync(fd);
-      this.#works = false;
+      this.#isAvailable = false;
       this.#perl?.stdin.destroy();
       return undefined;
     }
   }
 
   #spawn(): ChildProcessByStdio<Writable, Readable, null> {
-    const perl = spawn('perl', ['-e', PROGRAM], { cwd: '/', env: { PATH: process.env.PATH }, stdio: ['pipe', 'pipe', 'ignore'] });
+    const perl = spawn('perl', ['-e', PERL_SCRIPT], { cwd: '/', env: { PATH: process.env.PATH }, stdio: ['pipe', 'pipe', 'ignore'] });
     perl.stdin.on('error', () => {});
-    perl.on('error', () => {}).once('exit', () => this.#works && this.#hasStarted && this.#onLost());
+    perl.on('error', () => {}).once('exit', () => this.#isAvailable && this.#hasStarted && this.#onLost());
     if (perl.pid !== undefined) ownPids.add(perl.pid);
     this.#lines = createInterface({ input: perl.stdout })[Symbol.asyncIterator]();
     return perl;
   }
 
-  async #numbers(): Promise<number[]> {
+  async #readNumbers(): Promise<number[]> {
     const { done, value } = await this.#lines!.next();
     if (done) throw new Error('the process that starts commands has ended');
     return value.split(' ').map(Number);

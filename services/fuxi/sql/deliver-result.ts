@@ -12,9 +12,9 @@ import type { AttemptOutput } from '../runner/output.ts';
 import { FilesOutput } from '../runner/output-files.ts';
 import { outputPartsOf } from '../runner/output-several.ts';
 
-const LINES = "format csv, header false, delimiter '\t'";
+const TSV_OPTIONS = "format csv, header false, delimiter '\t'";
 /** COPY options for plain tab-separated lines, without quoting. */
-const PLAIN_LINES = `${LINES}, quote '', escape ''`;
+const UNQUOTED_TSV = `${TSV_OPTIONS}, quote '', escape ''`;
 const FORMATS = { csv: 'format csv', json: 'format json', parquet: 'format parquet' };
 const BLOCK_BYTES = 1 << 20;
 const TAB = 0x09;
@@ -39,13 +39,13 @@ export async function deliverResult(
   }
   for (const [i, part] of outputPartsOf(output).entries()) {
     const to = outputs[i];
-    const copyOptions = to?.kind !== 'files' ? LINES : to.format ? FORMATS[to.format] : PLAIN_LINES;
+    const copyOptions = to?.kind !== 'files' ? TSV_OPTIONS : to.format ? FORMATS[to.format] : UNQUOTED_TSV;
     // Without an output, rows are only counted.
     const columns = to ? '*' : 'null';
     const rowsToWrite = copyOptions === FORMATS.parquet ? await exactRows(connection, result) : result;
     const [[rows] = []] = await runQuery(connection, `copy (select ${columns} from ${rowsToWrite}) to ${quoted(path)} (${copyOptions})`);
     if (part instanceof FilesOutput)
-      await deliverBytes(path, Number(rows), part, copyOptions === PLAIN_LINES ? await columnCountOf(connection, result) : undefined);
+      await deliverBytes(path, Number(rows), part, copyOptions === UNQUOTED_TSV ? await columnCountOf(connection, result) : undefined);
     else {
       const { asIs = false, verbatim = false } = to?.kind === 'shuffle' ? to : {};
       await deliverPairs(path, part, { areLines: asIs, keepsTab: verbatim && (await columnCountOf(connection, result)) > 1 });
@@ -57,9 +57,9 @@ async function columnCountOf(connection: DuckDBConnection, result: string): Prom
   return (await connection.runAndReadAll(`describe from ${result}`)).currentRowCount;
 }
 
-export async function runQuery(connection: DuckDBConnection, copy: string): Promise<DuckDBValue[][]> {
+export async function runQuery(connection: DuckDBConnection, statement: string): Promise<DuckDBValue[][]> {
   try {
-    return (await connection.runAndReadAll(copy)).getRows();
+    return (await connection.runAndReadAll(statement)).getRows();
   } catch (error) {
     throw queryFailure(withoutSql(duckDbMessage(error)), error);
   }

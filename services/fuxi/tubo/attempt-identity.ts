@@ -48,7 +48,7 @@ export interface AttemptIdentitiesOptions {
 export class AttemptIdentities {
   readonly #options: AttemptIdentitiesOptions;
   /** The last splits file or query plan that was read, cached because all batches of a task need the same one. */
-  #read: { path: string; content: Promise<unknown> } | undefined;
+  #lastRead: { path: string; content: Promise<unknown> } | undefined;
 
   /** Key pairs by job run. */
   readonly #keys = new Map<string, { keyPair: KeyPair; key: string }>();
@@ -58,7 +58,7 @@ export class AttemptIdentities {
   }
 
   /** Issues an attempt's identity (a private key and its token), and renews it until `end`. `onRenewed` is called with each renewed identity. */
-  async begin(request: BatchRequest, attempt: AttemptId, renewed: (identity: AttemptIdentity) => void): Promise<RunningIdentity> {
+  async begin(request: BatchRequest, attempt: AttemptId, onRenewed: (identity: AttemptIdentity) => void): Promise<RunningIdentity> {
     const { own, nuwa, log } = this.#options;
     const { keyPair, key } = this.#keyOf(attempt.runId);
     const id = tokenIdOf(...attemptTokenParts(attempt));
@@ -75,7 +75,7 @@ export class AttemptIdentities {
       issue().then(
         (next) => {
           identity = next;
-          renewed(next);
+          onRenewed(next);
         },
         (error) => log.warn({ ...attempt, error: messageOf(error) }, 'attempt.token_not_renewed'),
       );
@@ -142,15 +142,15 @@ export class AttemptIdentities {
   }
 
   #readJson<Content>(path: string): Promise<Content> {
-    if (this.#read?.path !== path) {
+    if (this.#lastRead?.path !== path) {
       const content = this.#options.pangu.readFile(path).then((bytes) => JSON.parse(bytes.toString()));
       const read = { path, content };
-      this.#read = read;
+      this.#lastRead = read;
       content.catch(() => {
-        if (this.#read === read) this.#read = undefined;
+        if (this.#lastRead === read) this.#lastRead = undefined;
       });
     }
-    return this.#read.content as Promise<Content>;
+    return this.#lastRead.content as Promise<Content>;
   }
 }
 

@@ -139,7 +139,7 @@ class Batch {
         if (!hasFiles(this.#request)) this.#sharedIdentity = identity;
         const file = logFile(logsDirectory, attemptId);
         await this.#container.prepareLog(file);
-        const assignment = { ...this.#order(instance, attempt, file), identity: identity?.identity };
+        const assignment = { ...this.#assignmentOf(instance, attempt, file), identity: identity?.identity };
         result = await runner.run(assignment, ({ bytesIn, recordsIn }) => {
           this.#running = { instance, attempt, bytesIn, recordsIn };
         });
@@ -162,7 +162,7 @@ class Batch {
     return result;
   }
 
-  #order(instance: number, attempt: number, file: string): AttemptAssignment {
+  #assignmentOf(instance: number, attempt: number, file: string): AttemptAssignment {
     const { job, task, resources, program, input, sideInputs, output, package: archive, programs, network, variables } = this.#request;
     const { image } = this.#container;
     const unpacked = archive !== undefined ? 'package' : programs !== undefined ? 'sent' : undefined;

@@ -44,11 +44,11 @@ export class Container {
   #runner: RunnerProcess | undefined;
   #group: ControlGroup | undefined;
   /** The request of the last batch, whose task's files are currently in the container. */
-  #served: BatchRequest | undefined;
+  #lastRequest: BatchRequest | undefined;
   /** What the runner has run so far: whether any user's module, and for which user (undefined once it has served more than one). */
-  #past: { hadModule: boolean; onlyUser: string | undefined } = { hadModule: false, onlyUser: undefined };
+  #history: { hadModule: boolean; onlyUser: string | undefined } = { hadModule: false, onlyUser: undefined };
   #image: ImageOfTask | undefined;
-  #idle: NodeJS.Timeout | undefined;
+  #idleTimer: NodeJS.Timeout | undefined;
   #ending: Promise<void> | undefined;
 
   constructor(options: ContainerOptions) {
@@ -58,23 +58,23 @@ export class Container {
 
   /** Whether the runner is idle and can be reused for this batch, although it has served another task. */
   canTakeOver(request: BatchRequest): boolean {
-    return this.#idle !== undefined && this.#canServe(request);
+    return this.#idleTimer !== undefined && this.#canServe(request);
   }
 
   #canServe(request: BatchRequest): boolean {
-    if (!this.#runner?.alive || !this.#served) return false;
+    if (!this.#runner?.alive || !this.#lastRequest) return false;
     if (this.#isPrepared(request)) return true;
     const { job, program, resources } = request;
-    if (this.#runner.isSpent || this.#served.resources.memoryMiB !== resources.memoryMiB) return false;
-    const hasModule = this.#past.hadModule || 'module' in program;
+    if (this.#runner.isSpent || this.#lastRequest.resources.memoryMiB !== resources.memoryMiB) return false;
+    const hasModule = this.#history.hadModule || 'module' in program;
     // Two jobs must not share a sandbox user.
-    if (this.#options.fence) return this.#served.job.runId === job.runId && !hasModule;
-    return !hasModule || this.#past.onlyUser === job.user;
+    if (this.#options.fence) return this.#lastRequest.job.runId === job.runId && !hasModule;
+    return !hasModule || this.#history.onlyUser === job.user;
   }
 
   /** Whether the container has this task's files. Compared by job and task, because a large task has several TaskMasters. */
   #isPrepared({ job, task }: BatchRequest): boolean {
-    return this.#served?.job.runId === job.runId && this.#served.task === task;
+    return this.#lastRequest?.job.runId === job.runId && this.#lastRequest.task === task;
   }
 
   /** Returns the runner for this batch, and starts one if necessary. */
@@ -85,13 +85,13 @@ export class Container {
     if (!this.#canServe(request)) await this.end();
     try {
       assertCanIsolate(request, this.#options.fence);
-      this.#served = undefined;
-      await this.#fill(request);
-      const { hadModule, onlyUser } = this.#runner ? this.#past : { hadModule: false, onlyUser: request.job.user };
-      this.#past = { hadModule: hadModule || 'module' in request.program, onlyUser: onlyUser === request.job.user ? onlyUser : undefined };
+      this.#lastRequest = undefined;
+      await this.#prepareFiles(request);
+      const { hadModule, onlyUser } = this.#runner ? this.#history : { hadModule: false, onlyUser: request.job.user };
+      this.#history = { hadModule: hadModule || 'module' in request.program, onlyUser: onlyUser === request.job.user ? onlyUser : undefined };
       this.#runner ??= await this.#start(request);
       await this.#group?.limit(request.resources);
-      this.#served = request;
+      this.#lastRequest = request;
       return this.#runner;
     } catch (error) {
       throw attemptFailure(error);
@@ -108,7 +108,7 @@ export class Container {
   }
 
   /** Puts a task's files into the working directory, and removes those of the previous task. */
-  async #fill(request: BatchRequest): Promise<void> {
+  async #prepareFiles(request: BatchRequest): Promise<void> {
     const work = join(this.directory, 'work');
     for (const directory of [work, join(this.directory, 'scratch'), join(this.directory, 'tmp')]) {
       await mkdir(directory, { recursive: true });
@@ -145,9 +145,9 @@ export class Container {
   get limited(): MonitoredContainer {
     return {
       directory: this.directory,
-      pid: this.#idle ? undefined : this.#runner?.pid,
+      pid: this.#idleTimer ? undefined : this.#runner?.pid,
       uid: this.uid,
-      memoryMiB: this.#served?.resources.memoryMiB ?? Number.POSITIVE_INFINITY,
+      memoryMiB: this.#lastRequest?.resources.memoryMiB ?? Number.POSITIVE_INFINITY,
       stopFor: (reason) => {
         void this.#runner?.kill(reason);
         return this.end();
@@ -162,8 +162,8 @@ export class Container {
 
   /** Call when a batch has ended. If no other batch comes within IDLE_MS, the container is ended, and `ended` is called. */
   rest(ended: () => void): void {
-    this.#idle = setTimeout(() => void this.end().then(ended), IDLE_MS);
-    this.#idle.unref();
+    this.#idleTimer = setTimeout(() => void this.end().then(ended), IDLE_MS);
+    this.#idleTimer.unref();
   }
 
   /** Kills the runner's process group at once, if there is one. */
@@ -193,8 +193,8 @@ export class Container {
   }
 
   #stopWaiting(): void {
-    clearTimeout(this.#idle);
-    this.#idle = undefined;
+    clearTimeout(this.#idleTimer);
+    this.#idleTimer = undefined;
   }
 }
 

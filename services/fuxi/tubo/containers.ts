@@ -17,7 +17,7 @@ interface ContainerEntry {
 export class Containers {
   readonly #create: (id: string) => Container;
   readonly #services: BatchServices;
-  readonly #held = new Map<string, ContainerEntry>();
+  readonly #entries = new Map<string, ContainerEntry>();
   /** If set, new batches are rejected with this reason. */
   #refusal: string | undefined;
 
@@ -28,50 +28,50 @@ export class Containers {
 
   async run(request: BatchRequest, control: BatchControl): Promise<BatchResult> {
     const { id } = request.container;
-    const held = this.#held.get(id) ?? this.#takeOver(request) ?? { container: this.#create(id) };
-    this.#held.set(id, held);
+    const entry = this.#entries.get(id) ?? this.#takeOver(request) ?? { container: this.#create(id) };
+    this.#entries.set(id, entry);
     // The TaskMaster that holds the container has sent a new batch, so it no longer waits for the old one.
-    while (held.batch) {
-      held.batch.abort(new FuxiError('Killed', 'its container was given to a newer batch'));
-      await held.batch.ended.catch(() => {});
+    while (entry.batch) {
+      entry.batch.abort(new FuxiError('Killed', 'its container was given to a newer batch'));
+      await entry.batch.ended.catch(() => {});
     }
     if (this.#refusal !== undefined) throw new FuxiError('NodeLost', this.#refusal);
     const batchAbort = new AbortController();
     const signal = AbortSignal.any([control.signal, batchAbort.signal]);
-    const running = runBatchInContainer(request, held.container, { ...control, signal }, this.#services);
+    const running = runBatchInContainer(request, entry.container, { ...control, signal }, this.#services);
     const batch = { abort: (reason: FuxiError) => batchAbort.abort(reason), ended: running };
-    held.batch = batch;
+    entry.batch = batch;
     try {
       return await running;
     } finally {
-      delete held.batch;
-      held.container.rest(() => {
-        if (!held.batch && this.#held.get(id) === held) this.#held.delete(id);
+      delete entry.batch;
+      entry.container.rest(() => {
+        if (!entry.batch && this.#entries.get(id) === entry) this.#entries.delete(id);
       });
     }
   }
 
   /** Finds a container whose idle runner this batch can reuse, and removes its entry, so that the caller can store it under the new id. */
   #takeOver(request: BatchRequest): ContainerEntry | undefined {
-    for (const [id, held] of this.#held) {
-      if (held.batch || !held.container.canTakeOver(request)) continue;
-      this.#held.delete(id);
-      return held;
+    for (const [id, entry] of this.#entries) {
+      if (entry.batch || !entry.container.canTakeOver(request)) continue;
+      this.#entries.delete(id);
+      return entry;
     }
     return undefined;
   }
 
   limited(): MonitoredContainer[] {
-    return [...this.#held.values()].map(({ container }) => container.limited);
+    return [...this.#entries.values()].map(({ container }) => container.limited);
   }
 
   users(): Set<number> {
-    return new Set([...this.#held.values()].flatMap(({ container: { uid } }) => uid ?? []));
+    return new Set([...this.#entries.values()].flatMap(({ container: { uid } }) => uid ?? []));
   }
 
   /** Directory names of the images that containers are using. */
   images(): string[] {
-    return [...this.#held.values()].flatMap(({ container: { image } }) => (image ? [basename(dirname(image.root))] : []));
+    return [...this.#entries.values()].flatMap(({ container: { image } }) => (image ? [basename(dirname(image.root))] : []));
   }
 
   refuse(reason: string): void {
@@ -82,7 +82,7 @@ export class Containers {
   async idle(withinMs: number, onWaiting: (batches: number) => void, signal: AbortSignal): Promise<void> {
     const untilMs = systemClock.monotonicMs() + withinMs;
     for (;;) {
-      const batches = [...this.#held.values()].flatMap(({ batch }) => batch ?? []);
+      const batches = [...this.#entries.values()].flatMap(({ batch }) => batch ?? []);
       if (batches.length === 0 || systemClock.monotonicMs() >= untilMs) return;
       signal.throwIfAborted();
       onWaiting(batches.length);
@@ -94,7 +94,7 @@ export class Containers {
   async stop(reason: string): Promise<void> {
     this.#refusal ??= 'this Tubo is stopping';
     await Promise.all(
-      [...this.#held.values()].map(async ({ container, batch }) => {
+      [...this.#entries.values()].map(async ({ container, batch }) => {
         batch?.abort(new FuxiError('NodeLost', reason));
         await batch?.ended.catch(() => {});
         await container.end();

@@ -10,7 +10,7 @@ import { CONTROLLERS, enableControllers, LEAF_GROUP } from '../../base/enable-co
 import type { Resources } from '../contract.ts';
 import { PROCESSES_MAX, RUNNER_MIB } from './watch-use.ts';
 
-const CONTAINER = 'container-';
+const CONTAINER_PREFIX = 'container-';
 /** The period of the CPU quota in microseconds. */
 const PERIOD = 100_000;
 /** Removal is retried, because a cgroup stays busy briefly after its last process has exited. */
@@ -37,9 +37,9 @@ export async function openControlGroups(own?: string): Promise<ControlGroups | u
     const available = (await readFile(join(directory, 'cgroup.controllers'), 'utf8')).split(/\s+/);
     if (!CONTROLLERS.every((name) => available.includes(name))) return undefined;
     await enableControllers(directory);
-    for (const name of await readdir(directory)) if (name.startsWith(CONTAINER)) await rmdir(join(directory, name)).catch(() => {});
+    for (const name of await readdir(directory)) if (name.startsWith(CONTAINER_PREFIX)) await rmdir(join(directory, name)).catch(() => {});
     let created = 0;
-    return { create: (pid) => createGroup(join(directory, `${CONTAINER}${process.pid}-${++created}`), pid) };
+    return { create: (pid) => createGroup(join(directory, `${CONTAINER_PREFIX}${process.pid}-${++created}`), pid) };
   } catch {
     return undefined;
   }

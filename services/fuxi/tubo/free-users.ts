@@ -44,8 +44,8 @@ async function mappedIds(map: string): Promise<IdRange[]> {
 export async function areUsed(range: IdRange): Promise<boolean> {
   const found = await Promise.all([namedIds('passwd', range), namedIds('group', range), idsOfProcesses()]);
   if (found.flat().some((id) => id >= range.first && id < range.first + range.count)) return true;
-  const given = (await Promise.all(['/etc/subuid', '/etc/subgid'].map(subordinateRanges))).flat();
-  return given.some(({ first, count }) => first < range.first + range.count && first + count > range.first);
+  const subordinate = (await Promise.all(['/etc/subuid', '/etc/subgid'].map(subordinateRanges))).flat();
+  return subordinate.some(({ first, count }) => first < range.first + range.count && first + count > range.first);
 }
 
 /** Returns the ids that have an account, including those in directory services such as LDAP. Each entry is `name:password:id:…`. */

@@ -27,9 +27,9 @@ export class ImageTree {
   #entries = 0;
   #bytes = 0;
   /** Paths written by the current layer. All other files come from earlier layers. */
-  #own = new Set<string>();
+  #layerPaths = new Set<string>();
   /** The last entry's directory, as `named` in the tar and as a `path` on the host. Cached, because consecutive entries usually share it. */
-  #last: { named: string; path: string } | undefined;
+  #lastDirectory: { named: string; path: string } | undefined;
 
   /** Small files that are being written, by path. */
   readonly #writing = new Map<string, Promise<void>>();
@@ -42,8 +42,8 @@ export class ImageTree {
 
   /** Extracts one layer: a tar file, which may be compressed with gzip. */
   async add(file: string): Promise<void> {
-    this.#own = new Set();
-    this.#last = undefined;
+    this.#layerPaths = new Set();
+    this.#lastDirectory = undefined;
     await refuseZstd(file);
     const stream = createReadStream(file);
     let written = Promise.resolve();
@@ -67,7 +67,7 @@ export class ImageTree {
       stream.pipe(parser as unknown as NodeJS.WritableStream);
     });
     await written;
-    await this.#settle();
+    await this.#finishWrites();
   }
 
   /** Resolves a path inside the image to its path on the host, following symlinks within the image. */
@@ -120,7 +120,7 @@ export class ImageTree {
     if (this.#bytes > this.#limits.bytes) throw new Error(`its files have more than ${this.#limits.bytes} bytes`);
     const isFile = type === 'File' || type === 'OldFile' || type === 'ContiguousFile';
     if (isFile && !whiteout) return this.#writeFile(await this.#prepareEntryPath(name), entry);
-    await this.#settle();
+    await this.#finishWrites();
     if (whiteout)
       await this.#applyWhiteout(dirname(await this.#prepareEntryPath(name)), whiteout.kind === 'one' ? whiteout.name : undefined);
     else if (type === 'Directory' || type === 'GNUDumpDir') {
@@ -129,16 +129,16 @@ export class ImageTree {
         await this.#setOwner(await this.#prepareEntryPath(name), entry);
       }
     } else if (type === 'SymbolicLink') {
-      const path = await this.#free(name);
+      const path = await this.#clearPath(name);
       await symlink(linkpath, path);
       await this.#setOwner(path, entry);
-    } else if (type === 'Link') await link(await this.#prepareEntryPath(posix.join('/', linkpath)), await this.#free(name));
+    } else if (type === 'Link') await link(await this.#prepareEntryPath(posix.join('/', linkpath)), await this.#clearPath(name));
     // Devices and FIFOs are skipped: the program gets the node's /dev.
     entry.resume();
   }
 
   async #writeFile(path: string, entry: ReadEntry): Promise<void> {
-    if (this.#writing.size === SMALL_FILES || this.#writing.has(path)) await this.#settle();
+    if (this.#writing.size === SMALL_FILES || this.#writing.has(path)) await this.#finishWrites();
     if (entry.size > SMALL_BYTES) return this.#writeWhole(path, entry, entry as AsyncIterable<Buffer>);
     const written = this.#writeWhole(path, entry, await entry.concat());
     written.catch(() => {}); // `#finishWrites` reports the error
@@ -165,7 +165,7 @@ export class ImageTree {
     if (this.#keepsOwners) await lchown(path, uid, gid);
   }
 
-  async #settle(): Promise<void> {
+  async #finishWrites(): Promise<void> {
     const ended = await Promise.allSettled(this.#writing.values());
     this.#writing.clear();
     for (const end of ended) if (end.status === 'rejected') throw end.reason;
@@ -174,18 +174,18 @@ export class ImageTree {
   /** Returns the host path for an entry, creating its parent directories. Only the last component can still be a symlink. */
   async #prepareEntryPath(name: string): Promise<string> {
     const named = dirname(name);
-    if (this.#last?.named !== named) {
+    if (this.#lastDirectory?.named !== named) {
       const path = await this.resolve(named);
       await mkdir(path, { recursive: true });
-      for (let above = path; above !== this.#root; above = dirname(above)) this.#own.add(above);
-      this.#last = { named, path };
+      for (let above = path; above !== this.#root; above = dirname(above)) this.#layerPaths.add(above);
+      this.#lastDirectory = { named, path };
     }
-    const path = join(this.#last.path, basename(name));
-    this.#own.add(path);
+    const path = join(this.#lastDirectory.path, basename(name));
+    this.#layerPaths.add(path);
     return path;
   }
 
-  async #free(name: string): Promise<string> {
+  async #clearPath(name: string): Promise<string> {
     const path = await this.#prepareEntryPath(name);
     await remove(path);
     return path;
@@ -196,7 +196,7 @@ export class ImageTree {
     for (const found of await readdir(directory, { withFileTypes: true })) {
       if (only !== undefined && found.name !== only) continue;
       const path = join(directory, found.name);
-      if (!this.#own.has(path)) await remove(path);
+      if (!this.#layerPaths.has(path)) await remove(path);
       else if (found.isDirectory()) await this.#applyWhiteout(path);
     }
   }

@@ -30,7 +30,7 @@ export class Packages {
   async unpack(path: string, into: string): Promise<void> {
     const file = await this.#local('package', path);
     // `strict`: treat absolute paths, paths with ".." and damaged archives as errors instead of warnings.
-    await unpacking('package', path, extract({ file, cwd: into, strict: true, preserveOwner: false }));
+    await mapUnpackErrors('package', path, extract({ file, cwd: into, strict: true, preserveOwner: false }));
   }
 
   /** Returns the unpacked image, which is shared read-only by the programs of all jobs. */
@@ -71,7 +71,7 @@ export class Packages {
       if (kind === 'image') {
         await rm(unpacked, { recursive: true, force: true });
         await mkdir(unpacked);
-        await unpacking(kind, path, unpackImage(temporary, unpacked));
+        await mapUnpackErrors(kind, path, unpackImage(temporary, unpacked));
         await rename(unpacked, local);
       } else await rename(temporary, local);
     } finally {
@@ -81,7 +81,7 @@ export class Packages {
   }
 }
 
-async function unpacking(kind: Kind, path: string, done: Promise<void>): Promise<void> {
+async function mapUnpackErrors(kind: Kind, path: string, done: Promise<void>): Promise<void> {
   try {
     await done;
   } catch (error) {

@@ -22,13 +22,13 @@ const HEAP_MIB_MIN = 64;
  * From this container size on, V8's incremental marking is turned off. With marking, V8 runs a full GC after each 15 MiB of buffers, which takes a
  * fifth of a sort's time. Without, it does so after 64 MiB, which a small container can't spare, and which could get a sandboxed one killed.
  */
-const RARE_COLLECTION_MIB_MIN = 256;
+const NO_MARKING_MIB_MIN = 256;
 /** After a runner has died, how long to wait for the other processes of its group to end. */
 const GROUP_ENDS_MS = 1_000;
 
 /** A runner reports progress every half second. If it is silent for this long, it is blocked, and is not draining its output pipe either. */
 const SILENT_MS = 3_000;
-const COPY_MS = 100;
+const DRAIN_INTERVAL_MS = 100;
 
 export interface RunnerOptions {
   /** The container's directory. The runner's working directory is `work/` in it. */
@@ -39,7 +39,7 @@ export interface RunnerOptions {
   isFenced?: boolean;
 }
 
-interface Pending {
+interface RunningAttempt {
   order: AttemptAssignment;
   startedAtMs: number;
   onProgress: (progress: { bytesIn: number; recordsIn: number }) => void;
@@ -57,13 +57,13 @@ export class RunnerProcess {
   whyKilled: () => string | undefined = () => undefined;
   readonly #child: ChildProcess;
   #ended = false;
-  #pending: Pending | undefined;
+  #pending: RunningAttempt | undefined;
   readonly #printed: PrintedPipe;
   #lastMessageAtMs = 0;
   #copying: Promise<void> | undefined;
   /** The tail of the output that Tubo has read from the pipe, for failure messages. */
   #outputTail: Buffer = Buffer.alloc(0);
-  #killedFor: string | undefined;
+  #killReason: string | undefined;
 
   private constructor(child: ChildProcess, printed: PrintedPipe) {
     this.#child = child;
@@ -95,7 +95,7 @@ export class RunnerProcess {
     const heapMiB = Math.max(HEAP_MIB_MIN, Math.floor(memoryMiB * HEAP_SHARE));
     const printed = await PrintedPipe.create(join(directory, 'printed'));
     const flags = [`--max-old-space-size=${heapMiB}`, '--zero-fill-buffers'];
-    if (!isFenced && memoryMiB >= RARE_COLLECTION_MIB_MIN) flags.push('--no-incremental-marking');
+    if (!isFenced && memoryMiB >= NO_MARKING_MIB_MIN) flags.push('--no-incremental-marking');
     const child = spawn(process.execPath, [...flags, ...runnerArguments()], {
       cwd: join(directory, 'work'),
       env,
@@ -118,10 +118,10 @@ export class RunnerProcess {
     const startTime = await processStartTime(runner.pid);
     if (startTime !== undefined) await writeFile(join(directory, 'pid'), JSON.stringify({ pid: runner.pid, startTime }));
     let timer: NodeJS.Timeout | undefined;
-    const late = new Promise<void>((resolve) => {
+    const startTimeout = new Promise<void>((resolve) => {
       timer = setTimeout(resolve, START_TIMEOUT_MS);
     });
-    const outcome = await Promise.race([ready.then(() => 'ready'), runner.exited.then(() => 'ended'), late.then(() => 'late')]);
+    const outcome = await Promise.race([ready.then(() => 'ready'), runner.exited.then(() => 'ended'), startTimeout.then(() => 'late')]);
     clearTimeout(timer);
     if (outcome === 'ready') return runner;
     await runner.kill();
@@ -137,13 +137,13 @@ export class RunnerProcess {
   }
 
   /** Runs one attempt. Also resolves if the process dies during the attempt. @returns undefined if the attempt needs a new runner */
-  run(assignment: AttemptAssignment, onProgress: Pending['onProgress']): Promise<AttemptResult | undefined> {
+  run(assignment: AttemptAssignment, onProgress: RunningAttempt['onProgress']): Promise<AttemptResult | undefined> {
     return new Promise((resolve) => {
       const copying = setInterval(() => {
         this.#copying ??= this.#copyPrinted(assignment).finally(() => {
           this.#copying = undefined;
         });
-      }, COPY_MS);
+      }, DRAIN_INTERVAL_MS);
       const settle = (result: AttemptResult | undefined): void => {
         clearInterval(copying);
         resolve(result);
@@ -179,7 +179,7 @@ export class RunnerProcess {
 
   /** Kills the process group; resolves when the runner has exited. `reason` becomes the failure message of a running attempt. */
   async kill(reason?: string): Promise<void> {
-    this.#killedFor ??= reason;
+    this.#killReason ??= reason;
     if (!this.#ended) sendSignal(-this.pid, 'SIGKILL');
     await this.exited;
   }
@@ -210,7 +210,7 @@ export class RunnerProcess {
     const how = signalCode
       ? `the container's process was killed by ${signalCode}`
       : `the program ended its process with exit code ${exitCode}`;
-    const killedFor = this.#killedFor ?? (signalCode ? this.whyKilled() : undefined);
+    const killedFor = this.#killReason ?? (signalCode ? this.whyKilled() : undefined);
     const failure = killedFor
       ? new FuxiError('ProgramFailed', `the program was killed: ${killedFor}`)
       : this.#outputTail.includes('JavaScript heap out of memory')

@@ -149,16 +149,16 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
           await recordMembership(nuwa, node);
           registration = await nuwa.register(TUBO_SERVICE, node.id, info);
         }
-        const changing: { problem?: string; services?: ServicesUsage } = {};
+        const liveAttributes: { problem?: string; services?: ServicesUsage } = {};
         const updateRegistration = (): void => {
-          const { problem, services } = changing;
+          const { problem, services } = liveAttributes;
           const more = { ...(problem === undefined ? {} : { problem }), ...(services ? attributesOfServices(services) : {}) };
           const updated = { ...info, attributes: { ...attributes, ...more } };
           if (!leaving.on) registration?.update(updated).catch((error) => log.warn({ error }, 'registration.not-updated'));
         };
         const reportHealth = (problem: string | undefined): void => {
           log.warn({ problem: problem ?? 'none' }, 'node.health');
-          changing.problem = problem;
+          liveAttributes.problem = problem;
           updateRegistration();
         };
         watches.push(watchHealth(health, dataDir, log, reportHealth));
@@ -196,7 +196,7 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
             return containers.run(request, control);
           },
           leaveToServices(services: ServicesUsage) {
-            changing.services = services;
+            liveAttributes.services = services;
             updateRegistration();
           },
           leave,

@@ -78,7 +78,7 @@ export class CallAttempt implements PendingCall, AlarmItem {
   }
 
   replied(frame: Frame): void {
-    this.#settled();
+    this.#cleanUp();
     this.#meter.received(frame.body.length + frame.attachment.length);
     try {
       const { value, problem } = parseWith(this.#method.response, decodeBody(frame.body));
@@ -92,7 +92,7 @@ export class CallAttempt implements PendingCall, AlarmItem {
   }
 
   failed(frame: Frame): void {
-    this.#settled();
+    this.#cleanUp();
     let error: FeitianError;
     try {
       error = errorFromBody(decodeBody(frame.body), this.#contract);
@@ -104,7 +104,7 @@ export class CallAttempt implements PendingCall, AlarmItem {
   }
 
   broken(reason: string): void {
-    this.#settled();
+    this.#cleanUp();
     this.#reject(new ConnectionBroken(reason));
   }
 
@@ -118,12 +118,12 @@ export class CallAttempt implements PendingCall, AlarmItem {
   }
 
   giveUp(error: Error): void {
-    this.#settled();
+    this.#cleanUp();
     this.#connection.cancel(this.id);
     this.#reject(error);
   }
 
-  #settled(): void {
+  #cleanUp(): void {
     this.#alarm.remove(this);
     this.#signal?.removeEventListener('abort', this);
   }

@@ -44,7 +44,7 @@ export interface PendingCall {
  */
 export const SILENCE_MS_DEFAULT = 5_000;
 const CHECK_MS_QUICK = 1_000;
-const SILENT_MS = 3_000;
+const FAILOVER_AFTER_MS = 3_000;
 const NOTHING = Buffer.alloc(0);
 
 /**
@@ -82,9 +82,9 @@ export class ClientConnection implements ChannelEvents, AlarmItem {
   #receivedBytesSeen = 0;
   #silentMs = 0;
   /** Number of pending calls that could move to another instance or to a direct connection. */
-  #movable = 0;
+  #movableCalls = 0;
   /** Number of pending calls without the `patient` option. While there are none, the connection is "resting": it is checked less often. */
-  #urgent = 0;
+  #urgentCalls = 0;
   #isResting = false;
 
   /** Backpressure for the messages of this connection's streams. */
@@ -121,7 +121,7 @@ export class ClientConnection implements ChannelEvents, AlarmItem {
 
   /** False once the peer has been silent for FAILOVER_AFTER_MS. */
   get responsive(): boolean {
-    return this.#silentMs < SILENT_MS;
+    return this.#silentMs < FAILOVER_AFTER_MS;
   }
 
   /** A direct route to the peer; set only if a proxy carries this connection. */
@@ -163,14 +163,14 @@ export class ClientConnection implements ChannelEvents, AlarmItem {
   /** Sends the request; returns its id, with which it can be cancelled. */
   call(pending: PendingCall, flags: number, body: Uint8Array, attachment: Parameters<Channel['send']>[0]['attachment']): number {
     const id = this.#newId();
-    if (!pending.patient) this.#urgent++;
+    if (!pending.patient) this.#urgentCalls++;
     if (this.#pending.size === 0) this.#becomeBusy();
-    if (this.#isResting && this.#urgent > 0) {
+    if (this.#isResting && this.#urgentCalls > 0) {
       this.#alarm.remove(this);
       this.#scheduleCheck();
     }
     this.#pending.set(id, pending);
-    if (this.#mayMove(pending) && this.#movable++ === 0 && this.#checkMs > CHECK_MS_QUICK) this.#checkSooner();
+    if (this.#isMovable(pending) && this.#movableCalls++ === 0 && this.#checkMs > CHECK_MS_QUICK) this.#checkSooner();
     this.#channel.send({ kind: FRAME_KINDS.request, flags, number: pending.slot, id, body, attachment });
     return id;
   }
@@ -241,7 +241,7 @@ export class ClientConnection implements ChannelEvents, AlarmItem {
     this.#onClosed();
     const pending = [...this.#pending.values()];
     this.#pending.clear();
-    [this.#movable, this.#urgent, this.#isResting] = [0, 0, false];
+    [this.#movableCalls, this.#urgentCalls, this.#isResting] = [0, 0, false];
     for (const call of pending) call.broken(why);
   }
 
@@ -260,13 +260,13 @@ export class ClientConnection implements ChannelEvents, AlarmItem {
     if (!received) this.#channel.send({ kind: FRAME_KINDS.ping, id: 0, body: NOTHING });
     if (!this.responsive) {
       for (const call of [...this.#pending.values()])
-        if (call.othersLeft) call.silent?.(`the peer has been silent for ${SILENT_MS / 1000} s`);
+        if (call.othersLeft) call.silent?.(`the peer has been silent for ${FAILOVER_AFTER_MS / 1000} s`);
     }
     if (!received && (!this.responsive || this.detour?.wanted)) this.#onSilent();
     this.#scheduleCheck();
   }
 
-  #mayMove({ silent, othersLeft, patient }: PendingCall): boolean {
+  #isMovable({ silent, othersLeft, patient }: PendingCall): boolean {
     return !patient && silent !== undefined && (othersLeft === true || this.detour !== undefined);
   }
 
@@ -323,8 +323,8 @@ export class ClientConnection implements ChannelEvents, AlarmItem {
 
   #forget(id: number, pending: PendingCall): void {
     this.#pending.delete(id);
-    if (!pending.patient) this.#urgent--;
-    if (this.#mayMove(pending)) this.#movable--;
+    if (!pending.patient) this.#urgentCalls--;
+    if (this.#isMovable(pending)) this.#movableCalls--;
   }
 
   #maybeIdle(): void {
@@ -337,11 +337,11 @@ export class ClientConnection implements ChannelEvents, AlarmItem {
     this.#checkScheduled = true;
     this.#receivedBytesSeen = this.#channel.receivedBytes;
     this.#checkMs = Math.min(
-      this.#movable > 0 ? CHECK_MS_QUICK : Number.POSITIVE_INFINITY,
+      this.#movableCalls > 0 ? CHECK_MS_QUICK : Number.POSITIVE_INFINITY,
       this.#silenceMs,
       this.#deadAfterMs - this.#silentMs,
     );
-    this.#isResting = this.#urgent === 0 && this.#silentMs === 0;
+    this.#isResting = this.#urgentCalls === 0 && this.#silentMs === 0;
     this.atMs = this.#nowMs() + Math.max(this.#checkMs, this.#isResting ? SILENCE_MS_DEFAULT : 0);
     this.#alarm.add(this);
   }

@@ -74,8 +74,8 @@ export class Connections {
   }
 
   /** Whether to bypass the RPC proxy: the peer is unresponsive or the proxy is hung, and no direct attempt has failed recently. */
-  #shouldBypassProxy(address: string, { detour, responsive: audible }: ClientConnection): boolean {
-    if (detour === undefined || (audible && !detour.wanted)) return false;
+  #shouldBypassProxy(address: string, { detour, responsive: isResponsive }: ClientConnection): boolean {
+    if (detour === undefined || (isResponsive && !detour.wanted)) return false;
     return this.#endpoints.get(address)!.backoffUntilMs <= this.#options.clock.monotonicMs();
   }
 
@@ -104,16 +104,16 @@ export class Connections {
   async #connect(address: string, endpoint: Endpoint, open: (signal: AbortSignal) => Promise<Channel>): Promise<ClientConnection> {
     const { clock, random, log, alarm, silenceMs = SILENCE_MS_DEFAULT } = this.#options;
     const nowMs = (): number => clock.monotonicMs();
-    const giveUp = new AbortController();
+    const attempt = new AbortController();
     // If `silenceMs`, after which a peer counts as unresponsive, is shorter than usual, shorten this timeout too.
     const timeoutMs = Math.min(CONNECT_MS_MAX, 2 * silenceMs);
-    const timeout = { atMs: nowMs() + timeoutMs, due: () => giveUp.abort(new Error(`no answer in ${timeoutMs} ms`)) };
-    const abort = (): void => giveUp.abort(this.#closing.signal.reason);
+    const timeout = { atMs: nowMs() + timeoutMs, due: () => attempt.abort(new Error(`no answer in ${timeoutMs} ms`)) };
+    const abort = (): void => attempt.abort(this.#closing.signal.reason);
     this.#closing.signal.addEventListener('abort', abort);
     alarm.add(timeout);
     try {
       this.#closing.signal.throwIfAborted();
-      const channel = await open(giveUp.signal);
+      const channel = await open(attempt.signal);
       const onClosed = (): void => {
         if (this.#live.delete(connection)) totals.clientConnections--;
         if (endpoint.connection === connection) endpoint.connection = undefined;
@@ -126,8 +126,8 @@ export class Connections {
       const connection = new ClientConnection({ channel, unsent: this.#unsent, alarm, nowMs, onClosed, onSilent, silenceMs });
       this.#live.add(connection);
       totals.clientConnections++;
-      giveUp.signal.addEventListener('abort', () => connection.close(messageOf(giveUp.signal.reason)));
-      if (giveUp.signal.aborted) connection.close(messageOf(giveUp.signal.reason));
+      attempt.signal.addEventListener('abort', () => connection.close(messageOf(attempt.signal.reason)));
+      if (attempt.signal.aborted) connection.close(messageOf(attempt.signal.reason));
       await connection.handshake();
       endpoint.connection = connection;
       endpoint.failures = 0;

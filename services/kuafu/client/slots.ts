@@ -40,7 +40,7 @@ export class Slots {
   /** Returns an identity's slot, and sends its credentials if needed. Errors: Unauthenticated (it has none), Overloaded (all slots in use). */
   slotOf(identity: Identity, nowMs: number): number {
     const sent = this.#sent.get(identity);
-    if (sent?.version === identity.version && !isDue(sent, nowMs)) return sent.slot;
+    if (sent?.version === identity.version && !isResendDue(sent, nowMs)) return sent.slot;
     // Read the version before the credentials: if they change in between, they are resent needlessly, but an update is never missed.
     const { version } = identity;
     const body = this.#present(identity);
@@ -75,8 +75,8 @@ export class Slots {
   #take(): number {
     if (this.#slotsUsed < SLOTS_MAX) return ++this.#slotsUsed;
     const inUse = this.#inUse();
-    const left = this.#replaced.findIndex((slot) => !inUse.has(slot));
-    if (left >= 0) return this.#replaced.splice(left, 1)[0]!;
+    const freeIndex = this.#replaced.findIndex((slot) => !inUse.has(slot));
+    if (freeIndex >= 0) return this.#replaced.splice(freeIndex, 1)[0]!;
     for (const [identity, { slot }] of this.#sent) {
       if (inUse.has(slot)) continue;
       this.#sent.delete(identity);
@@ -86,6 +86,6 @@ export class Slots {
   }
 }
 
-function isDue({ refusedAtMs }: SentIdentity, nowMs: number): boolean {
+function isResendDue({ refusedAtMs }: SentIdentity, nowMs: number): boolean {
   return refusedAtMs !== undefined && nowMs - refusedAtMs >= RESEND_MS;
 }

@@ -21,8 +21,8 @@ export class ClientStream implements StreamCall<unknown, unknown, unknown> {
   readonly #what: string;
   readonly #canceller = new AbortController();
   readonly #callerSignal: AbortSignal | undefined;
-  #try: StreamAttempt | undefined;
-  #over = false;
+  #attempt: StreamAttempt | undefined;
+  #hasEnded = false;
 
   constructor(options: {
     what: string;
@@ -42,7 +42,7 @@ export class ClientStream implements StreamCall<unknown, unknown, unknown> {
       schema: method.down,
       unread,
       meter,
-      grant: (totalBytes) => this.#try?.grant(totalBytes),
+      grant: (totalBytes) => this.#attempt?.grant(totalBytes),
       invalid: (problem) => this.#giveUp(new KuafuError('Internal', `a message of ${what} does not fit: ${problem}`)),
       left: () => this.cancel(new Error('the caller left the iteration')),
     });
@@ -69,7 +69,7 @@ export class ClientStream implements StreamCall<unknown, unknown, unknown> {
   }
 
   cancel(reason: unknown = new Error('the caller cancelled')): void {
-    if (this.#over || this.signal.aborted) return;
+    if (this.#hasEnded || this.signal.aborted) return;
     this.#canceller.abort(reason);
     // Fail at once, whatever the call is waiting for.
     const error = new KuafuError('Cancelled', `${this.#what} was cancelled`, { cause: reason });
@@ -83,21 +83,21 @@ export class ClientStream implements StreamCall<unknown, unknown, unknown> {
 
   /** Called when an attempt has sent the stream's request over `connection`. */
   opened(attempt: StreamAttempt, connection: ClientConnection, flags: number): void {
-    this.#try = attempt;
+    this.#attempt = attempt;
     this.outgoing.open(connection, attempt.id, connection.windowBytes, flags);
   }
 
   readonly #onCallerAbort = (): void => this.cancel(this.#callerSignal!.reason);
 
   #giveUp(error: KuafuError): KuafuError {
-    this.#try?.giveUp(error);
+    this.#attempt?.giveUp(error);
     this.incoming.close(error);
     return error;
   }
 
   #ended(error: unknown): void {
-    this.#over = true;
-    this.#try = undefined;
+    this.#hasEnded = true;
+    this.#attempt = undefined;
     this.#callerSignal?.removeEventListener('abort', this.#onCallerAbort);
     this.outgoing.fail(error);
     // Messages that arrived before the end can still be read, unless the caller ended the call.

@@ -12,18 +12,18 @@ export class FrameBoundary {
   /** The length prefix read so far, if it is split across chunks. */
   #length = 0;
   #lengthFilled = 0;
-  #lost = false;
+  #isInvalid = false;
 
   /** True if the bytes given to `pass` so far end at a frame boundary. */
   get reached(): boolean {
-    return !this.#lost && this.#leftBytes === 0 && this.#lengthFilled === 0;
+    return !this.#isInvalid && this.#leftBytes === 0 && this.#lengthFilled === 0;
   }
 
   /** Consumes the next chunk of the stream. Returns the offset at which its last frame ends; -1 if none does, or after any invalid frame. */
   pass(chunk: Buffer): number {
     let last = -1;
     let at = 0;
-    while (at < chunk.length && !this.#lost) {
+    while (at < chunk.length && !this.#isInvalid) {
       if (this.#leftBytes > 0) {
         const step = Math.min(this.#leftBytes, chunk.length - at);
         this.#leftBytes -= step;
@@ -35,11 +35,11 @@ export class FrameBoundary {
         if (++this.#lengthFilled === LENGTH_BYTES) this.#begin(this.#length, LENGTH_BYTES);
       }
     }
-    return this.#lost ? -1 : last;
+    return this.#isInvalid ? -1 : last;
   }
 
   #begin(frameBytes: number, passedBytes: number): void {
-    if (frameBytes < HEADER_BYTES || frameBytes > FRAME_BYTES_MAX) this.#lost = true;
+    if (frameBytes < HEADER_BYTES || frameBytes > FRAME_BYTES_MAX) this.#isInvalid = true;
     this.#leftBytes = frameBytes - passedBytes;
     this.#length = 0;
     this.#lengthFilled = 0;

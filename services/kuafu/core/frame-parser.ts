@@ -80,7 +80,7 @@ export class FrameParser {
       else this.#drop('full');
     }
     const header = this.#header;
-    if (header && this.#dropping === undefined && !this.#keeps(header)) this.#drop('unknown');
+    if (header && this.#dropping === undefined && !this.#isWithinLimit(header)) this.#drop('unknown');
   }
 
   get #unauthenticated(): boolean {
@@ -138,7 +138,7 @@ export class FrameParser {
       }
       if (typeof header === 'string') return (this.#violation = header);
       const { bodyBytes, attachmentBytes } = header;
-      if (end - at < bodyBytes + attachmentBytes || !this.#keeps(header)) {
+      if (end - at < bodyBytes + attachmentBytes || !this.#isWithinLimit(header)) {
         this.#begin(header);
         continue;
       }
@@ -158,16 +158,16 @@ export class FrameParser {
 
   stop(): void {
     this.#stopped = true;
-    this.#forget();
+    this.#releaseBuffers();
   }
 
-  #keeps({ bodyBytes, attachmentBytes }: FrameHeader): boolean {
+  #isWithinLimit({ bodyBytes, attachmentBytes }: FrameHeader): boolean {
     return HEADER_BYTES + bodyBytes + attachmentBytes <= (this.#limits.keptBytesMax ?? Number.POSITIVE_INFINITY);
   }
 
   #begin(header: FrameHeader): void {
     this.#header = header;
-    if (!this.#keeps(header)) this.#drop('unknown');
+    if (!this.#isWithinLimit(header)) this.#drop('unknown');
     else this.#settle();
   }
 
@@ -212,7 +212,7 @@ export class FrameParser {
     try {
       return allocate(bytes);
     } catch {
-      this.#forget();
+      this.#releaseBuffers();
       this.#violation = `a frame for which there is no memory: ${bytes} bytes`;
       return undefined;
     }
@@ -221,7 +221,7 @@ export class FrameParser {
   #drop(cause: DropCause): void {
     const { bodyBytes, attachmentBytes } = this.#header!;
     this.#leftBytes = bodyBytes + attachmentBytes - this.#bodyFilled - this.#attachmentFilled;
-    this.#forget();
+    this.#releaseBuffers();
     this.#dropping = cause;
   }
 
@@ -243,12 +243,12 @@ export class FrameParser {
     const body = this.#body;
     const attachment = this.#attachment;
     this.#header = undefined;
-    this.#forget();
+    this.#releaseBuffers();
     this.#frames++;
     this.#onFrame({ kind, flags, number, id, body, attachment });
   }
 
-  #forget(): void {
+  #releaseBuffers(): void {
     this.account?.release(this.#heldBytes, this.#unauthenticated);
     this.#heldBytes = 0;
     this.#body = EMPTY;

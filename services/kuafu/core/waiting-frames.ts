@@ -56,7 +56,7 @@ export class WaitingFrames<F extends QueuedFrame> {
     for (const lane of this.#lanes) {
       const entry = lane.shift();
       if (!entry) continue;
-      this.#left(entry);
+      this.#countRemoved(entry);
       return entry.frame;
     }
     return undefined;
@@ -71,7 +71,7 @@ export class WaitingFrames<F extends QueuedFrame> {
       const entry = call.lane[at]!;
       if (entry.frame.id !== id) continue;
       call.lane.splice(at, 1);
-      this.#left(entry);
+      this.#countRemoved(entry);
       hadRequestOrReply ||= entry.frame.kind === FRAME_KINDS.request || entry.frame.kind === FRAME_KINDS.reply;
     }
     return hadRequestOrReply;
@@ -83,7 +83,7 @@ export class WaitingFrames<F extends QueuedFrame> {
     this.size = this.bytes = 0;
   }
 
-  #left({ frame, bytes }: Entry<F>): void {
+  #countRemoved({ frame, bytes }: Entry<F>): void {
     this.size--;
     this.bytes -= bytes;
     const call = this.#calls.get(frame.id)!;

@@ -14,7 +14,7 @@ const REASON = 'the proxy is closing';
 export class Channels {
   readonly #open = new Set<OpenChannel>();
   readonly #clock: Clock;
-  #leaving = false;
+  #isDraining = false;
   #onIdle: (() => void) | undefined;
 
   constructor(clock: Clock = systemClock) {
@@ -32,7 +32,7 @@ export class Channels {
   /** Records that the channel's target is connected. If the proxy is already draining, the caller gets its go-away at once. */
   reached(channel: OpenChannel, goAway: GoAwayInjector): void {
     channel.goAway = goAway;
-    if (this.#leaving) goAway.leave(REASON);
+    if (this.#isDraining) goAway.leave(REASON);
   }
 
   delete(channel: OpenChannel): void {
@@ -42,7 +42,7 @@ export class Channels {
 
   /** Sends a go-away on every channel, waits for the callers to disconnect, and closes the remaining channels after `graceMs`. */
   async drain(graceMs: number): Promise<void> {
-    this.#leaving = true;
+    this.#isDraining = true;
     const idle = new Promise<void>((resolve) => {
       this.#onIdle = resolve;
     });

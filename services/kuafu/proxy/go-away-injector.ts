@@ -13,7 +13,7 @@ import type { Side, SideEvents } from './side.ts';
 export class GoAwayInjector implements Side {
   readonly #side: Side;
   readonly #boundary: FrameBoundary | undefined;
-  #begun = false;
+  #hasWritten = false;
   #reason: string | undefined;
   #injected = false;
 
@@ -33,7 +33,7 @@ export class GoAwayInjector implements Side {
   }
 
   write(chunk: Buffer): Promise<void> | undefined {
-    this.#begun = true;
+    this.#hasWritten = true;
     if (!this.#boundary) return this.#side.write(chunk);
     const at = this.#boundary.pass(chunk);
     if (this.#reason === undefined || this.#injected || at < 0) return this.#side.write(chunk);
@@ -54,7 +54,7 @@ export class GoAwayInjector implements Side {
     this.#injected = true;
     const drained = this.#side.write(goAwayFrame(reason));
     // Before the server's hello, a go-away refuses the connection, so nothing more will follow.
-    if (!this.#begun) this.#side.end();
+    if (!this.#hasWritten) this.#side.end();
     return drained;
   }
 }

@@ -19,8 +19,8 @@ export class SocketSide implements Side {
   #events: SideEvents | undefined;
   /** Bytes that arrived before `start`; the socket is paused meanwhile. */
   #early: Buffer[] = [];
-  #ended = false;
-  #over = false;
+  #hasPeerEnded = false;
+  #isClosed = false;
   #drained: Promise<void> | undefined;
   #onDrained: (() => void) | undefined;
 
@@ -72,15 +72,15 @@ export class SocketSide implements Side {
     const early = this.#early;
     this.#early = [];
     const waits = early.map((chunk) => events.bytes(chunk)).filter((drained) => drained !== undefined);
-    if (this.#over) return events.broken('the connection is closed');
-    if (this.#ended) return events.ended();
+    if (this.#isClosed) return events.broken('the connection is closed');
+    if (this.#hasPeerEnded) return events.ended();
     if (waits.length > 0) this.#resumeAfter(waits.at(-1)!);
     else this.#socket.resume();
   }
 
   write(chunk: Buffer): Promise<void> | undefined {
     const socket = this.#socket;
-    if (this.#over || !socket.writable) return undefined;
+    if (this.#isClosed || !socket.writable) return undefined;
     // Large chunks may come from Kuafu's buffer pool, and are returned to it once written.
     if (chunk.length < SCRATCH.length / 4) socket.write(chunk);
     else socket.write(chunk, () => recycleAttachment(chunk));
@@ -91,7 +91,7 @@ export class SocketSide implements Side {
   }
 
   end(): void {
-    if (this.#over) return;
+    if (this.#isClosed) return;
     this.#socket.end(() => {
       const linger = setTimeout(() => this.#socket.destroy(), LINGER_MS).unref();
       this.#socket.once('close', () => clearTimeout(linger));
@@ -99,14 +99,14 @@ export class SocketSide implements Side {
   }
 
   break(): void {
-    this.#over = true;
+    this.#isClosed = true;
     this.#socket.destroy();
     this.#handleDrain();
   }
 
   /** Returns whether to continue reading the socket. */
   #read(chunk: Buffer): boolean {
-    if (this.#over) return true;
+    if (this.#isClosed) return true;
     if (!this.#events) {
       this.#early.push(chunk);
       return false;
@@ -120,21 +120,21 @@ export class SocketSide implements Side {
   #resumeAfter(drained: Promise<void>): void {
     this.#socket.pause();
     drained.then(() => {
-      if (!this.#over) this.#socket.resume();
+      if (!this.#isClosed) this.#socket.resume();
     });
   }
 
   #handleEnd(): void {
-    this.#ended = true;
-    if (!this.#over) this.#events?.ended();
+    this.#hasPeerEnded = true;
+    if (!this.#isClosed) this.#events?.ended();
   }
 
   #broken(reason: string): void {
     this.#handleDrain();
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     // After the peer has ended its side, the socket closes by itself, which is not an error.
-    if (!this.#ended) this.#events?.broken(reason);
+    if (!this.#hasPeerEnded) this.#events?.broken(reason);
   }
 
   #handleDrain(): void {

@@ -20,8 +20,8 @@ const WAITING_MAX = 2;
  */
 export class StreamSide implements Side {
   readonly #stream: ByteStream;
-  #sending = 0;
-  #over = false;
+  #pendingSends = 0;
+  #isClosed = false;
 
   constructor(stream: ByteStream) {
     this.#stream = stream;
@@ -29,21 +29,21 @@ export class StreamSide implements Side {
 
   start(events: SideEvents): void {
     this.#read(events).catch((error) => {
-      if (this.#over) return;
-      this.#over = true;
+      if (this.#isClosed) return;
+      this.#isClosed = true;
       events.broken(messageOf(error));
     });
   }
 
   write(chunk: Buffer): Promise<void> | undefined {
-    if (this.#over) return undefined;
-    this.#sending++;
+    if (this.#isClosed) return undefined;
+    this.#pendingSends++;
     const settled = (): void => {
-      this.#sending--;
+      this.#pendingSends--;
     };
     // Errors are ignored here: if the stream fails, the reading loop reports the reason.
     const sent = this.#stream.send(chunk).then(settled, settled);
-    return this.#sending < WAITING_MAX ? undefined : sent;
+    return this.#pendingSends < WAITING_MAX ? undefined : sent;
   }
 
   end(): void {
@@ -51,17 +51,17 @@ export class StreamSide implements Side {
   }
 
   break(reason: string): void {
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#stream.break(reason);
   }
 
   async #read(events: SideEvents): Promise<void> {
     for await (const { attachment } of this.#stream.messages) {
-      if (this.#over) return;
+      if (this.#isClosed) return;
       const drained = events.bytes(attachment);
       if (drained) await drained;
     }
-    if (!this.#over) events.ended();
+    if (!this.#isClosed) events.ended();
   }
 }

@@ -74,7 +74,7 @@ export class Callers {
   readonly #options: CallersOptions;
   readonly #slots: (Slot | undefined)[] = [];
   #closed = false;
-  readonly #calls = new Map<number, Slot>();
+  readonly #waitingCalls = new Map<number, Slot>();
   #followingBytes = 0;
   #refusedInARow = 0;
   #checkedAtMs = Number.NEGATIVE_INFINITY;
@@ -97,18 +97,18 @@ export class Callers {
   maybeWait(frame: Frame): boolean {
     const slot = this.#slots[frame.number];
     if (slot?.state !== 'admitting') return false;
-    this.#calls.set(frame.id, slot);
-    this.#keep(slot, frame);
+    this.#waitingCalls.set(frame.id, slot);
+    this.#holdBack(slot, frame);
     this.#options.counted(1, bytesOf(frame));
     return true;
   }
 
   /** Holds back further frames of a waiting call, such as the first messages of a stream. Returns false if the call is not waiting. */
   maybeFollow(frame: Frame): boolean {
-    const slot = this.#calls.get(frame.id);
+    const slot = this.#waitingCalls.get(frame.id);
     if (!slot) return false;
     this.#followingBytes += weightOf(frame);
-    this.#keep(slot, frame);
+    this.#holdBack(slot, frame);
     if (this.#followingBytes > FOLLOWING_BYTES_MAX) {
       this.withdraw(frame.id);
       this.#options.overloaded(frame.id);
@@ -122,16 +122,16 @@ export class Callers {
   }
 
   isWaiting(id: number): boolean {
-    return this.#calls.has(id);
+    return this.#waitingCalls.has(id);
   }
 
   get waiting(): number {
-    return this.#calls.size;
+    return this.#waitingCalls.size;
   }
 
   /** Drops a waiting call whose caller gave up. Returns false if the call is not waiting here. */
   withdraw(id: number): boolean {
-    const slot = this.#calls.get(id);
+    const slot = this.#waitingCalls.get(id);
     if (!slot) return false;
     for (const { frame } of slot.waiting) if (frame.id === id) this.#release(frame);
     slot.waiting = slot.waiting.filter(({ frame }) => frame.id !== id);
@@ -146,13 +146,13 @@ export class Callers {
     const tooMany = this.#refusedInARow >= REFUSED_IN_A_ROW_MAX;
     if (tooMany && !this.#slots.some((slot) => slot?.state === 'admitted'))
       return `credentials again, after ${REFUSED_IN_A_ROW_MAX} in a row that were refused`;
-    const before = this.#slots[number];
-    if (before) this.#forget(before);
+    const previous = this.#slots[number];
+    if (previous) this.#cancelTimeout(previous);
     // If a caller replaces credentials that are still being checked, its waiting requests run with the new ones.
-    const slot: Slot = { state: 'admitting', caller: NOBODY, failure: undefined, waiting: before?.waiting ?? [], timeout: undefined };
+    const slot: Slot = { state: 'admitting', caller: NOBODY, failure: undefined, waiting: previous?.waiting ?? [], timeout: undefined };
     this.#slots[number] = slot;
     this.#options.changed();
-    for (const { frame } of slot.waiting) this.#calls.set(frame.id, slot);
+    for (const { frame } of slot.waiting) this.#waitingCalls.set(frame.id, slot);
     const { admission, alarm, clock } = this.#options;
     if (tooMany && clock.monotonicMs() - this.#checkedAtMs < REFUSED_CHECK_INTERVAL_MS) {
       this.#refused(number, slot, new KuafuError('Unauthenticated', 'too many credentials came over this connection that were refused'));
@@ -185,7 +185,7 @@ export class Callers {
     this.#closed = true;
     for (const slot of this.#slots) {
       if (!slot) continue;
-      this.#forget(slot);
+      this.#cancelTimeout(slot);
       for (const { frame } of slot.waiting) this.#release(frame);
       slot.waiting = [];
     }
@@ -211,7 +211,7 @@ export class Callers {
   }
 
   #decided(slot: Slot, state: 'admitted' | 'refused'): void {
-    this.#forget(slot);
+    this.#cancelTimeout(slot);
     slot.state = state;
     this.#options.changed();
     const waiting = slot.waiting;
@@ -229,13 +229,13 @@ export class Callers {
     return this.#closed || this.#slots[number] !== slot || slot.state !== 'admitting';
   }
 
-  #forget(slot: Slot): void {
+  #cancelTimeout(slot: Slot): void {
     if (slot.timeout) this.#options.alarm.remove(slot.timeout);
     slot.timeout = undefined;
   }
 
   /** Copies the body, because it may be in a read buffer that is reused. */
-  #keep(slot: Slot, frame: Frame): void {
+  #holdBack(slot: Slot, frame: Frame): void {
     slot.waiting.push({ frame: { ...frame, body: Buffer.from(frame.body) }, sinceMs: this.#options.clock.monotonicMs() });
   }
 
@@ -244,7 +244,7 @@ export class Callers {
       this.#followingBytes -= weightOf(frame);
       return;
     }
-    this.#calls.delete(frame.id);
+    this.#waitingCalls.delete(frame.id);
     this.#options.counted(-1, -bytesOf(frame));
   }
 }

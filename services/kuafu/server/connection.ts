@@ -26,7 +26,7 @@ import { decompressFrame, isCompressed } from './unpack.ts';
 
 /** A peer must send its hello within this time. */
 const HELLO_TIMEOUT_MS = 5_000;
-const NOTHING = Buffer.alloc(0);
+const EMPTY_BODY = Buffer.alloc(0);
 /** Counts the calls that were refused before their method was known. */
 const UNROUTED = meterOf('server', '', '');
 
@@ -80,7 +80,7 @@ export class ServerConnection implements ChannelEvents {
       log,
       resume,
       overloaded,
-      changed: () => this.#limit(),
+      changed: () => this.#updateFrameLimits(),
       counted,
     });
   }
@@ -129,7 +129,7 @@ export class ServerConnection implements ChannelEvents {
           case FRAME_KINDS.identify:
             return this.#handleIdentify(frame);
           case FRAME_KINDS.ping:
-            return this.#channel.send({ kind: FRAME_KINDS.pong, id: frame.id, body: NOTHING });
+            return this.#channel.send({ kind: FRAME_KINDS.pong, id: frame.id, body: EMPTY_BODY });
           case FRAME_KINDS.goAway:
           case FRAME_KINDS.pong:
             return;
@@ -152,7 +152,7 @@ export class ServerConnection implements ChannelEvents {
     const bytes = bodyBytes + attachmentBytes;
     if (this.#state === 'closed') return;
     if (kind === FRAME_KINDS.request) {
-      if (cause === 'unknown') return this.#refuseUnknown(id, number, bytes);
+      if (cause === 'unknown') return this.#refuseUnauthenticated(id, number, bytes);
       return this.#refuse(id, 'Overloaded', frameOverload(this.#shared, bytes), { retryAfterMs: this.#shared.retryAfterMs });
     }
     if (kind !== FRAME_KINDS.data) return this.violated(`a frame of kind ${kind} and ${bytes} bytes had to be dropped`);
@@ -201,15 +201,15 @@ export class ServerConnection implements ChannelEvents {
     if (problem !== undefined) return this.violated(problem);
     this.#windowBytes = windowOf(hello.value)!;
     this.#shared.alarm.remove(this.#helloTimeout);
-    this.#limit();
+    this.#updateFrameLimits();
     this.#state = 'open';
   }
 
-  #limit(): void {
+  #updateFrameLimits(): void {
     this.#channel.setLimits(this.#callers && !this.#callers.known ? UNAUTHENTICATED_LIMITS : FRAME_LIMITS);
   }
 
-  #refuseUnknown(id: number, slot: number, bytes: number): void {
+  #refuseUnauthenticated(id: number, slot: number, bytes: number): void {
     const failure = this.#callers?.failureOf(slot);
     const reason = `${failure?.reason ?? 'no identity came with the call'}: an unauthenticated caller may not send ${bytes} bytes`;
     this.#shared.admission!.refusedUnread(reason);

@@ -8,14 +8,14 @@ import { errorToBody } from '../core/messages.ts';
 /** Logs an error other than a FeitianError, because its details are hidden from the RPC's caller. Returns the log entry's id, or '' if not logged. */
 export function logHiddenError(log: Logger, reported: unknown, cause: unknown, event: string, fields: object): string {
   if (reported instanceof FeitianError) return '';
-  const logged = randomBytes(6).toString('hex');
-  log.error({ err: cause, logged, ...fields }, event);
-  return logged;
+  const logId = randomBytes(6).toString('hex');
+  log.error({ err: cause, logged: logId, ...fields }, event);
+  return logId;
 }
 
 /** The body of an error frame. `logId` is what `logHiddenError` returned. */
-export function encodeError(error: unknown, logged: string): Buffer {
-  const body = errorToBody(error, logged);
+export function encodeError(error: unknown, logId: string): Buffer {
+  const body = errorToBody(error, logId);
   try {
     return encodeBody(body);
   } catch {

@@ -15,7 +15,7 @@ export class ServerStream extends ServerCall implements StreamContext<unknown, u
   /** The stream's failure has been sent to the caller, but its handler has not ended yet. */
   errorSent = false;
   readonly #outgoing: OutgoingMessages;
-  readonly #what: string;
+  readonly #callName: string;
 
   constructor(
     init: ServerCallInit,
@@ -32,7 +32,7 @@ export class ServerStream extends ServerCall implements StreamContext<unknown, u
     super(init);
     const { id, clock, meter, flags } = init;
     const { what, method, unread, wire, windowBytes, failed } = options;
-    this.#what = what;
+    this.#callName = what;
     this.#outgoing = new OutgoingMessages({ what, meter, nowMs: () => clock.monotonicMs(), mayReopen: false });
     this.#outgoing.open(wire, id, windowBytes, replyFlagsOf(flags));
     this.incoming = new IncomingMessages({
@@ -85,7 +85,7 @@ export class ServerStream extends ServerCall implements StreamContext<unknown, u
 
   override finish(): void {
     super.finish();
-    this.#outgoing.fail(new KuafuError('Cancelled', `${this.#what}: the call is over`));
+    this.#outgoing.fail(new KuafuError('Cancelled', `${this.#callName}: the call is over`));
     this.incoming.close();
   }
 }

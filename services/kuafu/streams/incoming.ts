@@ -34,7 +34,7 @@ interface BufferedMessage {
  *        --leave--> left      the reader has stopped: further messages are dropped
  */
 export class IncomingMessages<T> implements AsyncIterableIterator<StreamMessage<T>, undefined> {
-  readonly #what: string;
+  readonly #callName: string;
   readonly #schema: z.ZodType;
   readonly #unread: UnreadBudget;
   readonly #meter: CallMeter;
@@ -47,8 +47,8 @@ export class IncomingMessages<T> implements AsyncIterableIterator<StreamMessage<
   /** Index of the first message in `#arrived` that was not taken. This is cheaper than shifting the array each time. */
   #first = 0;
   #waiting: PendingRead<T>[] = [];
-  #over = false;
-  #left = false;
+  #isClosed = false;
+  #readerLeft = false;
   #failure: unknown;
 
   constructor(options: {
@@ -64,7 +64,7 @@ export class IncomingMessages<T> implements AsyncIterableIterator<StreamMessage<
     /** Called if the reader stops iterating before the end. */
     left: () => void;
   }) {
-    this.#what = options.what;
+    this.#callName = options.what;
     this.#schema = options.schema;
     this.#unread = options.unread;
     this.#meter = options.meter;
@@ -82,20 +82,20 @@ export class IncomingMessages<T> implements AsyncIterableIterator<StreamMessage<
   handleData({ number, body, attachment }: Frame): StreamFault {
     const bytes = body.length + attachment.length;
     if (bytes > MESSAGE_BYTES_MAX) return `a message of ${bytes} bytes, the limit is ${MESSAGE_BYTES_MAX}`;
-    if (this.#over) return undefined;
+    if (this.#isClosed) return undefined;
     const order = this.#order.stepData(number);
     if (order === 'again') return undefined;
     if (order === 'late') return 'data after the end of the stream';
-    if (order === 'gap') return this.#lost();
+    if (order === 'gap') return this.#lossError();
     const costBytes = costOf(body.length, attachment.length);
     const problem = this.#window.arrived(costBytes);
     if (problem !== undefined) return problem;
     this.#meter.received(bytes);
     this.#meter.messagesIn++;
-    if (this.#left) return undefined;
+    if (this.#readerLeft) return undefined;
     if (this.#unread.bytes > 2 * this.#unread.bytesMax) {
       // Not `Overloaded`, which would mean that the call never ran.
-      return new KuafuError('Unavailable', `${this.#what}: ${this.#unread.bytes} bytes of messages are unread here`);
+      return new KuafuError('Unavailable', `${this.#callName}: ${this.#unread.bytes} bytes of messages are unread here`);
     }
     const waiting = this.#waiting.shift();
     if (waiting) this.#take({ body, attachment, costBytes }, waiting);
@@ -105,18 +105,18 @@ export class IncomingMessages<T> implements AsyncIterableIterator<StreamMessage<
 
   /** Handles the end frame. `number` is the count of messages that the writer has sent. */
   handleEnd(number: number): StreamFault {
-    if (this.#over) return undefined;
+    if (this.#isClosed) return undefined;
     const order = this.#order.stepEnd(number);
     if (order === 'late') return 'the end frame has the wrong message count';
-    if (order === 'gap') return this.#lost();
+    if (order === 'gap') return this.#lossError();
     if (order === 'next') for (const waiting of this.#waiting.splice(0)) waiting.resolve({ done: true, value: undefined });
     return undefined;
   }
 
   /** Nothing more will arrive. `keep`: messages that have arrived can still be read. Without an error, the iteration ends normally. */
   close(error?: unknown, { keep = false }: { keep?: boolean } = {}): void {
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#failure = error;
     this.#window.close();
     if (!keep) this.#drop();
@@ -138,23 +138,23 @@ export class IncomingMessages<T> implements AsyncIterableIterator<StreamMessage<
           this.#first = 0;
         }
         this.#take(arrived, waiting);
-      } else if (this.#left) resolve({ done: true, value: undefined });
-      else if (this.#over && this.#failure !== undefined) {
+      } else if (this.#readerLeft) resolve({ done: true, value: undefined });
+      else if (this.#isClosed && this.#failure !== undefined) {
         // The error is thrown once, as by a generator. After that the iteration has ended.
-        this.#left = true;
+        this.#readerLeft = true;
         reject(this.#failure);
-      } else if (this.#over || this.#order.ended) resolve({ done: true, value: undefined });
+      } else if (this.#isClosed || this.#order.ended) resolve({ done: true, value: undefined });
       else this.#waiting.push(waiting);
     });
   }
 
   return(): Promise<IteratorResult<StreamMessage<T>, undefined>> {
-    if (!this.#left) {
-      this.#left = true;
+    if (!this.#readerLeft) {
+      this.#readerLeft = true;
       this.#drop();
       this.#window.close();
       for (const waiting of this.#waiting.splice(0)) waiting.resolve({ done: true, value: undefined });
-      if (!this.#over) this.#onLeft();
+      if (!this.#isClosed) this.#onLeft();
     }
     return Promise.resolve({ done: true, value: undefined });
   }
@@ -184,7 +184,7 @@ export class IncomingMessages<T> implements AsyncIterableIterator<StreamMessage<
     this.#first = 0;
   }
 
-  #lost(): KuafuError {
-    return new KuafuError('Unavailable', `${this.#what}: messages were lost on the way`);
+  #lossError(): KuafuError {
+    return new KuafuError('Unavailable', `${this.#callName}: messages were lost on the way`);
   }
 }

@@ -11,7 +11,7 @@ import type { SendThrottle, Waiter } from './send-throttle.ts';
 
 /** Maximum total size of the messages that sends without `await` may queue. Callers that await each send queue nothing. */
 export const QUEUED_BYTES_MAX = 2 * MESSAGE_BYTES_MAX;
-const NOTHING = Buffer.alloc(0);
+const EMPTY_BODY = Buffer.alloc(0);
 const DONE = Promise.resolve();
 
 /** The connection on which an open stream sends its frames. */
@@ -44,7 +44,7 @@ interface PendingSend {
  * the call (`markAccepted`). They fill at most the first flow-control window.
  */
 export class OutgoingMessages implements Waiter {
-  readonly #what: string;
+  readonly #callName: string;
   readonly #meter: CallMeter;
   readonly #nowMs: () => number;
   #wire: FrameSink | undefined;
@@ -54,14 +54,14 @@ export class OutgoingMessages implements Waiter {
   #count = 0;
   #queue: PendingSend[] = [];
   #queuedBytes = 0;
-  #ending: 'no' | 'wanted' | 'ended' = 'no';
+  #endState: 'no' | 'wanted' | 'ended' = 'no';
   #failure: unknown;
   #replayBuffer: Message[] | undefined;
   #onFlushed: (() => void) | undefined;
 
   /** `what`: name of the call, for error messages. `mayReopen`: keep sent messages until `markAccepted`. */
   constructor(options: { what: string; meter: CallMeter; nowMs: () => number; mayReopen: boolean }) {
-    this.#what = options.what;
+    this.#callName = options.what;
     this.#meter = options.meter;
     this.#nowMs = options.nowMs;
     if (options.mayReopen) this.#replayBuffer = [];
@@ -79,7 +79,7 @@ export class OutgoingMessages implements Waiter {
     this.#flags = flags;
     this.#credit = new SendCredit(windowBytes);
     this.#count = 0;
-    if (this.#ending === 'ended') this.#ending = 'wanted';
+    if (this.#endState === 'ended') this.#endState = 'wanted';
     if (this.#replayBuffer && this.#replayBuffer.length > 0) {
       const replays = this.#replayBuffer.map((message) => ({ message, sinceMs: 0, resolve: undefined, reject: undefined }));
       for (const { costBytes } of this.#replayBuffer) this.#queuedBytes += costBytes;
@@ -107,7 +107,7 @@ export class OutgoingMessages implements Waiter {
   /** Sends or queues a message. Resolves when there is credit and capacity for the next one. */
   send(body: unknown, attachment?: Attachment): Promise<void> {
     if (this.#failure !== undefined) return handledRejection(this.#failure);
-    if (this.#ending !== 'no') return Promise.reject(new KuafuError('InvalidRequest', `${this.#what}: a message after the end`));
+    if (this.#endState !== 'no') return Promise.reject(new KuafuError('InvalidRequest', `${this.#callName}: a message after the end`));
     let message: Message;
     try {
       message = this.#messageOf(body, attachment);
@@ -119,7 +119,7 @@ export class OutgoingMessages implements Waiter {
       return this.#mayTransmit() ? DONE : this.#wait(undefined);
     }
     if (this.#queuedBytes > 0 && this.#queuedBytes + message.costBytes > QUEUED_BYTES_MAX) {
-      const reason = `${this.#what}: ${this.#queuedBytes} bytes of messages wait to be sent; await each send`;
+      const reason = `${this.#callName}: ${this.#queuedBytes} bytes of messages wait to be sent; await each send`;
       return Promise.reject(new KuafuError('Overloaded', reason));
     }
     this.#queuedBytes += message.costBytes;
@@ -127,8 +127,8 @@ export class OutgoingMessages implements Waiter {
   }
 
   end(): void {
-    if (this.#ending !== 'no' || this.#failure !== undefined) return;
-    this.#ending = 'wanted';
+    if (this.#endState !== 'no' || this.#failure !== undefined) return;
+    this.#endState = 'wanted';
     this.#maybeEnd();
   }
 
@@ -172,11 +172,11 @@ export class OutgoingMessages implements Waiter {
     try {
       encoded = encodeBody(body);
     } catch (error) {
-      throw new KuafuError('InvalidRequest', `${this.#what}: the message cannot be encoded: ${messageOf(error)}`, { cause: error });
+      throw new KuafuError('InvalidRequest', `${this.#callName}: the message cannot be encoded: ${messageOf(error)}`, { cause: error });
     }
     const attachmentBytes = byteLength(attachment);
     if (encoded.length + attachmentBytes > MESSAGE_BYTES_MAX) {
-      const reason = `${this.#what}: a message of ${encoded.length + attachmentBytes} bytes, the limit is ${MESSAGE_BYTES_MAX}`;
+      const reason = `${this.#callName}: a message of ${encoded.length + attachmentBytes} bytes, the limit is ${MESSAGE_BYTES_MAX}`;
       throw new KuafuError('InvalidRequest', reason);
     }
     return { body: encoded, attachment, costBytes: costOf(encoded.length, attachmentBytes) };
@@ -231,9 +231,9 @@ export class OutgoingMessages implements Waiter {
   }
 
   #maybeEnd(): void {
-    if (this.#ending !== 'wanted' || !this.#wire || this.#queuedBytes > 0) return;
-    this.#ending = 'ended';
-    this.#wire.send({ kind: FRAME_KINDS.end, flags: this.#flags, number: this.number, id: this.#id, body: NOTHING });
+    if (this.#endState !== 'wanted' || !this.#wire || this.#queuedBytes > 0) return;
+    this.#endState = 'ended';
+    this.#wire.send({ kind: FRAME_KINDS.end, flags: this.#flags, number: this.number, id: this.#id, body: EMPTY_BODY });
   }
 
   #settle({ sinceMs, resolve, reject }: PendingSend, error?: unknown): void {

@@ -20,7 +20,7 @@ export class SendThrottle {
   readonly #unsent: UnsentBudget;
   readonly #waiters = new Set<Waiter>();
   #turnCost = 0;
-  #turnEnds = false;
+  #isResetScheduled = false;
 
   constructor(channel: { readonly unsentBytes: number }, unsent: UnsentBudget) {
     this.#channel = channel;
@@ -34,10 +34,10 @@ export class SendThrottle {
   /** Charges a sent message to the current turn. */
   spend(bytes: number): void {
     this.#turnCost += bytes + MESSAGE_TURN_COST;
-    if (this.#turnEnds) return;
-    this.#turnEnds = true;
+    if (this.#isResetScheduled) return;
+    this.#isResetScheduled = true;
     setImmediate(() => {
-      this.#turnEnds = false;
+      this.#isResetScheduled = false;
       this.#turnCost = 0;
       this.flush();
     });

@@ -81,7 +81,7 @@ class MemoryChannel implements Channel {
   #far: MemoryChannel | undefined;
   #limits: FrameLimits = HELLO_LIMITS;
   #events: ChannelEvents | undefined;
-  #early: Buffer[] = [];
+  #earlyFrames: Buffer[] = [];
   #closedReason: string | undefined;
 
   constructor(faults: Faults, clock: Clock, from: string, to: string, all: Set<MemoryChannel>) {
@@ -103,8 +103,8 @@ class MemoryChannel implements Channel {
 
   start(events: ChannelEvents): void {
     this.#events = events;
-    const early = this.#early;
-    this.#early = [];
+    const early = this.#earlyFrames;
+    this.#earlyFrames = [];
     for (const bytes of early) this.#receive(bytes);
     if (this.#closedReason !== undefined) events.closed(this.#closedReason);
   }
@@ -152,7 +152,7 @@ class MemoryChannel implements Channel {
   #receive(bytes: Buffer): void {
     if (this.#closedReason !== undefined) return;
     if (!this.#events) {
-      this.#early.push(bytes);
+      this.#earlyFrames.push(bytes);
       return;
     }
     this.receivedBytes += bytes.length;

@@ -40,8 +40,8 @@ export class Outbox {
   }
 
   take(): Uint8Array[] {
-    this.#cut();
-    this.#passOn();
+    this.#endPiece();
+    this.#releaseSlab();
     const pieces = this.#pieces;
     this.#pieces = [];
     this.bytes = 0;
@@ -50,7 +50,7 @@ export class Outbox {
 
   #add(piece: Uint8Array): void {
     if (piece.length > COPIED_BYTES_MAX) {
-      this.#cut();
+      this.#endPiece();
       this.#pieces.push(piece);
     } else if (piece.length > 0) {
       this.#reserve(piece.length);
@@ -61,19 +61,19 @@ export class Outbox {
 
   #reserve(bytes: number): void {
     if (this.#to + bytes <= this.#slab.length) return;
-    this.#cut();
-    const left = slabs.pop();
-    this.#slab = left && left.length >= bytes ? left : Buffer.allocUnsafeSlow(SLAB_BYTES);
+    this.#endPiece();
+    const pooled = slabs.pop();
+    this.#slab = pooled && pooled.length >= bytes ? pooled : Buffer.allocUnsafeSlow(SLAB_BYTES);
     this.#from = this.#to = 0;
   }
 
-  #passOn(): void {
+  #releaseSlab(): void {
     if (this.#slab.length - this.#to >= SLAB_LEFT_BYTES_MIN && slabs.length < SLABS_MAX) slabs.push(this.#slab.subarray(this.#to));
     this.#slab = NO_SLAB;
     this.#from = this.#to = 0;
   }
 
-  #cut(): void {
+  #endPiece(): void {
     if (this.#to > this.#from) this.#pieces.push(this.#slab.subarray(this.#from, this.#to));
     this.#from = this.#to;
   }

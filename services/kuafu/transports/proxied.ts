@@ -47,8 +47,8 @@ function proxiedTransports(proxy: string, options: { tls?: TlsMaterial; log?: Lo
   const tcpViaProxy: Transport = {
     async connect(address, signal) {
       if (isLocalHost(parseAddressAs('tcp', address).host)) return tcpTransport.connect(address, signal);
-      const direct = (until: AbortSignal): Promise<Channel> => tcpTransport.connect(address, until);
-      return watch.connect({ through: (until) => plainChannel(path, address, `${address} through ${proxy}`, until), direct }, signal);
+      const direct = (stopSignal: AbortSignal): Promise<Channel> => tcpTransport.connect(address, stopSignal);
+      return watch.connect({ through: (stopSignal) => plainChannel(path, address, `${address} through ${proxy}`, stopSignal), direct }, signal);
     },
     listen: noListening,
   };
@@ -57,10 +57,10 @@ function proxiedTransports(proxy: string, options: { tls?: TlsMaterial; log?: Lo
       const { host } = parseAddressAs('tls', address);
       const material = tls ?? hostTls();
       if (!material) throw new KuafuError('InvalidRequest', `${address} needs certificates, but none are configured`);
-      const direct = (until: AbortSignal): Promise<Channel> => secureChannel(material, address, until);
+      const direct = (stopSignal: AbortSignal): Promise<Channel> => secureChannel(material, address, stopSignal);
       if (isLocalHost(host)) return direct(signal);
-      const through = async (until: AbortSignal): Promise<Channel> =>
-        secureChannel(material, address, until, await openSocket(path, address, until));
+      const through = async (stopSignal: AbortSignal): Promise<Channel> =>
+        secureChannel(material, address, stopSignal, await openSocket(path, address, stopSignal));
       return watch.connect({ through, direct }, signal);
     },
     listen: noListening,

@@ -44,10 +44,10 @@ export class SocketChannel implements Channel {
   #closing = false;
   #closedReason: string | undefined;
   #events: ChannelEvents | undefined;
-  #early: Frame[] = [];
+  #framesBeforeStart: Frame[] = [];
   #unsent: UnsentBudget | undefined;
   /** Bytes that this channel has charged to the budget for unsent data. */
-  #counted = 0;
+  #chargedBytes = 0;
 
   constructor(socket: Socket, reader: FrameReader, peer: string, { pauses, binding }: { pauses: boolean; binding?: Uint8Array }) {
     this.#pauses = pauses;
@@ -59,7 +59,7 @@ export class SocketChannel implements Channel {
       (frame) => {
         if (this.#closedReason !== undefined) return;
         if (this.#events) this.#events.frame(frame);
-        else this.#early.push({ ...frame, body: Buffer.from(frame.body) });
+        else this.#framesBeforeStart.push({ ...frame, body: Buffer.from(frame.body) });
       },
       (problem) => {
         if (this.#closedReason !== undefined) return;
@@ -71,10 +71,10 @@ export class SocketChannel implements Channel {
       },
     );
     socket.on('drain', this.#drained);
-    socket.on('error', (error) => this.#closed(error.message));
+    socket.on('error', (error) => this.#handleClosed(error.message));
     // A peer that has ended its side does not read either: there are no half-open connections.
-    socket.on('end', () => this.#closed(reader.atBoundary ? 'the peer closed the connection' : 'the connection ended within a frame'));
-    socket.on('close', () => this.#closed('the connection is closed'));
+    socket.on('end', () => this.#handleClosed(reader.atBoundary ? 'the peer closed the connection' : 'the connection ended within a frame'));
+    socket.on('close', () => this.#handleClosed('the connection is closed'));
   }
 
   get receivedBytes(): number {
@@ -93,8 +93,8 @@ export class SocketChannel implements Channel {
     this.#events = events;
     this.#reader.account = accounts?.partialFrames;
     this.#unsent = accounts?.unsent;
-    const early = this.#early;
-    this.#early = [];
+    const early = this.#framesBeforeStart;
+    this.#framesBeforeStart = [];
     for (const frame of early) if (this.#closedReason === undefined) events.frame(frame);
     if (this.#closedReason !== undefined) events.closed(this.#closedReason);
   }
@@ -109,7 +109,7 @@ export class SocketChannel implements Channel {
       const attachmentBytes = byteLength(frame.attachment);
       if (this.#waiting.mustWait(frame, attachmentBytes >= LARGE_BYTES)) {
         this.#waiting.push(frame, frame.body.length + attachmentBytes);
-        this.#count();
+        this.#chargeBudget();
         if (this.#pauses) this.#maybePause();
         return;
       }
@@ -133,7 +133,7 @@ export class SocketChannel implements Channel {
       this.#flush();
     } else {
       this.#write();
-      this.#closed(reason);
+      this.#handleClosed(reason);
     }
   }
 
@@ -150,8 +150,8 @@ export class SocketChannel implements Channel {
       this.#outbox.push(this.#waiting.shift()!);
       this.#write();
     }
-    if (this.#closing && this.#waiting.size === 0) return this.#closed('closed here');
-    this.#count();
+    if (this.#closing && this.#waiting.size === 0) return this.#handleClosed('closed here');
+    this.#chargeBudget();
     if (this.#pauses) this.#maybePause();
   };
 
@@ -167,8 +167,8 @@ export class SocketChannel implements Channel {
     else if (this.#socket.isPaused() && unreadBytes <= unreadBytesMax / 2) this.#socket.resume();
   }
 
-  #count(): void {
-    if (this.#unsent) this.#counted = this.#unsent.count(this.#counted, this.unsentBytes);
+  #chargeBudget(): void {
+    if (this.#unsent) this.#chargedBytes = this.#unsent.count(this.#chargedBytes, this.unsentBytes);
   }
 
   #congested(): boolean {
@@ -188,12 +188,12 @@ export class SocketChannel implements Channel {
     this.#socket.uncork();
   }
 
-  #closed(reason: string): void {
+  #handleClosed(reason: string): void {
     if (this.#closedReason !== undefined) return;
     this.#closedReason = reason;
     this.#waiting.clear();
     this.#reader.stop();
-    if (this.#unsent) this.#counted = this.#unsent.count(this.#counted, 0);
+    if (this.#unsent) this.#chargedBytes = this.#unsent.count(this.#chargedBytes, 0);
     // Let the last bytes be sent and the peer close too. Destroying a socket with unread bytes would reset the connection and lose them.
     this.#socket.end();
     this.#socket.resume();

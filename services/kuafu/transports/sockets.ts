@@ -12,7 +12,7 @@ export const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 30_000 };
 export function connectChannel(
   address: string,
   signal: AbortSignal,
-  ready: 'connect' | 'secureConnect',
+  readyEvent: 'connect' | 'secureConnect',
   open: () => Socket,
   channelOf: (socket: Socket) => Channel,
 ): Promise<Channel> {
@@ -35,7 +35,7 @@ export function connectChannel(
     // A peer that disconnects during a handshake causes no error event.
     const onEnd = (): void => fail(new Error('the peer closed the connection'));
     socket.once('end', onEnd);
-    socket.once(ready, () => {
+    socket.once(readyEvent, () => {
       signal.removeEventListener('abort', abort);
       socket!.off('error', fail);
       socket!.off('end', onEnd);
@@ -55,7 +55,7 @@ export function startListening(
   server: Server,
   options: ListenOptions,
   addressOf: () => string,
-  closed: () => Promise<void> = async () => {},
+  onClosed: () => Promise<void> = async () => {},
 ): Promise<Listener> {
   return new Promise<Listener>((resolve, reject) => {
     server.once('error', (error) =>
@@ -69,7 +69,7 @@ export function startListening(
         close: () => {
           // Listening stops at once. Don't wait for the callback of `server.close`, which comes only when the last connection has ended.
           server.close();
-          return closed();
+          return onClosed();
         },
       });
     });

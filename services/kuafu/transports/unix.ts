@@ -69,13 +69,13 @@ async function removeStaleSocket(path: string, address: string): Promise<void> {
   });
   if (!found) return;
   if (!found.isSocket()) throw refuse('the path exists and is not a socket');
-  if (await answers(path)) throw refuse('another process is already listening');
+  if (await isListening(path)) throw refuse('another process is already listening');
   await unlink(path).catch((error) => {
     if (!hasNodeCode(error, 'ENOENT')) throw refuse(messageOf(error), error);
   });
 }
 
-function answers(path: string): Promise<boolean> {
+function isListening(path: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connectSocket({ path });
     socket.once('connect', () => {

@@ -23,7 +23,7 @@ export const FOLLOW_OPTIONS = { recursive: 'boolean', signal: 'signal' } as cons
 export const WATCH_OPTIONS = { ...FOLLOW_OPTIONS, afterRevision: 'integer' } as const satisfies OptionTypes;
 export const WAIT_OPTIONS = { signal: 'signal' } as const satisfies OptionTypes;
 export const LOCK_OPTIONS = { ...WAIT_OPTIONS, mode: 'mode', holder: 'string' } as const satisfies OptionTypes;
-export const CONNECT = { cluster: 'string', creator: 'string', ttlMs: 'integer', timeoutMs: 'integer' } as const satisfies OptionTypes;
+export const CONNECT_OPTIONS = { cluster: 'string', creator: 'string', ttlMs: 'integer', timeoutMs: 'integer' } as const satisfies OptionTypes;
 
 const OPERATIONS: Readonly<Record<string, OptionTypes>> = {
   create: CREATE_OPTIONS,
@@ -47,7 +47,7 @@ export function assertOptions(options: object | undefined, shape: OptionTypes): 
   if (typeof options !== 'object' || options === null) throw badArguments(`options must be an object, not ${describe(options)}`);
   for (const field in shape) {
     const value: unknown = (options as Record<string, unknown>)[field];
-    if (value !== undefined && !hasKind(value, shape[field]!))
+    if (value !== undefined && !hasType(value, shape[field]!))
       throw badArguments(`${field} must be ${EXPECTED[shape[field]!]}, not ${describe(value)}`);
   }
 }
@@ -75,7 +75,7 @@ export function assertName(what: string, name: string): void {
 
 export function assertConnect(options: { addresses: readonly string[]; cluster: string; creator: string }): void {
   if (options === undefined) throw badArguments('options are missing: addresses, cluster and creator');
-  assertOptions(options, CONNECT);
+  assertOptions(options, CONNECT_OPTIONS);
   const { addresses, cluster, creator } = options;
   if (!Array.isArray(addresses) || !addresses.every((address) => typeof address === 'string'))
     throw badArguments(
@@ -95,7 +95,7 @@ const EXPECTED: Readonly<Record<ArgumentType, string>> = {
   mode: 'exclusive or shared',
 };
 
-function hasKind(value: unknown, kind: ArgumentType): boolean {
+function hasType(value: unknown, kind: ArgumentType): boolean {
   if (kind === 'integer') return Number.isSafeInteger(value);
   if (kind === 'positive') return Number.isSafeInteger(value) && (value as number) > 0;
   if (kind === 'signal') return value instanceof AbortSignal;

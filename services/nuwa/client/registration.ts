@@ -30,9 +30,9 @@ export class RegistrationKeeper implements Registration, Presence {
   readonly #stopping = new AbortController();
   #value: Uint8Array;
   /** The revision that created our node, while it exists. */
-  #held: number | undefined;
+  #ownRevision: number | undefined;
   /** Serializes changes, so that a late one cannot restore an old value. */
-  #turn: Promise<unknown> = Promise.resolve();
+  #lastChange: Promise<unknown> = Promise.resolve();
 
   constructor(path: string, value: Uint8Array, port: RegistrationPort, log: Logger) {
     this.path = path;
@@ -42,29 +42,29 @@ export class RegistrationKeeper implements Registration, Presence {
   }
 
   get token(): number | undefined {
-    return this.#held;
+    return this.#ownRevision;
   }
 
   async start(): Promise<void> {
     const { revision } = await this.#port.createOwned(this.path, this.#value, true);
-    this.#held = revision;
+    this.#ownRevision = revision;
     void this.#keep(revision);
   }
 
   async update(info: ServiceInfo): Promise<void> {
     this.#value = encodeServiceInfo(info);
-    await this.#inTurn(async () => {
-      if (this.#held === undefined) return; // the next claim will use the new value
-      await this.#port.setOwned(this.path, this.#value, this.#held).catch(ignoreCodes('NoNode', 'BadVersion'));
+    await this.#serialized(async () => {
+      if (this.#ownRevision === undefined) return; // the next claim will use the new value
+      await this.#port.setOwned(this.path, this.#value, this.#ownRevision).catch(ignoreCodes('NoNode', 'BadVersion'));
     });
   }
 
   async unregister(): Promise<void> {
     this.stop();
-    await this.#inTurn(async () => {
-      if (this.#held === undefined) return;
-      await this.#port.deleteOwned(this.path, this.#held).catch(ignoreCodes('NoNode', 'BadVersion', 'NoSession'));
-      this.#held = undefined;
+    await this.#serialized(async () => {
+      if (this.#ownRevision === undefined) return;
+      await this.#port.deleteOwned(this.path, this.#ownRevision).catch(ignoreCodes('NoNode', 'BadVersion', 'NoSession'));
+      this.#ownRevision = undefined;
     });
   }
 
@@ -80,7 +80,7 @@ export class RegistrationKeeper implements Registration, Presence {
       try {
         await this.#untilDeleted(afterRevision);
         if (signal.aborted) return;
-        afterRevision = await this.#inTurn(() => this.#claim());
+        afterRevision = await this.#serialized(() => this.#claim());
         failures = 0;
       } catch (error) {
         if (signal.aborted) return;
@@ -109,17 +109,17 @@ export class RegistrationKeeper implements Registration, Presence {
       if (this.#stopping.signal.aborted) return 0;
       try {
         const { node, revision } = await this.#port.get(this.path);
-        if (node.createRevision === this.#held) return revision;
+        if (node.createRevision === this.#ownRevision) return revision;
         this.#log.warn({ path: this.path, by: node.creator }, 'nuwa.registration.superseded');
-        this.#held = undefined;
+        this.#ownRevision = undefined;
         return revision;
       } catch (error) {
         if (!hasCode(error, 'NoNode')) throw error;
       }
-      this.#held = undefined;
+      this.#ownRevision = undefined;
       try {
         const { revision } = await this.#port.createOwned(this.path, this.#value, false);
-        this.#held = revision;
+        this.#ownRevision = revision;
         this.#log.info({ path: this.path, revision }, 'nuwa.registration.renewed');
         return revision;
       } catch (error) {
@@ -128,9 +128,9 @@ export class RegistrationKeeper implements Registration, Presence {
     }
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#turn.then(work);
-    this.#turn = result.catch(() => {});
+  #serialized<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#lastChange.then(work);
+    this.#lastChange = result.catch(() => {});
     return result;
   }
 }

@@ -16,9 +16,9 @@ export function nuwaResolver(nuwa: NuwaClient, options: { cluster?: string; log?
   const parse = (address: string): { directory: ServiceDirectory; instance: string | undefined } => {
     const known = parsed.get(address);
     if (known) return known;
-    const [, named, service, instance] = /^nuwa:\/\/([^/]+)\/([^/]+)\/([^/]+)?$/.exec(address) ?? [];
+    const [, addressCluster, service, instance] = /^nuwa:\/\/([^/]+)\/([^/]+)\/([^/]+)?$/.exec(address) ?? [];
     if (service === undefined) throw new KuafuError('InvalidRequest', `not the address of a service: ${address}`);
-    if (cluster !== undefined && named !== cluster)
+    if (cluster !== undefined && addressCluster !== cluster)
       throw new KuafuError('InvalidRequest', `${address} does not belong to cluster ${cluster}`);
     let directory = directories.get(service);
     if (!directory) directories.set(service, (directory = new ServiceDirectory(nuwa, `${SERVICES_PATH}/${service}`, log)));

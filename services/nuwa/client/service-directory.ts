@@ -25,7 +25,7 @@ export class ServiceDirectory {
   #following = false;
   /** Whether the list of instances was ever received. */
   #listed = false;
-  #listing = new AbortController();
+  #relist = new AbortController();
   #listedAtMs = 0;
   #waiting = new Set<(error?: unknown) => void>();
 
@@ -58,18 +58,18 @@ export class ServiceDirectory {
 
   /** Reads the list of instances again, because one of them did not answer. */
   relist(): void {
-    if (performance.now() - this.#listedAtMs >= RELIST_MS_MIN) this.#listing.abort();
+    if (performance.now() - this.#listedAtMs >= RELIST_MS_MIN) this.#relist.abort();
   }
 
   async #follow(): Promise<void> {
     this.#following = true;
     try {
       do {
-        this.#listing = new AbortController();
+        this.#relist = new AbortController();
         this.#listedAtMs = performance.now();
-        const followed = this.#nuwa.follow(this.#path, { signal: this.#listing.signal });
-        for await (const update of childrenOnly(followed, this.#path)) this.#take(update);
-      } while (this.#listing.signal.aborted);
+        const followed = this.#nuwa.follow(this.#path, { signal: this.#relist.signal });
+        for await (const update of childrenOnly(followed, this.#path)) this.#applyUpdate(update);
+      } while (this.#relist.signal.aborted);
       this.#following = false; // the client was closed
     } catch (error) {
       this.#following = false;
@@ -78,23 +78,23 @@ export class ServiceDirectory {
     }
   }
 
-  #take(update: FollowUpdate): void {
+  #applyUpdate(update: FollowUpdate): void {
     const nameOf = (path: string): string => path.slice(this.#path.length + 1);
     if (update.kind === 'snapshot') {
       this.#listed = true;
       this.#byInstance.clear();
-      for (const { path, value } of update.nodes) this.#note(nameOf(path), value);
+      for (const { path, value } of update.nodes) this.#addInstance(nameOf(path), value);
     } else {
       const { kind, path, value } = update.event;
       if (kind === 'deleted') {
         this.#byInstance.delete(nameOf(path));
         this.#skipped.delete(nameOf(path));
-      } else this.#note(nameOf(path), value!);
+      } else this.#addInstance(nameOf(path), value!);
     }
     this.#changed();
   }
 
-  #note(instance: string, value: Uint8Array): void {
+  #addInstance(instance: string, value: Uint8Array): void {
     try {
       this.#byInstance.set(instance, [decodeServiceAddress(value)]);
       this.#skipped.delete(instance);

@@ -8,15 +8,15 @@ export type OpenSession = (signal?: AbortSignal) => Promise<ClientSession>;
 export class Sessions {
   readonly main: ClientSession;
   readonly #open: OpenSession;
-  readonly #closing: AbortSignal;
+  readonly #closeSignal: AbortSignal;
   /** `main`, or its successor after it has expired. */
   #current: Promise<ClientSession>;
   #latest: ClientSession;
 
-  constructor(main: ClientSession, open: OpenSession, closing: AbortSignal) {
+  constructor(main: ClientSession, open: OpenSession, closeSignal: AbortSignal) {
     this.main = main;
     this.#open = open;
-    this.#closing = closing;
+    this.#closeSignal = closeSignal;
     this.#current = Promise.resolve(main);
     this.#latest = main;
   }
@@ -29,10 +29,10 @@ export class Sessions {
   async live(): Promise<ClientSession> {
     const current = this.#current;
     const session = await current;
-    if (session.state !== 'expired' || this.#closing.aborted) return session;
+    if (session.state !== 'expired' || this.#closeSignal.aborted) return session;
     // The first caller opens the next session. If that fails, the next caller tries again.
     if (this.#current === current) {
-      const next = this.#open(this.#closing).then((opened) => (this.#latest = opened));
+      const next = this.#open(this.#closeSignal).then((opened) => (this.#latest = opened));
       this.#current = next;
       next.catch(() => {
         if (this.#current === next) this.#current = current;
@@ -48,7 +48,7 @@ export class Sessions {
       try {
         return await session.write(call);
       } catch (error) {
-        if (!hasCode(error, 'NoSession') || this.#closing.aborted) throw error;
+        if (!hasCode(error, 'NoSession') || this.#closeSignal.aborted) throw error;
       }
     }
   }

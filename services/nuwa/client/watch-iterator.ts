@@ -27,11 +27,11 @@ const DONE = { done: true, value: undefined } as const;
  */
 export class WatchIterator implements AsyncIterator<NuwaEvent, undefined> {
   readonly #port: WatchIteratorPort;
-  readonly #ending = new AbortController();
+  readonly #stopping = new AbortController();
   #follower: Follower | undefined;
-  #waiting: (() => void) | undefined;
+  #onWake: (() => void) | undefined;
   /** The call of `next` that has not finished yet. */
-  #busy: Promise<IteratorResult<NuwaEvent, undefined>> | undefined;
+  #pendingNext: Promise<IteratorResult<NuwaEvent, undefined>> | undefined;
 
   constructor(port: WatchIteratorPort) {
     this.#port = port;
@@ -43,8 +43,8 @@ export class WatchIterator implements AsyncIterator<NuwaEvent, undefined> {
 
   next(): Promise<IteratorResult<NuwaEvent, undefined>> {
     // `next` was called again before the last call has finished; answer in order.
-    if (this.#busy) return this.#answer(this.#busy);
-    if (this.#ending.signal.aborted) return Promise.resolve(DONE);
+    if (this.#pendingNext) return this.#answer(this.#pendingNext);
+    if (this.#stopping.signal.aborted) return Promise.resolve(DONE);
     const event = this.#follower?.take();
     return event ? Promise.resolve({ done: false, value: event }) : this.#answer();
   }
@@ -56,33 +56,33 @@ export class WatchIterator implements AsyncIterator<NuwaEvent, undefined> {
 
   /** Called when there are new events or the watcher has to poll by itself. */
   wake(): void {
-    const waiting = this.#waiting;
-    this.#waiting = undefined;
+    const waiting = this.#onWake;
+    this.#onWake = undefined;
     waiting?.();
   }
 
   readonly #end = (): void => {
     for (const signal of this.#port.signals) signal.removeEventListener('abort', this.#end);
     if (this.#follower) this.#port.leave(this.#follower);
-    this.#ending.abort();
+    this.#stopping.abort();
     this.wake();
   };
 
   #answer(before?: Promise<unknown>): Promise<IteratorResult<NuwaEvent, undefined>> {
     const turn = before ? before.then(ignore, ignore).then(() => this.#next()) : this.#next();
     const answer = turn.finally(() => {
-      if (this.#busy === answer) this.#busy = undefined;
+      if (this.#pendingNext === answer) this.#pendingNext = undefined;
     });
-    return (this.#busy = answer);
+    return (this.#pendingNext = answer);
   }
 
   async #next(): Promise<IteratorResult<NuwaEvent, undefined>> {
     try {
       const follower = (this.#follower ??= await this.#start());
-      while (follower && !this.#ending.signal.aborted) {
+      while (follower && !this.#stopping.signal.aborted) {
         const event = follower.take();
         if (event) return { done: false, value: event };
-        if (follower.joined) await new Promise<void>((resolve) => (this.#waiting = resolve));
+        if (follower.joined) await new Promise<void>((resolve) => (this.#onWake = resolve));
         else await this.#catchUp(follower);
       }
       return DONE;
@@ -95,7 +95,7 @@ export class WatchIterator implements AsyncIterator<NuwaEvent, undefined> {
   async #start(): Promise<Follower | undefined> {
     const { begin, fresh, join } = this.#port;
     const revision = await begin;
-    if (revision === undefined || this.#ending.signal.aborted) return undefined;
+    if (revision === undefined || this.#stopping.signal.aborted) return undefined;
     const follower = new Follower(revision);
     if (fresh) join(follower, this);
     return follower;
@@ -104,7 +104,7 @@ export class WatchIterator implements AsyncIterator<NuwaEvent, undefined> {
   /** Polls for changes that the feed no longer has, then joins the feed when it has caught up. */
   async #catchUp(follower: Follower): Promise<void> {
     const { poll, join, feedRevision, compacted } = this.#port;
-    const { signal } = this.#ending;
+    const { signal } = this.#stopping;
     let batch: ChangeBatch | undefined;
     try {
       batch = await poll(follower.position, signal);

@@ -41,7 +41,7 @@ export class Watches {
   readonly #feeds = new Map<string, SharedFeed>();
   readonly #watching = new Map<Follower, WatchIterator>();
   /** One controller for each pending long poll. Aborting it causes a new poll to be sent. */
-  readonly #waits = new Set<AbortController>();
+  readonly #longPolls = new Set<AbortController>();
   #moving = false;
   /** Snapshots that are being read. Watchers that fell behind together share one. */
   readonly #snapshots = new Map<string, Promise<NodesSnapshot>>();
@@ -86,11 +86,11 @@ export class Watches {
 
   /** Moves waiting polls to another server. The current one may be dead, hanging, or cut off from its group. */
   move(): void {
-    if (this.#moving || this.#waits.size === 0) return;
+    if (this.#moving || this.#longPolls.size === 0) return;
     this.#moving = true;
     setTimeout(() => {
       this.#moving = false;
-      for (const wait of this.#waits) wait.abort();
+      for (const wait of this.#longPolls) wait.abort();
     }, MOVE_MS).unref();
   }
 
@@ -162,7 +162,7 @@ export class Watches {
     if (this.closing.aborted) abort();
     try {
       while (!stopping.signal.aborted) {
-        const batch = await this.#wait(path, recursive, feed.revision!, stopping.signal);
+        const batch = await this.#longPoll(path, recursive, feed.revision!, stopping.signal);
         if (batch) feed.publish(batch, wake);
         this.#endIfUnused(key, shared); // The feed may have dropped its last follower for being too slow.
       }
@@ -176,15 +176,15 @@ export class Watches {
   }
 
   /** A poll that waits for changes. Returns undefined when it was ended early. */
-  async #wait(path: string, recursive: boolean, position: number, until: AbortSignal): Promise<ChangeBatch | undefined> {
+  async #longPoll(path: string, recursive: boolean, position: number, until: AbortSignal): Promise<ChangeBatch | undefined> {
     const wait = new AbortController();
     const abort = (): void => wait.abort();
     until.addEventListener('abort', abort);
-    this.#waits.add(wait);
+    this.#longPolls.add(wait);
     try {
       return await this.#poll(path, recursive, position, POLL_WAIT_MS_MAX, wait.signal);
     } finally {
-      this.#waits.delete(wait);
+      this.#longPolls.delete(wait);
       until.removeEventListener('abort', abort);
     }
   }

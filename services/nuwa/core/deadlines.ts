@@ -58,12 +58,12 @@ export class Deadlines<Key> {
     const moved: [Key, number][] = [];
     const visited: number[] = [];
     const last = Math.floor(nowMs / this.#widthMs);
-    const full = (): boolean => due.length >= bounds.dueMax || due.length + moved.length >= bounds.checksMax;
-    while (this.#heap.length > 0 && this.#heap[0]! <= last && !full()) {
+    const isLimitReached = (): boolean => due.length >= bounds.dueMax || due.length + moved.length >= bounds.checksMax;
+    while (this.#heap.length > 0 && this.#heap[0]! <= last && !isLimitReached()) {
       const bucket = pop(this.#heap);
       visited.push(bucket);
       for (const key of this.#buckets.get(bucket)!) {
-        if (full()) break;
+        if (isLimitReached()) break;
         const deadlineMs = deadlineMsOf(key);
         if (deadlineMs <= nowMs) due.push(key);
         else moved.push([key, deadlineMs]);

@@ -18,7 +18,7 @@ export class SessionClock {
   /** The internal time at the last check, and the real time of that check. */
   #ownMs = 0;
   #checkedAtMs: number | undefined;
-  #everyMs = Number.POSITIVE_INFINITY;
+  #intervalMsMax = Number.POSITIVE_INFINITY;
 
   /** Renews a session, or adds a new one. @returns false if it is unknown, expired or being closed */
   touch(state: TreeState, id: string, nowMs: number): boolean {
@@ -38,7 +38,7 @@ export class SessionClock {
 
   /** Returns the expired sessions, and marks them as closing. `checkIntervalMsMax`: the longest usual time between two calls. */
   due(state: TreeState, nowMs: number, checkIntervalMsMax: number): string[] {
-    this.#everyMs = checkIntervalMsMax;
+    this.#intervalMsMax = checkIntervalMsMax;
     this.#checkedAtMs ??= nowMs;
     this.#ownMs = this.#ownTime(nowMs);
     this.#checkedAtMs = nowMs;
@@ -63,7 +63,7 @@ export class SessionClock {
   }
 
   #ownTime(nowMs: number): number {
-    return this.#ownMs + Math.min(Math.max(0, nowMs - this.#checkedAtMs!), this.#everyMs);
+    return this.#ownMs + Math.min(Math.max(0, nowMs - this.#checkedAtMs!), this.#intervalMsMax);
   }
 
   #reconcile(state: TreeState): void {

@@ -51,14 +51,14 @@ export class WriteQueue {
     const startMs = clock.monotonicMs();
     storage.write(writes).then(
       () => {
-        this.#end();
+        this.#becomeIdle();
         this.#writtenSeq = writes.at(-1)!.seq;
         onWritten(this.#writtenSeq, clock.monotonicMs() - startMs);
         this.flush();
       },
       (error: unknown) => {
         this.#failed = true;
-        this.#end();
+        this.#becomeIdle();
         this.#options.onFailed(error);
       },
     );
@@ -74,11 +74,11 @@ export class WriteQueue {
   }
 
   release(): void {
-    this.#end();
+    this.#becomeIdle();
     this.flush();
   }
 
-  #end(): void {
+  #becomeIdle(): void {
     this.#busy = false;
     const waiting = this.#onIdle;
     this.#onIdle = [];

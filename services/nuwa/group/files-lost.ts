@@ -9,15 +9,15 @@ import { RECOVERY_ADVICE } from '../log/damage.ts';
 export class FilesLost extends Error {
   override readonly name = 'FilesLost';
 
-  constructor(id: ServerId, by: ServerId, answer: ClaimAnswer) {
-    super(`${id} is refused by ${by}: ${whyOf(id, by, answer)}`);
+  constructor(id: ServerId, peer: ServerId, answer: ClaimAnswer) {
+    super(`${id} is refused by ${peer}: ${whyOf(id, peer, answer)}`);
   }
 }
 
-function whyOf(id: ServerId, by: ServerId, answer: ClaimAnswer): string {
+function whyOf(id: ServerId, peer: ServerId, answer: ClaimAnswer): string {
   if (answer.kind === 'otherGroup') {
     const state = answer.members.length === 0 ? 'waits to be added to one' : `was started for the group ${answer.members.join(', ')}`;
-    return `the servers are configured with different groups; ${by} ${state}. Start all servers of a new group with the same --nuwa-members`;
+    return `the servers are configured with different groups; ${peer} ${state}. Start all servers of a new group with the same --nuwa-members`;
   }
   return `the group already exists, and these are not the files of its server ${id}. ${RECOVERY_ADVICE}`;
 }

@@ -67,26 +67,26 @@ export class GroupBootstrapper {
    * Founds the group. Resolves when this server may vote; rejects with FilesLost if it never may. `onAllAsked` is called when each of the other
    * servers has answered or failed to answer once.
    */
-  async found(signal: AbortSignal, firstAsked: () => void): Promise<void> {
+  async found(signal: AbortSignal, onAllAsked: () => void): Promise<void> {
     const { clock, identity, log, birth } = this.#options;
     const founding = this.#founding;
     const kuafu = createKuafuClient({ identity, log });
     const finished = new AbortController();
     const startMs = clock.monotonicMs();
-    const until = AbortSignal.any([signal, finished.signal]);
+    const stopSignal = AbortSignal.any([signal, finished.signal]);
     let asked = 0;
     const onAsked = (): void => {
-      if (++asked === founding.others.length) firstAsked();
+      if (++asked === founding.others.length) onAllAsked();
     };
     try {
-      void this.#warnWhileWaiting(until);
-      await Promise.all(founding.others.map((id) => this.#claimAt(kuafu, id, until, onAsked)));
+      void this.#warnWhileWaiting(stopSignal);
+      await Promise.all(founding.others.map((id) => this.#claimAt(kuafu, id, stopSignal, onAsked)));
       signal.throwIfAborted();
       await birth.becomeVoter(founding.births);
       log.info({ birth: birth.id, tookMs: Math.round(clock.monotonicMs() - startMs) }, 'nuwa.founded');
     } finally {
       finished.abort();
-      firstAsked();
+      onAllAsked();
       await kuafu.close();
     }
   }

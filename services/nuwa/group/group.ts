@@ -48,13 +48,13 @@ export class Group implements NuwaGroup {
   readonly #leaving = new AbortController();
   #links: Links | undefined;
   /** Why this server does not take part in its group, as a code and as a message. */
-  #down: DownReason | undefined = 'starting';
+  #downReason: DownReason | undefined = 'starting';
   #whyDown: string | undefined;
   #stopped: Promise<void> | undefined;
   #turnQueued = false;
   #turnEvents: MemberEvent[] = [];
   #commands: Command[] = [];
-  #answered: OnReply[] = [];
+  #replyCallbacks: OnReply[] = [];
   #readers: OnReadable[] = [];
   /** Sessions whose clients were active since the last tick. */
   readonly #touched = new Set<string>();
@@ -86,7 +86,7 @@ export class Group implements NuwaGroup {
       appliedIndex: () => member.state.index,
       onMade: ({ index }) => this.#enqueue({ kind: 'compacted', index }),
       onFetched: (loaded) => {
-        if (this.#down) this.#disk.release();
+        if (this.#downReason) this.#disk.release();
         else this.#enqueue({ kind: 'snapshotLoaded', ...loaded });
       },
       onFetchFailed: () => this.#enqueue({ kind: 'snapshotFailed' }),
@@ -102,11 +102,11 @@ export class Group implements NuwaGroup {
   }
 
   get leader(): ServerId | undefined {
-    return this.#down ? undefined : this.#member.leader;
+    return this.#downReason ? undefined : this.#member.leader;
   }
 
   get writable(): boolean {
-    return this.#down !== 'unwritable';
+    return this.#downReason !== 'unwritable';
   }
 
   /** Aborts when this server no longer takes part, because it is stopping or cannot write. If the group refused it, the reason is RefusedByGroup. */
@@ -129,7 +129,7 @@ export class Group implements NuwaGroup {
 
   /** Whether this server has had no leader for so long that the others probably have one without it. Clients should ask them instead. */
   get cutOff(): boolean {
-    return this.#down !== undefined || this.#leaderlessTicks > CUT_OFF_TICKS;
+    return this.#downReason !== undefined || this.#leaderlessTicks > CUT_OFF_TICKS;
   }
 
   addressOf(id: ServerId): string | undefined {
@@ -137,7 +137,7 @@ export class Group implements NuwaGroup {
   }
 
   peer(id: ServerId): Peer | undefined {
-    return this.#down ? undefined : this.#links?.peer(id);
+    return this.#downReason ? undefined : this.#links?.peer(id);
   }
 
   /** Whether the connection to that server works, as far as is known. */
@@ -150,14 +150,14 @@ export class Group implements NuwaGroup {
   /** Starts taking part in the group. `ownAddress`: the address of this server for its peers. */
   start(ownAddress: string): void {
     const { cluster, clock, identity, log } = this.#options;
-    this.#down = undefined;
+    this.#downReason = undefined;
     const onLost = (peer: ServerId): void => {
       this.counts.peersLost++;
       this.#enqueue({ kind: 'peerLost', peer });
     };
     this.#links = new Links({ cluster, id: this.id, ownAddress, clock, identity, log, onLost });
     this.#applyConfig();
-    if (this.#down) return;
+    if (this.#downReason) return;
     this.#ticker.start();
   }
 
@@ -175,7 +175,7 @@ export class Group implements NuwaGroup {
   }
 
   async #stop(): Promise<void> {
-    this.#down = 'stopped';
+    this.#downReason = 'stopped';
     this.#leaving.abort();
     this.#ticker.stop();
     this.#loseAll();
@@ -188,33 +188,33 @@ export class Group implements NuwaGroup {
 
   submit(command: Command, answered: OnReply): void {
     this.counts.proposals++;
-    if (this.#down) return this.#unanswered(() => answered(undefined));
+    if (this.#downReason) return this.#unanswered(() => answered(undefined));
     const problem = commandSizeProblem(command);
     if (problem) return answered({ kind: 'refused', ...problem, revision: this.state.revision });
     this.#commands.push(command);
-    this.#answered.push(answered);
+    this.#replyCallbacks.push(answered);
     this.#queueTurn();
   }
 
   read(ready: OnReadable): void {
     this.counts.reads++;
-    if (this.#down) return this.#unanswered(() => ready(false));
+    if (this.#downReason) return this.#unanswered(() => ready(false));
     this.#readers.push(ready);
     this.#queueTurn();
   }
 
   keepAlive(session: string, answered: OnAlive): void {
-    if (this.#down) return this.#unanswered(() => answered(undefined));
-    this.#wakeIfShort(session);
+    if (this.#downReason) return this.#unanswered(() => answered(undefined));
+    this.#wakeIfShortTtl(session);
     this.#enqueue({ kind: 'keepAlive', id: this.#waiting.keepAlive(answered), session });
   }
 
   touch(session: string): void {
     this.#touched.add(session);
-    this.#wakeIfShort(session);
+    this.#wakeIfShortTtl(session);
   }
 
-  #wakeIfShort(session: string): void {
+  #wakeIfShortTtl(session: string): void {
     if ((this.state.sessions.get(session)?.ttlMs ?? 0) >= BATCHED_TICKS_TTL_MS_MIN) return;
     if (this.#ticker.wake()) this.#queueTurn();
   }
@@ -239,16 +239,16 @@ export class Group implements NuwaGroup {
     const { storage } = this.#options;
     const status = this.#member.status();
     // A server that no longer takes part is not a leader, whatever its role was when it stopped.
-    const roleOverride = this.#down ? ({ role: 'follower', leader: undefined, progress: [] } as const) : {};
+    const roleOverride = this.#downReason ? ({ role: 'follower', leader: undefined, progress: [] } as const) : {};
     const problems = [this.#whyDown ?? this.#voting.problem, ...this.snapshots.problems].filter((problem) => problem !== undefined);
     const files = { snapshotIndex: storage.newestSnapshot().index, logBytes: storage.logBytes, writable: this.writable };
-    return { ...status, ...roleOverride, ...files, part: participationOf(this.#down, this.#voting), problems };
+    return { ...status, ...roleOverride, ...files, part: participationOf(this.#downReason, this.#voting), problems };
   }
 
   // ---- for peers ----
 
   receive(from: ServerId, address: string, messages: readonly PeerMessage[], voter: boolean): void {
-    if (this.#down) return;
+    if (this.#downReason) return;
     this.#links!.noteAddress(from, address);
     for (const message of this.#voting.filterMessages(from, messages, voter)) this.#turnEvents.push({ kind: 'receive', from, message });
     this.#queueTurn();
@@ -257,7 +257,7 @@ export class Group implements NuwaGroup {
   // ---- turns ----
 
   #enqueue(event: MemberEvent): void {
-    if (this.#down) return;
+    if (this.#downReason) return;
     this.#turnEvents.push(event);
     this.#queueTurn();
   }
@@ -267,7 +267,7 @@ export class Group implements NuwaGroup {
     this.#turnQueued = true;
     setImmediate(() => {
       this.#turnQueued = false;
-      if (!this.#down) this.#turn();
+      if (!this.#downReason) this.#turn();
     });
   }
 
@@ -279,12 +279,12 @@ export class Group implements NuwaGroup {
     this.#turnEvents = [];
     for (let ticks = this.#ticksBefore(turnEvents); ticks > 0; ticks--) this.#step({ kind: 'tick' }, allEffects);
     for (const event of turnEvents) this.#step(event, allEffects);
-    if (this.#down) return;
+    if (this.#downReason) return;
     if (this.#commands.length > 0) {
       const commands = this.#commands;
-      const firstId = this.#waiting.changes(this.#answered, this.#now.monotonicMs);
+      const firstId = this.#waiting.changes(this.#replyCallbacks, this.#now.monotonicMs);
       this.#commands = [];
-      this.#answered = [];
+      this.#replyCallbacks = [];
       this.#step({ kind: 'submit', firstId, commands }, allEffects);
     }
     if (this.#readers.length > 0) {
@@ -362,7 +362,7 @@ export class Group implements NuwaGroup {
 
   #adminRequest(start: (id: number) => void): Promise<void> {
     return new Promise((resolve, reject) => {
-      if (this.#down || this.leader !== this.id) return reject(notLeaderError(this));
+      if (this.#downReason || this.leader !== this.id) return reject(notLeaderError(this));
       const id = this.#waiting.adminRequest((problem, lost) => {
         if (lost) reject(notLeaderError(this));
         else if (problem !== undefined) reject(new NuwaError('BadMembers', problem));
@@ -393,7 +393,7 @@ export class Group implements NuwaGroup {
   }
 
   #leave(down: DownReason, why: string): void {
-    this.#down = down;
+    this.#downReason = down;
     this.#whyDown = why;
     this.#leaving.abort(down === 'refused' ? new RefusedByGroup(why) : undefined);
     this.#ticker.stop();
@@ -403,7 +403,7 @@ export class Group implements NuwaGroup {
 
   #loseAll(): void {
     this.#waiting.loseAll();
-    for (const answered of this.#answered.splice(0)) answered(undefined);
+    for (const answered of this.#replyCallbacks.splice(0)) answered(undefined);
     for (const ready of this.#readers.splice(0)) ready(false);
   }
 }

@@ -17,12 +17,12 @@ export function participationOf(down: DownReason | undefined, voting: VoteGate):
 }
 
 /** Resolves with the reason when the group refuses this server. `leaveSignal` aborts when the server leaves its group for any reason. */
-export function untilRefused(leaving: AbortSignal): Promise<string> {
+export function untilRefused(leaveSignal: AbortSignal): Promise<string> {
   return new Promise((resolve) => {
     const check = (): void => {
-      if (leaving.reason instanceof RefusedByGroup) resolve(leaving.reason.message);
+      if (leaveSignal.reason instanceof RefusedByGroup) resolve(leaveSignal.reason.message);
     };
-    leaving.addEventListener('abort', check);
+    leaveSignal.addEventListener('abort', check);
     check();
   });
 }

@@ -39,8 +39,8 @@ export class Snapshots {
   failures = 0;
   /** Number of failed downloads since the last successful one. */
   fetchFailures = 0;
-  #notMade: string | undefined;
-  #notFetched: { from: ServerId; problem: string; notBeforeMs: number } | undefined;
+  #makeProblem: string | undefined;
+  #failedFetch: { from: ServerId; problem: string; notBeforeMs: number } | undefined;
 
   constructor(options: SnapshotsOptions) {
     this.#options = options;
@@ -48,9 +48,9 @@ export class Snapshots {
 
   get problems(): string[] {
     const problems: string[] = [];
-    if (this.#notMade !== undefined) problems.push(`making a snapshot failed ${this.failures} times: ${this.#notMade}`);
-    if (this.#notFetched) {
-      const { from, problem } = this.#notFetched;
+    if (this.#makeProblem !== undefined) problems.push(`making a snapshot failed ${this.failures} times: ${this.#makeProblem}`);
+    if (this.#failedFetch) {
+      const { from, problem } = this.#failedFetch;
       problems.push(`this server lags behind, and fetching the snapshot of ${from} failed ${this.fetchFailures} times: ${problem}`);
     }
     return problems;
@@ -82,14 +82,14 @@ export class Snapshots {
     try {
       const mark = await this.#making;
       this.failures = 0;
-      this.#notMade = undefined;
+      this.#makeProblem = undefined;
       log.info({ index, tookMs: Math.round(clock.monotonicMs() - startMs) }, 'nuwa.snapshot.made');
       onMade(mark);
       return mark;
     } catch (error) {
       this.#notBeforeMs = clock.monotonicMs() + RETRY_MS;
       this.failures++;
-      this.#notMade = messageOf(error);
+      this.#makeProblem = messageOf(error);
       log.error({ err: error, index, failures: this.failures, logBytes: storage.logBytes }, 'nuwa.snapshot.failed');
       throw error;
     } finally {
@@ -102,17 +102,17 @@ export class Snapshots {
     if (this.#fetching) return;
     const { clock, log, onFetchFailed } = this.#options;
     // Too early for the next attempt. Meanwhile another leader may still have the entries.
-    if (this.#notFetched?.from === from && clock.monotonicMs() < this.#notFetched.notBeforeMs) return onFetchFailed();
+    if (this.#failedFetch?.from === from && clock.monotonicMs() < this.#failedFetch.notBeforeMs) return onFetchFailed();
     this.#fetching = true;
     this.#fetch(from, address, index, kuafu)
       .then(() => {
         this.fetchFailures = 0;
-        this.#notFetched = undefined;
+        this.#failedFetch = undefined;
       })
       .catch((error: unknown) => {
         const againMs = Math.min(REFETCH_MS_MAX, REFETCH_MS_MIN * 2 ** Math.min(this.fetchFailures++, 16));
         const problem = messageOf(error);
-        this.#notFetched = { from, problem, notBeforeMs: clock.monotonicMs() + againMs };
+        this.#failedFetch = { from, problem, notBeforeMs: clock.monotonicMs() + againMs };
         log.warn({ from, index, problem, failures: this.fetchFailures, againMs }, 'nuwa.snapshot.fetch-failed');
         onFetchFailed();
       })

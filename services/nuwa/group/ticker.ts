@@ -15,7 +15,7 @@ export class Ticker {
   readonly #nowMs: () => number;
   #timer: NodeJS.Timeout | undefined;
   #sinceMs: number;
-  #planned = 1;
+  #plannedTicks = 1;
   #isDue = false;
   #awakeUntilMs = 0;
 
@@ -37,7 +37,7 @@ export class Ticker {
   /** Switches to single ticks for AWAKE_MS. @returns whether a batch is planned, which the next `take` cuts short */
   wake(): boolean {
     this.#awakeUntilMs = this.#nowMs() + AWAKE_MS;
-    return this.#planned > 1;
+    return this.#plannedTicks > 1;
   }
 
   /** Call this in each turn. `isFollowing`: the turn has a message from the leader. @returns the number of ticks to step before the turn's events */
@@ -46,17 +46,17 @@ export class Ticker {
     const isAwake = nowMs < this.#awakeUntilMs;
     const idleTicks = isLeader ? REST_TICKS : isFollowing ? RESTED_TICKS_MAX : 1;
     const nextTicks = isAwake ? 1 : idleTicks;
-    const mustReplan = isAwake ? this.#planned > 1 : isFollowing;
+    const mustReplan = isAwake ? this.#plannedTicks > 1 : isFollowing;
     if (!this.#isDue && !mustReplan) return 0;
-    const ticks = this.#isDue ? this.#planned : Math.min(this.#planned, Math.floor((nowMs - this.#sinceMs) / TICK_MS));
-    this.#sinceMs = ticks === this.#planned ? nowMs : this.#sinceMs + ticks * TICK_MS;
+    const ticks = this.#isDue ? this.#plannedTicks : Math.min(this.#plannedTicks, Math.floor((nowMs - this.#sinceMs) / TICK_MS));
+    this.#sinceMs = ticks === this.#plannedTicks ? nowMs : this.#sinceMs + ticks * TICK_MS;
     this.#plan(nextTicks);
     return ticks;
   }
 
   #plan(ticks: number): void {
     clearTimeout(this.#timer);
-    [this.#planned, this.#isDue] = [ticks, false];
+    [this.#plannedTicks, this.#isDue] = [ticks, false];
     this.#timer = setTimeout(
       () => {
         this.#isDue = true;

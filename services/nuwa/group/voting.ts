@@ -25,22 +25,22 @@ export class VoteGate {
   /** Drops a peer's election messages while this server may not vote. `voter`: whether the peer believes that this server is a voter. */
   filterMessages(from: ServerId, messages: readonly PeerMessage[], voter: boolean): readonly PeerMessage[] {
     if (this.#birth.mayVote) return messages;
-    if (voter && this.#mistakenBy === undefined) this.#log.error({ by: from, problem: this.#mistaken(from) }, 'nuwa.mistaken');
+    if (voter && this.#mistakenBy === undefined) this.#log.error({ by: from, problem: this.#describeMistake(from) }, 'nuwa.mistaken');
     if (voter) this.#mistakenBy = from;
     return messages.filter((message) => !isElectionMessage(message));
   }
 
   /** Why this server must stop taking part, if so: its own log (`config`) calls it a voter, but its birth record does not. */
   refusal(config: GroupConfig): string | undefined {
-    return !this.#birth.mayVote && memberOf(config, this.#id)?.role === 'voter' ? this.#mistaken('the log of its group') : undefined;
+    return !this.#birth.mayVote && memberOf(config, this.#id)?.role === 'voter' ? this.#describeMistake('the log of its group') : undefined;
   }
 
   get problem(): string | undefined {
-    return this.#mistakenBy !== undefined && !this.#birth.mayVote ? this.#mistaken(this.#mistakenBy) : undefined;
+    return this.#mistakenBy !== undefined && !this.#birth.mayVote ? this.#describeMistake(this.#mistakenBy) : undefined;
   }
 
-  #mistaken(by: string): string {
-    return `according to ${by}, ${this.#id} is a voter, but these are not the files of that voter. ${RECOVERY_ADVICE}`;
+  #describeMistake(source: string): string {
+    return `according to ${source}, ${this.#id} is a voter, but these are not the files of that voter. ${RECOVERY_ADVICE}`;
   }
 }
 

@@ -21,8 +21,8 @@ export class FrameFileReader {
   readonly #file: OpenFile;
   readonly #salt: Buffer;
   /** Data that was read but not processed yet. */
-  #part: Buffer = NOTHING;
-  #ahead: Promise<Buffer> | undefined;
+  #buffered: Buffer = NOTHING;
+  #readAhead: Promise<Buffer> | undefined;
   #readOffset = FILE_HEADER_BYTES;
   #offset = FILE_HEADER_BYTES;
   readonly #zerosEnd: boolean;
@@ -60,16 +60,16 @@ export class FrameFileReader {
     if (left === 0) return undefined;
     await this.#fill(Math.min(left, FRAME_HEADER_BYTES));
     // Frames never start with a zero.
-    if (this.#zerosEnd && this.#part[0] === 0) return await this.#skipZeros();
+    if (this.#zerosEnd && this.#buffered[0] === 0) return await this.#skipZeros();
     if (left < FRAME_HEADER_BYTES) throw this.damage('it ends in the middle of a record');
-    const payloadBytes = payloadBytesAt(this.#part, 0);
+    const payloadBytes = payloadBytesAt(this.#buffered, 0);
     if (payloadBytes === undefined) throw this.damage('it is damaged');
     const frameBytes = FRAME_HEADER_BYTES + payloadBytes;
     if (left < frameBytes) throw this.damage('it ends in the middle of a record');
     await this.#fill(frameBytes);
-    const payload = payloadAt(this.#part, 0, this.#salt);
+    const payload = payloadAt(this.#buffered, 0, this.#salt);
     if (!payload) throw this.damage('it is damaged');
-    this.#part = this.#part.subarray(frameBytes);
+    this.#buffered = this.#buffered.subarray(frameBytes);
     this.#offset += frameBytes;
     return payload;
   }
@@ -80,7 +80,7 @@ export class FrameFileReader {
   }
 
   async close(): Promise<void> {
-    await this.#ahead?.catch(() => {});
+    await this.#readAhead?.catch(() => {});
     await this.#file.close();
   }
 
@@ -88,18 +88,18 @@ export class FrameFileReader {
     const from = this.#offset;
     while (this.#offset < this.fileBytes) {
       await this.#fill(1);
-      if (!this.#part.every((byte) => byte === 0)) throw this.damage('it is damaged', from);
-      this.#offset += this.#part.length;
-      this.#part = NOTHING;
+      if (!this.#buffered.every((byte) => byte === 0)) throw this.damage('it is damaged', from);
+      this.#offset += this.#buffered.length;
+      this.#buffered = NOTHING;
     }
   }
 
   async #fill(bytes: number): Promise<void> {
-    while (this.#part.length < bytes) {
-      const more = await (this.#ahead ?? this.#read(bytes - this.#part.length));
-      this.#ahead = this.#readOffset < this.fileBytes ? this.#read(0) : undefined;
-      this.#ahead?.catch(() => {}); // the error shows when the data is needed
-      this.#part = this.#part.length === 0 ? more : Buffer.concat([this.#part, more]);
+    while (this.#buffered.length < bytes) {
+      const more = await (this.#readAhead ?? this.#read(bytes - this.#buffered.length));
+      this.#readAhead = this.#readOffset < this.fileBytes ? this.#read(0) : undefined;
+      this.#readAhead?.catch(() => {}); // the error shows when the data is needed
+      this.#buffered = this.#buffered.length === 0 ? more : Buffer.concat([this.#buffered, more]);
     }
   }
 

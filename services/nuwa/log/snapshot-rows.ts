@@ -108,7 +108,7 @@ export class NodeRowsWriter {
 }
 
 /** Decodes a frame's rows and calls `onRow` for each. Throws if the data is invalid. @returns the number of rows */
-export function readNodeRows(bytes: Uint8Array, take: (row: NodeRow) => void): number {
+export function readNodeRows(bytes: Uint8Array, onRow: (row: NodeRow) => void): number {
   const reader = new BytesReader(bytes);
   const texts: string[] = [];
   const text = (): string => {
@@ -139,7 +139,7 @@ export function readNodeRows(bytes: Uint8Array, take: (row: NodeRow) => void): n
     const ttlMs = flags & TTL ? reader.uint() : null;
     const acl = flags & ACL ? Array.from({ length: reader.count() }, aclRow) : null;
     const aclVersion = flags & ACL_CHANGED ? reader.uint() : 0;
-    take([
+    onRow([
       path,
       flags & NO_VALUE ? null : value,
       version,

@@ -123,7 +123,7 @@ class StorageFiles implements Storage {
   readonly birth: Birth;
   readonly #dir: string;
   readonly #log: Logger;
-  readonly #makeFile: StorageEnvironment['makeSnapshot'];
+  readonly #writeSnapshotFile: StorageEnvironment['makeSnapshot'];
   readonly #files: FileSystem;
   readonly #logBytesMax: number;
   readonly #segmentBytesMax: number;
@@ -147,9 +147,9 @@ class StorageFiles implements Storage {
   #hardState: HardState = { term: 0, vote: undefined };
   #failure: Error | undefined;
   /** The tail of the queue that runs writes, segment rotations and snapshot installations one at a time. */
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
   readonly #closing = new AbortController();
-  #making: Promise<unknown> = Promise.resolve();
+  #pendingSnapshot: Promise<unknown> = Promise.resolve();
 
   constructor({
     dir,
@@ -166,9 +166,9 @@ class StorageFiles implements Storage {
   }: StorageInit) {
     this.#dir = dir;
     this.#log = log;
-    this.#makeFile = environment.makeSnapshot;
+    this.#writeSnapshotFile = environment.makeSnapshot;
     this.#files = reportingSyncFailures(environment.files, (error) => this.#fail(error));
-    this.birth = new Birth(birth, (record) => this.#inTurn(() => saveBirth(dir, record, this.#files)));
+    this.birth = new Birth(birth, (record) => this.#enqueue(() => saveBirth(dir, record, this.#files)));
     this.#logBytesMax = logBytesMax;
     this.#segmentBytesMax = segmentBytesMax;
     this.#sealAtBytes = segmentBytesMax;
@@ -206,12 +206,12 @@ class StorageFiles implements Storage {
       return;
     }
     this.#salt = last.salt;
-    this.#file = await this.#files.open(join(this.#dir, segmentFile(this.#open.number)), 'r+');
+    this.#file = await this.#files.open(join(this.#dir, segmentFile(this.#openSegment.number)), 'r+');
     await this.#file.truncate(last.endOffset);
     // After a crash of the process alone, the data just read may not be synced. This server will now confirm it, so it must be on disk.
     await this.#file.sync();
     this.#zerosUpTo = last.endOffset;
-    await this.#reached.note(this.#open.number);
+    await this.#reached.note(this.#openSegment.number);
   }
 
   get stored(): RaftStored {
@@ -235,26 +235,26 @@ class StorageFiles implements Storage {
   }
 
   async write(writes: readonly DiskWrite[]): Promise<void> {
-    await this.#inTurn(async () => {
+    await this.#enqueue(async () => {
       this.#stored = undefined;
       await this.#append(writes);
       for (const { hardState, entries } of writes) {
         if (hardState) this.#hardState = hardState;
-        if (entries.length > 0) this.#open.maxIndex = Math.max(this.#open.maxIndex, entries.at(-1)!.index);
+        if (entries.length > 0) this.#openSegment.maxIndex = Math.max(this.#openSegment.maxIndex, entries.at(-1)!.index);
       }
     });
-    if (this.#open.bytes >= this.#sealAtBytes) this.#seal();
+    if (this.#openSegment.bytes >= this.#sealAtBytes) this.#seal();
   }
 
   /** Closes the segment between two writes. The caller need not wait for that. */
   #seal(): void {
-    this.#sealAtBytes = this.#open.bytes + this.#segmentBytesMax / 8; // after a failure, do not try again at every write
-    this.#inTurn(() => this.#rotate()).catch((error: unknown) => this.#log.warn({ err: error }, 'nuwa.log.not-sealed'));
+    this.#sealAtBytes = this.#openSegment.bytes + this.#segmentBytesMax / 8; // after a failure, do not try again at every write
+    this.#enqueue(() => this.#rotate()).catch((error: unknown) => this.#log.warn({ err: error }, 'nuwa.log.not-sealed'));
   }
 
   makeSnapshot(index: number): Promise<SnapshotMetadata> {
     const making = this.#makeSnapshot(index);
-    this.#making = making.catch(() => {});
+    this.#pendingSnapshot = making.catch(() => {});
     return making;
   }
 
@@ -294,11 +294,11 @@ class StorageFiles implements Storage {
       const loaded = await loadSnapshot(join(this.#dir, temporaryName), this.#files);
       if (loaded.mark.index !== index)
         throw new LogDamage(join(this.#dir, temporaryName), `it has index ${loaded.mark.index}, not ${index}`);
-      await this.#inTurn(async () => {
+      await this.#enqueue(async () => {
         await this.#rotate();
-        const name = { index, segment: this.#open.number };
-        await this.#become(name, loaded.mark.term, bytes, temporaryName);
-        this.#open.maxIndex = 0;
+        const name = { index, segment: this.#openSegment.number };
+        await this.#makeCurrent(name, loaded.mark.term, bytes, temporaryName);
+        this.#openSegment.maxIndex = 0;
       });
       return loaded;
     } catch (error) {
@@ -309,22 +309,22 @@ class StorageFiles implements Storage {
 
   async close(): Promise<void> {
     this.#closing.abort();
-    await this.#making;
-    await this.#turn;
+    await this.#pendingSnapshot;
+    await this.#queue;
     await this.#file.close();
     await this.#unlock();
   }
 
-  get #open(): Segment {
+  get #openSegment(): Segment {
     return this.#segments.at(-1)!;
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#turn.then(() => {
+  #enqueue<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#queue.then(() => {
       if (this.#failure) throw this.#failure;
       return work();
     });
-    this.#turn = result.catch(() => {});
+    this.#queue = result.catch(() => {});
     return result;
   }
 
@@ -333,8 +333,8 @@ class StorageFiles implements Storage {
     try {
       for (const portion of splitIntoFrames(writes)) {
         const frame = frameOf(encodeWrites(portion), this.#salt);
-        await this.#fillAhead(this.#open.bytes + frame.length);
-        this.#open.bytes = await writeAll(this.#file, frame, this.#open.bytes);
+        await this.#preallocate(this.#openSegment.bytes + frame.length);
+        this.#openSegment.bytes = await writeAll(this.#file, frame, this.#openSegment.bytes);
         await this.#file.datasync();
       }
     } catch (error) {
@@ -348,7 +348,7 @@ class StorageFiles implements Storage {
     return this.#failure;
   }
 
-  async #fillAhead(end: number): Promise<void> {
+  async #preallocate(end: number): Promise<void> {
     if (this.#zerosUpTo - end >= this.#aheadBytes) return;
     const from = Math.max(this.#zerosUpTo, end);
     try {
@@ -365,14 +365,14 @@ class StorageFiles implements Storage {
     // Space for the old and the new tree, and for the log that grows meanwhile.
     await assertFreeSpace(this.#dir, 2 * this.#newest.bytes + 2 * this.logBytes, this.#files);
     // The snapshotter only reads closed segments.
-    await this.#inTurn(() => this.#rotate());
-    const next = this.#segments.find(({ maxIndex }) => maxIndex > index) ?? this.#open;
+    await this.#enqueue(() => this.#rotate());
+    const next = this.#segments.find(({ maxIndex }) => maxIndex > index) ?? this.#openSegment;
     const name = { index, segment: next.number };
     const from = { snapshot: this.#newest, segments: this.#segments.slice(0, -1).map(({ number }) => number) };
     const to = `made-${index}.tmp`;
-    const mark = await this.#makeFile({ dir: this.#dir, index, from, to, log: this.#log, signal: this.#closing.signal });
+    const mark = await this.#writeSnapshotFile({ dir: this.#dir, index, from, to, log: this.#log, signal: this.#closing.signal });
     try {
-      await this.#inTurn(async () => this.#become(name, mark.term, await this.#files.bytesOf(join(this.#dir, to)), to));
+      await this.#enqueue(async () => this.#makeCurrent(name, mark.term, await this.#files.bytesOf(join(this.#dir, to)), to));
     } catch (error) {
       await this.#files.remove(join(this.#dir, to)).catch(() => {});
       throw error;
@@ -381,7 +381,7 @@ class StorageFiles implements Storage {
   }
 
   /** Makes a complete snapshot the current one, and deletes what it replaces. The rename is the point of no return. */
-  async #become(name: SnapshotName, term: number, bytes: number, temporaryName: string): Promise<void> {
+  async #makeCurrent(name: SnapshotName, term: number, bytes: number, temporaryName: string): Promise<void> {
     // A snapshot from another server may have been installed meanwhile, and replaced the log that follows this snapshot.
     if (name.index <= this.#newest.index || name.segment < this.#newest.segment)
       throw new Error(`a snapshot of ${name.index} is older than the current one of ${this.#newest.index}`);
@@ -402,7 +402,7 @@ class StorageFiles implements Storage {
   /** Closes the open segment and starts a new one. If that fails, the old one stays open. */
   async #rotate(): Promise<void> {
     const old = this.#file;
-    await this.#beginSegment(this.#open.number + 1);
+    await this.#beginSegment(this.#openSegment.number + 1);
     this.#sealAtBytes = this.#segmentBytesMax;
     await old.close();
   }

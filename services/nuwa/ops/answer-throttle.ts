@@ -10,8 +10,8 @@ export class AnswerThrottle {
   readonly #perTurn: number;
   #waiting: (() => void)[] = [];
   #head = 0;
-  #given = 0;
-  #turnDue = false;
+  #answeredThisTurn = 0;
+  #isTurnPlanned = false;
 
   constructor(options: { nextTurn?: (run: () => void) => void; perTurn?: number } = {}) {
     this.#nextTurn = options.nextTurn ?? ((run) => void setImmediate(run));
@@ -24,23 +24,23 @@ export class AnswerThrottle {
 
   /** Runs `answer` now, or in a later turn. */
   schedule(answer: () => void): void {
-    if (!this.#turnDue) this.#planTurn();
-    if (this.waiting > 0 || this.#given >= this.#perTurn) this.#waiting.push(answer);
+    if (!this.#isTurnPlanned) this.#planTurn();
+    if (this.waiting > 0 || this.#answeredThisTurn >= this.#perTurn) this.#waiting.push(answer);
     else {
-      this.#given++;
+      this.#answeredThisTurn++;
       answer();
     }
   }
 
   #planTurn(): void {
-    this.#turnDue = true;
+    this.#isTurnPlanned = true;
     this.#nextTurn(() => {
-      this.#turnDue = false;
-      this.#given = 0;
+      this.#isTurnPlanned = false;
+      this.#answeredThisTurn = 0;
       if (this.waiting === 0) return;
       this.#planTurn();
       const end = Math.min(this.#waiting.length, this.#head + this.#perTurn);
-      this.#given = end - this.#head;
+      this.#answeredThisTurn = end - this.#head;
       while (this.#head < end) this.#waiting[this.#head++]!();
       // Remove finished answers when they are half of the list. Otherwise a list that never gets empty would grow forever.
       if (this.#head < this.#waiting.length - this.#head) return;

@@ -89,7 +89,7 @@ export class Link {
 
   close(): void {
     this.#closing.abort();
-    this.#drop();
+    this.#dropWaiting();
   }
 
   #takeWaiting(): PeerMessage[] {
@@ -106,7 +106,7 @@ export class Link {
     const [bytes, voter] = [encodeMessages(messages), this.#options.isVoter()];
     const pipe = this.#pipe;
     this.#deliveries++;
-    await (pipe ? pipe.send(bytes, voter).catch(() => this.#leave(pipe)) : this.#call(bytes, voter));
+    await (pipe ? pipe.send(bytes, voter).catch(() => this.#closePipe(pipe)) : this.#call(bytes, voter));
     this.#deliveries--;
     if (this.#waiting.length > 0) this.flush();
   }
@@ -116,7 +116,7 @@ export class Link {
     try {
       await this.#peer.deliver({ cluster, from, to, address, voter, messages }, { timeoutMs: DELIVER_TIMEOUT_MS });
     } catch (error) {
-      return this.#failed(error);
+      return this.#handleFailure(error);
     }
     this.#up = true;
     if (clock.monotonicMs() >= this.#pipeAtMs) void this.#usePipe();
@@ -128,21 +128,21 @@ export class Link {
     const pipe = new Pipe(this.#peer, { cluster, from, to, address }, this.#closing.signal);
     if (await pipe.opened) [this.#pipe, this.#up] = [pipe, true];
     await pipe.ended;
-    this.#leave(pipe);
+    this.#closePipe(pipe);
     this.#pipeAtMs = clock.monotonicMs() + PIPE_PAUSE_MS;
   }
 
   /** Falls back from the pipe to calls. A pipe also ends when its token expires, so this does not mean that the peer is lost. */
-  #leave(pipe: Pipe): void {
+  #closePipe(pipe: Pipe): void {
     if (this.#pipe !== pipe) return;
     this.#pipe = undefined;
     pipe.close();
-    this.#drop();
+    this.#dropWaiting();
   }
 
-  #failed(error: unknown): void {
-    if (this.#pipe) this.#leave(this.#pipe);
-    this.#drop();
+  #handleFailure(error: unknown): void {
+    if (this.#pipe) this.#closePipe(this.#pipe);
+    this.#dropWaiting();
     const wasUp = this.#up;
     this.#up = false;
     if (this.#closing.signal.aborted || !wasUp) return;
@@ -152,7 +152,7 @@ export class Link {
     if (!hasCode(error, 'DeadlineExceeded')) onLost(to);
   }
 
-  #drop(): void {
+  #dropWaiting(): void {
     this.#waiting = [];
     this.#waitingBytes = 0;
   }
@@ -163,10 +163,10 @@ export class Link {
     while (!signal.aborted) {
       try {
         await this.#peer.attend({ cluster, from, to }, { timeoutMs: ATTEND_TIMEOUT_MS, signal });
-        this.#failed(new Error('the peer is stopping'));
+        this.#handleFailure(new Error('the peer is stopping'));
       } catch (error) {
         if (hasCode(error, 'DeadlineExceeded')) continue;
-        this.#failed(error);
+        this.#handleFailure(error);
       }
       await pause(ATTEND_PAUSE_MS, signal, { clock, ref: false });
     }

@@ -60,11 +60,11 @@ export class Links {
   }
 
   configure({ members }: GroupConfig): void {
-    const before = this.#configured;
+    const oldAddresses = this.#configured;
     this.#voters = new Set(members.filter(({ role }) => role === 'voter').map(({ id }) => id));
     this.#configured = new Map(members.filter(({ id }) => id !== this.#options.id).map(({ id, address }) => [id, address]));
     for (const [id, address] of this.#configured) {
-      if (before.get(id) !== address) this.#announced.delete(id);
+      if (oldAddresses.get(id) !== address) this.#announced.delete(id);
       this.#link(id);
     }
     for (const [id, link] of this.#links) {
@@ -73,7 +73,7 @@ export class Links {
       this.#links.delete(id);
     }
     // A removed server keeps its link until the next change, so that it can still be told about its removal.
-    for (const id of before.keys()) if (!this.#configured.has(id)) this.#announced.delete(id);
+    for (const id of oldAddresses.keys()) if (!this.#configured.has(id)) this.#announced.delete(id);
   }
 
   noteAddress(from: ServerId, address: string): void {

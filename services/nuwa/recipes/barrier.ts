@@ -59,14 +59,14 @@ export class DoubleBarrier implements Barrier {
     assertOptions(options, WAIT_OPTIONS);
     const { signal } = options;
     if (this.#inside) throw new NuwaError('BadArguments', `${this.#path} has already been entered`);
-    this.#inside = await withinSession(this.#context, signal, async (until) => {
+    this.#inside = await withinSession(this.#context, signal, async (stopSignal) => {
       for (;;) {
-        const mine = await orAbort(this.#join(until), until, ({ path }) => this.#giveUp(path));
+        const ownNode = await orAbort(this.#join(stopSignal), stopSignal, ({ path }) => this.#giveUp(path));
         try {
-          const round = await this.#untilReady(mine, until);
-          if (round !== undefined) return { path: mine.path, round };
+          const round = await this.#untilReady(ownNode, stopSignal);
+          if (round !== undefined) return { path: ownNode.path, round };
         } catch (error) {
-          this.#giveUp(mine.path);
+          this.#giveUp(ownNode.path);
           throw error;
         }
       }
@@ -79,7 +79,7 @@ export class DoubleBarrier implements Barrier {
     const inside = this.#inside;
     if (!inside) throw new NuwaError('NotHeld', `${this.#path} has not been entered`);
     try {
-      await withinSession(this.#context, signal, (until) => this.#untilAllLeft(inside, until));
+      await withinSession(this.#context, signal, (stopSignal) => this.#untilAllLeft(inside, stopSignal));
       this.#remove(inside.path);
     } catch (error) {
       this.#giveUp(inside.path);
@@ -90,40 +90,40 @@ export class DoubleBarrier implements Barrier {
   }
 
   /** Creates our node as soon as no round is running. */
-  async #join(until: AbortSignal): Promise<{ path: string; revision: number }> {
+  async #join(stopSignal: AbortSignal): Promise<{ path: string; revision: number }> {
     const { rpc } = this.#context;
     const path = childPath(this.#path, `party-${newId()}`);
     for (;;) {
-      until.throwIfAborted();
+      stopSignal.throwIfAborted();
       try {
         const operations = [
-          { kind: 'check' as const, path: this.#ready, absent: true },
+          { kind: 'check' as const, path: this.#readyPath, absent: true },
           { kind: 'create' as const, path, value: new Uint8Array(), ephemeral: true },
         ];
         const { revision } = await writeInSession(this.#context, (id) => rpc.transact({ ...id, operations }));
         return { path, revision };
       } catch (error) {
         if (hasCode(error, 'NoNode')) await ensureContainerNode(this.#context, this.#path);
-        else if (hasCode(error, 'Conflict')) await this.#untilRoundOver(until);
+        else if (hasCode(error, 'Conflict')) await this.#untilRoundOver(stopSignal);
         else throw error;
       }
     }
   }
 
-  async #untilRoundOver(until: AbortSignal): Promise<void> {
-    const { ready, parties, revision } = await this.#readState(until);
+  async #untilRoundOver(stopSignal: AbortSignal): Promise<void> {
+    const { ready, parties, revision } = await this.#readState(stopSignal);
     if (!ready) return;
     if (parties.length === 0) await this.#endRound(ready.createRevision);
-    else await untilDeleted(this.#context, ready.path, revision, until);
+    else await untilDeleted(this.#context, ready.path, revision, stopSignal);
   }
 
   /** @returns the revision of `ready`, or undefined if our node was deleted although our session is alive */
-  async #untilReady(mine: { path: string; revision: number }, until: AbortSignal): Promise<number | undefined> {
+  async #untilReady(ownNode: { path: string; revision: number }, stopSignal: AbortSignal): Promise<number | undefined> {
     for (;;) {
-      const { ready, parties, revision } = await this.#readState(until);
-      if (!parties.some(({ path }) => path === mine.path)) return undefined;
+      const { ready, parties, revision } = await this.#readState(stopSignal);
+      if (!parties.some(({ path }) => path === ownNode.path)) return undefined;
       if (ready) return ready.createRevision;
-      if (parties.length < this.#parties) await untilCreated(this.#context, this.#ready, revision, until);
+      if (parties.length < this.#parties) await untilCreated(this.#context, this.#readyPath, revision, stopSignal);
       else await this.#makeReady();
     }
   }
@@ -131,43 +131,43 @@ export class DoubleBarrier implements Barrier {
   async #makeReady(): Promise<void> {
     const { rpc } = this.#context;
     const make = writeInSession(this.#context, (id) =>
-      rpc.create({ ...id, path: this.#ready, value: new Uint8Array(), ttlMs: ROUND_MS_MAX }),
+      rpc.create({ ...id, path: this.#readyPath, value: new Uint8Array(), ttlMs: ROUND_MS_MAX }),
     );
     await make.catch(ignoreCodes('NodeExists'));
   }
 
-  async #untilAllLeft({ path, round }: { path: string; round: number }, until: AbortSignal): Promise<void> {
+  async #untilAllLeft({ path, round }: { path: string; round: number }, stopSignal: AbortSignal): Promise<void> {
     for (;;) {
-      const { ready, parties, revision } = await this.#readState(until);
+      const { ready, parties, revision } = await this.#readState(stopSignal);
       if (ready?.createRevision !== round) return; // the party that entered first saw all others leave and ended the round
       const others = parties.filter((party) => party.path !== path);
       if (others.length === 0) return this.#endRound(round, parties[0]?.path);
       const inOrder = parties.toSorted((a, b) => a.createRevision - b.createRevision);
       const weAreFirst = inOrder[0]!.path === path;
       if (!weAreFirst) await removeInSession(this.#context, path);
-      await untilDeleted(this.#context, inOrder.at(weAreFirst ? -1 : 0)!.path, revision, until);
+      await untilDeleted(this.#context, inOrder.at(weAreFirst ? -1 : 0)!.path, revision, stopSignal);
     }
   }
 
   /** Deletes `ready`, if it still belongs to this round, and our own node with it. */
-  async #endRound(round: number, mine?: string): Promise<void> {
+  async #endRound(round: number, ownNode?: string): Promise<void> {
     const operations = [
-      { kind: 'check' as const, path: this.#ready, createRevision: round },
-      { kind: 'delete' as const, path: this.#ready },
-      ...(mine === undefined ? [] : [{ kind: 'delete' as const, path: mine }]),
+      { kind: 'check' as const, path: this.#readyPath, createRevision: round },
+      { kind: 'delete' as const, path: this.#readyPath },
+      ...(ownNode === undefined ? [] : [{ kind: 'delete' as const, path: ownNode }]),
     ];
     const { rpc } = this.#context;
     // Conflict: another party ended the round, which is fine. NoNode: another client deleted our node; the next party to enter deletes `ready`.
     await writeInSession(this.#context, (id) => rpc.transact({ ...id, operations })).catch(ignoreCodes('Conflict', 'NoNode'));
   }
 
-  async #readState(until: AbortSignal): Promise<{ ready: NuwaNode | undefined; parties: NuwaNode[]; revision: number }> {
-    const { children, revision } = await childrenOf(this.#context, this.#path, until);
+  async #readState(stopSignal: AbortSignal): Promise<{ ready: NuwaNode | undefined; parties: NuwaNode[]; revision: number }> {
+    const { children, revision } = await childrenOf(this.#context, this.#path, stopSignal);
     const parties = children.filter(({ path }) => path.startsWith(childPath(this.#path, 'party-')));
-    return { ready: children.find(({ path }) => path === this.#ready), parties, revision };
+    return { ready: children.find(({ path }) => path === this.#readyPath), parties, revision };
   }
 
-  get #ready(): string {
+  get #readyPath(): string {
     return childPath(this.#path, 'ready');
   }
 

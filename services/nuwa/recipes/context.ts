@@ -44,31 +44,31 @@ export async function ensureContainerNode(context: RecipeContext, path: string):
 export async function childrenOf(
   context: RecipeContext,
   path: string,
-  until: AbortSignal,
+  cancellation: AbortSignal,
 ): Promise<{ children: NuwaNode[]; revision: number }> {
   for (let tries = 1; ; tries++) {
-    until.throwIfAborted();
+    cancellation.throwIfAborted();
     try {
-      return await listAllChildren(context.rpc, path, until);
+      return await listAllChildren(context.rpc, path, cancellation);
     } catch (error) {
       if (hasCode(error, 'NoNode')) return { children: [], revision: Number(error.details.revision) };
-      if (!isOutage(error) && !until.aborted) throw error;
+      if (!isOutage(error) && !cancellation.aborted) throw error;
     }
-    await pause(backoffMs(tries, systemRandom, { maxMs: 1_000 }), until);
+    await pause(backoffMs(tries, systemRandom, { maxMs: 1_000 }), cancellation);
   }
 }
 
 /** Waits for the next deletion of the node after this revision. Rejects if `cancellation` aborts. */
-export async function untilDeleted(context: RecipeContext, path: string, afterRevision: number, until: AbortSignal): Promise<void> {
+export async function untilDeleted(context: RecipeContext, path: string, afterRevision: number, cancellation: AbortSignal): Promise<void> {
   // If events were missed, a snapshot decides: the node was deleted if it is absent, or was created again later.
-  await untilEvent(context, path, 'deleted', afterRevision, until, (nodes) =>
+  await untilEvent(context, path, 'deleted', afterRevision, cancellation, (nodes) =>
     nodes.every(({ createRevision }) => createRevision > afterRevision),
   );
 }
 
 /** Waits until the node was created after this revision. It may be deleted again by then, so the caller must check. */
-export async function untilCreated(context: RecipeContext, path: string, afterRevision: number, until: AbortSignal): Promise<void> {
-  await untilEvent(context, path, 'created', afterRevision, until, () => true);
+export async function untilCreated(context: RecipeContext, path: string, afterRevision: number, cancellation: AbortSignal): Promise<void> {
+  await untilEvent(context, path, 'created', afterRevision, cancellation, () => true);
 }
 
 async function untilEvent(
@@ -76,17 +76,17 @@ async function untilEvent(
   path: string,
   wanted: NuwaEvent['kind'],
   afterRevision: number,
-  until: AbortSignal,
-  happened: (nodes: readonly NuwaNode[]) => boolean,
+  cancellation: AbortSignal,
+  hasHappened: (nodes: readonly NuwaNode[]) => boolean,
 ): Promise<void> {
   for (let position = afterRevision; ; ) {
     try {
-      for await (const { kind } of context.watches.watch(path, { afterRevision: position, signal: until })) if (kind === wanted) return;
-      until.throwIfAborted();
+      for await (const { kind } of context.watches.watch(path, { afterRevision: position, signal: cancellation })) if (kind === wanted) return;
+      cancellation.throwIfAborted();
       throw new NuwaError('NoSession', 'the client was closed');
     } catch (error) {
       if (!(error instanceof CompactedError)) throw error;
-      if (happened(error.snapshot.nodes)) return;
+      if (hasHappened(error.snapshot.nodes)) return;
       position = error.snapshot.revision;
     }
   }
@@ -96,19 +96,19 @@ async function untilEvent(
 export async function withinSession<T>(
   context: RecipeContext,
   signal: AbortSignal | undefined,
-  work: (until: AbortSignal) => Promise<T>,
+  work: (cancellation: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const until = new AbortController();
+  const cancellation = new AbortController();
   const sources = [context.session.ended, ...(signal ? [signal] : [])];
   const stops = sources.map((source) => {
-    const abort = (): void => until.abort(source.reason);
+    const abort = (): void => cancellation.abort(source.reason);
     source.addEventListener('abort', abort);
     if (source.aborted) abort();
     return () => source.removeEventListener('abort', abort);
   });
   try {
-    until.signal.throwIfAborted();
-    return await work(until.signal);
+    cancellation.signal.throwIfAborted();
+    return await work(cancellation.signal);
   } finally {
     for (const stop of stops) stop();
   }

@@ -61,13 +61,13 @@ export function acquireLockNode(
   value: Uint8Array,
   signal: AbortSignal | undefined,
 ): Promise<QueueNode> {
-  return withinSession(context, signal, async (until) => {
+  return withinSession(context, signal, async (stopSignal) => {
     for (;;) {
-      const mine = await orAbort(enterQueue(context, path, mode, value), until, (late) => leaveQueue(context, late));
+      const ownNode = await orAbort(enterQueue(context, path, mode, value), stopSignal, (late) => leaveQueue(context, late));
       try {
-        if (await untilFirst(context, path, mode, mine, until)) return mine;
+        if (await awaitTurn(context, path, mode, ownNode, stopSignal)) return ownNode;
       } catch (error) {
-        leaveQueue(context, mine);
+        leaveQueue(context, ownNode);
         throw error;
       }
     }
@@ -91,14 +91,14 @@ function leaveQueue(context: RecipeContext, { path }: QueueNode): void {
 }
 
 /** Waits until no earlier node blocks ours. @returns false if another client deleted our node although our session is alive */
-async function untilFirst(context: RecipeContext, path: string, mode: LockMode, mine: QueueNode, until: AbortSignal): Promise<boolean> {
+async function awaitTurn(context: RecipeContext, path: string, mode: LockMode, ownNode: QueueNode, stopSignal: AbortSignal): Promise<boolean> {
   for (;;) {
-    const { children, revision } = await childrenOf(context, path, until);
-    if (!children.some((child) => child.path === mine.path)) return false;
-    const before = children.filter((child) => child.createRevision < mine.token && excludes(modeOf(child), mode));
-    if (before.length === 0) return true;
-    const nearest = before.reduce((a, b) => (a.createRevision > b.createRevision ? a : b));
-    await untilDeleted(context, nearest.path, revision, until);
+    const { children, revision } = await childrenOf(context, path, stopSignal);
+    if (!children.some((child) => child.path === ownNode.path)) return false;
+    const blockers = children.filter((child) => child.createRevision < ownNode.token && excludes(modeOf(child), mode));
+    if (blockers.length === 0) return true;
+    const nearest = blockers.reduce((a, b) => (a.createRevision > b.createRevision ? a : b));
+    await untilDeleted(context, nearest.path, revision, stopSignal);
   }
 }
 

@@ -43,7 +43,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
   #session = '';
   identities: string[] = ['world:anyone'];
   /** Distinguishes changes of this connection from those of earlier connections of the same session. */
-  readonly #number = 1 + randomInt(2 ** 31);
+  readonly #connectionId = 1 + randomInt(2 ** 31);
   readonly #intake: Intake;
   readonly #requests: RequestQueue;
   /** Reads that arrived in this turn of the event loop. They share one request to the group, which confirms that the local state is current. */
@@ -105,7 +105,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
     if (this.#intake.overdue(nowMs)) return this.close('a request was not completed in time');
     const session = this.#shared.group.state.sessions.get(this.#session);
     if (this.#session !== '' && !session) return this.close('its session expired');
-    if (session && session.connection !== this.#number) return this.close('its session moved to another connection');
+    if (session && session.connection !== this.#connectionId) return this.close('its session moved to another connection');
     // The socket is paused, so the client's pings do not arrive. Renew its session for it.
     if (this.#intake.paused && stalledAtMs === undefined && session) this.#shared.group.touch(this.#session);
   }
@@ -151,19 +151,19 @@ export class Connection implements WatchingConnection, SlicedWorker {
     } catch (error) {
       this.#handleFailure(error);
     }
-    if (!this.#open) return false;
+    if (!this.#isOpen) return false;
     this.#intake.resumeOrPause();
     return this.#requests.anyReady || this.#mayTake;
   }
 
   /** Clients may send requests together with the first packet. They wait until the session is open. */
   get #mayTake(): boolean {
-    return this.#open && this.#state !== 'joining' && this.#intake.hasBacklog && this.#intake.withinLimits;
+    return this.#isOpen && this.#state !== 'joining' && this.#intake.hasBacklog && this.#intake.withinLimits;
   }
 
   #takeRequests(hasTime: () => boolean): void {
     while (this.#mayTake && hasTime()) {
-      if (this.greeting && this.#fourLetters()) return;
+      if (this.greeting && this.#answerCommandWord()) return;
       const packet = this.#intake.next(this.greeting ? CONNECT_BYTES_MAX : PACKET_BYTES_MAX, this.#receivedAtMs);
       if (!packet) return;
       this.#packetBytes = packet.left + REQUEST_OVERHEAD_BYTES;
@@ -180,11 +180,11 @@ export class Connection implements WatchingConnection, SlicedWorker {
     this.close('a request could not be answered');
   }
 
-  get #open(): boolean {
+  get #isOpen(): boolean {
     return this.#state !== 'closed';
   }
 
-  #fourLetters(): boolean {
+  #answerCommandWord(): boolean {
     const { word } = this.#intake;
     const text = word === undefined ? undefined : answerFourLetterWord(word, this.#shared);
     if (text === undefined) return false;
@@ -208,7 +208,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
     // The client has seen a later change than this server has applied. Either this server lags behind, or the client was connected to another group,
     // or to this one before it was restored.
     group.read((ok) => {
-      if (!this.#open) return;
+      if (!this.#isOpen) return;
       if (ok && request.seenZxid <= group.state.revision) this.#join(request);
       else this.close('the client has seen changes that do not exist here');
     });
@@ -218,7 +218,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
     const { group, ttlMs: bounds } = this.#shared;
     const { sessionHex, password, isNew } = request;
     const ttlMs = Math.min(Math.max(request.timeoutMs, bounds.min), bounds.max);
-    const open = { kind: 'openSession', creator: `zookeeper ${this.peer}`, connection: this.#number, ttlMs } as const;
+    const open = { kind: 'openSession', creator: `zookeeper ${this.peer}`, connection: this.#connectionId, ttlMs } as const;
     if (isNew) {
       const hex = newSessionHex();
       const newPassword = randomBytes(16);
@@ -233,13 +233,13 @@ export class Connection implements WatchingConnection, SlicedWorker {
     group.submit(reconnect, (reply) => {
       if (!reply) return this.close('the group cannot be reached');
       const session = group.state.sessions.get(sessionNameOf(sessionHex));
-      const lives = reply.kind === 'done' && session !== undefined;
-      this.#joined(request, lives ? { sessionHex, timeoutMs: session.ttlMs, password } : undefined);
+      const isAlive = reply.kind === 'done' && session !== undefined;
+      this.#joined(request, isAlive ? { sessionHex, timeoutMs: session.ttlMs, password } : undefined);
     });
   }
 
   #joined(request: ConnectRequest, session: OpenedSession | undefined): void {
-    if (!this.#open) return;
+    if (!this.#isOpen) return;
     this.#outbox.packet((writer) => writeConnected(writer, request, session));
     this.#countSent();
     if (!session) return this.close('no such session');
@@ -251,7 +251,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
   }
 
   #handleRequest(xid: number, op: number, reader: Reader): void {
-    if (op === OPS.ping) return this.#answered(() => this.#reply(XIDS.ping, ERRORS.ok));
+    if (op === OPS.ping) return this.#answerInOrder(() => this.#reply(XIDS.ping, ERRORS.ok));
     if (op === OPS.auth) return this.#handleAuth(reader);
     if (op === OPS.closeSession) return this.#handleClose(xid);
     if (op === OPS.multi) return this.#handleMulti(xid, reader);
@@ -260,7 +260,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
     if (change) return this.#submitChange(xid, change);
     const read = decodeRead(op, reader) ?? readWatchRequest(op, reader);
     if (read) return this.#queueRead(xid, read, op === OPS.sync);
-    this.#answered(() => this.#reply(xid, ERRORS.unimplemented));
+    this.#answerInOrder(() => this.#reply(xid, ERRORS.unimplemented));
   }
 
   #handleAuth(reader: Reader): void {
@@ -269,17 +269,17 @@ export class Connection implements WatchingConnection, SlicedWorker {
     const auth = reader.buffer();
     if (scheme === 'digest' && isUserAndPassword(auth) && this.identities.length <= IDENTITIES_MAX) {
       this.identities = [...this.identities, `digest:${zookeeperDigestId(auth)}`];
-      return this.#answered(() => this.#reply(XIDS.auth, ERRORS.ok));
+      return this.#answerInOrder(() => this.#reply(XIDS.auth, ERRORS.ok));
     }
-    if (scheme === 'world') return this.#answered(() => this.#reply(XIDS.auth, ERRORS.ok));
-    this.#answered(() => {
+    if (scheme === 'world') return this.#answerInOrder(() => this.#reply(XIDS.auth, ERRORS.ok));
+    this.#answerInOrder(() => {
       this.#reply(XIDS.auth, ERRORS.authFailed);
       this.close(`authentication by ${scheme} failed`);
     });
   }
 
   #handleClose(xid: number): void {
-    const pending = this.#wait(false, () => {
+    const pending = this.#enqueue(false, () => {
       this.#reply(xid, ERRORS.ok);
       this.close('its session was closed');
     });
@@ -288,8 +288,8 @@ export class Connection implements WatchingConnection, SlicedWorker {
 
   #submitChange(xid: number, request: ChangeRequest): void {
     const { operation, error = ERRORS.badArguments, write } = request;
-    if (!operation) return this.#answered(() => this.#reply(xid, error));
-    const pending = this.#wait(false);
+    if (!operation) return this.#answerInOrder(() => this.#reply(xid, error));
+    const pending = this.#enqueue(false);
     this.#submit({ ...(operation as Change), ...this.#requestId() }, pending, (reply) => {
       if (reply.kind === 'done') this.#reply(xid, ERRORS.ok, (writer) => write(writer, reply), reply.revision);
       else this.#reply(xid, zookeeperErrorOf(reply), undefined, reply.revision);
@@ -298,8 +298,8 @@ export class Connection implements WatchingConnection, SlicedWorker {
 
   /** A single check is sent as a transaction with one operation. */
   #submitCheck(xid: number, { operation, error = ERRORS.badArguments }: ChangeRequest): void {
-    if (!operation) return this.#answered(() => this.#reply(xid, error));
-    const pending = this.#wait(false);
+    if (!operation) return this.#answerInOrder(() => this.#reply(xid, error));
+    const pending = this.#enqueue(false);
     this.#submit({ kind: 'transaction', operations: [operation as Check], ...this.#requestId() }, pending, (reply) => {
       this.#reply(xid, reply.kind === 'done' ? ERRORS.ok : zookeeperErrorOf(reply), undefined, reply.revision);
     });
@@ -310,12 +310,12 @@ export class Connection implements WatchingConnection, SlicedWorker {
     const invalidIndex = steps.findIndex(({ request }) => !request.operation);
     if (invalidIndex !== -1) {
       const error = steps[invalidIndex]!.request.error!;
-      return this.#answered(() =>
+      return this.#answerInOrder(() =>
         this.#reply(xid, ERRORS.ok, (writer) => writeMultiRefused(writer, steps.length, { error, operation: invalidIndex })),
       );
     }
     const operations = steps.map(({ request }) => request.operation!);
-    const pending = this.#wait(false);
+    const pending = this.#enqueue(false);
     this.#submit({ kind: 'transaction', operations, ...this.#requestId() }, pending, (reply) => {
       if (reply.kind === 'done') this.#reply(xid, ERRORS.ok, (writer) => writeMultiDone(writer, steps, reply), reply.revision);
       else if (reply.operation === undefined) this.#reply(xid, zookeeperErrorOf(reply), undefined, reply.revision);
@@ -324,7 +324,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
   }
 
   #queueRead(xid: number, read: ReadOperation, isSync: boolean): void {
-    const pending = this.#wait(true, () => {
+    const pending = this.#enqueue(true, () => {
       const { state } = this.#shared.group;
       const result = read({
         state,
@@ -349,7 +349,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
     for (const pending of localReads) pending.ready = true;
     if (reads.length > 0)
       this.#shared.group.read((ok) => {
-        if (!this.#open) return;
+        if (!this.#isOpen) return;
         if (!ok) return this.close('the group cannot be reached');
         // Later reads in the queue will show a newer state, which is just as correct.
         for (const pending of reads) pending.ready = true;
@@ -360,13 +360,13 @@ export class Connection implements WatchingConnection, SlicedWorker {
   #requestId(): { session: string; request: number; settled: number; identities: string[]; wantStat: boolean; connection: number } {
     const session = this.#session;
     const identities = this.identities;
-    return { session, request: 0, settled: 0, identities, wantStat: true, connection: this.#number };
+    return { session, request: 0, settled: 0, identities, wantStat: true, connection: this.#connectionId };
   }
 
   #submit(command: Command, pending: QueuedRequest, answer?: (reply: Reply) => void): void {
     pending.submit = () => {
       this.#shared.group.submit(command, (reply) => {
-        if (!this.#open) return;
+        if (!this.#isOpen) return;
         if (!reply) return this.close('the result of a change is unknown');
         // As in ZooKeeper, there is no answer: the client has already moved, or must reconnect.
         if (reply.kind === 'refused' && reply.code === 'SessionMoved') return this.close('its session moved to another connection');
@@ -380,12 +380,12 @@ export class Connection implements WatchingConnection, SlicedWorker {
 
   // Queues a request, to be answered in order once it is marked `ready`.
 
-  #wait(isRead: boolean, answer?: () => void): QueuedRequest {
+  #enqueue(isRead: boolean, answer?: () => void): QueuedRequest {
     return this.#requests.wait({ isRead, bytes: this.#packetBytes, atMs: this.#receivedAtMs }, answer);
   }
 
-  #answered(answer: () => void): void {
-    this.#wait(false, answer).ready = true;
+  #answerInOrder(answer: () => void): void {
+    this.#enqueue(false, answer).ready = true;
   }
 
   #reply(xid: number, error: number, body?: (writer: Writer) => void, zxid = this.#shared.group.state.revision): void {

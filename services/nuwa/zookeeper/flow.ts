@@ -42,7 +42,7 @@ const FLOW_BOUNDS: FlowBounds = {
   eventBytesMax: 32 * MIB,
 };
 
-const FEW_BYTES = 64 * KIB;
+const UNREAD_BYTES_SHRUNK = 64 * KIB;
 /** Memory for an unanswered request besides its bytes. */
 export const REQUEST_OVERHEAD_BYTES = 256;
 
@@ -82,7 +82,7 @@ export class FlowControl {
   /** How many unread bytes a client may have. */
   get unreadBytesMax(): number {
     const { unreadBytesMax, unreadBytesAllMax } = this.bounds;
-    return this.#unreadBytes > unreadBytesAllMax ? Math.min(FEW_BYTES, unreadBytesMax) : unreadBytesMax;
+    return this.#unreadBytes > unreadBytesAllMax ? Math.min(UNREAD_BYTES_SHRUNK, unreadBytesMax) : unreadBytesMax;
   }
 
   countHeld(bytes: number): void {

@@ -14,7 +14,7 @@ export class Intake implements PausedConnection {
   readonly #requests: RequestQueue;
   readonly #packets = new Packets();
   /** Space reserved for an incomplete packet, and when that packet began. */
-  #partialBytes = 0;
+  #reservedBytes = 0;
   #partialSinceMs = 0;
   /** The number of bytes that were last reported to the flow control. */
   #countedBytes = 0;
@@ -38,7 +38,7 @@ export class Intake implements PausedConnection {
   next(bytesMax: number, nowMs: number): Reader | undefined {
     const packet = this.#packets.next(bytesMax);
     if (packet) {
-      this.#partialBytes = 0;
+      this.#reservedBytes = 0;
       this.#partialSinceMs = nowMs;
     }
     return packet;
@@ -67,7 +67,7 @@ export class Intake implements PausedConnection {
   /** Call this after requests arrived. Stops reading if necessary. */
   maybePause(): void {
     if (this.#ended) return;
-    this.#count();
+    this.#reportHeld();
     if (this.#mayRead()) return;
     this.#socket.pause();
   }
@@ -75,7 +75,7 @@ export class Intake implements PausedConnection {
   /** Call this after requests were answered. */
   answered(): void {
     if (this.#ended) return;
-    this.#count();
+    this.#reportHeld();
     if (this.paused) this.maybeResume();
   }
 
@@ -94,9 +94,9 @@ export class Intake implements PausedConnection {
   }
 
   end(): void {
-    this.#partialBytes = 0;
+    this.#reservedBytes = 0;
     this.#ended = true;
-    this.#count();
+    this.#reportHeld();
     this.#flow.forget(this);
   }
 
@@ -106,22 +106,22 @@ export class Intake implements PausedConnection {
    */
   #mayRead(): boolean {
     if (this.hasBacklog || !this.withinLimits) return false;
-    if (this.#partialBytes > 0 || this.#tryReserve()) return true;
+    if (this.#reservedBytes > 0 || this.#tryReserve()) return true;
     this.#flow.wait(this);
     return false;
   }
 
   #tryReserve(): boolean {
-    const { partialBytes: begun } = this.#packets;
-    if (begun <= SMALL_BYTES) return !this.#flow.full;
-    if (!this.#flow.fits(begun)) return false;
-    this.#partialBytes = begun;
-    this.#count();
+    const { partialBytes: packetBytes } = this.#packets;
+    if (packetBytes <= SMALL_BYTES) return !this.#flow.full;
+    if (!this.#flow.fits(packetBytes)) return false;
+    this.#reservedBytes = packetBytes;
+    this.#reportHeld();
     return true;
   }
 
-  #count(): void {
-    const bytes = this.#requests.heldBytes + this.#partialBytes + (this.hasBacklog && !this.#ended ? this.#packets.heldBytes : 0);
+  #reportHeld(): void {
+    const bytes = this.#requests.heldBytes + this.#reservedBytes + (this.hasBacklog && !this.#ended ? this.#packets.heldBytes : 0);
     const addedBytes = bytes - this.#countedBytes;
     this.#countedBytes = bytes;
     if (addedBytes !== 0) this.#flow.countHeld(addedBytes);

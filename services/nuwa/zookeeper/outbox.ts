@@ -24,7 +24,7 @@ export class Outbox {
     this.#socket = socket;
     this.#flow = flow;
     socket.on('drain', () => {
-      this.#count();
+      this.#reportUnread();
       if (this.#stalledAtMs === undefined) return;
       this.#stalledAtMs = undefined;
       this.#eventBytes = 0;
@@ -41,7 +41,7 @@ export class Outbox {
     this.#writer.begin();
     write(this.#writer);
     this.#writer.end();
-    this.#written();
+    this.#scheduleFlush();
   }
 
   reply(xid: number, zxid: number, error: number, body: ((writer: Writer) => void) | undefined): void {
@@ -49,13 +49,13 @@ export class Outbox {
     replyHeader(this.#writer, xid, zxid, error);
     body?.(this.#writer);
     this.#writer.end();
-    this.#written();
+    this.#scheduleFlush();
   }
 
   /** Sends a watch event, even during a stall. @returns false if the client has too many unread events */
   event(packet: Buffer): boolean {
     this.#writer.raw(packet);
-    this.#written();
+    this.#scheduleFlush();
     if (this.#stalledAtMs !== undefined) this.#eventBytes += packet.length;
     return this.#eventBytes <= this.#flow.bounds.eventBytesMax;
   }
@@ -69,7 +69,7 @@ export class Outbox {
       for (const piece of pieces) this.#socket.write(piece);
       this.#socket.uncork();
     }
-    this.#count();
+    this.#reportUnread();
     if (this.#socket.writableLength > this.#flow.unreadBytesMax) this.#stalledAtMs ??= performance.now();
   }
 
@@ -81,7 +81,7 @@ export class Outbox {
     this.#countedBytes = 0;
   }
 
-  #written(): void {
+  #scheduleFlush(): void {
     if (this.#writer.pending > FLUSH_BYTES) return this.flush();
     if (this.#flushPlanned) return;
     this.#flushPlanned = true;
@@ -91,7 +91,7 @@ export class Outbox {
     });
   }
 
-  #count(): void {
+  #reportUnread(): void {
     if (this.#ended) return;
     const { writableLength } = this.#socket;
     this.#flow.countUnread(writableLength - this.#countedBytes);

@@ -32,13 +32,13 @@ export class Packets {
   /** The next four bytes as text, for ZooKeeper's four-letter admin commands such as `ruok`. */
   get word(): string | undefined {
     if (this.#bytes < LENGTH_BYTES) return undefined;
-    return this.#whole().toString('latin1', this.#at, this.#at + LENGTH_BYTES);
+    return this.#joinPieces().toString('latin1', this.#at, this.#at + LENGTH_BYTES);
   }
 
   /** The next complete packet, as a view of the received data, which is not modified. */
   next(bytesMax: number): Reader | undefined {
     if (this.#bytes < this.#needed) return undefined;
-    const bytes = this.#whole();
+    const bytes = this.#joinPieces();
     const length = this.#bytes < LENGTH_BYTES ? 0 : bytes.readInt32BE(this.#at);
     if (length < 0 || length > bytesMax) throw new MalformedPacket(`a packet of ${length} bytes`);
     this.#needed = LENGTH_BYTES + length;
@@ -55,7 +55,7 @@ export class Packets {
     return new Reader(bytes, begin, begin + length);
   }
 
-  #whole(): Buffer {
+  #joinPieces(): Buffer {
     if (this.#pieces.length > 1) {
       this.#pieces = [Buffer.concat([this.#pieces[0]!.subarray(this.#at), ...this.#pieces.slice(1)])];
       this.#at = 0;

@@ -21,7 +21,7 @@ const ANSWERED: QueuedRequest = { ready: true, isRead: false, answer: () => {}, 
 export class RequestQueue {
   /** Set while the client does not read, so no answers are written. */
   stalled = false;
-  readonly #answered: (slot: QueuedRequest) => void;
+  readonly #onAnswered: (slot: QueuedRequest) => void;
   #slots: QueuedRequest[] = [];
   #head = 0;
   #submitted = 0;
@@ -30,7 +30,7 @@ export class RequestQueue {
 
   /** `answered` is called for each request after its answer was written. */
   constructor(answered: (slot: QueuedRequest) => void = () => {}) {
-    this.#answered = answered;
+    this.#onAnswered = answered;
   }
 
   get outstanding(): number {
@@ -74,7 +74,7 @@ export class RequestQueue {
       slots[this.#head++] = ANSWERED;
       this.#heldBytes -= slot.bytes;
       slot.answer();
-      this.#answered(slot);
+      this.#onAnswered(slot);
     }
     if (this.#head === slots.length) {
       slots.length = 0;

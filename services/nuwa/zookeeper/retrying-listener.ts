@@ -37,7 +37,7 @@ export async function listenWithRetry(options: ListenerOptions & { clock: Clock 
     }
   };
   await open(1);
-  const trying = (async () => {
+  const retryLoop = (async () => {
     for (let tries = 2; !listener && !closing.signal.aborted; tries++) {
       await pause(backoffMs(tries - 1, systemRandom, RETRY_BACKOFF), closing.signal, { clock, ref: false });
       if (!closing.signal.aborted) await open(tries);
@@ -52,7 +52,7 @@ export async function listenWithRetry(options: ListenerOptions & { clock: Clock 
     },
     close: async () => {
       closing.abort();
-      await trying;
+      await retryLoop;
       await listener?.close();
     },
   };

@@ -60,7 +60,7 @@ interface Watcher {
 export class ServerWatches {
   readonly #index = new WatchIndex<Watcher>();
   readonly bounds: WatchBounds;
-  #fires = 0;
+  #lastEventNumber = 0;
   #count = 0;
   #pathBytes = 0;
 
@@ -97,7 +97,7 @@ export class ServerWatches {
       const found = this.#index.matching(event);
       if (found.length === 0) continue;
       const isInternal = isInternalPath(event.path);
-      const eventNumber = ++this.#fires;
+      const eventNumber = ++this.#lastEventNumber;
       const packets = new Map<number, Buffer>();
       // First the watchers of the node, then those of its parent's children.
       for (const aboutParent of [false, true]) {

@@ -100,8 +100,8 @@ export class Writer {
   #bytes = Buffer.alloc(0);
   #from = 0;
   #at = 0;
-  #full: Buffer[] = [];
-  #fullBytes = 0;
+  #pieces: Buffer[] = [];
+  #piecesBytes = 0;
   /** Where to write the length of the current packet, and how many bytes were pending before it. */
   #lengthIn = this.#bytes;
   #lengthAt = 0;
@@ -109,7 +109,7 @@ export class Writer {
 
   /** Bytes that were written but not taken yet. */
   get pending(): number {
-    return this.#fullBytes + this.#at - this.#from;
+    return this.#piecesBytes + this.#at - this.#from;
   }
 
   /** A packet is written between `begin` and `end`; `end` fills in its length. */
@@ -152,8 +152,8 @@ export class Writer {
     this.int(value.length);
     if (value.length < PIECE_BYTES_MIN) return this.raw(value);
     this.#endPiece();
-    this.#full.push(Buffer.from(value.buffer, value.byteOffset, value.length));
-    this.#fullBytes += value.length;
+    this.#pieces.push(Buffer.from(value.buffer, value.byteOffset, value.length));
+    this.#piecesBytes += value.length;
   }
 
   noBuffer(): void {
@@ -182,16 +182,16 @@ export class Writer {
   /** Returns what was written since the last call. These buffers are not modified any more. Call this only between packets. */
   take(): Buffer[] {
     this.#endPiece();
-    const taken = this.#full;
-    this.#full = [];
-    this.#fullBytes = 0;
+    const taken = this.#pieces;
+    this.#pieces = [];
+    this.#piecesBytes = 0;
     return taken;
   }
 
   #endPiece(): void {
     if (this.#at === this.#from) return;
-    this.#full.push(this.#bytes.subarray(this.#from, this.#at));
-    this.#fullBytes += this.#at - this.#from;
+    this.#pieces.push(this.#bytes.subarray(this.#from, this.#at));
+    this.#piecesBytes += this.#at - this.#from;
     this.#from = this.#at;
   }
 

@@ -8,12 +8,12 @@ export interface SizedRange {
 export function assignRanges(ranges: readonly SizedRange[], instances: number): SizedRange['range'][][] {
   const total = ranges.reduce((sum, { bytes }) => sum + bytes, 0);
   const shares = Array.from({ length: instances }, (): SizedRange['range'][] => []);
-  let before = 0;
+  let bytesBefore = 0;
   for (const { range, bytes } of ranges) {
     // A range goes to the instance that covers its midpoint.
-    const share = total === 0 ? 0 : Math.min(instances - 1, Math.floor(((before + bytes / 2) / total) * instances));
+    const share = total === 0 ? 0 : Math.min(instances - 1, Math.floor(((bytesBefore + bytes / 2) / total) * instances));
     add(shares[share]!, range);
-    before += bytes;
+    bytesBefore += bytes;
   }
   return shares;
 }

@@ -40,13 +40,13 @@ export class EditedSql {
 
   /** Maps an offset in `sql` to the original. An offset inside an edit maps to the edit's start. */
   originalOffset(offset: number): number {
-    let moved = this.#from;
+    let shift = this.#from;
     for (const { start, end, text } of this.#edits) {
-      const begins = start - moved;
+      const begins = start - shift;
       if (offset < begins) break;
       if (offset < begins + text.length) return start;
-      moved += end - start - text.length;
+      shift += end - start - text.length;
     }
-    return offset + moved;
+    return offset + shift;
   }
 }

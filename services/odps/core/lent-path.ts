@@ -8,10 +8,10 @@ export const LENT_DIRECTORY = '/.odps/lent';
 export const lentDirectory = (cluster: string, secret: string): string => `pangu://${cluster}${LENT_DIRECTORY}/${secret}`;
 
 /** Wildcards may appear only in the file name, not in the secret. */
-const WITHIN = /^[0-9a-f]{32}\/[^/]+$/;
+const SECRET_AND_NAME = /^[0-9a-f]{32}\/[^/]+$/;
 
 /** Whether a path, as written in a query, names files of one upload. */
 export function isLent(cluster: string, path: string): boolean {
-  const before = lentDirectory(cluster, '');
-  return path.startsWith(before) && WITHIN.test(path.slice(before.length));
+  const prefix = lentDirectory(cluster, '');
+  return path.startsWith(prefix) && SECRET_AND_NAME.test(path.slice(prefix.length));
 }

@@ -19,7 +19,7 @@ export const otsName = (written: string): OtsName => ({ name: written.toLowerCas
 /** Picks the exact match, or else the only case-insensitive match. Errors: InvalidSql if there are several. */
 export function chooseOtsTable(written: string, tables: readonly string[], mayRead: (table: string) => boolean): string | undefined {
   if (tables.includes(written)) return written;
-  const alike = tables.filter((table) => table.toLowerCase() === written.toLowerCase() && mayRead(table));
-  if (alike.length <= 1) return alike[0];
-  throw new SqlError('InvalidSql', `${PREFIX}${written} can mean ${alike.join(' or ')}: write it with the capitals that it has`);
+  const matches = tables.filter((table) => table.toLowerCase() === written.toLowerCase() && mayRead(table));
+  if (matches.length <= 1) return matches[0];
+  throw new SqlError('InvalidSql', `${PREFIX}${written} can mean ${matches.join(' or ')}: write it with the capitals that it has`);
 }

@@ -8,14 +8,14 @@ export interface Listing {
   name: string;
 }
 
-const LISTS: Readonly<Record<string, Listing['kind']>> = {
+const WITHOUT_NAME: Readonly<Record<string, Listing['kind']>> = {
   'show tables': 'tables',
   'show all tables': 'all tables',
   'show schemas': 'schemas',
   'show functions': 'functions',
 };
 /** Statements that are followed by a name. */
-const BEFORE_NAMES: Readonly<Record<string, Listing['kind']>> = {
+const WITH_NAME: Readonly<Record<string, Listing['kind']>> = {
   'show create function': 'function definition',
   'show partitions': 'partitions',
   'show versions': 'versions',
@@ -34,11 +34,11 @@ export function readListing(sql: string): Listing | undefined {
   if (!/show|desc/i.test(sql)) return undefined;
   const tokens = sqlTokens(sql);
   while (is(tokens.at(-1), ';')) tokens.pop();
-  for (const [words, kind] of Object.entries({ ...LISTS, ...BEFORE_NAMES })) {
+  for (const [words, kind] of Object.entries({ ...WITHOUT_NAME, ...WITH_NAME })) {
     const reader = new TokenReader(tokens, refuseIn(sql));
     if (!reader.accept(...words.split(' '))) continue;
     const rest = reader.rest.map((token) => (is(token, '.') ? '.' : token.kind)).join(' ');
-    if (words in LISTS ? rest === '' : NAME.test(rest)) return { kind, name: rest === '' ? '' : tableName(reader) };
+    if (words in WITHOUT_NAME ? rest === '' : NAME.test(rest)) return { kind, name: rest === '' ? '' : tableName(reader) };
   }
   return undefined;
 }

@@ -5,7 +5,7 @@ import { tableName } from './table-name.ts';
 import { is, TokenReader } from './token-reader.ts';
 
 /** After `(`, these tokens start a query rather than a column list. */
-const QUERIES = ['select', 'from', 'with', 'values', '('];
+const QUERY_STARTS = ['select', 'from', 'with', 'values', '('];
 
 /** Parses the rest of `insert into t [partition (…)] [(columns)] query`, or the same with `overwrite`. The other DML statements follow. */
 export function readInsert(reader: TokenReader): Change {
@@ -15,7 +15,7 @@ export function readInsert(reader: TokenReader): Change {
   reader.accept('table');
   const table = tableName(reader);
   const partition = reader.accept('partition') ? reader.list(() => readPartition(reader)) : undefined;
-  const hasColumns = reader.sees('(') && !QUERIES.some((word) => is(reader.rest[1], word));
+  const hasColumns = reader.sees('(') && !QUERY_STARTS.some((word) => is(reader.rest[1], word));
   const columns = hasColumns ? reader.list(() => reader.columnName()) : undefined;
   const isByName = reader.accept('by', 'name');
   if (reader.sees('default')) reader.refuse('columns have no defaults');
@@ -63,7 +63,7 @@ function readPartition(reader: TokenReader): PartitionChoice {
 }
 
 export function readUpdate(reader: TokenReader): Change {
-  const named = readTarget(reader, 'set');
+  const target = readTarget(reader, 'set');
   reader.expect('set');
   const set: { column: string; value: SqlSpan }[] = [];
   do {
@@ -72,14 +72,14 @@ export function readUpdate(reader: TokenReader): Change {
     set.push({ column, value: reader.part('a value', ',', 'from', 'where', 'returning') });
   } while (reader.accept(','));
   if (reader.sees('from')) reader.refuse('update takes no other tables: use a query in brackets as the value');
-  return { kind: 'update', ...named, set, ...readWhere(reader) };
+  return { kind: 'update', ...target, set, ...readWhere(reader) };
 }
 
 export function readDelete(reader: TokenReader): Change {
   reader.expect('from');
-  const named = readTarget(reader, 'where', 'using', 'returning');
+  const target = readTarget(reader, 'where', 'using', 'returning');
   if (reader.sees('using')) reader.refuse('delete takes no other tables: use a query in brackets in the condition');
-  return { kind: 'delete', ...named, ...readWhere(reader) };
+  return { kind: 'delete', ...target, ...readWhere(reader) };
 }
 
 export function readTruncate(reader: TokenReader): Change {

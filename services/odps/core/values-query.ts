@@ -25,13 +25,13 @@ export function valuesQuery(sql: string, rows: readonly (readonly SqlSpan[])[], 
   const query = new ComposedSql(sql).add('values ');
   for (const [i, row] of rows.entries()) {
     for (const [position, value] of row.entries()) {
-      const [column, written] = [columns[position], sql.slice(value.start, value.end)];
+      const [column, valueSql] = [columns[position], sql.slice(value.start, value.end)];
       query.add(position > 0 ? ', ' : i > 0 ? ', (' : '(');
-      if (column && isReadFromText(column.type)) query.add(...asText(value, written, column));
+      if (column && isReadFromText(column.type)) query.add(...asText(value, valueSql, column));
       else
         query.add(
           ...(column && isTyped[position] && (rows.length > 1 || isScalarList(column.type))
-            ? castToColumn(value, written, column)
+            ? castToColumn(value, valueSql, column)
             : [value]),
         );
     }
@@ -40,35 +40,35 @@ export function valuesQuery(sql: string, rows: readonly (readonly SqlSpan[])[], 
   return query;
 }
 
-function asText(value: SqlSpan, written: string, column: TableColumn): SqlPieces {
-  if (TEXT_OR_NULL.test(written)) return [value];
-  return isNumberFor(column, written) ? [`'${written}'`] : ['(', value, ')::varchar'];
+function asText(value: SqlSpan, valueSql: string, column: TableColumn): SqlPieces {
+  if (TEXT_OR_NULL.test(valueSql)) return [value];
+  return isNumberFor(column, valueSql) ? [`'${valueSql}'`] : ['(', value, ')::varchar'];
 }
 
 /** Casts blobs, JSON and nested values directly, since their text does not show whether they fit. */
-function castToColumn(value: SqlSpan, written: string, column: TableColumn): SqlPieces {
+function castToColumn(value: SqlSpan, valueSql: string, column: TableColumn): SqlPieces {
   const { type } = column;
   if (isScalarList(type)) return ['(', value, ')::varchar[]'];
-  const hasOwnType = !TEXT_OR_NULL.test(written) && !PARAMETER.test(written);
+  const hasOwnType = !TEXT_OR_NULL.test(valueSql) && !PARAMETER.test(valueSql);
   return hasOwnType && type !== 'BLOB' && type !== 'JSON' ? checkedCast(value, column) : ['cast(', value, ` as ${type})`];
 }
 
 /** SQL for the value assigned to a column in `update … set`. */
 export function assignedValue(sql: string, value: SqlSpan, column: TableColumn): SqlPieces {
-  const written = sql.slice(value.start, value.end);
-  if (isNumberFor(column, written)) return [`'${written}'`];
-  if (PARAMETER.test(written) && isReadFromText(column.type)) return ['(', value, ')::varchar'];
-  return /^(\$\w+|\?)$/.test(written) ? ['cast(', value, ` as ${column.type})`] : ['(', value, '\n)'];
+  const valueSql = sql.slice(value.start, value.end);
+  if (isNumberFor(column, valueSql)) return [`'${valueSql}'`];
+  if (PARAMETER.test(valueSql) && isReadFromText(column.type)) return ['(', value, ')::varchar'];
+  return /^(\$\w+|\?)$/.test(valueSql) ? ['cast(', value, ` as ${column.type})`] : ['(', value, '\n)'];
 }
 
 /** Numeric literals are passed as text, because DuckDB parses one with an exponent or more than 38 digits as a double. */
-const isNumberFor = ({ type }: TableColumn, written: string): boolean => NUMBER_TYPE.test(type) && NUMBER.test(written);
+const isNumberFor = ({ type }: TableColumn, valueSql: string): boolean => NUMBER_TYPE.test(type) && NUMBER.test(valueSql);
 
 /** Casts a nested value to its column's type, and fails if the cast is lossy. The lambda evaluates the value only once. */
 function checkedCast(value: SqlSpan, { name, type }: TableColumn): SqlPieces {
-  const changes = `typeof(v) <> 'VARCHAR' and cast_to_type(try_cast(v as ${type}), v) is distinct from v`;
+  const isLossySql = `typeof(v) <> 'VARCHAR' and cast_to_type(try_cast(v as ${type}), v) is distinct from v`;
   const reason = quoted(` does not fit into the column ${name}, which is ${type}`);
-  return ['list_transform([', value, `], lambda v: if(${changes}, error(v::varchar || ${reason}), cast(v as ${type})))[1]`];
+  return ['list_transform([', value, `], lambda v: if(${isLossySql}, error(v::varchar || ${reason}), cast(v as ${type})))[1]`];
 }
 
 /** Maps each parameter that is a value by itself (`$1`, but not `$1 + 1`) to its target column, by parameter index. */

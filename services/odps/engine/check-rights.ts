@@ -89,8 +89,8 @@ const may = (user: SqlUser, operation: TableOperation | 'run', resource: string)
 
 /** The resource to check for a path. For a pattern, that is the directory before the first wildcard. */
 function resourceAt(path: string, position: number, cluster: string): string {
-  const wild = path.search(WILDCARD);
-  return resourceOfPath(wild < 0 ? path : path.slice(0, path.lastIndexOf('/', wild) + 1), cluster, { position });
+  const wildcardAt = path.search(WILDCARD);
+  return resourceOfPath(wildcardAt < 0 ? path : path.slice(0, path.lastIndexOf('/', wildcardAt) + 1), cluster, { position });
 }
 
 function resourceOfPath(path: string, cluster: string, details: Record<string, unknown> = {}): string {

@@ -13,10 +13,10 @@ export async function describeQuery(connection: DuckDBConnection, sql: string): 
   const statement = await connection.prepare(sql);
   try {
     // Undefined if the parameter accepts any type, as in `select $1`.
-    const known = Array.from({ length: statement.parameterCount }, (_, i) => tryOr(() => statement.parameterType(i + 1), undefined));
-    const parameters = known.map((type) => type ?? ANY);
-    const columns = known.includes(undefined) ? undefined : columnsOf(statement);
-    return { parameters, columns: columns ?? (await columnsWithText(connection, sql, known)) };
+    const parameterTypes = Array.from({ length: statement.parameterCount }, (_, i) => tryOr(() => statement.parameterType(i + 1), undefined));
+    const parameters = parameterTypes.map((type) => type ?? ANY);
+    const columns = parameterTypes.includes(undefined) ? undefined : columnsOf(statement);
+    return { parameters, columns: columns ?? (await columnsWithText(connection, sql, parameterTypes)) };
   } finally {
     statement.destroySync();
   }
@@ -34,12 +34,12 @@ function columnsOf(statement: DuckDBPreparedStatement): ResultColumn[] | undefin
 async function columnsWithText(
   connection: DuckDBConnection,
   sql: string,
-  known: readonly (DuckDBType | undefined)[],
+  parameterTypes: readonly (DuckDBType | undefined)[],
 ): Promise<ResultColumn[]> {
   const describe = (value: string | null) =>
     connection.run(
       `from (${sql.replace(/[\s;]+$/, '')}\n) limit 0`,
-      known.map((type) => (type ? null : value)),
+      parameterTypes.map((type) => (type ? null : value)),
     );
   const result = await describe('').catch((error) => describe(null).catch(() => Promise.reject(error)));
   return result.columnNames().map((name, i) => ({ name, type: result.columnType(i) }));

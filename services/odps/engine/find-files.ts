@@ -1,6 +1,6 @@
 /** Resolves a path in a statement to files: one file, all files below a directory, or all that match a pattern. */
 import { hasCode } from '../../base/errors.ts';
-import { findFiles as findIn, findObjects, hiddenFor, isShared, SharedFiles } from '../../datasets/client.ts';
+import { findFiles as findIn, findObjects, hiddenFileTest, isShared, SharedFiles } from '../../datasets/client.ts';
 import { versionOf } from '../../datasets/files-contract.ts';
 import type { ServiceClient } from '../../kuafu/contract.ts';
 import type { ossFilesService } from '../../oss/files-contract.ts';
@@ -28,7 +28,7 @@ export async function findFiles(services: FileServices, { path, position }: Pick
     if (!hasCode(error, 'EINVAL', 'ENAMETOOLONG', 'ENOTDIR', 'NoSuchBucket')) throw error;
     throw new SqlError('UnknownTable', `${path} can't be read: ${error.reason}`, { cause: error, details: { position } });
   });
-  const isHidden = hiddenFor(path);
+  const isHidden = hiddenFileTest(path);
   const files = found.filter((file) => !isHidden(file.path));
   if (files.length === 0) throw new SqlError('UnknownTable', `no file matches ${path}`, { details: { position } });
   return files;

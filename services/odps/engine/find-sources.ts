@@ -92,7 +92,7 @@ class Finder {
   readonly otsNames: OtsName[] = [];
   readonly views = new Map<string, string>();
   readonly functions = new Map<string, StoredFunction>();
-  readonly #begun = new Set<string>();
+  readonly #enteredViews = new Set<string>();
   readonly #services: Services;
   readonly #user: SqlUser;
 
@@ -135,9 +135,9 @@ class Finder {
   }
 
   async #addView(name: string, query: string): Promise<void> {
-    if (this.#begun.has(name)) throw new SqlError('InvalidSql', 'it reads itself');
-    this.#begun.add(name);
-    const statement = await readStatement(this.#services.database.connection, query, { scope: `${this.#begun.size}.` });
+    if (this.#enteredViews.has(name)) throw new SqlError('InvalidSql', 'it reads itself');
+    this.#enteredViews.add(name);
+    const statement = await readStatement(this.#services.database.connection, query, { scope: `${this.#enteredViews.size}.` });
     await this.add(statement);
     this.views.set(name, statement.query);
   }

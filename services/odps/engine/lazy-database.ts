@@ -16,7 +16,7 @@ export function lazyDatabase<Kind extends Database>(open: () => Promise<Kind>): 
       throw error;
     });
     const database = await opening;
-    if (await works(database)) return database;
+    if (await isUsable(database)) return database;
     opening = undefined;
     return get();
   };
@@ -24,7 +24,7 @@ export function lazyDatabase<Kind extends Database>(open: () => Promise<Kind>): 
   return { get, opened, close: async () => (await opened())?.close() };
 }
 
-const works = ({ connection }: Database): Promise<boolean> =>
+const isUsable = ({ connection }: Database): Promise<boolean> =>
   connection.run('select 1').then(
     () => true,
     () => false,

@@ -42,19 +42,19 @@ export async function listOfTables(
   withColumns: boolean,
   note: (textSql: string) => void,
 ): Promise<string> {
-  const shown = withColumns ? SHOW_ALL_TABLES : SHOW_TABLES;
+  const columnsShown = withColumns ? SHOW_ALL_TABLES : SHOW_TABLES;
   const { store, cluster } = services;
   const [stored, otsTables] = await Promise.all([store.list(), withColumns ? [] : listOtsTables(services, user)]);
   if (!otsTables) note('OTS does not answer, so its tables are missing here');
   const tables = stored
     .filter(({ name }) => mayUseTable(user, 'read', name, cluster))
     .map((table) => ({ ...table, isWritable: !table.isView && mayUseTable(user, 'write', table.name, cluster) }));
-  const row = (table: Listed): string => `(${Object.values(shown).map((write) => write(table))})`;
+  const row = (table: Listed): string => `(${Object.values(columnsShown).map((write) => write(table))})`;
   // A dummy row that fixes the column types when there are no tables.
-  const none = { name: '', owner: '', rows: 0, bytes: 0, comment: null, isView: false, isWritable: false, columns: [] };
+  const emptyRow = { name: '', owner: '', rows: 0, bytes: 0, comment: null, isView: false, isWritable: false, columns: [] };
   const otsRows = (otsTables ?? [])
-    .map(({ name, items, bytes }): Listed => ({ ...none, name: `${OTS_SCHEMA}.${name}`, rows: items, bytes, isOfOts: true }))
+    .map(({ name, items, bytes }): Listed => ({ ...emptyRow, name: `${OTS_SCHEMA}.${name}`, rows: items, bytes, isOfOts: true }))
     .filter(({ name }) => !stored.some((table) => table.name === name.toLowerCase()));
-  const names = Object.keys(shown).map((name) => `"${name}"`);
-  return `from (values ${[...tables, ...otsRows, none].map(row).join(', ')}) as tables(${names}) where name <> ''`;
+  const names = Object.keys(columnsShown).map((name) => `"${name}"`);
+  return `from (values ${[...tables, ...otsRows, emptyRow].map(row).join(', ')}) as tables(${names}) where name <> ''`;
 }

@@ -79,7 +79,7 @@ function listPartitions({ name, columns, partitionedBy, files }: StoredTable): s
     partitions.set(key, [...(partitions.get(key) ?? []), file]);
   }
   const keys = partitionedBy.map((id) => columns.find((column) => column.id === id)!);
-  const sum = (of: TableFile[], what: 'rows' | 'size'): number => of.reduce((sum, file) => sum + file[what], 0);
+  const sum = (group: TableFile[], what: 'rows' | 'size'): number => group.reduce((sum, file) => sum + file[what], 0);
   const listed = literalRowsQuery(
     { ...Object.fromEntries(keys.map((column) => [column.name, column.type])), files: 'bigint', rows: 'bigint', bytes: 'bigint' },
     [...partitions.values()].map((each) => [...each[0]!.partition, each.length, sum(each, 'rows'), sum(each, 'size')]),
@@ -90,19 +90,19 @@ function listPartitions({ name, columns, partitionedBy, files }: StoredTable): s
 /** Builds the statements that would recreate the table or view. */
 function definitionOf({ name, columns, partitionedBy, comment, query }: StoredTable): string {
   const { schema, table } = splitTableName(name);
-  const named = table === name ? quotedName(name) : `${quotedName(schema)}.${quotedName(table)}`;
+  const sqlName = table === name ? quotedName(name) : `${quotedName(schema)}.${quotedName(table)}`;
   const partitions = partitionedBy.map((id) => quotedName(columns.find((column) => column.id === id)!.name));
   const defined = columns.map((column) => `  ${quotedName(column.name)} ${column.type}${column.isRequired ? ' not null' : ''}`);
   const comments = [
-    ...(comment === null ? [] : [`comment on ${query === null ? 'table' : 'view'} ${named} is ${quoted(comment)}`]),
+    ...(comment === null ? [] : [`comment on ${query === null ? 'table' : 'view'} ${sqlName} is ${quoted(comment)}`]),
     ...columns.flatMap((column) =>
-      column.comment ? [`comment on column ${named}.${quotedName(column.name)} is ${quoted(column.comment)}`] : [],
+      column.comment ? [`comment on column ${sqlName}.${quotedName(column.name)} is ${quoted(column.comment)}`] : [],
     ),
   ];
   const create =
     query === null
-      ? `create table ${named} (\n${defined.join(',\n')}\n)${partitions.length > 0 ? ` partitioned by (${partitions.join(', ')})` : ''}`
-      : `create view ${named} as ${query}`;
+      ? `create table ${sqlName} (\n${defined.join(',\n')}\n)${partitions.length > 0 ? ` partitioned by (${partitions.join(', ')})` : ''}`
+      : `create view ${sqlName} as ${query}`;
   return [create, ...comments].join(';\n');
 }
 

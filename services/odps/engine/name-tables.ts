@@ -61,15 +61,15 @@ export function nameTables(sql: string, nodes: readonly Node[], { target, scope 
   // Deduplicate, because the parser copies some subqueries.
   for (const node of new Map(tables.map((node) => [`${node.query_location} ${node.table_name}`, node])).values()) {
     const byteOffset = Number(node.query_location ?? 0);
-    const first = (): number => {
+    const firstToken = (): number => {
       const start = String(bytes.subarray(0, byteOffset)).length;
       return tokens().findIndex((token) => token.start === start);
     };
     if (isFileReaderCall(node)) {
-      const call = tokens().slice(first(), closingParenthesis(tokens(), first() + 1) + 1);
+      const call = tokens().slice(firstToken(), closingParenthesis(tokens(), firstToken() + 1) + 1);
       const files = readFileCall(new TokenReader(call, refuseIn(sql)));
       const name = `${files.path} (${createHash('sha256').update(JSON.stringify(files)).digest('hex').slice(0, 12)})`;
-      if (!CLUSTER_PATH.test(files.path)) throw noFiles(files.path, characterPosition(sql, byteOffset));
+      if (!CLUSTER_PATH.test(files.path)) throw unknownFileError(files.path, characterPosition(sql, byteOffset));
       found.files.push({ ...files, name, position: characterPosition(sql, byteOffset) });
       found.edits.push(replaceWithName(call[0]!, call.at(-1)!, name));
       continue;
@@ -78,7 +78,7 @@ export function nameTables(sql: string, nodes: readonly Node[], { target, scope 
       // The generated query uses the table's own name as the alias, unless the user chose one.
       const hasAlias = node.alias !== splitTableName(target).table;
       if (hasAlias) aliases.add(String(node.alias).toLowerCase());
-      else references.push(() => ({ first: first(), last: first() + 2, table: target, view: TARGET_TABLE, hasAlias }));
+      else references.push(() => ({ first: firstToken(), last: firstToken() + 2, table: target, view: TARGET_TABLE, hasAlias }));
       continue;
     }
     const written = [node.catalog_name, node.schema_name, node.table_name].filter(Boolean).map(String);
@@ -86,7 +86,7 @@ export function nameTables(sql: string, nodes: readonly Node[], { target, scope 
     // DuckDB treats any name with a slash as a file.
     if (/[/\\]/.test(path)) {
       const position = characterPosition(sql, byteOffset);
-      if (!CLUSTER_PATH.test(path) || written.length > 1) throw noFiles(path, position);
+      if (!CLUSTER_PATH.test(path) || written.length > 1) throw unknownFileError(path, position);
       if (node.at_clause) throw new SqlError('InvalidSql', 'only tables have versions', { details: { position } });
       found.files.push({ path, name: path, position });
       continue;
@@ -95,10 +95,10 @@ export function nameTables(sql: string, nodes: readonly Node[], { target, scope 
     const name = written.slice(-2).join('.').toLowerCase();
     const view = node.at_clause ? `/${scope}${found.states.length}` : name;
     const table = catalogueName(name);
-    references.push(() => ({ first: first(), last: first() + 2 * (written.length - 1), table, view, hasAlias: node.alias !== '' }));
+    references.push(() => ({ first: firstToken(), last: firstToken() + 2 * (written.length - 1), table, view, hasAlias: node.alias !== '' }));
     if (node.at_clause) {
       const { unit } = node.at_clause as NamedState;
-      const { wanted, edit } = removeAtClause(sql, tokens(), first(), unit);
+      const { wanted, edit } = removeAtClause(sql, tokens(), firstToken(), unit);
       found.states.push({ table, as: view, unit, wanted });
       found.edits.push(edit);
     } else if (!cteNodes.has(node)) {
@@ -118,12 +118,12 @@ export function nameTables(sql: string, nodes: readonly Node[], { target, scope 
         refuseIn(sql),
       ),
     );
-  return { ...found, names: [...new Set(found.names)], files: found.files.filter(isFirst) };
+  return { ...found, names: [...new Set(found.names)], files: found.files.filter(isFirstWithName) };
 }
 
-const isFirst = ({ name }: NamedFiles, i: number, all: readonly NamedFiles[]): boolean => all.findIndex((each) => each.name === name) === i;
+const isFirstWithName = ({ name }: NamedFiles, i: number, all: readonly NamedFiles[]): boolean => all.findIndex((each) => each.name === name) === i;
 
-function noFiles(path: string, position: number): SqlError {
+function unknownFileError(path: string, position: number): SqlError {
   const hint = "Files of the cluster are named 'pangu://<cluster>/<path>', 'oss://<bucket>/<key>' or 'file:///<shared directory>/<path>'.";
   return new SqlError('UnknownTable', `there is no table ${path}`, { details: { position, hint } });
 }

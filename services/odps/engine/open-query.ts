@@ -116,13 +116,13 @@ export async function openQuery(
   if (functions.length > 0 && target !== undefined) throw cannotChangeRows(functions);
   if (otsSources[0] && (isJob || functions.length > 0)) throw cannotBeJob(otsSources[0].name);
   const directory = await mkdtemp(join(services.scratchDirectory, 'query-'));
-  const own = functions.length > 0 ? await openWithFunctions(functions, services.scratchDirectory, directory) : undefined;
-  const planner = own ? async () => own : services.planner;
-  const connection = await (own ?? services.database).connect();
+  const dedicated = functions.length > 0 ? await openWithFunctions(functions, services.scratchDirectory, directory) : undefined;
+  const planner = dedicated ? async () => dedicated : services.planner;
+  const connection = await (dedicated ?? services.database).connect();
   const used = services.local.begin();
   const close = async (): Promise<void> => {
     connection.closeSync();
-    own?.close();
+    dedicated?.close();
     await Promise.all([used.end(), rm(directory, { recursive: true, force: true })]);
   };
   try {
@@ -132,14 +132,14 @@ export async function openQuery(
     const tables: QueryTable[] = [];
     const fetching = { signal };
     for (const [i, source] of sources.entries()) {
-      const own = join(directory, `${i}`);
-      await mkdir(own);
+      const dedicated = join(directory, `${i}`);
+      await mkdir(dedicated);
       tables.push(
         await openSource(
           services,
           connection,
           { ...source, ...files },
-          { facts, types: suggestedTypes[source.name], directory: own, fetching, used },
+          { facts, types: suggestedTypes[source.name], directory: dedicated, fetching, used },
         ),
       );
     }

@@ -106,11 +106,11 @@ export async function openSource(
     // A catalogue table's files are immutable.
     return { ...file, version: columns ? 'table' : isFixed ? `${version} ${size}` : undefined };
   });
-  const named = new Set([...facts.columns, ...(from.named ?? [])]);
-  const known = from.reading ?? (columns && { columns });
-  const table: TableReading = known
-    ? structuredClone(known)
-    : await planReading(connection, from, { format: format as FileFormat, files: parquet, named, types, directory, used });
+  const expectedNames = new Set([...facts.columns, ...(from.named ?? [])]);
+  const knownReading = from.reading ?? (columns && { columns });
+  const table: TableReading = knownReading
+    ? structuredClone(knownReading)
+    : await planReading(connection, from, { format: format as FileFormat, files: parquet, named: expectedNames, types, directory, used });
   const partitioned = findPartitions(from, table, facts.columns);
   const skipped = new Set<number>();
   const isFixed = columns !== undefined || found.every((file) => file.isFixed);

@@ -14,11 +14,11 @@ export interface PartitionedFiles {
 export function findPartitions(
   { files, columns, partitionedBy = [] }: Pick<Source, 'files' | 'columns' | 'partitionedBy'>,
   reading: TableReading,
-  named: ReadonlySet<string>,
+  usedColumns: ReadonlySet<string>,
 ): PartitionedFiles | undefined {
   const pathColumnNames = reading.columns.flatMap(({ name, isOfPath }) => (isOfPath ? [name] : []));
   const keys = columns ? partitionedBy.map((id) => columns.find((column) => column.id === id)!.name) : pathColumnNames;
-  if (!keys.some((name) => named.has(name.toLowerCase()))) return undefined;
+  if (!keys.some((name) => usedColumns.has(name.toLowerCase()))) return undefined;
   const partitions = new Map<string, { index: number; values: (string | null)[] }>();
   const partitionIndexes = files.map(({ path, partition }) => {
     const values = partition ?? keys.map((name) => pathValue(path, name));

@@ -36,6 +36,6 @@ export async function planReading(
       : await inferTable(files, format, named, { ...given, types: { ...types, ...given.types } });
   if (table.columns.length === 0) return { ...table, notes: [`${name} is empty`] };
   // A column in the files takes precedence over one from their paths.
-  const ofPaths = pathColumns(files.map(({ path }) => path)).filter(({ name }) => !findColumn(table.columns, name));
-  return { ...table, columns: [...table.columns, ...ofPaths] };
+  const partitionColumns = pathColumns(files.map(({ path }) => path)).filter(({ name }) => !findColumn(table.columns, name));
+  return { ...table, columns: [...table.columns, ...partitionColumns] };
 }

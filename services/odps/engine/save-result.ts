@@ -16,19 +16,19 @@ import { writeFiles } from './write-files.ts';
 export async function saveResult(
   query: OpenQuery,
   table: Pick<StoredTable, 'columns' | 'partitionedBy'>,
-  given: readonly TableColumn[] = table.columns,
-  fixed: ReadonlyMap<number, string | null> = new Map(),
+  targets: readonly TableColumn[] = table.columns,
+  constants: ReadonlyMap<number, string | null> = new Map(),
 ): Promise<TableFile[]> {
   const { connection, directory } = query;
   const found = await resultColumns(query);
   await checkValues(
     connection,
     RESULT_TABLE,
-    given.map((to, i) => ({ ...found[i]!, to })),
+    targets.map((to, i) => ({ ...found[i]!, to })),
   );
   const selected = table.columns.map((column) => {
-    const index = given.indexOf(column);
-    const value = fixed.get(column.id) ?? null;
+    const index = targets.indexOf(column);
+    const value = constants.get(column.id) ?? null;
     if (index >= 0) return quotedName(found[index]!.name);
     if (value === null && column.isRequired)
       throw new SqlError('InvalidSql', `the column ${column.name} needs a value`, { details: { sqlState: NOT_NULL_VIOLATION } });

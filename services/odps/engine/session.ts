@@ -54,8 +54,8 @@ export class Session implements SqlSession {
   readonly #user: SqlUser;
   readonly #onProgress: OnStageProgress | undefined;
   readonly #closing = new AbortController();
-  readonly #open = new Set<OpenQuery>();
-  readonly #working = new Set<Promise<unknown>>();
+  readonly #openQueries = new Set<OpenQuery>();
+  readonly #pendingWork = new Set<Promise<unknown>>();
   /** Incremented by each change and transaction end in this session. Catalogue lookups from an earlier epoch may be stale. */
   #epoch = 0;
 
@@ -72,39 +72,39 @@ export class Session implements SqlSession {
     return {
       savepoint: () => {
         const restore = transaction.savepoint();
-        return () => this.#changing(restore);
+        return () => this.#inNewEpoch(restore);
       },
       // A commit takes no abort signal, so it is never reported as cancelled.
       commit: async () => {
         if (this.#closing.signal.aborted) throw new SqlError('Cancelled', 'the transaction was rolled back, because the server stops');
-        await this.#tracked(this.#changing(() => this.#tables.commit()));
+        await this.#tracked(this.#inNewEpoch(() => this.#tables.commit()));
       },
-      rollback: () => this.#tracked(this.#changing(() => this.#tables.rollback())),
+      rollback: () => this.#tracked(this.#inNewEpoch(() => this.#tables.rollback())),
     };
   }
 
   prepare(sql: string, signal?: AbortSignal, { runsAtOnce = false }: PrepareOptions = {}): Promise<PreparedSql> {
     return this.#statement(signal, async (signal) => {
-      const preparing = { signal, runsAtOnce };
+      const context = { signal, runsAtOnce };
       const explanation = readExplain(sql);
-      if (explanation) return this.#prepareQuery(explanation.query, preparing, explanation);
+      if (explanation) return this.#prepareQuery(explanation.query, context, explanation);
       const change = readChange(sql);
-      return change ? this.#prepareChange(change, sql, preparing) : this.#prepareQuery(sql, preparing);
+      return change ? this.#prepareChange(change, sql, context) : this.#prepareQuery(sql, context);
     });
   }
 
   async close(): Promise<void> {
     this.#closing.abort();
     // A connection may be closed only after DuckDB has stopped using it.
-    await Promise.allSettled(this.#working);
-    await Promise.all([...this.#open].map((query) => this.#close(query)));
+    await Promise.allSettled(this.#pendingWork);
+    await Promise.all([...this.#openQueries].map((query) => this.#close(query)));
     await this.#tables.rollback();
   }
 
-  async #prepareQuery(sql: string, preparing: PrepareContext, explanation?: Explanation): Promise<PreparedSql> {
+  async #prepareQuery(sql: string, context: PrepareContext, explanation?: Explanation): Promise<PreparedSql> {
     const runOne: RunQuery | undefined =
       explanation && (async (query, values, signal) => explainQuery(query, explanation, await this.#services(), values, signal));
-    const { first, run, close } = await this.#prepareRuns(sql, preparing, undefined, runOne);
+    const { first, run, close } = await this.#prepareRuns(sql, context, undefined, runOne);
     const columns = explanation ? await planColumns() : first.columns;
     return {
       parameters: first.parameters,
@@ -119,14 +119,14 @@ export class Session implements SqlSession {
     };
   }
 
-  async #prepareChange(change: Change, sql: string, preparing: PrepareContext): Promise<PreparedSql> {
+  async #prepareChange(change: Change, sql: string, context: PrepareContext): Promise<PreparedSql> {
     const prepared = await prepareChange(
       {
         services: await this.#services(),
         user: this.#user,
         sql,
         prepareQuery: (query, options) =>
-          this.#prepareRuns(query.sql, preparing, options).catch((error) => Promise.reject(query.relocated(error))),
+          this.#prepareRuns(query.sql, context, options).catch((error) => Promise.reject(query.relocated(error))),
         close: (query) => this.#close(query),
       },
       change,
@@ -151,7 +151,7 @@ export class Session implements SqlSession {
     if (this.#user.isReadOnly?.()) throw new SqlError('ReadOnly', `cannot execute ${kind.toUpperCase()} in a read-only transaction`);
   }
 
-  #changing<T>(change: () => T): T {
+  #inNewEpoch<T>(change: () => T): T {
     this.#epoch++;
     return change();
   }
@@ -167,7 +167,7 @@ export class Session implements SqlSession {
     const open = (signal: AbortSignal) => this.#openQuery(sql, types, signal, options);
     const epoch = this.#epoch;
     const first = await open(signal);
-    let ready: OpenQuery | undefined = first;
+    let unusedQuery: OpenQuery | undefined = first;
     // There is no way to tell whether OTS items, or the answer to a `show` statement, change between preparing and running.
     const mayBeStale = !runsAtOnce && (first.tables.some(isOtsTable) || readListing(sql) !== undefined);
     const run = async (query: OpenQuery, values: readonly DuckDBValue[], signal: AbortSignal): Promise<OpenQuery> => {
@@ -187,8 +187,8 @@ export class Session implements SqlSession {
     return {
       first,
       run: async (values, signal) => {
-        const query = ready;
-        ready = undefined;
+        const query = unusedQuery;
+        unusedQuery = undefined;
         const isFresh = query && !mayBeStale && epoch === this.#epoch && (await isCurrent(query, this.#user, this.#tables.store));
         if (query && !isFresh) await this.#close(query);
         if (query && isFresh) {
@@ -202,8 +202,8 @@ export class Session implements SqlSession {
         return run(await open(signal), values, signal);
       },
       close: () => {
-        if (ready) void this.#close(ready);
-        ready = undefined;
+        if (unusedQuery) void this.#close(unusedQuery);
+        unusedQuery = undefined;
       },
     };
   }
@@ -234,7 +234,7 @@ export class Session implements SqlSession {
 
   async #openQuery(sql: string, types: SuggestedTypes, signal: AbortSignal, options: QueryOptions | undefined): Promise<OpenQuery> {
     const query = await openQuery(await this.#services(), this.#user, sql, types, signal, options);
-    this.#open.add(query);
+    this.#openQueries.add(query);
     return query;
   }
 
@@ -242,7 +242,7 @@ export class Session implements SqlSession {
     const batches = rows[Symbol.asyncIterator]();
     try {
       for (;;) {
-        const { done, value } = await this.#during(signal, () => batches.next());
+        const { done, value } = await this.#runCancellable(signal, () => batches.next());
         if (done) return;
         yield value;
       }
@@ -252,18 +252,18 @@ export class Session implements SqlSession {
   }
 
   async #close(query: OpenQuery): Promise<void> {
-    if (this.#open.delete(query)) await query.close();
+    if (this.#openQueries.delete(query)) await query.close();
   }
 
   #statement<T>(asked: AbortSignal | undefined, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    return this.#during(asked, async (signal) => {
+    return this.#runCancellable(asked, async (signal) => {
       await this.#tables.transaction?.startStatement();
       return work(signal);
     });
   }
 
   /** Runs `work` with a signal that aborts when the caller cancels or the session closes. */
-  async #during<T>(asked: AbortSignal | undefined, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  async #runCancellable<T>(asked: AbortSignal | undefined, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const signal = asked ? AbortSignal.any([asked, this.#closing.signal]) : this.#closing.signal;
     try {
       signal.throwIfAborted();
@@ -275,8 +275,8 @@ export class Session implements SqlSession {
 
   /** Registers work that `close` must wait for. */
   #tracked<T>(working: Promise<T>): Promise<T> {
-    this.#working.add(working);
-    return working.finally(() => this.#working.delete(working));
+    this.#pendingWork.add(working);
+    return working.finally(() => this.#pendingWork.delete(working));
   }
 }
 

@@ -13,7 +13,7 @@ const FILE_SIZE = '256MB';
 const BOUND_LENGTH_MAX = 100;
 
 /** A row of DuckDB's `return_stats` output, describing one written file. */
-interface Written {
+interface WrittenFile {
   filename: string;
   count: bigint;
   file_size_bytes: bigint;
@@ -47,7 +47,7 @@ export async function writeFiles(
   const answer = await connection.runAndReadAll(
     `copy (${rows}) to ${quoted(to)} (format parquet, return_stats, field_ids {${ids.join(', ')}}, ${splitOptions})`,
   );
-  const written = answer.getRowObjectsJS() as unknown as Written[];
+  const written = answer.getRowObjectsJS() as unknown as WrittenFile[];
   return written
     .filter(({ count }) => count > 0n)
     .map((file) => ({
@@ -59,7 +59,7 @@ export async function writeFiles(
     }));
 }
 
-function rangeOf(column: TableColumn, { column_statistics: all }: Written): [id: number, ColumnRange][] {
+function rangeOf(column: TableColumn, { column_statistics: all }: WrittenFile): [id: number, ColumnRange][] {
   const found = findValue(all, quotedName(nameInFiles(column)));
   // A nested column has statistics only for its fields.
   if (!found || !isOrdered(column.type)) return [];

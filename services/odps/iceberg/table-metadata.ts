@@ -11,15 +11,15 @@ import { fitsIceberg, nameMapping, type Schema, schemaOf } from './schema.ts';
  */
 export function tableMetadata({ id, version, comment, columns, states }: TableHistory): object {
   const current = columns.length - 1;
-  const described = columns
+  const schemaVersions = columns
     // Omit past versions with types that Iceberg lacks, so that the current one stays readable.
     .map((each, i) => ({ ...each, schema: i === current || fitsIceberg(each.columns) ? schemaOf(each.columns, i) : undefined }))
     .filter(({ until }) => states[0]!.version < until);
   const snapshots = states.flatMap((state) => {
-    const { schema } = described.find(({ until }) => state.version < until)!;
+    const { schema } = schemaVersions.find(({ until }) => state.version < until)!;
     return schema ? [snapshotOf(id, state, schema)] : [];
   });
-  const readable = described.flatMap((each) => (each.schema ? each.columns : []));
+  const readable = schemaVersions.flatMap((each) => (each.schema ? each.columns : []));
   return {
     'format-version': 2,
     'table-uuid': id,
@@ -27,7 +27,7 @@ export function tableMetadata({ id, version, comment, columns, states }: TableHi
     'last-sequence-number': version,
     'last-updated-ms': states.at(-1)!.atMs,
     'last-column-id': (Math.max(...readable.map((column) => column.id)) + 1) * NESTED_FIELDS_MAX - 1,
-    schemas: described.flatMap(({ schema }) => schema ?? []),
+    schemas: schemaVersions.flatMap(({ schema }) => schema ?? []),
     'current-schema-id': current,
     'partition-specs': [{ 'spec-id': 0, fields: [] }],
     'default-spec-id': 0,

@@ -9,9 +9,9 @@ import { ODPS_SERVICE } from '../contract.ts';
 import { IcebergError } from './iceberg-error.ts';
 
 /** Lifetime of the temporary key: as long as a superseded table version stays readable. */
-const KEY_MS = 24 * 3_600_000;
+const KEY_LIFETIME_MS = 24 * 3_600_000;
 /** Token lifetime. Clients thus get a new temporary key hourly, so a client that opens a table can read it for most of a day. */
-const TOKEN_S = 3_600;
+const TOKEN_LIFETIME_S = 3_600;
 
 /** Answers a token request. `form` is its URL-encoded body. Errors: BadRequestException, NotAuthorizedException. */
 export async function issueToken(form: string, authorization: string | undefined, findKey: FindKey, nowMs: number): Promise<object> {
@@ -24,13 +24,13 @@ export async function issueToken(form: string, authorization: string | undefined
   const [id, secret] = [fields.get('client_id'), fields.get('client_secret')];
   const given = id !== null && secret !== null ? { accessKeyId: id, secretAccessKey: secret } : pairOf(authorization, 'Basic');
   await findHolder(given, findKey);
-  const key = temporaryKey({ accessKeyId: given!.accessKeyId, secret: given!.secretAccessKey }, ODPS_SERVICE, nowMs + KEY_MS);
+  const key = temporaryKey({ accessKeyId: given!.accessKeyId, secret: given!.secretAccessKey }, ODPS_SERVICE, nowMs + KEY_LIFETIME_MS);
   const token = Buffer.from(`${key.accessKeyId}:${key.secretAccessKey}`).toString('base64url');
   return {
     access_token: token,
     token_type: 'bearer',
     issued_token_type: 'urn:ietf:params:oauth:token-type:access_token',
-    expires_in: TOKEN_S,
+    expires_in: TOKEN_LIFETIME_S,
   };
 }
 

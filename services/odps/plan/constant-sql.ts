@@ -5,28 +5,28 @@ import { fieldsOf, typeSql } from './type-sql.ts';
 
 /** Writes a constant of DuckDB's plan back as SQL, with exactly the same type and value. */
 export function constantSql({ type, is_null: isNull, value }: Constant): string {
-  const name = typeSql(type);
-  if (isNull || value === undefined) return `null::${name}`;
-  if (typeof value !== 'object') return scalarSql(value, type, name);
-  if ('children' in value) return listSql(value.children.map(constantSql), { type, is_null: isNull, value }, name);
+  const typeName = typeSql(type);
+  if (isNull || value === undefined) return `null::${typeName}`;
+  if (typeof value !== 'object') return scalarSql(value, type, typeName);
+  if ('children' in value) return listSql(value.children.map(constantSql), { type, is_null: isNull, value }, typeName);
   if ('months' in value) return `'${value.months} months ${value.days} days ${value.micros} microseconds'::INTERVAL`;
   const whole = (BigInt(String(value.upper)) << 64n) + BigInt(String(value.lower));
   if (type.id === 'UUID') return `'${uuidText(whole)}'::UUID`;
-  return `'${type.id === 'DECIMAL' ? decimalText(whole, type.type_info!.scale!) : whole}'::${name}`;
+  return `'${type.id === 'DECIMAL' ? decimalText(whole, type.type_info!.scale!) : whole}'::${typeName}`;
 }
 
-function scalarSql(value: Scalar, { id, type_info: info }: Constant['type'], name: string): string {
+function scalarSql(value: Scalar, { id, type_info: info }: Constant['type'], typeName: string): string {
   if (id.startsWith('TIMESTAMP') && INFINITE_TIMES.test(String(value)))
-    return `'${String(value).startsWith('-') ? '-' : ''}infinity'::${name}`;
+    return `'${String(value).startsWith('-') ? '-' : ''}infinity'::${typeName}`;
   switch (id) {
     case 'BOOLEAN':
       return String(value);
     case 'VARCHAR':
     case 'BLOB':
       if (String(value).includes('\0')) throw new CannotSplit('it has a text with the character 0');
-      return name === 'VARCHAR' ? quoted(String(value)) : `${quoted(String(value))}::${name}`;
+      return typeName === 'VARCHAR' ? quoted(String(value)) : `${quoted(String(value))}::${typeName}`;
     case 'DECIMAL':
-      return `'${decimalText(BigInt(value), info!.scale!)}'::${name}`;
+      return `'${decimalText(BigInt(value), info!.scale!)}'::${typeName}`;
     case 'DATE':
       return dateSql(Number(value));
     case 'TIME':
@@ -34,23 +34,23 @@ function scalarSql(value: Scalar, { id, type_info: info }: Constant['type'], nam
     case 'TIMESTAMP':
       return `make_timestamp(${value})`;
     case 'TIMESTAMP_MS':
-      return `make_timestamp_ms(${value})::${name}`;
+      return `make_timestamp_ms(${value})::${typeName}`;
     case 'TIMESTAMP_NS':
       return `make_timestamp_ns(${value})`;
     case 'TIMESTAMP_S':
-      return `make_timestamp_ms(${value}::BIGINT * 1000)::${name}`;
+      return `make_timestamp_ms(${value}::BIGINT * 1000)::${typeName}`;
     case 'TIMESTAMP WITH TIME ZONE':
       return `make_timestamptz(${value})`;
     default:
-      return `'${value}'::${name}`;
+      return `'${value}'::${typeName}`;
   }
 }
 
-function listSql(items: string[], { type }: Constant, name: string): string {
-  if (type.id === 'LIST') return `[${items.join(', ')}]::${name}`;
-  if (type.id === 'MAP') return `map_from_entries([${items.join(', ')}])::${name}`;
+function listSql(items: string[], { type }: Constant, typeName: string): string {
+  if (type.id === 'LIST') return `[${items.join(', ')}]::${typeName}`;
+  if (type.id === 'MAP') return `map_from_entries([${items.join(', ')}])::${typeName}`;
   const fields = fieldsOf(type).map(({ first }, i) => `${quotedName(first)} := ${items[i]}`);
-  return `struct_pack(${fields.join(', ')})::${name}`;
+  return `struct_pack(${fields.join(', ')})::${typeName}`;
 }
 
 function decimalText(unscaled: bigint, scale: number): string {

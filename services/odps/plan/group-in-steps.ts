@@ -63,11 +63,11 @@ function firstStep(
   used: readonly UsedAggregate[],
 ): PartialResults {
   const values = [...new Set(columnsIn(used.filter(({ step }) => !step)))];
-  const written = [
+  const keyItems = [
     ...groups.map((group): SelectItem => ({ sql: expressionSql(group, column), type: typeOf(group) })),
     ...values.map((index): SelectItem => ({ sql: column(index), type: input.types.get(index)! })),
   ];
-  const { rows, keys } = groupingKeys(input, written, sets);
+  const { rows, keys } = groupingKeys(input, keyItems, sets);
   const indexes = new Map(values.map((index, i) => [index, groups.length + i]));
   const hasSeveralSets = sets.length > 1;
   const setMarkers = groupingColumns([...(hasSeveralSets ? [[...groups.keys()]] : []), ...functions], keys, keys.length);

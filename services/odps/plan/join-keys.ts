@@ -48,10 +48,10 @@ export const areCoPartitioned = ([left, right]: Sides): boolean =>
 
 /** Shuffles one or both sides by the join keys. @returns undefined if the keys' types can't be hashed */
 export function shuffleSides([left, right]: Sides, stages: Stages): [Fragment, Fragment] | undefined {
-  const stays = left.conditions ? left : right.conditions ? right : undefined;
-  const order = stays?.conditions ?? [...left.indexes.keys()];
+  const unshuffledSide = left.conditions ? left : right.conditions ? right : undefined;
+  const order = unshuffledSide?.conditions ?? [...left.indexes.keys()];
   const [l, r] = [left, right].map((side) =>
-    side === stays
+    side === unshuffledSide
       ? side.fragment
       : stages.shuffle(
           side.fragment,

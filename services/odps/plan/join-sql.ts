@@ -61,8 +61,8 @@ function markColumn(join: Join, right: string, needed: ReadonlySet<number>, inde
 /** Writes a SINGLE join as a correlated scalar subquery, so that DuckDB fails if there are several matches. */
 function singleRows(join: Join, left: Rows, right: Rows, needed: ReadonlySet<number>, width: number): Rows {
   const values = columnsOf(right, 'r', needed, width);
-  const packed = values.map(([index, { sql }]) => `c${index} := ${sql}`).join(', ') || 'nothing := true';
-  const subquery = `(select struct_pack(${packed}) from ${right.sql} r where ${conditionSql(join, width)})`;
+  const structFields = values.map(([index, { sql }]) => `c${index} := ${sql}`).join(', ') || 'nothing := true';
+  const subquery = `(select struct_pack(${structFields}) from ${right.sql} r where ${conditionSql(join, width)})`;
   const own = columnsOf(left, 'l', new Set([...needed].filter((index) => index < width)));
   const inner = own.map(([index]) => `l.c${index}`);
   const received = [

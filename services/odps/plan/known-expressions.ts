@@ -125,9 +125,9 @@ const expressionFields = union(
 
 const knownExpression: Check = (value, field) => {
   expressionFields(value, field);
-  const { name, children = [], original_arguments: written = [], has_serialize: hasBindData } = value as Partial<BoundCall>;
+  const { name, children = [], original_arguments: writtenArguments = [], has_serialize: hasBindData } = value as Partial<BoundCall>;
   // Refuse a call whose argument DuckDB consumed during binding without recording it in the plan.
-  if (written.length > children.length && !hasBindData) throw new CannotSplit(`its plan lacks an argument of ${name}`);
+  if (writtenArguments.length > children.length && !hasBindData) throw new CannotSplit(`its plan lacks an argument of ${name}`);
 };
 
 const knownFilter = union('filter', 'filter_type', {

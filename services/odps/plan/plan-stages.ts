@@ -40,7 +40,7 @@ export interface PlannedStages extends SplitQuery {
 
 export async function planStages(planner: Planner, query: QueryToPlan): Promise<PlannedStages> {
   const directory = await mkdtemp(join(planner.directory, 'plan-'));
-  const [connection, checking] = [await planner.connect(), await planner.connect()];
+  const [connection, checkConnection] = [await planner.connect(), await planner.connect()];
   try {
     const stubs = new Map<string, Stub>();
     for (const table of query.tables) {
@@ -60,12 +60,12 @@ export async function planStages(planner: Planner, query: QueryToPlan): Promise<
       ...whole,
       tableOf: ({ function_data: data }) => [...stubs.values()].find(({ path }) => path === data?.files?.[0]),
     });
-    const problem = await problemOf(checking, split, await typesOf(connection, sql), stubs);
+    const problem = await problemOf(checkConnection, split, await typesOf(connection, sql), stubs);
     if (problem === undefined) return { ...split, columns };
     return { stages: [singleStage(whole)], notes: [`the whole query: one instance runs it, because ${problem}`], columns };
   } finally {
     connection.closeSync();
-    checking.closeSync();
+    checkConnection.closeSync();
     await rm(directory, { recursive: true, force: true });
   }
 }
@@ -93,21 +93,21 @@ async function problemOf(
   types: string,
   tables: ReadonlyMap<string, Stub>,
 ): Promise<string | undefined> {
-  const sent = new Map<string, string>();
+  const typesByStage = new Map<string, string>();
   try {
     for (const { name, sql, reads } of stages) {
       for (const [table, read] of Object.entries(reads)) {
         const rows = emptyRows(read, tables);
-        if ('stage' in read && sent.get(read.stage) !== (await typesOf(connection, rows)))
+        if ('stage' in read && typesByStage.get(read.stage) !== (await typesOf(connection, rows)))
           return `${name} reads other columns than ${read.stage} sends`;
         await connection.run(`create or replace temp view ${quotedName(table)} as ${rows}`);
       }
-      sent.set(name, await typesOf(connection, sql));
+      typesByStage.set(name, await typesOf(connection, sql));
     }
   } catch (error) {
     return `DuckDB refuses a stage: ${messageOf(error)}`;
   }
-  const result = sent.get(stages.at(-1)!.name);
+  const result = typesByStage.get(stages.at(-1)!.name);
   return result === types ? undefined : `its columns would be ${result} and not ${types}`;
 }
 

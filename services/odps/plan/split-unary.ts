@@ -10,11 +10,11 @@ import type { SplitContext } from './split-context.ts';
 import { isPartitionedBy, keepingOnly, remapKeys } from './spread-keys.ts';
 import { rankLimit, topRanks } from './top-ranks.ts';
 
-type Of<Type> = Extract<UnaryOperator, { type: Type }>;
+type OperatorOf<Type> = Extract<UnaryOperator, { type: Type }>;
 
 /** Plans operators that process each row independently. In this file, `needed` has the indexes of the result columns that are used. */
 export function splitRowByRow(
-  operator: Of<'LOGICAL_PROJECTION' | 'LOGICAL_FILTER' | 'LOGICAL_UNNEST'>,
+  operator: OperatorOf<'LOGICAL_PROJECTION' | 'LOGICAL_FILTER' | 'LOGICAL_UNNEST'>,
   input: Fragment,
   needed: ReadonlySet<number>,
 ): Fragment {
@@ -33,7 +33,7 @@ export function splitRowByRow(
 }
 
 export function splitOrder(
-  operator: Of<'LOGICAL_ORDER_BY'>,
+  operator: OperatorOf<'LOGICAL_ORDER_BY'>,
   input: Fragment,
   needed: ReadonlySet<number>,
   { stages, notes }: SplitContext,
@@ -45,7 +45,7 @@ export function splitOrder(
 
 /** Applies the limit in each instance first, since the overall top rows are among each instance's top rows. */
 export function splitLimit(
-  operator: Of<'LOGICAL_TOP_N' | 'LOGICAL_LIMIT'>,
+  operator: OperatorOf<'LOGICAL_TOP_N' | 'LOGICAL_LIMIT'>,
   input: Fragment,
   needed: ReadonlySet<number>,
   { stages }: SplitContext,
@@ -61,7 +61,7 @@ export function splitLimit(
 }
 
 /** The limit that each instance applies locally. @returns undefined if it is not a constant row count */
-function localLimit(operator: Of<'LOGICAL_TOP_N' | 'LOGICAL_LIMIT'>): typeof operator | undefined {
+function localLimit(operator: OperatorOf<'LOGICAL_TOP_N' | 'LOGICAL_LIMIT'>): typeof operator | undefined {
   if (operator.type === 'LOGICAL_TOP_N') return { ...operator, limit: sum(operator.limit, operator.offset), offset: 0 };
   const { limit_val: limit, offset_val: offset } = operator;
   if (limit.type !== 'CONSTANT_VALUE' || !['UNSET', 'CONSTANT_VALUE'].includes(offset.type)) return undefined;
@@ -69,7 +69,7 @@ function localLimit(operator: Of<'LOGICAL_TOP_N' | 'LOGICAL_LIMIT'>): typeof ope
   return { ...operator, limit_val: { ...limit, constant_integer: rows }, offset_val: { ...offset, type: 'UNSET' } };
 }
 
-function rowsOf(operator: Of<'LOGICAL_TOP_N' | 'LOGICAL_LIMIT'>, size: number): number {
+function rowsOf(operator: OperatorOf<'LOGICAL_TOP_N' | 'LOGICAL_LIMIT'>, size: number): number {
   if (operator.type === 'LOGICAL_TOP_N') return Math.min(size, Number(operator.limit));
   return operator.limit_val.type === 'CONSTANT_VALUE' ? Math.min(size, Number(operator.limit_val.constant_integer)) : size;
 }
@@ -83,7 +83,7 @@ function sum(limit: number | string, offset: number | string): string {
 }
 
 export function splitDistinct(
-  operator: Of<'LOGICAL_DISTINCT'>,
+  operator: OperatorOf<'LOGICAL_DISTINCT'>,
   input: Fragment,
   needed: ReadonlySet<number>,
   { stages }: SplitContext,
@@ -100,7 +100,7 @@ export function splitDistinct(
 
 /** Plans a window, which needs all rows with equal `partition by` keys in one instance. `conditions` are those of a filter directly above it. */
 export function splitWindow(
-  operator: Of<'LOGICAL_WINDOW'>,
+  operator: OperatorOf<'LOGICAL_WINDOW'>,
   input: Fragment,
   needed: ReadonlySet<number>,
   { stages, notes }: SplitContext,
@@ -116,10 +116,10 @@ export function splitWindow(
   const [first = [], ...others] = operator.expressions.map(({ partitions }) => partitions);
   const common = first.filter((key) => others.every((keys) => keys.some((other) => isSameExpression(key, other))));
   const limit = rankLimit(operator, conditions);
-  const sent = limit === undefined ? input : topRanks(input, operator.expressions[0]!, limit);
-  const { fragment, indexes } = withKeyColumns(sent, common);
+  const candidates = limit === undefined ? input : topRanks(input, operator.expressions[0]!, limit);
+  const { fragment, indexes } = withKeyColumns(candidates, common);
   if (isPartitionedBy(input.spread, indexes)) return applyLocally(input);
   const colocated = stages.colocate(fragment, indexes);
-  if (colocated.spread.kind === 'whole' && sent.size > FEW_ROWS) notes.add('a window function over all rows: one instance calculates it');
+  if (colocated.spread.kind === 'whole' && candidates.size > FEW_ROWS) notes.add('a window function over all rows: one instance calculates it');
   return applyLocally(colocated);
 }

@@ -11,20 +11,20 @@ import { FEW_ROWS } from './sizes.ts';
  */
 export class Stages {
   readonly drafts: StageDraft[] = [];
-  #names = 0;
+  #cteCount = 0;
 
   newStageName(): string {
     return `s${this.drafts.length + 1}`;
   }
 
   newCteName(): string {
-    return `q${++this.#names}`;
+    return `q${++this.#cteCount}`;
   }
 
   /** Sends all rows to every instance that reads them. */
   broadcast(fragment: Fragment): Fragment {
     if (fragment.spread.kind === 'whole' && !fragment.spread.once) return fragment;
-    return readFrom(fragment.sentBy ?? this.#store(fragment), { kind: 'whole' });
+    return readFrom(fragment.sentBy ?? this.#addStage(fragment), { kind: 'whole' });
   }
 
   /** Hash-partitions the rows by these columns. @returns undefined if their types can't be partition keys */
@@ -32,7 +32,7 @@ export class Stages {
     if (!keys.every((key) => canDecidePartition(fragment.types.get(key)!))) return undefined;
     const indexes = [...fragment.types.keys()];
     const sends = keys.map((key) => indexes.indexOf(key));
-    const stage = fragment.sentBy && maySend(fragment.sentBy, sends) ? fragment.sentBy : this.#store(fragment);
+    const stage = fragment.sentBy && maySend(fragment.sentBy, sends) ? fragment.sentBy : this.#addStage(fragment);
     stage.sends = sends;
     return readFrom(stage, { kind: 'parts', keys: keys.map((key) => new Set([key])) });
   }
@@ -44,7 +44,7 @@ export class Stages {
 
   /** Turns replicated rows into partitioned ones, by giving them all to the first instance. */
   partitionWhole(fragment: Fragment): Fragment {
-    const stage = this.#store(fragment);
+    const stage = this.#addStage(fragment);
     stage.sends = 'own';
     return readFrom(stage, { kind: 'parts' });
   }
@@ -52,12 +52,12 @@ export class Stages {
   /** Stores rows as a stage, so that several readers see the same rows. */
   materialize(fragment: Fragment): Fragment {
     if (fragment.spread.kind === 'whole') return this.broadcast(fragment);
-    const stage = this.#store(fragment);
+    const stage = this.#addStage(fragment);
     stage.sends = 'own';
     return readFrom(stage, fragment.spread);
   }
 
-  #store({ sql, types, reads, ctes, spread, size }: Fragment): StageDraft {
+  #addStage({ sql, types, reads, ctes, spread, size }: Fragment): StageDraft {
     const columns = [...types].map(([index, type]): [number, SelectItem] => [
       index,
       castTo({ sql: column(index), type }, exchangedType(type)),

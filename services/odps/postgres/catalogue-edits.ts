@@ -16,9 +16,9 @@ const TYPES: Readonly<Record<string, string>> = {
 /** Postgres' object identifier types, which convert between a name and its oid. */
 export const REG_TYPE = /^reg(class|type|namespace|proc|procedure|role|operator|config|dictionary)$/;
 /** The object identifier types that have a `to_reg…` function, which looks up an oid by name. */
-const LOOKUPS: readonly string[] = ['regclass', 'regtype', 'regnamespace'];
+const LOOKUP_TYPES: readonly string[] = ['regclass', 'regtype', 'regnamespace'];
 /** The DuckDB type that represents an object identifier type. The emulated catalogue identifies functions by name, and all else by oid. */
-const plainType = (reference: string): string => (reference.startsWith('regproc') ? 'varchar' : 'bigint');
+const duckDbTypeOf = (regType: string): string => (regType.startsWith('regproc') ? 'varchar' : 'bigint');
 
 /** Postgres functions that have a different name in DuckDB, or whose name means something else there. */
 const RENAMED_FUNCTIONS: Readonly<Record<string, string>> = { format: 'pg_format', json_build_object: 'json_object' };
@@ -47,7 +47,7 @@ const CLAUSES: readonly string[] = [
 const USER_WORDS: readonly string[] = ['current_user', 'session_user', 'current_role'];
 
 /** The edits that replace `current_user` and the like, for which DuckDB would return its own user. After a dot or `as`, they are column names. */
-export function withUser(tokens: readonly Token[], user: string): Edit[] {
+export function currentUserEdits(tokens: readonly Token[], user: string): Edit[] {
   const named = tokens.filter(
     (token, at) => USER_WORDS.some((word) => isWord(token, word)) && !isWord(tokens[at - 1], '.') && !isWord(tokens[at - 1], 'as'),
   );
@@ -80,18 +80,18 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
     } else if (is(at, 'collate')) {
       at = replace(at, at + (is(at + 1, 'pg_catalog', '.') ? 3 : 1), '');
     } else if (afterCast && type && REG_TYPE.test(type)) {
-      at = castReference(at, afterCast, type);
+      at = castToRegType(at, afterCast, type);
     } else if (afterCast && type && Object.hasOwn(TYPES, type)) {
       at = replace(at, afterCast, `::${TYPES[type]}`);
     } else if (is(at, 'as') && is(at + 2, ')') && REG_TYPE.test(tokens[at + 1]!.value)) {
       lookUpCast(at, tokens[at + 1]!.value);
-      at = replace(at + 1, at + 1, plainType(tokens[at + 1]!.value));
+      at = replace(at + 1, at + 1, duckDbTypeOf(tokens[at + 1]!.value));
     } else if (is(at, 'information_schema', '.') && isDefined(`information_schema_${tokens[at + 2]?.value}`)) {
       at = replace(at, at + 2, `information_schema_${tokens[at + 2]!.value}`);
     } else if (tokens[at]!.kind === 'string' && tokens[at]!.value.startsWith('{') && is(at + 1, '::') && is(at + 3, '[')) {
       // DuckDB's list literals use square brackets.
       at = replace(at, at, quoted(formatList(parseArray(tokens[at]!.value))));
-    } else if (ROW_FUNCTIONS.includes(tokens[at]!.value) && is(at + 1, '(') && isTable(at)) {
+    } else if (ROW_FUNCTIONS.includes(tokens[at]!.value) && is(at + 1, '(') && isInFromClause(at)) {
       nameColumn(at + 1);
       at++;
     } else if (is(at, 'generate_series', '(') && (is(at - 1, ',') || is(at - 1, 'select'))) {
@@ -101,7 +101,7 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
     } else if (is(at, 'pg_catalog', '.')) {
       at = replace(at, at + 1, '');
     } else if (is(at, '=', 'any', '(') && !is(at + 3, 'select') && !is(at + 3, 'array')) {
-      at = searchList(at);
+      at = rewriteAny(at);
     } else if (is(at, '~') && isValue(at + 1)) {
       at = matchSubstring(at);
     } else at++;
@@ -109,7 +109,7 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
   return edits;
 
   /** Rewrites `x = any(list)` to `is_item(x, list)`, since DuckDB has no `any` over a list column. `x` is a value or a name such as `a.b`. */
-  function searchList(at: number): number {
+  function rewriteAny(at: number): number {
     let first = at - 1;
     while (is(first - 1, '.')) first -= 2;
     const { start } = tokens[first]!;
@@ -121,7 +121,7 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
     return tokens[at]?.kind === 'string' || tokens[at]?.kind === 'parameter';
   }
 
-  function closing(open: number): number {
+  function closingParen(open: number): number {
     let at = open;
     for (let depth = 0; at < tokens.length - 1; at++) {
       if (is(at, '(')) depth++;
@@ -130,7 +130,7 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
     return at;
   }
 
-  function isTable(at: number): boolean {
+  function isInFromClause(at: number): boolean {
     for (let depth = 0, before = at - 1; before >= 0 && depth <= 0; before--) {
       if (is(before, ')')) depth--;
       if (is(before, '(')) depth++;
@@ -141,7 +141,7 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
 
   /** In Postgres, `from generate_series(1, 2) as i` also names the column `i`. DuckDB needs `as i(i)`. */
   function nameColumn(open: number): void {
-    const at = closing(open);
+    const at = closingParen(open);
     const alias = tokens[at + (is(at + 1, 'as') ? 2 : 1)];
     if (alias?.kind !== 'word' || CLAUSES.includes(alias.value) || is(tokens.indexOf(alias) + 1, '(')) return;
     edits.push({ start: alias.end, end: alias.end, text: `(${alias.value})` });
@@ -150,7 +150,7 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
   /** In a select list, DuckDB's `generate_series` returns one list instead of rows, so it is unnested. */
   function unnestSeries(at: number): number {
     const { start } = tokens[at]!;
-    const { end } = tokens[closing(at + 1)]!;
+    const { end } = tokens[closingParen(at + 1)]!;
     edits.push({ start, end: start, text: 'unnest(' }, { start: end, end, text: ')' });
     return at + 1;
   }
@@ -169,18 +169,18 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
       if (is(open, ')')) depth++;
       if (is(open, '(') && --depth === 0) break;
     }
-    if (open < 0 || !LOOKUPS.includes(type)) return;
+    if (open < 0 || !LOOKUP_TYPES.includes(type)) return;
     const [start, end] = [tokens[open]!.end, tokens[as]!.start];
     edits.push({ start, end: start, text: `to_${type}(` }, { start: end, end, text: ') ' });
   }
 
   /** Rewrites a `::` cast to an object identifier type. `'t'::regclass` is looked up by name; any other operand keeps its numeric value. */
-  function castReference(at: number, typeAt: number, type: string): number {
+  function castToRegType(at: number, typeAt: number, type: string): number {
     const before = tokens[at - 1];
     if (before?.kind === 'string' && type === 'regproc')
       edits.push({ start: before.start, end: before.end, text: quoted(before.value.replace(/^pg_catalog\./, '')) });
     const isName = before?.kind === 'string' || before?.kind === 'parameter';
-    if (!isName || !LOOKUPS.includes(type)) return replace(at, typeAt, `::${plainType(type)}`);
+    if (!isName || !LOOKUP_TYPES.includes(type)) return replace(at, typeAt, `::${duckDbTypeOf(type)}`);
     edits.push({ start: before.start, end: before.start, text: `to_${type}(` });
     return replace(at, typeAt, ')');
   }

@@ -37,7 +37,7 @@ export const CREATE_BASE_TABLES = `create table own_tables
 const DEFAULT_SCHEMA_OID = 2200;
 
 /** Oids of the catalogue's own tables, which clients look up to find comments. */
-const CATALOGUES = { pg_type: 1247, pg_proc: 1255, pg_class: 1259, pg_database: 1262, pg_constraint: 2606, pg_namespace: 2615 } as const;
+const CATALOGUE_OIDS = { pg_type: 1247, pg_proc: 1255, pg_class: 1259, pg_database: 1262, pg_constraint: 2606, pg_namespace: 2615 } as const;
 /** Oid of `array_recv`, by which Npgsql recognises array types. */
 const ARRAY_RECV = 2400;
 
@@ -75,8 +75,8 @@ const VIEWS: Readonly<Record<string, string>> = {
       false as hasrules, false as hastriggers, false as rowsecurity from own_tables where not is_view`,
   pg_views: `select schema as schemaname, name as viewname, owner as viewowner, null::varchar as definition from own_tables where is_view`,
   pg_stat_user_tables: `select oid as relid, schema as schemaname, name as relname, rows as n_live_tup, 0 as n_dead_tup from own_tables where not is_view`,
-  pg_description: `select oid as objoid, ${CATALOGUES.pg_class} as classoid, 0 as objsubid, comment as description from own_tables where comment is not null
-    union all select relation, ${CATALOGUES.pg_class}, number, comment from own_columns where comment is not null`,
+  pg_description: `select oid as objoid, ${CATALOGUE_OIDS.pg_class} as classoid, 0 as objsubid, comment as description from own_tables where comment is not null
+    union all select relation, ${CATALOGUE_OIDS.pg_class}, number, comment from own_columns where comment is not null`,
   pg_tablespace: `select 1663 as oid, 'pg_default' as spcname, 10 as spcowner, null::varchar as spcacl, null::varchar[] as spcoptions`,
   pg_proc: `select ${ARRAY_RECV} as oid, 'array_recv' as proname, 11 as pronamespace, 10 as proowner, 12 as prolang, 1 as procost, 0 as prorows, 0 as provariadic,
       0 as prosupport, 'f' as prokind, false as prosecdef, false as proleakproof, true as proisstrict, false as proretset, 's' as provolatile, 's' as proparallel,
@@ -185,7 +185,7 @@ const MACROS: Readonly<Record<string, string>> = {
   // The `to_reg…` macros accept a name or an oid.
   to_regclass: `(given) as coalesce(try_cast(given as bigint),
     (select min(oid) from own_tables where name = last_name(given::varchar) and schema = schema_in(given::varchar)),
-    map {${Object.entries(CATALOGUES).map(([name, oid]) => `'${name}': ${oid}`)}}[last_name(given::varchar)])`,
+    map {${Object.entries(CATALOGUE_OIDS).map(([name, oid]) => `'${name}': ${oid}`)}}[last_name(given::varchar)])`,
   // The last part of a qualified name: `a.b` for `"public"."a.b"`.
   last_name: `(path) as replace(trim(regexp_extract(path, '("([^"]|"")*"|[^."]*)$'), '"'), '""', '"')`,
   schema_in: `(path) as coalesce(nullif(last_name(regexp_replace(path, '\\.?("([^"]|"")*"|[^."]*)$', '')), ''), '${DEFAULT_SCHEMA}')`,

@@ -3,7 +3,7 @@ import { PostgresError } from './postgres-error.ts';
 
 /** Format codes: 0 is text, 1 is binary. An empty list means all text, and a single item applies to all columns. */
 export type Formats = readonly number[];
-export type Named = 'statement' | 'portal';
+export type TargetKind = 'statement' | 'portal';
 
 /** Messages that a client sends after startup (see "Message Formats" in the Postgres manual). */
 export type ClientMessage =
@@ -17,7 +17,7 @@ export type ClientMessage =
       readonly values: readonly (Buffer | null)[];
       readonly resultFormats: Formats;
     }
-  | { readonly kind: 'describe' | 'close'; readonly what: Named; readonly name: string }
+  | { readonly kind: 'describe' | 'close'; readonly what: TargetKind; readonly name: string }
   | { readonly kind: 'execute'; readonly portal: string; readonly rowsMax: number }
   | { readonly kind: 'password'; readonly body: Buffer }
   | { readonly kind: 'flush' | 'sync' | 'terminate' | 'copy' };
@@ -47,7 +47,7 @@ function readFields(type: string, reader: ByteReader): ClientMessage {
       };
     case 'D':
     case 'C':
-      return { kind: type === 'D' ? 'describe' : 'close', what: readNamed(reader), name: reader.cString() };
+      return { kind: type === 'D' ? 'describe' : 'close', what: readTargetKind(reader), name: reader.cString() };
     case 'E':
       return { kind: 'execute', portal: reader.cString(), rowsMax: Math.max(0, reader.int32()) };
     case 'p':
@@ -73,7 +73,7 @@ function readValue(reader: ByteReader): Buffer | null {
   return length === -1 ? null : reader.bytes(length);
 }
 
-function readNamed(reader: ByteReader): Named {
+function readTargetKind(reader: ByteReader): TargetKind {
   const typeByte = String.fromCharCode(reader.uint8());
   if (typeByte !== 'S' && typeByte !== 'P')
     throw new PostgresError('protocolViolation', 'a message names neither a statement nor a portal');

@@ -4,7 +4,7 @@ import type { Token } from '../core/sql-tokens.ts';
 import type { MeasureQuery } from '../measure-queries.ts';
 import type { ResultColumn, SqlAnswer, SqlSession } from '../session-contract.ts';
 import { type Answer, emptyAnswer, rowsOf, type Statement, serverStatement, textColumns } from './answer.ts';
-import { withUser } from './catalogue-edits.ts';
+import { currentUserEdits } from './catalogue-edits.ts';
 import { readsCatalogueTable } from './catalogue-query.ts';
 import type { CopyOptions } from './copy-options.ts';
 import { Cursors } from './cursors.ts';
@@ -112,7 +112,7 @@ export class ClientSession {
       }
     }
     const { engine, measure, user } = this.#options;
-    const all = [...edits, ...withUser(text.tokens, user)];
+    const all = [...edits, ...currentUserEdits(text.tokens, user)];
     return this.#toStatement(await measure(() => prepareInEngine(engine, { ...text, edits: all })), text.tokens);
   }
 

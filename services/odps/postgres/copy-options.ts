@@ -26,7 +26,7 @@ export function readCopyOptions(reader: TokenReader): CopyOptions {
     while (reader.next) readOldOption(reader, given);
   }
   reader.end();
-  return checked(given);
+  return checkOptions(given);
 }
 
 function readOldOption(reader: TokenReader, given: Map<string, string>): void {
@@ -43,10 +43,10 @@ function readOldOption(reader: TokenReader, given: Map<string, string>): void {
   }
 }
 
-const KNOWN = ['format', 'delimiter', 'null', 'header', 'quote', 'escape', 'force_quote', 'encoding'];
+const KNOWN_OPTIONS = ['format', 'delimiter', 'null', 'header', 'quote', 'escape', 'force_quote', 'encoding'];
 
-function checked(given: ReadonlyMap<string, string>): CopyOptions {
-  const unknown = [...given.keys()].find((name) => !KNOWN.includes(name));
+function checkOptions(given: ReadonlyMap<string, string>): CopyOptions {
+  const unknown = [...given.keys()].find((name) => !KNOWN_OPTIONS.includes(name));
   if (unknown) throw new PostgresError('syntaxError', `option "${unknown}" is not known for copy to stdout`);
   const format = given.get('format') ?? 'text';
   if (format !== 'text' && format !== 'csv' && format !== 'binary') {

@@ -71,9 +71,9 @@ function columnsOf(statement: DuckDBPreparedStatement): PreparedSql['columns'] {
 /** Converts a DuckDB error. Its position is a 0-based byte offset, while Postgres counts characters from 1. */
 function toSqlError(error: unknown, sql: string): unknown {
   const { message } = error as Error;
-  const json = message.indexOf('{"exception_type"');
-  if (json < 0) return /^INTERRUPT/i.test(message) ? new SqlError('Cancelled', message) : error;
-  const { exception_type, exception_message, position } = JSON.parse(message.slice(json));
+  const jsonStart = message.indexOf('{"exception_type"');
+  if (jsonStart < 0) return /^INTERRUPT/i.test(message) ? new SqlError('Cancelled', message) : error;
+  const { exception_type, exception_message, position } = JSON.parse(message.slice(jsonStart));
   const code = exception_type === 'INTERRUPT' ? 'Cancelled' : 'InvalidSql';
   const at = position === undefined ? undefined : Buffer.from(sql).subarray(0, Number(position)).toString().length + 1;
   return new SqlError(code, `${exception_type} Error: ${exception_message}`, { details: { position: at } });

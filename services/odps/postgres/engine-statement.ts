@@ -97,7 +97,7 @@ async function prepareWithCasts(
     return toStatement(edited, text, all);
   }
   const isDescribed = !prepared.parameters.some(isUntyped);
-  return toStatement(edited, text, plans, isDescribed ? prepared.columns : await describe(session, text, plans));
+  return toStatement(edited, text, plans, isDescribed ? prepared.columns : await describeColumns(session, text, plans));
 }
 
 /** Whether a cast in the statement fixes a parameter's type. A cast to text does not. */
@@ -117,7 +117,7 @@ function castType(tokens: readonly Token[], parameter: number): PostgresType | u
  * The result columns of a statement whose parameters stay untyped because their values don't matter. The engine reports no columns until all
  * parameters are typed, so typed nulls are substituted.
  */
-async function describe(
+async function describeColumns(
   session: Pick<SqlSession, 'prepare'>,
   text: StatementText,
   parameters: readonly Parameter[],

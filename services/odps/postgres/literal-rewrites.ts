@@ -45,10 +45,10 @@ export function castLiteralRewrites(tokens: readonly Token[], casts: readonly Ca
 export function untypedLiterals(tokens: readonly Token[], casts: readonly Cast[]): Token[] {
   const typed = new Set(casts.filter((cast) => hasLiteral(tokens, cast)).map(({ operand }) => operand[0]));
   // The engine already parses the numbers of `insert … values` exactly, and there can be very many.
-  const hasRows = is(tokens[0], 'insert') && !tokens.some((token) => is(token, 'select'));
+  const isInsertValues = is(tokens[0], 'insert') && !tokens.some((token) => is(token, 'select'));
   return tokens.flatMap((token, at) => {
     if (token.kind === 'string') return !typed.has(at) && SPECIAL.test(token.value) ? [token] : [];
-    return !hasRows && isLongNumber(token) ? [withSign(tokens, at)] : [];
+    return !isInsertValues && isLongNumber(token) ? [withSign(tokens, at)] : [];
   });
 }
 

@@ -8,7 +8,7 @@ import { PostgresError } from './postgres-error.ts';
  */
 const NEGATIVE = 0x4000;
 const SPECIAL: Readonly<Record<string, number>> = { NaN: 0xc000, Infinity: 0xd000, '-Infinity': 0xf000 };
-const DIGITS = 4;
+const DIGIT_WIDTH = 4;
 /** Limit on the weight and the number of digits, above any number of DuckDB. Without it, a ten-byte message could expand to 130,000 characters. */
 const POWER_MAX = 100;
 
@@ -20,11 +20,11 @@ export function writeNumeric(to: ByteWriter, text: string): void {
   const point = text.includes('.') ? text.indexOf('.') : text.length;
   const decimals = Math.max(0, text.length - point - 1);
   const digits: number[] = [];
-  let power = Math.ceil((point - (isNegative ? 1 : 0)) / DIGITS) - 1;
+  let power = Math.ceil((point - (isNegative ? 1 : 0)) / DIGIT_WIDTH) - 1;
   // The first base-10,000 digit may have fewer than four characters, and so may the last one after the decimal point.
-  for (let at = point - (power + 1) * DIGITS; at < point; at += DIGITS)
-    digits.push(digitOf(text, Math.max(at, isNegative ? 1 : 0), at + DIGITS));
-  for (let at = point + 1; at < text.length; at += DIGITS) digits.push(digitOf(text, at, at + DIGITS));
+  for (let at = point - (power + 1) * DIGIT_WIDTH; at < point; at += DIGIT_WIDTH)
+    digits.push(digitOf(text, Math.max(at, isNegative ? 1 : 0), at + DIGIT_WIDTH));
+  for (let at = point + 1; at < text.length; at += DIGIT_WIDTH) digits.push(digitOf(text, at, at + DIGIT_WIDTH));
   while (digits.at(-1) === 0) digits.pop();
   const first = digits.findIndex((digit) => digit !== 0);
   if (first > 0) digits.splice(0, first);
@@ -55,17 +55,17 @@ export function readNumeric(from: ByteReader): string {
   const decimals = from.uint16();
   const special = Object.keys(SPECIAL).find((name) => SPECIAL[name] === sign);
   if (special) return special;
-  if (Math.abs(power) > POWER_MAX || count > POWER_MAX || decimals > POWER_MAX * DIGITS) {
+  if (Math.abs(power) > POWER_MAX || count > POWER_MAX || decimals > POWER_MAX * DIGIT_WIDTH) {
     throw new PostgresError('outOfRange', 'a numeric parameter has more than 38 digits');
   }
   const digits = Array.from({ length: count }, () => from.uint16());
-  const digitAt = (each: number): string => String(digits[power - each] ?? 0).padStart(DIGITS, '0');
+  const digitAt = (each: number): string => String(digits[power - each] ?? 0).padStart(DIGIT_WIDTH, '0');
   const range = (from: number, to: number): string => {
     let text = '';
     for (let each = from; each >= to; each--) text += digitAt(each);
     return text;
   };
   const whole = range(Math.max(power, 0), 0).replace(/^0+(?=\d)/, '');
-  const fraction = range(-1, -Math.ceil(decimals / DIGITS)).slice(0, decimals);
+  const fraction = range(-1, -Math.ceil(decimals / DIGIT_WIDTH)).slice(0, decimals);
   return `${sign === NEGATIVE ? '-' : ''}${whole}${fraction && `.${fraction}`}`;
 }

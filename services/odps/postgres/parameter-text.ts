@@ -28,65 +28,65 @@ function parseScalar(text: string, type: PostgresType): string {
 /** Postgres writes `-1 days +23:00:00`, but the engine rejects the plus sign. */
 const withoutPlus = (interval: string): string => interval.replace(/(^| )\+/g, '$1');
 
-function readBinary(from: ByteReader, type: PostgresType): string {
+function readBinary(reader: ByteReader, type: PostgresType): string {
   switch (type.name) {
     case 'bool':
-      return from.uint8() === 0 ? 'false' : 'true';
+      return reader.uint8() === 0 ? 'false' : 'true';
     case 'int2':
-      return String(from.int16());
+      return String(reader.int16());
     case 'int4':
-      return String(from.int32());
+      return String(reader.int32());
     case 'oid':
-      return String(from.uint32());
+      return String(reader.uint32());
     case 'int8':
-      return String(from.int64());
+      return String(reader.int64());
     case 'float4':
-      return String(from.float());
+      return String(reader.float());
     case 'float8':
-      return String(from.double());
+      return String(reader.double());
     case 'numeric':
-      return readNumeric(from);
+      return readNumeric(reader);
     case 'date':
-      return readDate(from.int32());
+      return readDate(reader.int32());
     case 'time':
-      return new DuckDBTimeValue(from.int64()).toString();
+      return new DuckDBTimeValue(reader.int64()).toString();
     case 'timetz':
-      return readTimeWithZone(from);
+      return readTimeWithZone(reader);
     case 'timestamp':
-      return readTimestamp(from.int64());
+      return readTimestamp(reader.int64());
     case 'timestamptz':
-      return readTimestamp(from.int64(), '+00');
+      return readTimestamp(reader.int64(), '+00');
     case 'interval': {
-      const [micros, days, months] = [from.int64(), from.int32(), from.int32()];
+      const [micros, days, months] = [reader.int64(), reader.int32(), reader.int32()];
       return withoutPlus(formatInterval({ months, days, micros }));
     }
     case 'uuid':
-      return from.bytes(16).toString('hex');
+      return reader.bytes(16).toString('hex');
     case 'bytea':
-      return escapeBytes(from.bytes(from.remaining));
+      return escapeBytes(reader.bytes(reader.remaining));
     case 'jsonb':
       // The first byte is the version of the format.
-      from.uint8();
-      return from.bytes(from.remaining).toString('utf8');
+      reader.uint8();
+      return reader.bytes(reader.remaining).toString('utf8');
     default:
-      return from.bytes(from.remaining).toString('utf8');
+      return reader.bytes(reader.remaining).toString('utf8');
   }
 }
 
-function readArray(from: ByteReader): string {
-  const dimensions = from.int32();
-  from.int32();
-  const item = typeByOid(from.uint32());
+function readArray(reader: ByteReader): string {
+  const dimensions = reader.int32();
+  reader.int32();
+  const item = typeByOid(reader.uint32());
   if (dimensions === 0) return formatList([]);
   if (dimensions !== 1 || !item)
     throw new PostgresError('featureNotSupported', 'only arrays with one dimension and a common type are supported');
-  const count = from.int32();
-  from.int32();
+  const count = reader.int32();
+  reader.int32();
   // Each item has at least a four-byte length, so this check stops a false count from allocating much memory.
-  if (count < 0 || count > from.remaining / 4) throw new PostgresError('invalidBinary', 'an array has fewer items than it says');
+  if (count < 0 || count > reader.remaining / 4) throw new PostgresError('invalidBinary', 'an array has fewer items than it says');
   const items = Array.from({ length: count }, () => {
-    const length = from.int32();
-    return length === -1 ? null : readBinary(new ByteReader(from.bytes(length)), item);
+    const length = reader.int32();
+    return length === -1 ? null : readBinary(new ByteReader(reader.bytes(length)), item);
   });
   return formatList(items);
 }
@@ -100,12 +100,12 @@ function readTimestamp(micros: bigint, offset = ''): string {
   return micros === -(2n ** 63n) ? '-infinity' : parseTime(formatTimestamp(micros + EPOCH_MICROS)) + offset;
 }
 
-function readTimeWithZone(from: ByteReader): string {
-  const time = new DuckDBTimeValue(from.int64()).toString();
-  const west = from.int32();
-  const minutes = Math.trunc(Math.abs(west) / 60);
-  const two = (value: number): string => String(value).padStart(2, '0');
-  return `${time}${west > 0 ? '-' : '+'}${two(Math.trunc(minutes / 60))}:${two(minutes % 60)}`;
+function readTimeWithZone(reader: ByteReader): string {
+  const time = new DuckDBTimeValue(reader.int64()).toString();
+  const secondsWest = reader.int32();
+  const minutes = Math.trunc(Math.abs(secondsWest) / 60);
+  const twoDigits = (value: number): string => String(value).padStart(2, '0');
+  return `${time}${secondsWest > 0 ? '-' : '+'}${twoDigits(Math.trunc(minutes / 60))}:${twoDigits(minutes % 60)}`;
 }
 
 const ESCAPE = /\\(\\|[0-3][0-7]{2})/g;

@@ -159,10 +159,10 @@ function readAssignments(reader: TokenReader): Assignment[] {
 
 /** `show tables` and the like go to the engine. */
 function parseShow(reader: TokenReader): Command {
-  const isEngines =
+  const isForEngine =
     ['tables', 'functions', 'databases', 'schemas', 'variables', 'partitions', 'versions', 'create'].includes(reader.next?.value ?? '') ||
     reader.rest.some(({ value }) => value === 'from');
-  if (isEngines || reader.accept('all', 'tables')) return ENGINE;
+  if (isForEngine || reader.accept('all', 'tables')) return ENGINE;
   const name = settingName(reader);
   reader.end();
   return { kind: 'show', name };

@@ -58,7 +58,7 @@ const byName = new Map(POSTGRES_TYPES.map((type) => [type.name, type]));
 export const postgresType = (name: string): PostgresType => byName.get(name)!;
 export const typeByOid = (oid: number): PostgresType | undefined => byOid.get(oid);
 
-const NAMES: Partial<Record<Id, ScalarName>> = {
+const NAMES_BY_ENGINE_TYPE: Partial<Record<Id, ScalarName>> = {
   [Id.BOOLEAN]: 'bool',
   [Id.TINYINT]: 'int2',
   [Id.UTINYINT]: 'int2',
@@ -101,7 +101,7 @@ export function postgresTypeOf(type: DuckDBType): PostgresType {
     return byOid.get(item.arrayOid) ?? postgresType('json');
   }
   if (type.alias?.toUpperCase() === 'JSON') return postgresType('json');
-  return postgresType(NAMES[type.typeId] ?? 'text');
+  return postgresType(NAMES_BY_ENGINE_TYPE[type.typeId] ?? 'text');
 }
 
 /** The type modifier (`atttypmod`): precision and scale, encoded as in Postgres. */

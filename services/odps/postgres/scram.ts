@@ -25,8 +25,8 @@ export interface ScramChallenge {
 }
 
 /** Builds the server's reply to the client's first message. */
-export function scramChallenge(first: string, serverNonce: string, salt: Buffer): ScramChallenge {
-  const [, header, bare, clientNonce] = /^([ny],(?:a=[^,]*)?,)(n=[^,]*,r=([\x21-\x2b\x2d-\x7e]+)(?:,.*)?)$/s.exec(first) ?? [];
+export function scramChallenge(clientFirst: string, serverNonce: string, salt: Buffer): ScramChallenge {
+  const [, header, bare, clientNonce] = /^([ny],(?:a=[^,]*)?,)(n=[^,]*,r=([\x21-\x2b\x2d-\x7e]+)(?:,.*)?)$/s.exec(clientFirst) ?? [];
   if (!header || !bare || !clientNonce) throw malformed();
   const nonce = clientNonce + serverNonce;
   const message = `r=${nonce},s=${salt.toString('base64')},i=${ITERATIONS}`;
@@ -34,8 +34,8 @@ export function scramChallenge(first: string, serverNonce: string, salt: Buffer)
 }
 
 /** Verifies the client's final message. @returns the server's proof, or undefined if the password is wrong */
-export async function checkScramProof(last: string, challenge: ScramChallenge, password: string): Promise<string | undefined> {
-  const [, withoutProof, proofText] = /^(.*),p=([A-Za-z0-9+/=]+)$/s.exec(last) ?? [];
+export async function checkScramProof(clientFinal: string, challenge: ScramChallenge, password: string): Promise<string | undefined> {
+  const [, withoutProof, proofText] = /^(.*),p=([A-Za-z0-9+/=]+)$/s.exec(clientFinal) ?? [];
   if (!withoutProof || !proofText) throw malformed();
   if (withoutProof !== `${challenge.binding},r=${challenge.nonce}`) throw malformed();
   const salted = await pbkdf2(password.normalize('NFKC'), challenge.salt, ITERATIONS, KEY_BYTES, 'sha256');

@@ -8,46 +8,46 @@ import { formatOf, writeComplete, writeCopyDone, writeCopyOut, writeMessage, wri
 const BATCH_ROWS = 2_048;
 
 /** Sends at most `rowsMax` rows of a statement's result to a Postgres client. @returns false if rows may remain */
-export async function sendRows(to: Outbox, answer: Answer, formats: Formats, rowsMax: number): Promise<boolean> {
+export async function sendRows(outbox: Outbox, answer: Answer, formats: Formats, rowsMax: number): Promise<boolean> {
   const { columns, rows } = answer;
   const writers = columns.map(({ text, binary }, i) =>
-    formatOf(formats, i) === 1 ? binary : (value: Parameters<typeof text>[0]) => to.text(text(value)),
+    formatOf(formats, i) === 1 ? binary : (value: Parameters<typeof text>[0]) => outbox.text(text(value)),
   );
   let sent = 0;
   while (sent < rowsMax) {
     const batch = await rows.next(Math.min(BATCH_ROWS, rowsMax - sent));
     if (!batch) {
-      writeComplete(to, answer.tag(sent));
+      writeComplete(outbox, answer.tag(sent));
       return true;
     }
     for (const row of batch) {
       sent++;
       // The engine reports the count of changed rows as a row, which clients must not get.
       if (columns.length === 0) continue;
-      writeMessage(to, 'D', () => {
-        to.int16(row.length);
-        for (let i = 0; i < row.length; i++) writeValue(to, row[i]!, writers[i]!);
+      writeMessage(outbox, 'D', () => {
+        outbox.int16(row.length);
+        for (let i = 0; i < row.length; i++) writeValue(outbox, row[i]!, writers[i]!);
       });
-      await to.flushIfLong();
+      await outbox.flushIfLong();
     }
   }
-  writeSuspended(to);
+  writeSuspended(outbox);
   return false;
 }
 
-export async function sendCopy(to: Outbox, { columns, rows, tag, copy }: Answer): Promise<void> {
+export async function sendCopy(outbox: Outbox, { columns, rows, tag, copy }: Answer): Promise<void> {
   const writer = copyWriter(columns, copy!);
-  writeCopyOut(to, columns.length, copy!.format === 'binary');
-  writer.begin(to);
+  writeCopyOut(outbox, columns.length, copy!.format === 'binary');
+  writer.begin(outbox);
   let sent = 0;
   for (let batch = await rows.next(BATCH_ROWS); batch; batch = await rows.next(BATCH_ROWS)) {
     for (const row of batch) {
       sent++;
-      writer.row(to, row);
-      await to.flushIfLong();
+      writer.row(outbox, row);
+      await outbox.flushIfLong();
     }
   }
-  writer.end(to);
-  writeCopyDone(to);
-  writeComplete(to, tag(sent));
+  writer.end(outbox);
+  writeCopyDone(outbox);
+  writeComplete(outbox, tag(sent));
 }

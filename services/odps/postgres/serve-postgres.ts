@@ -158,8 +158,8 @@ class Client {
     if (secure && !(this.#socket instanceof TLSSocket)) {
       throw new PostgresError('invalidAuthorization', 'the server accepts only encrypted connections', { hint: 'Use sslmode=require.' });
     }
-    const unknown = [...parameters.keys()].filter((name) => name.startsWith('_pq_.'));
-    if (minor > 0 || unknown.length > 0) writeNegotiation(this.#outbox, unknown);
+    const unknownOptions = [...parameters.keys()].filter((name) => name.startsWith('_pq_.'));
+    if (minor > 0 || unknownOptions.length > 0) writeNegotiation(this.#outbox, unknownOptions);
     const name = parameters.get('user');
     if (!name) throw new PostgresError('invalidAuthorization', 'no PostgreSQL user name specified in startup packet');
     const user = await authenticate(name, findUser, this.#inbox, this.#outbox);

@@ -24,20 +24,20 @@ type FixedInfo = Omit<ConnectionInfo, 'settings'>;
 /** Emulates `pg_catalog` for one client in a small DuckDB, opened on first use. It has the metadata of the SQL engine's tables, but no rows. */
 export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
   readonly #engine: SqlSession;
-  readonly #facts: FixedInfo;
+  readonly #fixedInfo: FixedInfo;
   readonly #currentSettings: () => ConnectionInfo['settings'];
   #settings: ConnectionInfo['settings'];
   #definitions: Map<string, string>;
   /** The views and macros created so far, and whether each reads the base tables. */
   readonly #created = new Map<string, boolean>();
   #opening: Promise<{ instance: DuckDBInstance; connection: DuckDBConnection }> | undefined;
-  #listed: unknown;
+  #loadedMetadata: unknown;
   /** Incremented whenever the contents of this catalogue's DuckDB change. */
   #version = 0;
 
   constructor(engine: SqlSession, facts: FixedInfo, settings: () => ConnectionInfo['settings']) {
     this.#engine = engine;
-    this.#facts = facts;
+    this.#fixedInfo = facts;
     this.#currentSettings = settings;
     this.#settings = settings();
     this.#definitions = catalogueDefinitions({ ...facts, settings: this.#settings });
@@ -108,7 +108,7 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
   async #updateSettings(connection: DuckDBConnection): Promise<void> {
     const [settings, old] = [this.#currentSettings(), this.#definitions];
     if (isDeepStrictEqual(settings, this.#settings)) return;
-    this.#definitions = catalogueDefinitions({ ...this.#facts, settings });
+    this.#definitions = catalogueDefinitions({ ...this.#fixedInfo, settings });
     for (const [name, definition] of this.#definitions)
       if (this.#created.has(name) && definition !== old.get(name)) await connection.run(definition);
     this.#settings = settings;
@@ -118,8 +118,8 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
   async #readTables(connection: DuckDBConnection): Promise<void> {
     const tables = await readTables(this.#engine);
     const schemas = (await readSchemas(this.#engine)).filter(({ name }) => name !== DEFAULT_SCHEMA);
-    if (isDeepStrictEqual({ tables, schemas }, this.#listed)) return;
-    this.#listed = undefined;
+    if (isDeepStrictEqual({ tables, schemas }, this.#loadedMetadata)) return;
+    this.#loadedMetadata = undefined;
     this.#version++;
     const types = await typesByName(connection, new Set(tables.flatMap(({ columns }) => columns.map(({ type }) => type))));
     const tableRows = tables.map(({ name, columns, rows, bytes, owner, comment, isView, isWritable }) =>
@@ -130,7 +130,7 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
         columns.length,
         rows,
         bytes,
-        owner ?? this.#facts.user,
+        owner ?? this.#fixedInfo.user,
         comment,
         isView,
         isWritable,
@@ -143,12 +143,12 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
         return sqlRow([oidOf(table), name, i + 1, postgresTypeOf(known).oid, modifierOf(known), comment]);
       }),
     );
-    const schemaRows = schemas.map(({ name, owner }) => sqlRow([oidOf(`${name}.`), name, owner ?? this.#facts.user]));
+    const schemaRows = schemas.map(({ name, owner }) => sqlRow([oidOf(`${name}.`), name, owner ?? this.#fixedInfo.user]));
     await connection.run('truncate own_tables; truncate own_columns; truncate own_schemas');
     if (schemas.length > 0) await connection.run(`insert into own_schemas values ${schemaRows.join(', ')}`);
     if (tables.length > 0) await connection.run(`insert into own_tables values ${tableRows.join(', ')}`);
     if (columnRows.length > 0) await connection.run(`insert into own_columns values ${columnRows.join(', ')}`);
-    this.#listed = { tables, schemas };
+    this.#loadedMetadata = { tables, schemas };
   }
 }
 

@@ -17,7 +17,7 @@ interface Scope {
   isInFrom: boolean;
 }
 
-const AFTER_FROM = new Set('select values with where group having window qualify order limit offset union intersect except'.split(' '));
+const WORDS_ENDING_FROM = new Set('select values with where group having window qualify order limit offset union intersect except'.split(' '));
 const BEFORE_TABLE = new Set(['lateral', 'only']);
 
 /** Lists the tables that a query reads, except CTEs and functions that only generate rows. */
@@ -27,8 +27,8 @@ export function tablesRead(tokens: readonly Token[]): TableUse[] {
   let expectsTable = false;
   for (const [at, token] of tokens.entries()) {
     const scope = scopes.at(-1)!;
-    const before = tokens[at - 1];
-    const word = token.kind === 'word' && !is(before, '.') && !is(before, 'as') ? token.value : '';
+    const previous = tokens[at - 1];
+    const word = token.kind === 'word' && !is(previous, '.') && !is(previous, 'as') ? token.value : '';
     const isTable: boolean = expectsTable;
     expectsTable = false;
     if (is(token, '(') || is(token, '[')) {
@@ -39,7 +39,7 @@ export function tablesRead(tokens: readonly Token[]): TableUse[] {
     } else if (word === 'from') {
       expectsTable = scope.isQuery && !isDistinctFrom(tokens, at);
       scope.isInFrom ||= expectsTable;
-    } else if (AFTER_FROM.has(word) && !is(tokens[at + 1], 'ordinality')) {
+    } else if (WORDS_ENDING_FROM.has(word) && !is(tokens[at + 1], 'ordinality')) {
       scope.isQuery ||= word === 'select' || word === 'with';
       scope.isInFrom = false;
     } else if (word === 'join' || is(token, ',')) expectsTable = scope.isInFrom;

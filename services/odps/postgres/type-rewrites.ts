@@ -32,7 +32,7 @@ const AS_BYTES = String.raw`lambda v: case when typeof(v) <> 'VARCHAR' then v::b
   when not contains(v::varchar, '\') then encode(v::varchar) else v::blob end`;
 
 export function typeRewrites(original: string, tokens: readonly Token[], casts: readonly Cast[]): Rewrite[] {
-  const defined = definedTypes(original, tokens).map((type) => renamed(tokens, type, FACTOR_SCALE, COLUMN_NOTE));
+  const defined = definedTypes(original, tokens).map((type) => renameTypes(tokens, type, FACTOR_SCALE, COLUMN_NOTE));
   return [...defined, ...casts.map((cast) => castRewrite(tokens, cast))].filter(({ edits }) => edits.length > 0);
 }
 
@@ -41,11 +41,11 @@ function castRewrite(tokens: readonly Token[], cast: Cast): Rewrite {
   const name = first === last ? tokens[first]!.value : '';
   if (NUMERIC_NAMES.includes(name)) return numericCast(tokens, cast);
   if (is(tokens[first], 'bytea') && last - first <= 2) return bytesCast(tokens, cast);
-  return renamed(tokens, cast.type, CAST_SCALE, castNote(CAST_SCALE));
+  return renameTypes(tokens, cast.type, CAST_SCALE, castNote(CAST_SCALE));
 }
 
 /** Renames `float` and `numeric`, also inside arrays and structs. `note` is sent to the client if the type contains a numeric. */
-function renamed(tokens: readonly Token[], [first, last]: Span, scale: number, note: string): Rewrite {
+function renameTypes(tokens: readonly Token[], [first, last]: Span, scale: number, note: string): Rewrite {
   // Skip names followed by `(`, which have a precision, or by another word, which are field names.
   const names = tokens
     .slice(first, last + 1)
@@ -93,8 +93,8 @@ function isRoundedAnyway(tokens: readonly Token[], [first, last]: Span): boolean
 function bytesCast(tokens: readonly Token[], { whole, operand, type }: Cast): Rewrite {
   const [first, last] = [tokens[operand[0]]!, tokens[operand[1]]!];
   if (first === last && (first.kind === 'string' || first.kind === 'parameter' || is(first, 'null'))) return { edits: [] };
-  const isTried = whole[0] < operand[0] && is(tokens[whole[0]], 'try_cast');
-  const lambda = isTried ? AS_BYTES.replaceAll('v::blob', 'try_cast(v as blob)') : AS_BYTES;
+  const isTryCast = whole[0] < operand[0] && is(tokens[whole[0]], 'try_cast');
+  const lambda = isTryCast ? AS_BYTES.replaceAll('v::blob', 'try_cast(v as blob)') : AS_BYTES;
   // A scalar is wrapped in a list too, so that it is evaluated only once.
   const [head, tail] = is(tokens[type[1]], ']') ? ['', `, ${lambda})`] : ['[', `], ${lambda})[1]`];
   const start = { start: tokens[whole[0]]!.start, end: first.start, text: `list_transform(${head}` };

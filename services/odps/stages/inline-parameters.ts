@@ -32,8 +32,8 @@ async function constantOf(connection: DuckDBConnection, value: DuckDBValue, type
     [value],
     await typesOfValues([value]),
   );
-  const [text, exactly] = result.getRows()[0]!;
-  const literal = `select cast(${text === null ? 'null' : quoted(String(text))} as ${exactly})`;
+  const [text, exactType] = result.getRows()[0]!;
+  const literal = `select cast(${text === null ? 'null' : quoted(String(text))} as ${exactType})`;
   const { statements } = await parseSql(connection, literal);
   return JSON.stringify((statements![0]!.node.select_list as unknown[])[0]);
 }

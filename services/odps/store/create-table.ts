@@ -23,13 +23,13 @@ export async function createTable(tx: Queryable, { id, name, owner, columns, par
 export type NewView = Pick<StoredTable, 'name' | 'owner' | 'columns'> & { query: string };
 
 /** Adds a view to the catalogue. `mayReplace`: whether it may replace an existing view. Errors: TableExists. */
-export async function createView(tx: Queryable, { name, owner, columns, query }: NewView, replaces: boolean): Promise<void> {
+export async function createView(tx: Queryable, { name, owner, columns, query }: NewView, mayReplace: boolean): Promise<void> {
   await lockSchemaOf(tx, name);
   const inserted = await rows(
     tx,
     sql`insert into odps.tables as t (name, owner, columns, query) values (${name}, ${owner}, ${JSON.stringify(columns)}::jsonb, ${query})
       on conflict (name) do update set owner = excluded.owner, columns = excluded.columns, query = excluded.query
-      where ${replaces} and t.query is not null returning id`,
+      where ${mayReplace} and t.query is not null returning id`,
   );
   if (inserted.length === 0) throw tableExists(name);
 }

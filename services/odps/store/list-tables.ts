@@ -26,14 +26,14 @@ export const listTables = (db: Queryable): Promise<TableSummary[]> =>
 export async function sizesAt(
   db: Queryable,
   tables: readonly Pick<TableRow, 'id' | 'version'>[],
-  without: readonly string[],
+  excludedPaths: readonly string[],
 ): Promise<Map<string, Pick<TableFile, 'rows' | 'size'>>> {
   const versions = JSON.stringify(tables.map(({ id, version }) => ({ id, version })));
   const found = await rows<{ id: string; rows: number; size: number }>(
     db,
     sql`select state.id, sum(rows)::bigint as rows, sum(bytes)::bigint as size
       from jsonb_to_recordset(${versions}::jsonb) as state (id uuid, version bigint), lateral (${filesOfVersionSql(sql`state.id`, sql`state.version`)}) files
-      where path not in (${textRowsSql(without)}) group by state.id`,
+      where path not in (${textRowsSql(excludedPaths)}) group by state.id`,
   );
   return new Map(found.map((table) => [table.id, table]));
 }

@@ -41,7 +41,7 @@ export async function isOverwrittenSince(
   id: string,
   { version, partitions }: NonNullable<Publication['replaced']>,
 ): Promise<boolean> {
-  const isConcerned =
+  const isInPartitions =
     partitions === 'all'
       ? sql`true`
       : sql`exists (select from jsonb_array_elements(${JSON.stringify(partitions)}::jsonb) pattern
@@ -49,7 +49,7 @@ export async function isOverwrittenSince(
   const found = await rows(
     tx,
     sql`select from odps.table_files f join odps.table_states s on s.table_id = ${id} and s.version = f.added
-      where f."table" = (select name from odps.tables where id = ${id}) and f.added > ${version} and s.change = 'overwrite' and ${isConcerned} limit 1`,
+      where f."table" = (select name from odps.tables where id = ${id}) and f.added > ${version} and s.change = 'overwrite' and ${isInPartitions} limit 1`,
   );
   return found.length > 0;
 }

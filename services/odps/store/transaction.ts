@@ -92,7 +92,7 @@ export class Transaction {
       const sizes = await sizesAt(this.#db, tables, removed);
       return tables.sort(byName).map(({ id, name, owner, columns, comment, query }) => {
         const parts = [sizes.get(id) ?? { rows: 0, size: 0 }, ...(files.get(id)?.add ?? [])];
-        const sum = (of: 'rows' | 'size'): number => parts.reduce((sum, part) => sum + part[of], 0);
+        const sum = (field: 'rows' | 'size'): number => parts.reduce((sum, part) => sum + part[field], 0);
         return { name, owner, columns, comment, isView: query !== null, rows: sum('rows'), bytes: sum('size') };
       });
     },
@@ -102,7 +102,7 @@ export class Transaction {
     },
     areCurrent: async (tables) => isDeepStrictEqual(await this.catalogue.read(tables.map(({ name }) => name)), [...tables].sort(byName)),
     readAt: async (name, choice) => {
-      const table = this.#named(name);
+      const table = this.#tableNamed(name);
       if (!table) throw new SqlError('UnknownTable', `there is no table ${name}`);
       this.addReads([table]);
       return readTableRowAt(this.#db, table, choice);
@@ -118,7 +118,7 @@ export class Transaction {
     },
     publish: (id, publication) => this.#publish(id, publication),
     createView: async (view, replaces) => {
-      const old = this.#named(view.name);
+      const old = this.#tableNamed(view.name);
       if (!(replaces && old?.query)) this.#checkNewName(view.name);
       const table = { ...(old ?? { ...NEW_TABLE, id: randomUUID() }), ...view };
       this.#define(table.id, table);
@@ -141,7 +141,7 @@ export class Transaction {
       this.#define(id, find ? { ...table, columns: withComment(table.columns, find(table.columns), comment) } : { ...table, comment });
     },
     drop: async (name) => {
-      const table = this.#named(name);
+      const table = this.#tableNamed(name);
       if (!table) return false;
       const files = new Map(this.#pending.files);
       files.delete(table.id);
@@ -211,7 +211,7 @@ export class Transaction {
     return [...new Map(all.map((table) => [table.name, table])).values()];
   }
 
-  #named(name: string): TableRow | undefined {
+  #tableNamed(name: string): TableRow | undefined {
     return this.#tables().find((table) => table.name === name);
   }
 
@@ -228,7 +228,7 @@ export class Transaction {
   #checkNewName(name: string): void {
     const { schema } = splitTableName(name);
     if (!this.#hasSchema(schema)) throw noSchema(schema);
-    if (this.#named(name)) throw tableExists(name);
+    if (this.#tableNamed(name)) throw tableExists(name);
   }
 
   #define(id: string, after: TableRow | undefined): void {

@@ -69,7 +69,7 @@ function parseJson(text: string): Record<string, unknown> {
 }
 
 function parseCondition(condition: unknown): FormCondition {
-  if (Array.isArray(condition)) return parseTest(condition);
+  if (Array.isArray(condition)) return parseListCondition(condition);
   if (typeof condition !== 'object' || condition === null) throw invalid('Invalid condition test: must be a List or Object.');
   const [property, ...others] = Object.entries(condition);
   if (!property || others.length > 0)
@@ -79,7 +79,7 @@ function parseCondition(condition: unknown): FormCondition {
   return { kind: 'eq', field: name.toLowerCase(), value, text: `["eq", "$${name.toLowerCase()}", "${value}"]` };
 }
 
-function parseTest(test: readonly unknown[]): FormCondition {
+function parseListCondition(test: readonly unknown[]): FormCondition {
   const [kind, first, second] = test;
   if (kind === undefined) throw invalid('Invalid Condition: missing operation identifier.');
   if (kind !== 'eq' && kind !== 'starts-with' && kind !== 'content-length-range')

@@ -39,13 +39,13 @@ function parseRule(element: XmlElement, id: string): LifecycleRule {
   if (!expiration && !noncurrent && !abort) throw new S3Error('MalformedXML');
   if (expiration) readExpiration(expiration, rule);
   if (noncurrent) {
-    rule.noncurrentDays = count(noncurrent, 'NoncurrentDays')!;
-    const kept = count(noncurrent, 'NewerNoncurrentVersions');
+    rule.noncurrentDays = integerOf(noncurrent, 'NoncurrentDays')!;
+    const kept = integerOf(noncurrent, 'NewerNoncurrentVersions');
     if (rule.noncurrentDays === undefined) throw new S3Error('MalformedXML');
     if (kept !== undefined) rule.noncurrentKept = kept;
   }
   if (abort) {
-    rule.abortUploadDays = count(abort, 'DaysAfterInitiation')!;
+    rule.abortUploadDays = integerOf(abort, 'DaysAfterInitiation')!;
     if (rule.abortUploadDays === undefined) throw new S3Error('MalformedXML');
     if (rule.tags) throw new S3Error('InvalidRequest', 'AbortIncompleteMultipartUpload cannot be specified with Tags.');
   }
@@ -60,14 +60,14 @@ function readFilter(element: XmlElement, rule: Draft): void {
   if (prefix) rule.prefix = prefix;
   const tags = filter ? childrenOf(all, 'Tag').map((tag) => [textOf(tag, 'Key') ?? '', textOf(tag, 'Value') ?? '']) : [];
   if (tags.length > 0) rule.tags = Object.fromEntries(tags) as Record<string, string>;
-  const [larger, smaller] = [count(all, 'ObjectSizeGreaterThan', 0), count(all, 'ObjectSizeLessThan')];
+  const [larger, smaller] = [integerOf(all, 'ObjectSizeGreaterThan', 0), integerOf(all, 'ObjectSizeLessThan')];
   if (larger !== undefined) rule.largerThan = larger;
   if (smaller !== undefined) rule.smallerThan = smaller;
 }
 
 function readExpiration(expiration: XmlElement, rule: Draft): void {
   if (expiration.children.length !== 1) throw new S3Error('MalformedXML');
-  const days = count(expiration, 'Days');
+  const days = integerOf(expiration, 'Days');
   const date = textOf(expiration, 'Date');
   if (days !== undefined) rule.expireDays = days;
   if (date !== undefined) {
@@ -77,7 +77,7 @@ function readExpiration(expiration: XmlElement, rule: Draft): void {
   if (textOf(expiration, 'ExpiredObjectDeleteMarker') === 'true') rule.expireDeleteMarker = true;
 }
 
-function count(element: XmlElement, name: string, min = 1): number | undefined {
+function integerOf(element: XmlElement, name: string, min = 1): number | undefined {
   const text = textOf(element, name);
   if (text === undefined) return undefined;
   if (!/^\d{1,15}$/.test(text) || Number(text) < min) throw invalid(`'${name}' must be a positive integer`);

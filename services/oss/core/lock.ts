@@ -18,7 +18,7 @@ const DAY_MS = 86_400_000;
 const DAYS_MAX = 36_500;
 const YEARS_MAX = 100;
 
-const argument = (message: string, name: string, value: string): S3Error =>
+const invalidArgument = (message: string, name: string, value: string): S3Error =>
   new S3Error('InvalidArgument', message, { ArgumentName: name, ArgumentValue: value });
 
 const isMode = (text: string | undefined): text is Retention['mode'] => text === 'GOVERNANCE' || text === 'COMPLIANCE';
@@ -37,8 +37,8 @@ export function parseLockSettings(configuration: XmlElement): LockSettings {
 function period(text: string, name: string, max: number): number {
   const value = Number(text);
   if (!Number.isInteger(value)) throw new S3Error('MalformedXML');
-  if (value <= 0) throw argument('Default retention period must be a positive integer value.', name, text);
-  if (value > max) throw argument('Default retention period too large.', name, text);
+  if (value <= 0) throw invalidArgument('Default retention period must be a positive integer value.', name, text);
+  if (value > max) throw invalidArgument('Default retention period too large.', name, text);
   return value;
 }
 
@@ -65,12 +65,12 @@ export function parseLockHeaders(headers: Headers, nowMs: number): Lock {
   if (!mode && !until && !hold) return {};
   if (!mode !== !until) {
     const missing = mode ? 'x-amz-object-lock-retain-until-date' : 'x-amz-object-lock-mode';
-    throw argument('x-amz-object-lock-retain-until-date and x-amz-object-lock-mode must both be supplied.', missing, '');
+    throw invalidArgument('x-amz-object-lock-retain-until-date and x-amz-object-lock-mode must both be supplied.', missing, '');
   }
   const untilMs = until ? parseUntil(until, nowMs) : 0;
-  if (mode && !isMode(mode)) throw argument('Unknown wormMode directive.', 'x-amz-object-lock-mode', mode);
+  if (mode && !isMode(mode)) throw invalidArgument('Unknown wormMode directive.', 'x-amz-object-lock-mode', mode);
   if (hold && hold !== 'ON' && hold !== 'OFF') {
-    throw argument("Legal Hold must be either of 'ON' or 'OFF'", 'x-amz-object-lock-legal-hold', hold);
+    throw invalidArgument("Legal Hold must be either of 'ON' or 'OFF'", 'x-amz-object-lock-legal-hold', hold);
   }
   return { ...(isMode(mode) ? { retention: { mode, untilMs } } : {}), ...(hold ? { legalHold: hold === 'ON' } : {}) };
 }
@@ -80,8 +80,8 @@ const ISO = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
 function parseUntil(text: string, nowMs: number): number {
   const name = 'x-amz-object-lock-retain-until-date';
   const untilMs = ISO.test(text) ? Date.parse(text) : Number.NaN;
-  if (Number.isNaN(untilMs)) throw argument('The retain until date must be provided in ISO 8601 format', name, text);
-  if (untilMs < nowMs) throw argument('The retain until date must be in the future!', name, text);
+  if (Number.isNaN(untilMs)) throw invalidArgument('The retain until date must be provided in ISO 8601 format', name, text);
+  if (untilMs < nowMs) throw invalidArgument('The retain until date must be in the future!', name, text);
   return untilMs;
 }
 

@@ -17,10 +17,10 @@ export function parseAclHeaders(headers: Headers): readonly Grant[] | undefined 
   const name = headers['x-amz-acl'] as string | undefined;
   const named = name ? CANNED_ACLS.get(name) : undefined;
   if (name && !named) throw new S3Error('InvalidArgument', '', { ArgumentName: 'x-amz-acl', ArgumentValue: name });
-  const given = GRANT_HEADERS.filter(([header]) => headers[header]);
-  if (given.length === 0) return named;
+  const grantHeaders = GRANT_HEADERS.filter(([header]) => headers[header]);
+  if (grantHeaders.length === 0) return named;
   if (named) throw new S3Error('InvalidRequest', 'Specifying both Canned ACLs and Header Grants is not allowed.');
-  return given.flatMap(([header, permission]) =>
+  return grantHeaders.flatMap(([header, permission]) =>
     [...new Set(String(headers[header]).split(','))].map((text) => ({ grantee: parseGrantee(text), permission })),
   );
 }

@@ -90,7 +90,7 @@ const LISTINGS = ['s3:ListBucket', 's3:ListBucketVersions'];
 const WITH_ACL = ['s3:PutObject', 's3:PutObjectAcl', 's3:PutBucketAcl'];
 
 /** For each condition key, tests whether the key applies to an action. */
-const APPLIES: ReadonlyMap<string, (action: string) => boolean> = new Map([
+const KEY_APPLIES_TO: ReadonlyMap<string, (action: string) => boolean> = new Map([
   ...GENERAL_KEYS.map((key): [string, () => boolean] => [`aws:${key}`, () => true]),
   ...['prefix', 'delimiter', 'max-keys'].map((key): [string, (action: string) => boolean] => [
     `s3:${key}`,
@@ -101,7 +101,7 @@ const APPLIES: ReadonlyMap<string, (action: string) => boolean> = new Map([
 ]);
 
 function checkCondition(key: string, values: readonly string[], actions: readonly string[]): void {
-  const applies = APPLIES.get(key);
+  const applies = KEY_APPLIES_TO.get(key);
   if (!applies) throw malformed('Policy has an invalid condition key');
   if (!actions.every((action) => /[*?]/.test(action) || applies(action)))
     throw malformed('Conditions do not apply to combination of actions and resources in statement');

@@ -15,14 +15,14 @@ export type ConditionValues = (key: string) => string | undefined;
 
 type Compare = (wanted: string, actual: string) => boolean;
 
-const numbers =
+const numericCompare =
   (test: (actual: number, wanted: number) => boolean, parse: (text: string) => number): Compare =>
   (wanted, actual) =>
     test(parse(actual), parse(wanted));
 
-const number = (text: string): number => (text.trim() === '' ? Number.NaN : Number(text));
+const parseNumber = (text: string): number => (text.trim() === '' ? Number.NaN : Number(text));
 /** Parses Unix seconds or an ISO 8601 date to milliseconds. */
-const date = (text: string): number => (/^\d+(\.\d+)?$/.test(text) ? Number(text) * 1000 : Date.parse(text));
+const parseDate = (text: string): number => (/^\d+(\.\d+)?$/.test(text) ? Number(text) * 1000 : Date.parse(text));
 
 const ORDER: readonly (readonly [name: string, test: (actual: number, wanted: number) => boolean])[] = [
   ['Equals', (actual, wanted) => actual === wanted],
@@ -43,8 +43,8 @@ const COMPARISONS: ReadonlyMap<string, Compare> = new Map<string, Compare>([
   ['ArnLike', matchesWildcards],
   ['BinaryEquals', isSame],
   ['Bool', isSameInAnyCase],
-  ...ORDER.map(([name, test]): [string, Compare] => [`Numeric${name}`, numbers(test, number)]),
-  ...ORDER.map(([name, test]): [string, Compare] => [`Date${name}`, numbers(test, date)]),
+  ...ORDER.map(([name, test]): [string, Compare] => [`Numeric${name}`, numericCompare(test, parseNumber)]),
+  ...ORDER.map(([name, test]): [string, Compare] => [`Date${name}`, numericCompare(test, parseDate)]),
   ['IpAddress', isAddressIn],
 ]);
 
@@ -68,8 +68,8 @@ function isAddressIn(wanted: string, actual: string): boolean {
 }
 
 /** Evaluates a condition. The request's value for the key must match one of `values`, or none of them if the operator is negated. */
-export function conditionHolds({ operator, ifExists, key, values }: Condition, facts: ConditionValues): boolean {
-  const actual = facts(key);
+export function conditionHolds({ operator, ifExists, key, values }: Condition, lookUp: ConditionValues): boolean {
+  const actual = lookUp(key);
   if (operator === 'Null') return values.some((value) => value.toLowerCase() === String(actual === undefined));
   const opposite = OPPOSITES.get(operator);
   if (actual === undefined) return ifExists || opposite !== undefined;

@@ -33,7 +33,7 @@ export function parseWebsite(configuration: XmlElement): Website {
   if (all) {
     const host = textOf(all, 'HostName');
     if (!host || index || error || rules.length > 0) throw new S3Error('MalformedXML');
-    return { redirectAll: defined({ host, protocol: protocolOf(all) }) };
+    return { redirectAll: omitUndefined({ host, protocol: protocolOf(all) }) };
   }
   if (!index) throw new S3Error('MalformedXML');
   const suffix = textOf(index, 'Suffix') ?? '';
@@ -45,7 +45,7 @@ export function parseWebsite(configuration: XmlElement): Website {
       `${rules.length} routing rules provided, the number of routing rules in a website configuration is limited to ${RULES_MAX}.`,
     );
   }
-  return defined({ index: suffix, error: errorKey, rules: rules.length > 0 ? rules.map(parseRule) : undefined });
+  return omitUndefined({ index: suffix, error: errorKey, rules: rules.length > 0 ? rules.map(parseRule) : undefined });
 }
 
 function parseRule(rule: XmlElement): RoutingRule {
@@ -64,7 +64,7 @@ function parseRule(rule: XmlElement): RoutingRule {
     throw refused(`The provided HTTP error code (${whenStatus}) is not valid. Valid codes are 4XX or 5XX.`);
   }
   const whenPrefix = textOf(condition, 'KeyPrefixEquals');
-  return defined({ whenPrefix, whenStatus, host: textOf(redirect, 'HostName'), protocol, status, replacePrefix, replaceKey });
+  return omitUndefined({ whenPrefix, whenStatus, host: textOf(redirect, 'HostName'), protocol, status, replacePrefix, replaceKey });
 }
 
 function protocolOf(element: XmlElement): string | undefined {
@@ -86,7 +86,7 @@ const invalid = (message: string, name: string, value: string): S3Error =>
   new S3Error('InvalidArgument', message, { ArgumentName: name, ArgumentValue: value });
 
 /** Drops undefined fields, which JSON cannot represent. */
-function defined<T extends object>(fields: T): { [K in keyof T]: Exclude<T[K], undefined> } {
+function omitUndefined<T extends object>(fields: T): { [K in keyof T]: Exclude<T[K], undefined> } {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as {
     [K in keyof T]: Exclude<T[K], undefined>;
   };

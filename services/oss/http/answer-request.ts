@@ -46,21 +46,21 @@ export async function answerRequest(
 
   const request = await authenticate(incoming, { findKey: context.findKey, region: context.region, nowMs: Date.now() });
   if (!request.caller) checkAnonymousCall({ ...incoming, isCopy: incoming.headers['x-amz-copy-source'] !== undefined });
-  const shared = callOf(context, request);
+  const callContext = callContextOf(context, request);
   if (call.of === 'service' && request.caller) {
     if (call.action === 's3:CreateBucket') authorizeCreation(request, context.cluster, incoming.bucket!);
-    return call.run(shared);
+    return call.run(callContext);
   }
   const bucket = request.caller ? await context.store.bucket(incoming.bucket!) : await findBucket(context.store, incoming.bucket);
   if (!bucket) throw new S3Error('AccessDenied');
   if (call.of === 'service') {
-    shared.allow(call.action, bucket, incoming.key);
-    return call.run(shared);
+    callContext.allow(call.action, bucket, incoming.key);
+    return call.run(callContext);
   }
-  return withCors(request, bucket, () => runOn(call, { ...shared, bucket }));
+  return withCors(request, bucket, () => runOn(call, { ...callContext, bucket }));
 }
 
-function callOf({ store, region, cluster, findKey }: RequestContext, request: S3Request): ServiceCall {
+function callContextOf({ store, region, cluster, findKey }: RequestContext, request: S3Request): ServiceCall {
   const allow: ServiceCall['allow'] = (action, bucket, key) => authorize(request, cluster, action, bucket, key);
   return {
     request,
@@ -86,7 +86,7 @@ async function serveWebsite(context: RequestContext, incoming: Incoming, onCall:
   const website = bucket?.settings.website as Website | undefined;
   // The same error for a missing bucket and for one without a website, so that bucket names are not revealed.
   if (!bucket || !website) return errorPage(new S3Error('NoSuchWebsiteConfiguration'), request);
-  return withCors(request, bucket, () => answerWebsite({ ...callOf(context, request), bucket }, website));
+  return withCors(request, bucket, () => answerWebsite({ ...callContextOf(context, request), bucket }, website));
 }
 
 /** Undefined instead of NoSuchBucket, for anonymous callers, who must not learn which buckets exist. */
@@ -98,12 +98,12 @@ async function findBucket(store: ObjectStore, name: string | undefined): Promise
   });
 }
 
-async function runOn(call: Exclude<Call, { of: 'service' }>, shared: ServiceCall & { bucket: Bucket }): Promise<S3Response> {
-  const { request, bucket, allow } = shared;
+async function runOn(call: Exclude<Call, { of: 'service' }>, callContext: ServiceCall & { bucket: Bucket }): Promise<S3Response> {
+  const { request, bucket, allow } = callContext;
   const owner = request.headers['x-amz-expected-bucket-owner'];
   if (owner !== undefined && owner !== bucket.owner) throw new S3Error('AccessDenied');
   if (call.action !== undefined) allow(call.action, bucket, request.key);
-  return call.of === 'bucket' ? call.run(shared) : call.run({ ...shared, key: request.key! });
+  return call.of === 'bucket' ? call.run(callContext) : call.run({ ...callContext, key: request.key! });
 }
 
 /** Runs an operation and adds CORS headers to its response or error. */

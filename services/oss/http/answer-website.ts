@@ -24,18 +24,18 @@ export async function answerWebsite(call: BucketCall, website: Website): Promise
 
 async function answerPage(call: BucketCall, website: Website): Promise<S3Response> {
   const { index = '' } = website;
-  const address = addressFrom(call.request);
-  const redirectBefore = redirectOf(website, address);
+  const target = addressFrom(call.request);
+  const redirectBefore = redirectOf(website, target);
   if (redirectBefore) return redirect(redirectBefore);
-  const { key } = address;
+  const { key } = target;
   const page = key === '' || key.endsWith('/') ? key + index : key;
   try {
     return await sendPage(call, page);
   } catch (error) {
     if (!isFailure(error)) throw error;
     if (error.code === 'NoSuchKey' && page === key && (await pageExists(call, `${key}/${index}`)))
-      return redirect({ status: 302, location: websiteUrlOf({ ...address, key: `${key}/` }) });
-    const redirectOnError = redirectOf(website, address, error.status);
+      return redirect({ status: 302, location: websiteUrlOf({ ...target, key: `${key}/` }) });
+    const redirectOnError = redirectOf(website, target, error.status);
     if (redirectOnError) return redirect(redirectOnError);
     if (website.error === undefined) throw error;
     // Drop the request headers, so that the whole error page is sent even for a range request.

@@ -75,17 +75,17 @@ function refusal(caller: KeyHolder | undefined, action: string, resource: string
 }
 
 const POLICIES_MAX = 1000;
-const parsed = new Map<string, Policy>();
+const policyCache = new Map<string, Policy>();
 
 /** The parsed policy of a bucket. Cached, because every request needs it. */
 function bucketPolicy({ settings }: Bucket): Policy | undefined {
   const text = settings.policy as string | undefined;
   if (text === undefined) return undefined;
-  const known = parsed.get(text);
+  const known = policyCache.get(text);
   if (known) return known;
-  if (parsed.size >= POLICIES_MAX) parsed.clear();
+  if (policyCache.size >= POLICIES_MAX) policyCache.clear();
   const policy = parsePolicy(text);
-  parsed.set(text, policy);
+  policyCache.set(text, policy);
   return policy;
 }
 

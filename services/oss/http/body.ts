@@ -63,11 +63,11 @@ class CheckedBody implements Body {
   /** @returns the checksum from the trailer, if any */
   async *#read(hashers: readonly Hasher[]): AsyncGenerator<Buffer, string | undefined> {
     const { chunking, checksum } = this.#options;
-    const announced = checksum?.value === undefined ? checksum?.algorithm : undefined;
+    const trailerAlgorithm = checksum?.value === undefined ? checksum?.algorithm : undefined;
     const pieces = (chunking ? readChunks(this.#source, chunking) : this.#source)[Symbol.asyncIterator]();
     for (;;) {
       const next = await pieces.next().catch(rethrowReadError);
-      if (next.done) return chunking?.hasTrailer ? checksumOfTrailer(next.value, announced) : undefined;
+      if (next.done) return chunking?.hasTrailer ? checksumOfTrailer(next.value, trailerAlgorithm) : undefined;
       for (const hasher of hashers) hasher.update(next.value);
       yield next.value;
     }

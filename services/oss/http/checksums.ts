@@ -18,23 +18,23 @@ export function createHasher(algorithm: ChecksumAlgorithm): Hasher | Promise<Has
     case 'CRC32C':
       return new Crc(crc32c);
     case 'CRC64NVME':
-      return shared(algorithm, () => createCRC64(NVME));
+      return sharedHasher(algorithm, () => createCRC64(NVME));
     case 'XXHASH64':
-      return shared(algorithm, createXXHash64);
+      return sharedHasher(algorithm, createXXHash64);
     case 'XXHASH3':
-      return shared(algorithm, createXXHash3);
+      return sharedHasher(algorithm, createXXHash3);
     case 'XXHASH128':
-      return shared(algorithm, createXXHash128);
+      return sharedHasher(algorithm, createXXHash128);
     default:
       return createHash(algorithm.toLowerCase());
   }
 }
 
 class Crc implements Hasher {
-  readonly #add: (bytes: Uint8Array, before: number) => number;
+  readonly #add: (bytes: Uint8Array, previous: number) => number;
   #value = 0;
 
-  constructor(add: (bytes: Uint8Array, before: number) => number) {
+  constructor(add: (bytes: Uint8Array, previous: number) => number) {
     this.#add = add;
   }
 
@@ -60,7 +60,7 @@ interface Instance {
 
 const instances = new Map<ChecksumAlgorithm, Instance | Promise<Instance>>();
 
-function shared(algorithm: ChecksumAlgorithm, create: () => Promise<IHasher>): Hasher | Promise<Hasher> {
+function sharedHasher(algorithm: ChecksumAlgorithm, create: () => Promise<IHasher>): Hasher | Promise<Hasher> {
   const known = instances.get(algorithm);
   if (known && 'hasher' in known) return new SharedHasher(known);
   const starting = known ?? start(algorithm, create);

@@ -37,9 +37,9 @@ export async function readPostForm(incoming: Incoming, options: AuthenticateOpti
     throw new S3Error('PreconditionFailed', undefined, { Condition: 'Bucket POST must be of the enclosure-type multipart/form-data' });
   uploadSize(incoming.headers);
   const { fields, file, fileName } = await readFormData(incoming.message.iterator({ destroyOnReturn: false }), contentType);
-  const named = fields.get('key');
-  if (!named) throw missing('key');
-  const key = named.replaceAll(/\$\{filename\}/g, () => fileName);
+  const keyTemplate = fields.get('key');
+  if (!keyTemplate) throw missingField('key');
+  const key = keyTemplate.replaceAll(/\$\{filename\}/g, () => fileName);
   checkKeyLength(key);
   fields.set('key', key);
   const signer = await authenticateForm(fields, options);
@@ -69,7 +69,7 @@ async function authenticateForm(
 ): Promise<KeyHolder | undefined> {
   if (!AUTH_FIELDS.some((name) => fields.has(name))) return undefined;
   const absent = AUTH_FIELDS.find((name) => !fields.has(name));
-  if (absent !== undefined) throw missing(absent);
+  if (absent !== undefined) throw missingField(absent);
   const [policy, algorithm, credentialText, timestamp, signature] = AUTH_FIELDS.map((name) => fields.get(name)!) as [
     string,
     string,
@@ -77,13 +77,13 @@ async function authenticateForm(
     string,
     string,
   ];
-  if (algorithm !== 'AWS4-HMAC-SHA256') throw argument('Only AWS4-HMAC-SHA256 is supported', 'X-Amz-Algorithm', algorithm);
+  if (algorithm !== 'AWS4-HMAC-SHA256') throw invalidArgument('Only AWS4-HMAC-SHA256 is supported', 'X-Amz-Algorithm', algorithm);
   const signedAtMs = parseTimestamp(timestamp);
-  if (signedAtMs === undefined) throw argument('X-Amz-Date must be formated via ISO8601 Long format', 'X-Amz-Date', timestamp);
+  if (signedAtMs === undefined) throw invalidArgument('X-Amz-Date must be formated via ISO8601 Long format', 'X-Amz-Date', timestamp);
   if (nowMs - signedAtMs > SIGNED_MS_MAX) throw policyExpired();
   const credential = parseCredential(credentialText, SIGNED_SERVICE);
-  if (typeof credential === 'string') throw argument(credential, 'x-amz-credential', credentialText);
-  if (credential.region !== region) throw argument(wrongRegion(credential.region, region), 'x-amz-credential', credentialText);
+  if (typeof credential === 'string') throw invalidArgument(credential, 'x-amz-credential', credentialText);
+  if (credential.region !== region) throw invalidArgument(wrongRegion(credential.region, region), 'x-amz-credential', credentialText);
 
   return checkSignedText(policy, { credential, signature, findKey }).catch(rethrowAsS3Error);
 }
@@ -98,8 +98,8 @@ async function* inRange(file: AsyncIterable<Buffer>, { min, max }: SizeRange): A
   if (size < min) throw new S3Error('EntityTooSmall', undefined, { ProposedSize: String(size), MinSizeAllowed: String(min) });
 }
 
-const argument = (problem: string, name: string, value: string): S3Error =>
+const invalidArgument = (problem: string, name: string, value: string): S3Error =>
   new S3Error('InvalidArgument', problem, { ArgumentName: name, ArgumentValue: value });
 
-const missing = (field: string): S3Error =>
-  argument(`Bucket POST must contain a field named '${field}'.  If it is specified, please check the order of the fields.`, field, '');
+const missingField = (field: string): S3Error =>
+  invalidArgument(`Bucket POST must contain a field named '${field}'.  If it is specified, please check the order of the fields.`, field, '');

@@ -39,18 +39,18 @@ function elementOf(node: Node): XmlElement {
   const name = Object.keys(node).find((each) => each !== ':@')!;
   const content = node[name] as Node[];
   const children = content.filter((each) => !('#text' in each || '#cdata' in each)).map(elementOf);
-  const attributes = Object.entries((node[':@'] as Record<string, string> | undefined) ?? {}).map(([key, value]) => [key, decoded(value)]);
+  const attributes = Object.entries((node[':@'] as Record<string, string> | undefined) ?? {}).map(([key, value]) => [key, decodeEntities(value)]);
   return { name, attributes: Object.fromEntries(attributes), text: children.length > 0 ? '' : content.map(textOf).join(''), children };
 }
 
 function textOf(node: Node): string {
-  if ('#text' in node) return decoded(node['#text'] as string);
+  if ('#text' in node) return decodeEntities(node['#text'] as string);
   return (node['#cdata'] as Node[]).map((each) => each['#text'] as string).join('');
 }
 
 const NAMED: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
 
-function decoded(text: string): string {
+function decodeEntities(text: string): string {
   if (!text.includes('&')) return text;
   return text.replace(/&(?:#x([0-9a-fA-F]{1,6})|#([0-9]{1,7})|([^;&]*));/g, (_, hex, decimal, name) => {
     const character = name === undefined ? codePoint(hex ? Number.parseInt(hex, 16) : Number(decimal)) : NAMED[name];

@@ -8,19 +8,19 @@ import type { S3Response } from '../ops/operation.ts';
 
 /** Writes an S3 response. Rejects if the connection or the body stream breaks midway; the client then sees a truncated body. */
 export async function sendResponse(response: ServerResponse, id: string, { status = 200, headers = {}, body }: S3Response): Promise<void> {
-  const sent = ['x-amz-request-id', id];
-  for (const name in headers) if (headers[name] !== undefined) sent.push(name, headers[name]);
+  const headerList = ['x-amz-request-id', id];
+  for (const name in headers) if (headers[name] !== undefined) headerList.push(name, headers[name]);
   if (body instanceof Readable) {
-    response.writeHead(status, sent);
+    response.writeHead(status, headerList);
     return sendBytes(body, response);
   }
-  if (typeof body === 'string' && body !== '' && headers['content-type'] === undefined) sent.push('content-type', 'application/xml');
+  if (typeof body === 'string' && body !== '' && headers['content-type'] === undefined) headerList.push('content-type', 'application/xml');
   // Don't send a length of 0 for these: a cache would take it as the object's size.
   const isLengthUnknown = status === 204 || status === 304 || (response.req.method === 'HEAD' && body === undefined);
   if (headers['content-length'] === undefined && !isLengthUnknown) {
-    sent.push('content-length', `${typeof body === 'string' ? Buffer.byteLength(body) : (body?.length ?? 0)}`);
+    headerList.push('content-length', `${typeof body === 'string' ? Buffer.byteLength(body) : (body?.length ?? 0)}`);
   }
-  response.writeHead(status, sent);
+  response.writeHead(status, headerList);
   response.end(body);
 }
 

@@ -36,13 +36,13 @@ async function answer(options: ServeOptions, id: string, message: IncomingMessag
   const measured = options.measure?.(message, response) ?? {};
   const onCall = (action: string): void => void (measured.action = action);
   try {
-    const found = await answerRequest(options, message, id, onCall).catch((error) =>
+    const reply = await answerRequest(options, message, id, onCall).catch((error) =>
       errorResponse(toS3Error(error, request, options.log), request),
     );
-    const isUnsent = message.headers.expect !== undefined && !message.readableDidRead && !message.complete;
+    const awaitsContinue = message.headers.expect !== undefined && !message.readableDidRead && !message.complete;
     // Drain the request body, or the client never sees the response. An operation that gave up may have left a listener on it.
-    if (!isUnsent && !message.complete) message.removeAllListeners('readable').resume();
-    await sendResponse(response, id, isUnsent ? { ...found, headers: { ...found.headers, connection: 'close' } } : found);
+    if (!awaitsContinue && !message.complete) message.removeAllListeners('readable').resume();
+    await sendResponse(response, id, awaitsContinue ? { ...reply, headers: { ...reply.headers, connection: 'close' } } : reply);
   } catch (error) {
     if (!response.destroyed) options.log.warn({ ...request, error }, 'oss.answer.broken');
     response.destroy();

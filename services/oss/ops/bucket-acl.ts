@@ -10,11 +10,11 @@ import { ownerXml } from './response-xml.ts';
 
 export const putBucketAcl: Operation<BucketCall> = async ({ request, store, bucket, hasKey }) => {
   if (!allowsAcl(bucket.settings.ownership)) throw new S3Error('AccessControlListNotSupported');
-  const named = parseAclHeaders(request.headers);
+  const headerAcl = parseAclHeaders(request.headers);
   const text = await readText(request.body);
-  if (named && text !== '') throw new S3Error('UnexpectedContent');
-  if (!named && text === '') throw new S3Error('MissingSecurityHeader');
-  const acl = named ?? parseAclDocument(readXml(text), bucket.owner);
+  if (headerAcl && text !== '') throw new S3Error('UnexpectedContent');
+  if (!headerAcl && text === '') throw new S3Error('MissingSecurityHeader');
+  const acl = headerAcl ?? parseAclDocument(readXml(text), bucket.owner);
   for (const { grantee } of acl)
     if (grantee !== EVERYONE && !(await hasKey(grantee)))
       throw new S3Error('InvalidArgument', 'Invalid id', { ArgumentName: 'id', ArgumentValue: grantee });

@@ -28,13 +28,13 @@ export function deleteVersionOrHide(
 ): Promise<Removed> {
   const { store, bucket } = call;
   if (versionId !== undefined) checkVersionId(versionId);
-  const isExpected = Object.values(expected).some((value) => value !== undefined);
+  const hasPreconditions = Object.values(expected).some((value) => value !== undefined);
   const mayBeLocked = lockSettingsOf(bucket) !== undefined && versionId !== undefined;
   const condition: Condition = (current) => {
     checkDeleteConditions(expected, current);
     if (current && mayBeLocked) checkUnlocked(current.details, Date.now(), () => bypassesGovernance(call, key));
   };
-  return store.remove(bucket.name, key, { versionId, condition: isExpected || mayBeLocked ? condition : undefined });
+  return store.remove(bucket.name, key, { versionId, condition: hasPreconditions || mayBeLocked ? condition : undefined });
 }
 
 /** Whether the client asks to bypass an Object Lock retention in mode GOVERNANCE. Throws if it lacks the right. */

@@ -8,7 +8,7 @@ const KEYS_MAX = 1000;
 /** Concurrent deletes. More would only wait for the same row locks. */
 const AT_ONCE = 50;
 
-interface Wanted {
+interface ObjectToDelete {
   readonly key: string;
   readonly versionId: string | undefined;
   readonly etag: string | undefined;
@@ -18,7 +18,7 @@ interface Wanted {
 
 export const deleteObjects: Operation<BucketCall> = async (call) => {
   const document = await readDocument(call.request.body);
-  const wanted = childrenOf(document, 'Object').map((object): Wanted => {
+  const wanted = childrenOf(document, 'Object').map((object): ObjectToDelete => {
     const key = textOf(object, 'Key');
     if (!key) throw new S3Error('MalformedXML');
     return {
@@ -38,7 +38,7 @@ export const deleteObjects: Operation<BucketCall> = async (call) => {
   return { body: xmlDocument('DeleteResult', ...results) };
 };
 
-async function removeOne(call: BucketCall, { key, versionId, ...expected }: Wanted, isQuiet: boolean): Promise<string> {
+async function removeOne(call: BucketCall, { key, versionId, ...expected }: ObjectToDelete, isQuiet: boolean): Promise<string> {
   const name = xmlText('Key', key) + xmlText('VersionId', versionId);
   try {
     call.allow(versionId === undefined ? 's3:DeleteObject' : 's3:DeleteObjectVersion', call.bucket, key);

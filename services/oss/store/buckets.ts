@@ -40,13 +40,13 @@ export class Buckets {
   async row(name: string): Promise<BucketRow> {
     const cached = this.#cache.get(name);
     if (cached && cached.untilMs > performance.now()) return cached.row;
-    const before = this.#changes;
+    const changesBefore = this.#changes;
     const row = await this.#lookUps.add(name);
     if (!row) {
       this.#cache.delete(name);
       throw new S3Error('NoSuchBucket', undefined, { BucketName: name });
     }
-    if (before === this.#changes) this.#cache.set(name, { row, untilMs: performance.now() + CACHE_TTL_MS });
+    if (changesBefore === this.#changes) this.#cache.set(name, { row, untilMs: performance.now() + CACHE_TTL_MS });
     return row;
   }
 

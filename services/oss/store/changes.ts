@@ -9,28 +9,28 @@ const BATCH_MAX = 200;
 export class WriteBatcher {
   readonly #db: Database;
   readonly #shard: number;
-  readonly #gather: Batcher<Replacement, WriteOutcome>;
+  readonly #batcher: Batcher<Replacement, WriteOutcome>;
 
   constructor(db: Database, shard: number) {
     this.#db = db;
     this.#shard = shard;
-    this.#gather = new Batcher({
+    this.#batcher = new Batcher({
       concurrency: AT_ONCE,
       batchSizeMax: BATCH_MAX,
-      work: (replacements) => this.#inTurns(replacements),
+      work: (replacements) => this.#replaceInRounds(replacements),
       onItemFailed: async (replacement) => (await this.#replace([replacement]))[0]!,
     });
   }
 
   /** Errors: NoSuchBucket, QuotaExceeded, those of the condition. */
   async submit(replacement: Replacement): Promise<Exclude<WriteOutcome, { refused: unknown }>> {
-    const outcome = await this.#gather.add(replacement);
+    const outcome = await this.#batcher.add(replacement);
     if ('refused' in outcome) throw outcome.refused;
     return outcome;
   }
 
   /** Writes to the same key run one after the other, in separate transactions. */
-  async #inTurns(replacements: readonly Replacement[]): Promise<WriteOutcome[]> {
+  async #replaceInRounds(replacements: readonly Replacement[]): Promise<WriteOutcome[]> {
     const outcomes = new Map<Replacement, WriteOutcome>();
     for (let left = replacements; left.length > 0; ) {
       const byObject = new Map<string, Replacement>();

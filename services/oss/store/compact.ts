@@ -7,8 +7,8 @@ import type { Reader } from './read.ts';
 import { VERSION_COLUMNS, type VersionRow } from './version-row.ts';
 
 /** A pack (a Pangu file shared by small objects) is compacted when less than this fraction of it is live. */
-const USED_MIN = 0.5;
-const AT_ONCE = 100;
+const LIVE_SHARE_MIN = 0.5;
+const BATCH_OBJECTS = 100;
 
 interface CompactContext {
   db: Database;
@@ -26,7 +26,7 @@ export async function compact(context: CompactContext): Promise<{ objects: numbe
   if (!pack) return undefined;
   const found = await rows<VersionRow & { bucket: number }>(
     db,
-    sql`select v.bucket, ${VERSION_COLUMNS} from oss.versions v where v.pack = ${pack.id} limit ${AT_ONCE}`,
+    sql`select v.bucket, ${VERSION_COLUMNS} from oss.versions v where v.pack = ${pack.id} limit ${BATCH_OBJECTS}`,
   );
   const moved = await Promise.all(found.map(async (row) => ({ row, to: await packs.append((await reader.read(row)) as Buffer) })));
   await inTransaction(db, async (tx) => {
@@ -58,7 +58,7 @@ export async function emptiestPack({ db, packs }: Pick<CompactContext, 'db' | 'p
   const [pack] = await rows<{ id: number }>(
     db,
     sql`
-      select id from oss.files where is_pack and reference_count > 0 and bytes is not null and live_bytes < bytes * ${USED_MIN}::float8
+      select id from oss.files where is_pack and reference_count > 0 and bytes is not null and live_bytes < bytes * ${LIVE_SHARE_MIN}::float8
       order by live_bytes::float8 / bytes limit 1`,
   );
   return pack;

@@ -49,8 +49,8 @@ export function openStore({ db, pangu, log = silentLogger }: OpenStoreOptions): 
   const buckets = new Buckets(db);
   const latest = new LatestVersions(db);
   const changes = new WriteBatcher(db, shard);
-  const idOf = async (name: string): Promise<number> => (await buckets.row(name)).id;
-  const uploads = new Uploads(db, { shard, bucketId: idOf });
+  const bucketIdOf = async (name: string): Promise<number> => (await buckets.row(name)).id;
+  const uploads = new Uploads(db, { shard, bucketId: bucketIdOf });
   const cleaning = startLoop({
     name: 'oss.clean',
     intervalMs: CLEAN_EVERY_MS,
@@ -80,8 +80,8 @@ export function openStore({ db, pangu, log = silentLogger }: OpenStoreOptions): 
       return row ? { versionId: versionIdOf(row), isDeleteMarker: true } : { isDeleteMarker: false };
     },
     changeDetails: (bucket, key, versionId, change) => changeDetails(db, { bucket, key }, versionId, change),
-    list: async (bucket, options) => listObjects(db, await idOf(bucket), options),
-    listVersions: async (bucket, options) => listVersions(db, await idOf(bucket), options),
+    list: async (bucket, options) => listObjects(db, await bucketIdOf(bucket), options),
+    listVersions: async (bucket, options) => listVersions(db, await bucketIdOf(bucket), options),
 
     startUpload: (upload) => uploads.start(upload),
     upload: (bucket, key, id) => uploads.find(bucket, key, id),
@@ -89,10 +89,10 @@ export function openStore({ db, pangu, log = silentLogger }: OpenStoreOptions): 
     parts: (upload, options) => uploads.parts(upload, options),
     completeUpload: (upload, numbers, object) => uploads.complete(upload, numbers, object),
     abortUpload: (upload) => uploads.abort(upload),
-    uploads: async (bucket, options) => listUploads(db, { id: await idOf(bucket), name: bucket }, options),
+    uploads: async (bucket, options) => listUploads(db, { id: await bucketIdOf(bucket), name: bucket }, options),
 
     publish: async (publication) => {
-      const bucket = { id: await idOf(publication.bucket), name: publication.bucket };
+      const bucket = { id: await bucketIdOf(publication.bucket), name: publication.bucket };
       await publishFiles({ db, pangu, shard }, { ...publication, bucket });
     },
     compact: () => compact({ db, packs, reader }),

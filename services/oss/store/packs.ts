@@ -32,7 +32,7 @@ export class Packs {
   }
 
   async append(record: Uint8Array): Promise<Extent> {
-    const pack = await this.#open(record.length);
+    const pack = await this.#reserve(record.length);
     try {
       const { offset } = await pack.writer.append(record);
       return [pack.id, offset, record.length];
@@ -47,7 +47,7 @@ export class Packs {
     if (pack) await this.#end(pack);
   }
 
-  async #open(bytes: number): Promise<Pack> {
+  async #reserve(bytes: number): Promise<Pack> {
     for (;;) {
       const opening = (this.#pack ??= this.#create());
       const pack = await opening.catch((error) => {

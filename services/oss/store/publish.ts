@@ -41,14 +41,14 @@ export async function publishFiles(context: PublishContext, publication: ObjectP
   await inTransaction(db, async (tx) => {
     const [state] = await tx.select({ isDone: publications.isDone }).from(publications).where(eq(publications.id, id)).for('update');
     if (state!.isDone) return;
-    const fresh: Replacement[] = files.map(({ name }, i) => ({
+    const newObjects: Replacement[] = files.map(({ name }, i) => ({
       bucket: bucket.name,
       key: `${prefix}${name}`,
       // A random ETag in multipart format, which clients don't take for an MD5.
       object: { content: contents[i]!, etag: `${randomBytes(16).toString('hex')}-1`, details: {} },
       ...(keepsOthers && !overwrite ? { condition: (current) => refuseExisting(current, bucket.name) } : {}),
     }));
-    const names = new Set(fresh.map(({ key }) => key));
+    const names = new Set(newObjects.map(({ key }) => key));
     const old: Replacement[] = [];
     for (let after: string | undefined; !keepsOthers; ) {
       const page = await listObjects(tx, bucket.id, { prefix, after, max: overwrite ? 1_000 : 1 });
@@ -58,8 +58,8 @@ export async function publishFiles(context: PublishContext, publication: ObjectP
       after = page.next;
     }
     const references = new FileReferences();
-    hold(references, ids, -1);
-    const refused = (await replaceLatest(tx, [...fresh, ...old], { shard, references })).find((outcome) => 'refused' in outcome);
+    addReferences(references, ids, -1);
+    const refused = (await replaceLatest(tx, [...newObjects, ...old], { shard, references })).find((outcome) => 'refused' in outcome);
     if (refused) throw refused.refused;
     await tx.update(publications).set({ isDone: true }).where(eq(publications.id, id));
   });
@@ -71,7 +71,7 @@ function refuseExisting(current: ObjectVersion | undefined, bucket: string): voi
 }
 
 /** Adds (`sign` 1) or removes (-1) a reference to each file. An unfinished publication holds these, so that its files are not garbage-collected. */
-function hold(references: FileReferences, files: readonly number[], sign: 1 | -1): void {
+function addReferences(references: FileReferences, files: readonly number[], sign: 1 | -1): void {
   for (const id of files) references.add({ extents: [[id, 0, 0]] }, sign);
 }
 
@@ -82,7 +82,7 @@ function deleteOldPublications(db: Database): Promise<void> {
       .where(lt(publications.startedAt, new Date(Date.now() - KEPT_MS)))
       .returning();
     const references = new FileReferences();
-    for (const { files, isDone } of old) if (!isDone) hold(references, files, -1);
+    for (const { files, isDone } of old) if (!isDone) addReferences(references, files, -1);
     await references.apply(tx);
   });
 }

@@ -41,11 +41,11 @@ export async function replaceLatest(
   const usage = new UsageChanges(shard);
   const accepted = await keepAllowed(tx, lockedKeys, replacements, outcomes);
 
-  const old = accepted.filter(({ current }) => current !== undefined);
+  const existing = accepted.filter(({ current }) => current !== undefined);
   // Only a key with a latest version can have a null version (one written without versioning) to remove.
   const removed = await removeNullVersions(
     tx,
-    old.filter(({ versioning }) => versioning !== 'enabled'),
+    existing.filter(({ versioning }) => versioning !== 'enabled'),
   );
   for (const { bucket, ...row } of removed) {
     references.add(row, -1);
@@ -53,11 +53,11 @@ export async function replaceLatest(
   }
   await markNoncurrent(
     tx,
-    old.filter(({ versioning }) => versioning !== 'off'),
+    existing.filter(({ versioning }) => versioning !== 'off'),
   );
 
-  const fresh = accepted.filter(({ index, versioning }) => replacements[index]!.object || versioning !== 'off');
-  const inserted = await insertLatest(tx, fresh, replacements);
+  const newVersions = accepted.filter(({ index, versioning }) => replacements[index]!.object || versioning !== 'off');
+  const inserted = await insertLatest(tx, newVersions, replacements);
   for (const { index, current } of accepted) outcomes[index] = current ? { before: current } : {};
   for (const { index, bucket, ...row } of inserted) {
     outcomes[index] = { ...outcomes[index], row };
@@ -93,11 +93,11 @@ async function keepAllowed(
 }
 
 async function lockKeys(tx: Queryable, replacements: readonly Replacement[]): Promise<LockedKey[]> {
-  const asked = replacements.map(({ bucket, key }, index) => ({ index, bucket, key: asBytea(key) }));
+  const keys = replacements.map(({ bucket, key }, index) => ({ index, bucket, key: asBytea(key) }));
   const found = await rows<Omit<LockedKey, 'current'> & VersionRow>(
     tx,
     sql`
-      with asked as materialized (select * from jsonb_to_recordset(${JSON.stringify(asked)}::jsonb) as asked (index int, bucket text, key bytea)),
+      with asked as materialized (select * from jsonb_to_recordset(${JSON.stringify(keys)}::jsonb) as asked (index int, bucket text, key bytea)),
       bucket as materialized (select * from oss.buckets where name in (select bucket from asked) for key share)
       select asked.index, b.id as bucket, b.versioning, coalesce(b.bytes_max, b.objects_max) is not null as limited, v.*
       from (select * from asked order by bucket, key) asked join bucket b on b.name = asked.bucket left join lateral (
@@ -115,11 +115,11 @@ async function lockKeys(tx: Queryable, replacements: readonly Replacement[]): Pr
 
 async function removeNullVersions(tx: Queryable, lockedKeys: readonly LockedKey[]): Promise<(VersionRow & { bucket: number })[]> {
   if (lockedKeys.length === 0) return [];
-  const asked = lockedKeys.map(({ bucket, current }) => ({ bucket, key: `\\x${current!.key.toString('hex')}` }));
+  const keys = lockedKeys.map(({ bucket, current }) => ({ bucket, key: `\\x${current!.key.toString('hex')}` }));
   return await rows(
     tx,
     sql`
-      with asked as materialized (select * from jsonb_to_recordset(${JSON.stringify(asked)}::jsonb) as asked (bucket int, key bytea))
+      with asked as materialized (select * from jsonb_to_recordset(${JSON.stringify(keys)}::jsonb) as asked (bucket int, key bytea))
       delete from oss.versions v using asked where v.bucket = asked.bucket and v.key = asked.key and v.is_null
       returning v.bucket, ${VERSION_COLUMNS}`,
   );
@@ -127,13 +127,13 @@ async function removeNullVersions(tx: Queryable, lockedKeys: readonly LockedKey[
 
 async function markNoncurrent(tx: Queryable, lockedKeys: readonly LockedKey[]): Promise<void> {
   if (lockedKeys.length === 0) return;
-  const asked = lockedKeys.map(({ bucket, current }) => ({
+  const keys = lockedKeys.map(({ bucket, current }) => ({
     bucket,
     key: `\\x${current!.key.toString('hex')}`,
     sequence: current!.sequence,
   }));
   await tx.execute(sql`
-    with asked as materialized (select * from jsonb_to_recordset(${JSON.stringify(asked)}::jsonb) as asked (bucket int, key bytea, sequence bigint))
+    with asked as materialized (select * from jsonb_to_recordset(${JSON.stringify(keys)}::jsonb) as asked (bucket int, key bytea, sequence bigint))
     update oss.versions v set is_latest = false from asked where v.bucket = asked.bucket and v.key = asked.key and v.sequence = asked.sequence`);
 }
 
@@ -143,7 +143,7 @@ async function insertLatest(
   replacements: readonly Replacement[],
 ): Promise<(VersionRow & { index: number; bucket: number })[]> {
   if (lockedKeys.length === 0) return [];
-  const fresh = lockedKeys.map(({ index, bucket, versioning }) => {
+  const newVersions = lockedKeys.map(({ index, bucket, versioning }) => {
     const { key, object } = replacements[index]!;
     return {
       bucket,
@@ -162,7 +162,7 @@ async function insertLatest(
       insert into oss.versions as v (bucket, key, is_latest, is_null, is_delete_marker, size, etag, extents, pack, details)
       select bucket, key, true, is_null, is_delete_marker, size, etag, extents,
         (select f.id from oss.files f where jsonb_array_length(extents) = 1 and f.id = (extents -> 0 ->> 0)::bigint and f.is_pack), details
-      from jsonb_to_recordset(${JSON.stringify(fresh)}::jsonb) as fresh (
+      from jsonb_to_recordset(${JSON.stringify(newVersions)}::jsonb) as fresh (
         bucket int, key bytea, is_null boolean, is_delete_marker boolean, size bigint, etag text, extents jsonb, details jsonb
       )
       returning ${VERSION_COLUMNS}`,

@@ -14,10 +14,10 @@ interface ObjectId {
 
 /** Looks up the latest versions of objects. Concurrent lookups are batched into one statement. */
 export class LatestVersions {
-  readonly #gather: Batcher<ObjectId, ObjectVersion | undefined>;
+  readonly #batcher: Batcher<ObjectId, ObjectVersion | undefined>;
 
   constructor(db: Database) {
-    this.#gather = new Batcher({
+    this.#batcher = new Batcher({
       concurrency: 2,
       batchSizeMax: 500,
       work: (ids) => findLatest(db, ids),
@@ -26,7 +26,7 @@ export class LatestVersions {
   }
 
   find(bucket: string, key: string): Promise<ObjectVersion | undefined> {
-    return this.#gather.add({ bucket, key });
+    return this.#batcher.add({ bucket, key });
   }
 }
 

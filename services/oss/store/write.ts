@@ -23,17 +23,17 @@ export async function writeContent(
   source: AsyncIterable<Uint8Array>,
   { isPart = false }: { isPart?: boolean } = {},
 ): Promise<Content> {
-  const first: Uint8Array[] = [];
+  const buffered: Uint8Array[] = [];
   let size = 0;
   const pieces = source[Symbol.asyncIterator]();
   let piece = await pieces.next();
   for (; !piece.done && size + piece.value.length <= SMALL_BYTES_MAX; piece = await pieces.next()) {
-    first.push(piece.value);
+    buffered.push(piece.value);
     size += piece.value.length;
   }
   if (size === 0 && piece.done) return { size, extents: [] };
   if (piece.done && !isPart) {
-    const record = first.length === 1 ? first[0]! : Buffer.concat(first);
+    const record = buffered.length === 1 ? buffered[0]! : Buffer.concat(buffered);
     const extent = await packs.append(record);
     recent.keep(extent, record);
     return { size, extents: [extent] };
@@ -43,7 +43,7 @@ export async function writeContent(
   const file = await pangu.open(pathOfFile(id), 'w', { parents: true });
   let touchedAtMs = performance.now();
   try {
-    for (const bytes of first) await file.write(bytes);
+    for (const bytes of buffered) await file.write(bytes);
     for (; !piece.done; piece = await pieces.next()) {
       await file.write(piece.value);
       size += piece.value.length;

@@ -15,15 +15,15 @@ interface Cursor {
 }
 
 /** One step of `ossLifecycle`, limited in time and rate by `pace`: applies the buckets' lifecycle rules to each key with all its versions. */
-export const lifecycle: WorkStepRunner = async (context, { bucket: only }, pace, cursor) => {
+export const lifecycle: WorkStepRunner = async (context, { bucket: onlyBucket }, pace, cursor) => {
   const { store } = context;
-  const at = cursor === undefined ? undefined : (JSON.parse(cursor) as Cursor);
-  const all = only === undefined ? await store.buckets() : [await store.bucket(only)];
+  const position = cursor === undefined ? undefined : (JSON.parse(cursor) as Cursor);
+  const all = onlyBucket === undefined ? await store.buckets() : [await store.bucket(onlyBucket)];
   for (const { name, ...bucket } of all) {
     const rules = lifecycleRulesOf(bucket);
-    if (!rules || (at && name < at.bucket)) continue;
+    if (!rules || (position && name < position.bucket)) continue;
     try {
-      const rest = await applyRulesToBucket(context, { bucket: name, rules, after: at?.bucket === name ? at.key : undefined }, pace);
+      const rest = await applyRulesToBucket(context, { bucket: name, rules, after: position?.bucket === name ? position.key : undefined }, pace);
       if (rest) return { done: false, cursor: JSON.stringify(rest) };
     } catch (error) {
       const isRemoved = error instanceof S3Error && error.code === 'NoSuchBucket';
@@ -48,7 +48,7 @@ async function applyRulesToBucket(
     if (page.last === undefined) break;
     last = page.last;
   }
-  await endUploads(context, bucket, rules);
+  await abortExpiredUploads(context, bucket, rules);
   return undefined;
 }
 
@@ -91,10 +91,10 @@ async function removeExpired(
     let isSame = true;
     const condition = (current: ObjectVersion | undefined): void => {
       isSame = current?.versionId === versionId && current.modifiedAtMs === version.modifiedAtMs;
-      if (!isSame) throw new Changed();
+      if (!isSame) throw new ObjectChanged();
     };
     await store.remove(bucket, key, { condition, ...(how === 'remove' ? { versionId } : {}) }).catch((error) => {
-      if (!(error instanceof Changed)) throw error;
+      if (!(error instanceof ObjectChanged)) throw error;
     });
     if (!isSame) continue;
     log.info({ bucket, key, versionId, rule }, 'oss.expired');
@@ -102,9 +102,9 @@ async function removeExpired(
   }
 }
 
-class Changed extends Error {}
+class ObjectChanged extends Error {}
 
-async function endUploads({ store, nowMs }: WorkContext, bucket: string, rules: readonly LifecycleRule[]): Promise<void> {
+async function abortExpiredUploads({ store, nowMs }: WorkContext, bucket: string, rules: readonly LifecycleRule[]): Promise<void> {
   let next: { key: string; id?: string } | undefined;
   do {
     const page = await store.uploads(bucket, { max: PAGE, after: next?.key, afterId: next?.id });

@@ -53,14 +53,14 @@ export class Fields {
   text(name: string, bounds: Bounds = {}): string | undefined {
     if (!this.has(name)) return undefined;
     const text = asText(this.raw(name));
-    this.#bound(name, text, 'length', text.length, bounds);
+    this.#checkBounds(name, text, 'length', text.length, bounds);
     return text;
   }
 
   integer(name: string, bounds: Bounds = {}): number | undefined {
     if (!this.has(name)) return undefined;
     const number = Math.trunc(asNumber(this.raw(name)));
-    this.#bound(name, String(number), 'value', number, bounds);
+    this.#checkBounds(name, String(number), 'value', number, bounds);
     return number;
   }
 
@@ -76,14 +76,14 @@ export class Fields {
     if (!this.has(name)) return undefined;
     const text = tableNameIn(asText(this.raw(name)));
     if (!NAME.test(text)) this.violate(name, text, 'Member must satisfy regular expression pattern: [a-zA-Z0-9_.-]+');
-    this.#bound(name, text, 'length', text.length, { min: 3, max: 255 });
+    this.#checkBounds(name, text, 'length', text.length, { min: 3, max: 255 });
     return text;
   }
 
   list(name: string, bounds: Bounds = {}): readonly unknown[] | undefined {
     if (!this.has(name)) return undefined;
     const list = asList(this.raw(name));
-    this.#bound(name, list.length === 0 ? '[]' : '[...]', 'length', list.length, bounds);
+    this.#checkBounds(name, list.length === 0 ? '[]' : '[...]', 'length', list.length, bounds);
     return list;
   }
 
@@ -119,7 +119,7 @@ export class Fields {
     return this.#path + name[0]!.toLowerCase() + name.slice(1);
   }
 
-  #bound(name: string, shown: string, what: 'length' | 'value', actual: number, { min, max }: Bounds): void {
+  #checkBounds(name: string, shown: string, what: 'length' | 'value', actual: number, { min, max }: Bounds): void {
     if (min !== undefined && actual < min) this.violate(name, shown, `Member must have ${what} greater than or equal to ${min}`);
     if (max !== undefined && actual > max) this.violate(name, shown, `Member must have ${what} less than or equal to ${max}`);
   }

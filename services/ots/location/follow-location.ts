@@ -59,17 +59,17 @@ export async function followLocation(
   });
   const ownDatabase = bindingFor(own.db, () => ownArchive(host, { cluster, ...own }));
   let current = (await readLocationSetting(nuwa)).location ? unavailableBinding('the frontend is starting') : ownDatabase;
-  let opened: { url: string; close(): Promise<void> } | undefined;
-  const switchTo = async (next: DatabaseBinding, database?: typeof opened): Promise<void> => {
-    const before = opened;
-    [current, opened] = [next, database];
-    await before?.close();
+  let rdsConnection: { url: string; close(): Promise<void> } | undefined;
+  const switchTo = async (next: DatabaseBinding, database?: typeof rdsConnection): Promise<void> => {
+    const oldConnection = rdsConnection;
+    [current, rdsConnection] = [next, database];
+    await oldConnection?.close();
   };
 
   const connect = async (location: RdsLocation): Promise<boolean> => {
     const url = (await locateDatabase(nuwa, location)).urlOf(location.database);
-    if (url === opened?.url) return false;
-    if (opened || current === ownDatabase)
+    if (url === rdsConnection?.url) return false;
+    if (rdsConnection || current === ownDatabase)
       await switchTo(unavailableBinding(`the frontend is connecting to ${describeTablesLocation(location)}`));
     // Don't create the schema: a new database with the name of a removed one would look as if the tables had been deleted.
     if (!(await host.migrate(url, { mayCreate: false })))
@@ -89,7 +89,7 @@ export async function followLocation(
     } catch (error) {
       // If only Nuwa fails, keep the current connections.
       if (error instanceof OtsError) await switchTo(unavailableBinding(error.reason));
-      else if (!opened) await switchTo(unavailableBinding(`${describeTablesLocation(location)} does not answer: ${messageOf(error)}`));
+      else if (!rdsConnection) await switchTo(unavailableBinding(`${describeTablesLocation(location)} does not answer: ${messageOf(error)}`));
       throw error;
     }
     if (!location) await switchTo(ownDatabase);

@@ -27,18 +27,18 @@ export async function switchLocation(services: LocationServices, wanted: TablesL
     const before = await readLocationSetting(nuwa);
     const isSameDatabase = isSame(before.location, wanted);
     // If the database stays the same, use the new address, in case the router has moved.
-    const present = isSameDatabase ? wanted : before.location;
-    const from = await openLocation(services, present, closers, { mayCreate: false }).catch((error) => {
+    const currentLocation = isSameDatabase ? wanted : before.location;
+    const from = await openLocation(services, currentLocation, closers, { mayCreate: false }).catch((error) => {
       if (isSameDatabase || !hasCode(error, 'ResourceNotFoundException')) throw error;
     });
     if (!from && !force) {
       const advice = `To get them back, restore it under its name; see: feitian rds ls --removed. With --force, the cluster goes on without them`;
-      throw invalid(`the tables were in ${describeTablesLocation(present)}, which was removed. ${advice}`);
+      throw invalid(`the tables were in ${describeTablesLocation(currentLocation)}, which was removed. ${advice}`);
     }
     const to = isSameDatabase && from ? from : (await openLocation(services, wanted, closers, { mayCreate: true }))!;
     if (from && !isSameDatabase) {
       await copyKeyLimits(from, to);
-      await fence(from, describeTablesLocation(present));
+      await fence(from, describeTablesLocation(currentLocation));
     }
     faultPoint('ots.switch.fenced');
     await writeLocationSetting(nuwa, before, wanted);

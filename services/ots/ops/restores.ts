@@ -94,8 +94,8 @@ const restoreTableToPointInTime: Operation = async (call, fields) => {
   const { store } = call;
   const nameTakenError = (): OtsError => new OtsError('TableAlreadyExistsException', `Table already exists: ${target}`);
   if (await store.findTable(target)) throw nameTakenError();
-  const present = await store.findTable(source);
-  if (!present && wanted === 'latest')
+  const sourceTable = await store.findTable(source);
+  if (!sourceTable && wanted === 'latest')
     throw new OtsError('TableNotFoundException', `Table not found: ${source}. To restore a deleted table, give a time before its deletion`);
   if (wanted !== 'latest' && wanted > call.nowMs())
     throw new OtsError('InvalidRestoreTimeException', `${new Date(wanted).toISOString()} is in the future`);
@@ -105,7 +105,7 @@ const restoreTableToPointInTime: Operation = async (call, fields) => {
   // Only the replay of the WAL shows which keys and indexes the table had. Until then, the new table has the source's current keys.
   const identity = { uuid: randomUUID(), createdAtMs: call.nowMs() };
   const definition = {
-    ...restoredDefinition(present ?? UNKNOWN_SOURCE, { ...overrides, global: [], local: [] }, identity),
+    ...restoredDefinition(sourceTable ?? UNKNOWN_SOURCE, { ...overrides, global: [], local: [] }, identity),
     restoredFrom: { name: source, momentMs: restorePoint.ms },
   };
   const table = await inTransaction(store.db, async (tx) => {

@@ -27,7 +27,7 @@ export const writeItem =
     checkWrite(table, write);
     const written = await call.store.write({
       addresses: [addressOf(table, write.item)],
-      decide: ([before], [present]) => [applyWrite(present!, write, before)],
+      decide: ([before], [currentTable]) => [applyWrite(currentTable!, write, before)],
     });
     const [before, after] = [written.before[0], written.after[0]];
     return {

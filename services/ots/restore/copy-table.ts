@@ -58,15 +58,15 @@ export async function copyTable(
     after = found.at(-1)!.key;
     if (!pace.hasTime) return { done: false, cursor: after };
   }
-  const wanted = (await readUsage(past, source.id)).get(0)?.items ?? 0;
+  const sourceItems = (await readUsage(past, source.id)).get(0)?.items ?? 0;
   await changeTable(db, target, async (table, tx) => {
     if (!table.isCreating) return table;
     // After a failover or a restore of the database, the new table may lack items that earlier steps wrote.
     const items = (await readUsage(tx, target.id)).get(0)?.items ?? 0;
-    if (items !== wanted) throw restoreError(`the new table has ${quantity(items, 'item')} and not ${wanted}; restore it again`);
+    if (items !== sourceItems) throw restoreError(`the new table has ${quantity(items, 'item')} and not ${sourceItems}; restore it again`);
     await updateTask(tx, id, { ends: true });
     return { ...table, isCreating: undefined };
   });
-  log.info({ task: id, table: target.name, items: wanted }, 'ots.table_restored');
+  log.info({ task: id, table: target.name, items: sourceItems }, 'ots.table_restored');
   return finalStepOf(state);
 }

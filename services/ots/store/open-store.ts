@@ -42,7 +42,7 @@ export function openStore(db: Database): Store {
     concurrency: 2,
     batchSizeMax: 100,
   });
-  const writers = (most: number): Batcher<Write, WriteResult | OtsError> =>
+  const writeBatcher = (most: number): Batcher<Write, WriteResult | OtsError> =>
     new Batcher({
       work: (writes) => writeAll(db, writes),
       // A write that may have been committed must not run again.
@@ -52,7 +52,7 @@ export function openStore(db: Database): Store {
       batchSizeMax: most,
     });
   // Two batchers, for writes of few and of many items. An item can have 400 KB and a transaction 100 items, so the batch sizes bound the memory.
-  const [small, large] = [writers(100), writers(8)];
+  const [small, large] = [writeBatcher(100), writeBatcher(8)];
   return {
     db,
     findTable: (name) => tables.add(name),

@@ -12,7 +12,7 @@ import type { Snapshot } from '../core/copies/export.ts';
 export const SNAPSHOTS_MAX = 4;
 const POLL_MS = 500;
 /** SQLSTATEs for importing a snapshot that no transaction holds. They vary by Postgres version. */
-const LOST = ['22023', '42704', '55000'];
+const LOST_SQLSTATES = ['22023', '42704', '55000'];
 const REPEATABLE_READ = sql`set transaction isolation level repeatable read, read only`;
 
 const heldCounts = new WeakMap<Database, number>();
@@ -66,7 +66,7 @@ export function inSnapshot<T>(db: Database, { id, sees }: Snapshot, read: (tx: Q
     await tx.execute(REPEATABLE_READ);
     // This statement cannot have parameters.
     await tx.execute(sql.raw(`set transaction snapshot '${id}'`)).catch((cause) => {
-      throw LOST.includes(sqlState(cause) ?? '') ? new SnapshotLost('nobody holds it', { cause }) : cause;
+      throw LOST_SQLSTATES.includes(sqlState(cause) ?? '') ? new SnapshotLost('nobody holds it', { cause }) : cause;
     });
     const [now] = await rows<{ sees: string }>(tx, sql`select pg_current_snapshot()::text as sees`);
     if (now!.sees !== sees) throw new SnapshotLost('its id names another one');

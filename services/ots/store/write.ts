@@ -149,10 +149,10 @@ async function storeItems(tx: Queryable, locked: readonly LockedItem[], tables: 
   for (const { tableId, key, stored, present } of changed) {
     const table = tables.get(tableId)!;
     for (const index of table.indexes) {
-      const [old, now] = [indexEntryOf(table, index, key, stored), indexEntryOf(table, index, key, present)];
-      if (old?.key === now?.key && old?.bytes === now?.bytes) continue;
+      const [old, current] = [indexEntryOf(table, index, key, stored), indexEntryOf(table, index, key, present)];
+      if (old?.key === current?.key && old?.bytes === current?.bytes) continue;
       if (old) removed.push(old);
-      if (now) added.push(now);
+      if (current) added.push(current);
     }
   }
   const itemDeltas = changed.map(({ tableId, stored, storedBytes, present, bytes }) => ({

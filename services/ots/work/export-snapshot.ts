@@ -19,7 +19,7 @@ export async function holdExportSnapshot(
   table: ExportState['table'],
   store: (snapshot: Snapshot) => Promise<unknown>,
 ): Promise<boolean> {
-  let seen = { items: 0, atMs: nowMs() };
+  let lastProgress = { items: 0, atMs: nowMs() };
   const isHeld = await holdSnapshot(db, {
     async begin(snapshot, tx) {
       const [found] = await findTables(tx, [table.name]);
@@ -30,8 +30,8 @@ export async function holdExportSnapshot(
     async isNeeded(snapshot) {
       const task = await findTask<ExportState>(db, 'export', id);
       if (!task || task.endedAt || task.state.manifests || task.state.snapshot?.id !== snapshot.id) return false;
-      if (task.state.items !== seen.items) seen = { items: task.state.items, atMs: nowMs() };
-      return nowMs() - seen.atMs < IDLE_MS_MAX;
+      if (task.state.items !== lastProgress.items) lastProgress = { items: task.state.items, atMs: nowMs() };
+      return nowMs() - lastProgress.atMs < IDLE_MS_MAX;
     },
     onLost: (error) => log.warn({ task: id, error: messageOf((error as Error).cause ?? error) }, 'ots.snapshot_lost'),
   });

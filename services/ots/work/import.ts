@@ -34,9 +34,9 @@ export const importTable: Work = {
       const table = await frontend.store.findTable(task.state.table.name);
       if (table?.id !== task.state.table.id) throw workFailed(`the table ${task.state.table.name} was removed`);
       await withReader(frontend, task.id, async (reader) => {
-        let now = task;
-        do now = await importSome(frontend, table, now, reader, pace);
-        while (!now.endedAt && pace.hasTime);
+        let current = task;
+        do current = await importSome(frontend, table, current, reader, pace);
+        while (!current.endedAt && pace.hasTime);
       });
       return undefined;
     },
@@ -95,24 +95,24 @@ async function importSome(frontend: Frontend, table: Table, task: Import, reader
 }
 
 function classifyRecords(table: Table, path: string, records: readonly FileRecord[]) {
-  const sorted = { items: [] as { item: Item; where: string }[], errors: [] as string[], notes: [] as string[], bytes: 0 };
+  const classified = { items: [] as { item: Item; where: string }[], errors: [] as string[], notes: [] as string[], bytes: 0 };
   for (const record of records) {
     if ('note' in record) {
-      sorted.notes.push(`${path}: ${record.note}`);
+      classified.notes.push(`${path}: ${record.note}`);
       continue;
     }
     const where = `${path}, ${record.where}`;
-    sorted.bytes += record.bytes;
+    classified.bytes += record.bytes;
     try {
       const item = record.toItem();
       checkItem(table, item);
-      sorted.items.push({ item, where });
+      classified.items.push({ item, where });
     } catch (error) {
       if (!(error instanceof OtsError)) throw error;
-      sorted.errors.push(`${where}: ${error.reason}`);
+      classified.errors.push(`${where}: ${error.reason}`);
     }
   }
-  return sorted;
+  return classified;
 }
 
 /** As in DynamoDB, an import with errors has failed, but the table has the other items. */

@@ -56,17 +56,17 @@ export async function* csvRecords(text: Blocks, table: Definition, { delimiter, 
   const { start, all } = await peek(text, MIB);
   const keyColumns = new Set(keyNames(table).map((name) => name.toLowerCase()));
   const sniff = (bytes: number) => sniffCsv(start.subarray(0, bytes), start.length < bytes, keyColumns, { delimiter });
-  const short = sniff(CSV_START_BYTES);
-  const { syntax, titles, skip } = short.rows.length > 1 ? short : sniff(MIB);
+  const firstGuess = sniff(CSV_START_BYTES);
+  const { syntax, titles, skip } = firstGuess.rows.length > 1 ? firstGuess : sniff(MIB);
   // `titles` counts the lines above the table, and `skip` their bytes. If the request names the columns (`header`), every row is an item.
-  let skipped = header && titles > 0 ? 0 : skip;
+  let bytesToSkip = header && titles > 0 ? 0 : skip;
   if (titles > 0 && !header) yield { note: `${quantity(titles, 'line')} above the names of the columns left out` };
   if (delimiter === undefined && !['', ','].includes(syntax.delimiter))
     yield { note: `${JSON.stringify(syntax.delimiter)} separates the cells` };
   if (syntax.padded) yield { note: 'spaces around the cells left out' };
   if (syntax.backslash) yield { note: 'a backslash marks quotes in cells' };
 
-  const ready: FileRecord[] = [];
+  const parsedRecords: FileRecord[] = [];
   let [names, bytesSinceRow] = [header, 0];
   const rows = new CsvRows({ ...syntax, delimiter: delimiter ?? syntax.delimiter }, (block) => {
     const { cells, row } = rows;
@@ -79,7 +79,7 @@ export async function* csvRecords(text: Blocks, table: Definition, { delimiter, 
       const isMisquoted = rowProblem(cells, names.length) && texts.some((cell) => /[\r\n]./s.test(cell.trimEnd()));
       if (isMisquoted) throw new UnreadableFile(`row ${row} runs over several lines, and ${problem}. Perhaps it has a stray quote`);
       const toItem = problem ? throwsInvalid(problem) : itemOfRow.bind(null, table, names, texts);
-      ready.push({ where: `row ${row}`, bytes: rowBytes.length, toItem });
+      parsedRecords.push({ where: `row ${row}`, bytes: rowBytes.length, toItem });
       return;
     }
     names = texts.map((name) => name.trim());
@@ -88,12 +88,12 @@ export async function* csvRecords(text: Blocks, table: Definition, { delimiter, 
   });
   for await (const block of sliced(all, CSV_START_BYTES)) {
     bytesSinceRow += block.length;
-    rows.push(block, Math.min(skipped, block.length));
-    skipped = Math.max(0, skipped - block.length);
-    yield* ready.splice(0);
+    rows.push(block, Math.min(bytesToSkip, block.length));
+    bytesToSkip = Math.max(0, bytesToSkip - block.length);
+    yield* parsedRecords.splice(0);
     if (bytesSinceRow > ROW_BYTES_MAX)
       throw new UnreadableFile(`row ${rows.row + 1} is far longer than an item can be. Perhaps a quote is never closed`);
   }
   rows.push(Buffer.alloc(0), 0, 0, true);
-  yield* ready;
+  yield* parsedRecords;
 }

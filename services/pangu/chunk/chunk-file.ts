@@ -348,8 +348,8 @@ export class ChunkFile {
   async #verifiedBlocks(record: ChunkRecord): Promise<number> {
     for (let block = 0; block < fullBlocks(record.length); block++) {
       this.#applyRecord({ ...record, sealed: false, length: (block + 1) * BLOCK_BYTES, tailCrc: 0 });
-      const right = await this.read(block * BLOCK_BYTES, BLOCK_BYTES).then(() => true, falseIfBadChecksum);
-      if (!right) return block;
+      const isIntact = await this.read(block * BLOCK_BYTES, BLOCK_BYTES).then(() => true, falseIfBadChecksum);
+      if (!isIntact) return block;
     }
     return fullBlocks(record.length);
   }

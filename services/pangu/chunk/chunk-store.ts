@@ -1,7 +1,7 @@
 import { hasCode } from '../../base/errors.ts';
 import { ChunkError } from '../chunk-contract.ts';
 import { dataOffset } from '../core/chunk-format.ts';
-import { firstSortedNames } from '../core/smallest.ts';
+import { firstSortedNames } from '../core/first-sorted-names.ts';
 import { ChunkFile } from './chunk-file.ts';
 import type { ChunkDisk } from './disks/chunk-disk.ts';
 import { DiskSet, type DiskSetOptions } from './disks/disk-set.ts';
@@ -55,7 +55,7 @@ export class ChunkStore {
 
   /** Runs `work` on an existing chunk. Errors: NoChunk, BadChecksum, DiskFailed, and those of `work`. */
   use<T>(chunk: string, work: (file: ChunkFile) => Promise<T>): Promise<T> {
-    return this.#with(chunk, () => this.#find(chunk), work);
+    return this.#withOpenChunk(chunk, () => this.#find(chunk), work);
   }
 
   /** Works like `use`, but first reopens the file by name and checks its header, for callers that must be sure that the replica is on disk. */
@@ -102,14 +102,14 @@ export class ChunkStore {
           return await this.#find(chunk);
         } catch (error) {
           // An unavailable disk prevented the lookup. Create the chunk anyway, unless `disks.isKnown` says that it was already created on some disk.
-          const elsewhere = hasCode(error, 'DiskFailed') && this.disks.isIncomplete && !this.disks.isKnown(chunk);
-          if (!hasCode(error, 'NoChunk') && !elsewhere) throw error;
+          const isUnknown = hasCode(error, 'DiskFailed') && this.disks.isIncomplete && !this.disks.isKnown(chunk);
+          if (!hasCode(error, 'NoChunk') && !isUnknown) throw error;
         }
       }
       if (this.#deleted.has(chunk)) throw new ChunkError('NoChunk', `chunk ${chunk} was deleted`);
       return (await this.#create(chunk, capacityBytes)) ?? this.#find(chunk);
     };
-    return this.#with(chunk, find, work);
+    return this.#withOpenChunk(chunk, find, work);
   }
 
   /** Works like `useOrCreate`, for a copy: it is allowed after the chunk was deleted here, and replaces an existing chunk that cannot be read. */
@@ -228,7 +228,7 @@ export class ChunkStore {
     }
   }
 
-  async #with<T>(chunk: string, open: () => Promise<OpenChunk>, work: (file: ChunkFile) => Promise<T>): Promise<T> {
+  async #withOpenChunk<T>(chunk: string, open: () => Promise<OpenChunk>, work: (file: ChunkFile) => Promise<T>): Promise<T> {
     let entry = this.#entries.get(chunk);
     if (entry) {
       this.#entries.delete(chunk);

@@ -10,14 +10,14 @@ export function toDiskError(error: unknown, doing: string): ChunkError {
 
 export function pwrite(fd: number, pieces: readonly Uint8Array[], position: number): Promise<void> {
   return new Promise((resolve, reject) => {
-    const from = (rest: readonly Uint8Array[], at: number): void => {
+    const continueFrom = (rest: readonly Uint8Array[], at: number): void => {
       if (rest.length === 0) return resolve();
       fs.writev(fd, rest, at, (error, written) => {
         if (error) reject(toDiskError(error, 'write'));
-        else from(skipBytes(rest, written), at + written);
+        else continueFrom(skipBytes(rest, written), at + written);
       });
     };
-    from(skipBytes(pieces, 0), position);
+    continueFrom(skipBytes(pieces, 0), position);
   });
 }
 
@@ -35,15 +35,15 @@ function skipBytes(pieces: readonly Uint8Array[], bytes: number): Uint8Array[] {
 /** Reads until `into` is full or the file ends; resolves to the number of bytes read. */
 export function pread(fd: number, into: Uint8Array, position: number): Promise<number> {
   return new Promise((resolve, reject) => {
-    const from = (start: number): void => {
+    const continueFrom = (start: number): void => {
       if (start === into.length) return resolve(start);
       fs.read(fd, into, start, into.length - start, position + start, (error, read) => {
         if (error) reject(toDiskError(error, 'read'));
         else if (read === 0) resolve(start);
-        else from(start + read);
+        else continueFrom(start + read);
       });
     };
-    from(0);
+    continueFrom(0);
   });
 }
 

@@ -7,14 +7,14 @@ const FLUSH_BYTES = 8 * 1024 * 1024;
 export class FlushAhead {
   readonly #disk: DiskCalls;
   readonly #fd: number;
-  readonly #failed: (error: ChunkError) => void;
+  readonly #onError: (error: ChunkError) => void;
   #flushedLength = 0;
   #flushing: Promise<void> | undefined;
 
-  constructor(disk: DiskCalls, fd: number, failed: (error: ChunkError) => void) {
+  constructor(disk: DiskCalls, fd: number, onError: (error: ChunkError) => void) {
     this.#disk = disk;
     this.#fd = fd;
-    this.#failed = failed;
+    this.#onError = onError;
   }
 
   /** The running background sync, if any. Keep the file descriptor open until this promise has resolved. */
@@ -27,7 +27,7 @@ export class FlushAhead {
     this.#flushedLength = length;
     this.#flushing = this.#disk
       .fdatasync(this.#fd)
-      .catch(this.#failed)
+      .catch(this.#onError)
       .finally(() => {
         this.#flushing = undefined;
       });

@@ -12,7 +12,7 @@ import { HEADERS_MAX } from '../header-contract.ts';
 import { connectMasters, type Masters } from './masters.ts';
 import { SortedRuns } from './sorted-runs.ts';
 
-const PAGE = HEADERS_MAX;
+const PAGE_SIZE = HEADERS_MAX;
 /** Timeout for sealing and verifying a chunk: enough to read 64 MiB from busy disks, on one node after the other. */
 const SEAL_TIMEOUT_MS = 5 * 60_000;
 const NODES_AT_ONCE = 8;
@@ -68,7 +68,7 @@ async function collectReplicas(masters: Masters, into: SortedRuns<StrayReplica>,
     try {
       if (!up) throw new Error('its chunk server is down');
       for (let after: string | undefined, more = true; more; more = after !== undefined) {
-        const { chunks, unreadable, next } = await masters.unknownChunks({ node, after, limit: PAGE });
+        const { chunks, unreadable, next } = await masters.unknownChunks({ node, after, limit: PAGE_SIZE });
         for (const chunk of chunks) await into.add(chunk.origin?.file ?? `/${chunk.chunk}`, { node, ...chunk });
         for (const { chunk, reason } of unreadable) onSkipped?.({ node, chunk, reason });
         after = next;

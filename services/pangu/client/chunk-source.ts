@@ -57,7 +57,7 @@ export class ChunkSource {
   /** Errors: ENOENT, EIO. */
   static async find(context: SourceContext, chunk: string, kind: FileKind): Promise<ChunkSource> {
     const source = new ChunkSource(context, chunk, kind);
-    await source.#find();
+    await source.#locate();
     return source;
   }
 
@@ -114,7 +114,7 @@ export class ChunkSource {
         });
       }
       if (round > 1) await clock.sleep(PAUSE_MS, signal);
-      await this.#find();
+      await this.#locate();
     }
   }
 
@@ -123,7 +123,7 @@ export class ChunkSource {
     return orderReplicas(this.#replicas, { failed: (node) => failures.isRecent(node, clock.monotonicMs()), random });
   }
 
-  async #find(): Promise<void> {
+  async #locate(): Promise<void> {
     const { masters, signal } = this.#context;
     const found = await masters.findChunk({ chunk: this.#chunk }, { signal });
     this.#replicas = found.replicas;

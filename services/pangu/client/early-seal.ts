@@ -14,34 +14,34 @@ const IDLE_MS = 600_000;
  */
 export class EarlySealTimer {
   readonly #clock: Clock;
-  readonly #end: () => void;
-  #lacking = false;
+  readonly #seal: () => void;
+  #underReplicated = false;
   #delayMs = UNDER_REPLICATED_MS;
   #dueMs = Number.POSITIVE_INFINITY;
-  #waiting: AbortController | undefined;
+  #timer: AbortController | undefined;
 
   constructor(clock: Clock, end: () => void) {
     this.#clock = clock;
-    this.#end = end;
+    this.#seal = end;
   }
 
   /** Called after each sync that leaves the chunk open. */
   synced(underReplicated: boolean): void {
-    if (underReplicated && this.#lacking) return;
+    if (underReplicated && this.#underReplicated) return;
     if (!underReplicated) this.#delayMs = UNDER_REPLICATED_MS;
     this.#dueMs = this.#clock.monotonicMs() + (underReplicated ? this.#delayMs : IDLE_MS);
-    if (this.#waiting && underReplicated === this.#lacking) return; // the running timer rereads `#dueMs` when it fires
-    this.#lacking = underReplicated;
-    this.#waiting?.abort();
-    this.#waiting = new AbortController();
-    void this.#wait(this.#waiting.signal);
+    if (this.#timer && underReplicated === this.#underReplicated) return; // the running timer rereads `#dueMs` when it fires
+    this.#underReplicated = underReplicated;
+    this.#timer?.abort();
+    this.#timer = new AbortController();
+    void this.#wait(this.#timer.signal);
   }
 
   /** Called when the chunk is sealed or the writer has failed. */
   stop(): void {
-    this.#lacking = false;
-    this.#waiting?.abort();
-    this.#waiting = undefined;
+    this.#underReplicated = false;
+    this.#timer?.abort();
+    this.#timer = undefined;
   }
 
   async #wait(signal: AbortSignal): Promise<void> {
@@ -51,8 +51,8 @@ export class EarlySealTimer {
       await pause(leftMs, signal, { clock: this.#clock, ref: false });
       if (signal.aborted) return;
     }
-    if (this.#lacking) this.#delayMs = Math.min(2 * this.#delayMs, UNDER_REPLICATED_MS_MAX);
+    if (this.#underReplicated) this.#delayMs = Math.min(2 * this.#delayMs, UNDER_REPLICATED_MS_MAX);
     this.stop();
-    this.#end();
+    this.#seal();
   }
 }

@@ -211,19 +211,19 @@ export class FileReader implements PanguFile {
       let damaged = live.length > 0;
       const { chunk: id, ticket } = chunk;
       while (live.length > 0) {
-        const tried = await hedges.read<LiveReplica, Buffer, Failure>({
+        const outcome = await hedges.read<LiveReplica, Buffer, Failure>({
           replicas: live,
           bytes: length,
           ask: (replica, signal) => this.#tryReplica({ chunk: id, ticket }, replica, offset, length, { signal, part }),
           onStall: ({ node }) => slow.note(node, clock.monotonicMs()),
         });
-        if ('value' in tried) return tried.value;
-        error = tried.failures.at(-1)!.error;
-        mayRecover ||= tried.failures.some(({ kind }) => kind === 'away');
-        damaged &&= tried.failures.every(({ error }) => hasCode(error, 'BadChecksum'));
+        if ('value' in outcome) return outcome.value;
+        error = outcome.failures.at(-1)!.error;
+        mayRecover ||= outcome.failures.some(({ kind }) => kind === 'away');
+        damaged &&= outcome.failures.every(({ error }) => hasCode(error, 'BadChecksum'));
         // The ticket or its key has expired. The master returns a new one with the locations of the chunk.
-        if (tried.failures.some(({ kind }) => kind === 'ticket')) break;
-        live.splice(0, tried.asked);
+        if (outcome.failures.some(({ kind }) => kind === 'ticket')) break;
+        live.splice(0, outcome.asked);
       }
       if (damaged && length > BLOCK_BYTES) return this.#readInHalves(chunk, offset, length);
       // Always try a second time with new locations from the master. Try more often only while a server may come back.
@@ -235,13 +235,13 @@ export class FileReader implements PanguFile {
       }
       if (round > 1) await clock.sleep(PAUSE_MS);
       await this.#relocate();
-      const again = this.#chunks.find((other) => other.chunk === first.chunk);
-      if (!again)
+      const relocated = this.#chunks.find((other) => other.chunk === first.chunk);
+      if (!relocated)
         throw new PanguError('EIO', `${this.path}: chunk ${first.chunk} no longer exists`, {
           details: { chunk: first.chunk, file: this.#file },
         });
-      if (again.length < offset + length) throw new ChunkTruncated();
-      chunk = again;
+      if (relocated.length < offset + length) throw new ChunkTruncated();
+      chunk = relocated;
     }
   }
 
@@ -281,10 +281,10 @@ export class FileReader implements PanguFile {
     signal: AbortSignal,
   ): Promise<Buffer> {
     // Do not cancel a small read: the reply is probably on its way, and an abort signal would cost more.
-    const cancelled = length > CANCEL_BYTES_MIN ? { signal } : {};
+    const cancelOption = length > CANCEL_BYTES_MIN ? { signal } : {};
     const { body, attachment } = await this.#context
       .chunkServerAt(address)
-      .read({ node, chunk, offset, length, ticket }, { timeoutMs: READ_TIMEOUT_MS, ...cancelled });
+      .read({ node, chunk, offset, length, ticket }, { timeoutMs: READ_TIMEOUT_MS, ...cancelOption });
     // This detects errors of the disk and of the transmission.
     if (attachment.length !== length || findMismatch(attachment, offset, body.crcs, crc) >= 0)
       throw new ChunkError('BadChecksum', `bytes of chunk ${chunk} from ${node} do not match their checksums`, { details: { offset } });

@@ -6,7 +6,7 @@ import type { Allocation, WrittenChunk } from '../master-contract.ts';
 import type { Opened } from '../write-contract.ts';
 import { releaseBuffer, takeBuffer } from './buffers.ts';
 import { checkBytes, checkNewFile } from './check-options.ts';
-import { type ChunkRangeOwner, ChunkRangeWriter, type WritePiece } from './chunk-run.ts';
+import { type ChunkRangeOwner, ChunkRangeWriter, type WritePiece } from './chunk-range-writer.ts';
 import type { ClientContext } from './context.ts';
 import { EarlySealTimer } from './early-seal.ts';
 import { retryWhileNoServer } from './retry-while-no-server.ts';
@@ -140,9 +140,9 @@ export class FileWriter implements PanguFile, ChunkRangeOwner {
     this.#checkOpen();
     return this.#enqueue(async () => {
       this.#checkOpen('closing');
-      const known =
+      const isChunkReported =
         this.#run !== undefined && this.#run === this.#reportedRun && this.#unreported.size === 0 && this.#position < this.#runEnd;
-      if (!known) return this.#sync();
+      if (!isChunkReported) return this.#sync();
       if (this.#filled > 0) this.#dispatch('none');
       await this.#settled();
       // A chunk that failed meanwhile was sealed, and readers must learn where the rest is.

@@ -24,7 +24,7 @@ export interface FsckReport {
   problems: (FsckProblem & { severity: 'error' | 'warning' })[];
 }
 
-const PAGE = 2_000;
+const PAGE_SIZE = 2_000;
 /** The time limit for a page of chunks. It is enough to read 256 MiB of replicas. */
 const PAGE_TIMEOUT_MS = 10 * 60_000;
 
@@ -33,7 +33,7 @@ export async function fsck(kuafu: KuafuClient, cluster: string, options: FsckOpt
   const { path = '/', verify = false, onProgress } = options;
   const masters = connectMasters(kuafu, cluster);
   const report: FsckReport = { path, clean: true, files: 0, chunks: 0, replicas: 0, bytes: 0, verifiedBytes: 0, problems: [] };
-  const silent = new Set<string>();
+  const unresponsiveNodes = new Set<string>();
   const unverified = new Set<string>();
   const addProblems = (problems: readonly FsckProblem[]): void => {
     for (const problem of problems) {
@@ -50,17 +50,17 @@ export async function fsck(kuafu: KuafuClient, cluster: string, options: FsckOpt
   const walk = async (page: (after: string | undefined) => Promise<FsckPage>): Promise<void> => {
     for (let after: string | undefined, first = true; first || after !== undefined; first = false) {
       const { next, problems, silent: newlySilent = [], ...counts } = await page(after);
-      for (const node of newlySilent) silent.add(node);
+      for (const node of newlySilent) unresponsiveNodes.add(node);
       for (const name of ['files', 'chunks', 'replicas', 'bytes', 'verifiedBytes'] as const) report[name] += counts[name];
       addProblems(problems);
       onProgress?.(report);
       after = next;
     }
   };
-  await walk((after) => masters.fsckFiles({ path, limit: PAGE, ...(after === undefined ? {} : { after }) }));
+  await walk((after) => masters.fsckFiles({ path, limit: PAGE_SIZE, ...(after === undefined ? {} : { after }) }));
   await walk((after) =>
     masters.fsckChunks(
-      { path, limit: PAGE, verify, silent: [...silent], ...(after === undefined ? {} : { after }) },
+      { path, limit: PAGE_SIZE, verify, silent: [...unresponsiveNodes], ...(after === undefined ? {} : { after }) },
       { timeoutMs: PAGE_TIMEOUT_MS },
     ),
   );

@@ -28,7 +28,7 @@ export interface HedgedRead<R, T, F> {
 export class HedgedReads {
   readonly #clock: Clock;
   readonly #times = new ReadTimes();
-  readonly #waiting = new Set<HedgeDeadline>();
+  readonly #deadlines = new Set<HedgeDeadline>();
   #checking = false;
 
   constructor(clock: Clock) {
@@ -82,13 +82,13 @@ export class HedgedReads {
       };
       const end = (): void => {
         done = true;
-        if (waiting) this.#waiting.delete(waiting);
+        if (deadline) this.#deadlines.delete(deadline);
       };
 
-      let waiting: HedgeDeadline | undefined;
+      let deadline: HedgeDeadline | undefined;
       const wait = (forMs: number, late: () => void): void => {
-        waiting = { lateAtMs: this.#clock.monotonicMs() + forMs, late: () => !done && running.size > 0 && late() };
-        this.#waiting.add(waiting);
+        deadline = { lateAtMs: this.#clock.monotonicMs() + forMs, late: () => !done && running.size > 0 && late() };
+        this.#deadlines.add(deadline);
         if (!this.#checking) void this.#checkLateReads();
       };
       if (replicas.length > 1) {
@@ -103,13 +103,13 @@ export class HedgedReads {
 
   async #checkLateReads(): Promise<void> {
     this.#checking = true;
-    while (this.#waiting.size > 0) {
+    while (this.#deadlines.size > 0) {
       await this.#clock.sleep(CHECK_MS);
       const nowMs = this.#clock.monotonicMs();
-      for (const waiting of this.#waiting) {
-        if (waiting.lateAtMs > nowMs) continue;
-        this.#waiting.delete(waiting);
-        waiting.late();
+      for (const deadline of this.#deadlines) {
+        if (deadline.lateAtMs > nowMs) continue;
+        this.#deadlines.delete(deadline);
+        deadline.late();
       }
     }
     this.#checking = false;

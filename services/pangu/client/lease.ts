@@ -18,8 +18,8 @@ export class WriterLease {
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #id = newId('writer');
-  #presence: Promise<Presence | undefined> | undefined;
-  #present: Presence | undefined;
+  #registering: Promise<Presence | undefined> | undefined;
+  #registration: Presence | undefined;
   #failedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(nuwa: NuwaClient | undefined, clock: Clock, log: Logger) {
@@ -31,13 +31,13 @@ export class WriterLease {
   /** The writer's id, or undefined if it must write without a lease. */
   async writer(): Promise<string | undefined> {
     if (!this.#nuwa || this.#clock.monotonicMs() - this.#failedAtMs < RETRY_MS) return undefined;
-    this.#presence ??= this.#register(this.#nuwa);
-    return (await this.#presence) && this.#id;
+    this.#registering ??= this.#register(this.#nuwa);
+    return (await this.#registering) && this.#id;
   }
 
   /** Gives up the lease. Masters then recover files that are still open for writing. */
   async leave(): Promise<void> {
-    await this.#present?.unregister().catch(() => {});
+    await this.#registration?.unregister().catch(() => {});
   }
 
   async #register(nuwa: NuwaClient): Promise<Presence | undefined> {
@@ -47,11 +47,11 @@ export class WriterLease {
         timer = setTimeout(() => reject(new Error('Nuwa does not answer')), PRESENT_TIMEOUT_MS);
       });
       const registering = nuwa.present(`${WRITERS_PATH}/${this.#id}`, new Uint8Array());
-      this.#present = await Promise.race([registering, late]);
-      return this.#present;
+      this.#registration = await Promise.race([registering, late]);
+      return this.#registration;
     } catch (error) {
       this.#log.warn({ error: messageOf(error) }, 'write.no-lease');
-      this.#presence = undefined;
+      this.#registering = undefined;
       this.#failedAtMs = this.#clock.monotonicMs();
       return undefined;
     } finally {

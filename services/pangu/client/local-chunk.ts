@@ -16,9 +16,9 @@ export class LocalChunk {
   readonly #fd: number;
   readonly #dataOffset: number;
   readonly #length: number;
-  readonly #table: Uint32Array;
+  readonly #blockCrcs: Uint32Array;
   readonly #tailCrc: number;
-  #users = 0;
+  #runningReads = 0;
   #closed = false;
 
   private constructor(chunk: string, fd: number, dataOffset: number, length: number, table: Uint32Array, tailCrc: number) {
@@ -26,7 +26,7 @@ export class LocalChunk {
     this.#fd = fd;
     this.#dataOffset = dataOffset;
     this.#length = length;
-    this.#table = table;
+    this.#blockCrcs = table;
     this.#tailCrc = tailCrc;
   }
 
@@ -57,15 +57,15 @@ export class LocalChunk {
     const from = offset - (offset % BLOCK_BYTES);
     const to = Math.min(Math.ceil((offset + length) / BLOCK_BYTES) * BLOCK_BYTES, this.#length);
     const bytes = takeAttachmentBuffer(to - from);
-    this.#users++;
+    this.#runningReads++;
     let read: number;
     try {
       read = await pread(this.#fd, bytes, this.#dataOffset + from);
     } finally {
-      this.#users--;
-      if (this.#closed && this.#users === 0) closeFile(this.#fd);
+      this.#runningReads--;
+      if (this.#closed && this.#runningReads === 0) closeFile(this.#fd);
     }
-    const badAt = findBadBlock(bytes, read, from, (block) => (block === this.#table.length ? this.#tailCrc : this.#table[block]), crc);
+    const badAt = findBadBlock(bytes, read, from, (block) => (block === this.#blockCrcs.length ? this.#tailCrc : this.#blockCrcs[block]), crc);
     if (badAt !== undefined) throw new ChunkError('BadChecksum', `chunk ${this.#chunk} is damaged on disk`, { details: { offset: badAt } });
     if (length === bytes.length) return bytes;
     const piece = Buffer.from(bytes.subarray(offset - from, offset - from + length));
@@ -77,6 +77,6 @@ export class LocalChunk {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    if (this.#users === 0) closeFile(this.#fd);
+    if (this.#runningReads === 0) closeFile(this.#fd);
   }
 }

@@ -31,7 +31,7 @@ export class LogWriter implements PanguLog {
   readonly #writer = newId('log');
   #location: LogLocation;
   /** The last chunk that took records of this writer. */
-  #begunChunk: string | undefined;
+  #lastUsedChunk: string | undefined;
   #sequence = 0;
   #waiting: PendingRecord[] = [];
   #working: Promise<void> | undefined;
@@ -68,36 +68,36 @@ export class LogWriter implements PanguLog {
 
   async #work(): Promise<void> {
     while (this.#waiting.length > 0) {
-      await this.#add(this.#takeCall());
+      await this.#appendBatch(this.#takeBatch());
     }
     // Clear this in the same tick in which the queue was found empty, so that the next record starts a new loop.
     this.#working = undefined;
   }
 
   /** Appends a batch. If it exceeds a quota, appends the first records that fit. @returns the error for the records that were refused */
-  async #add(call: readonly PendingRecord[]): Promise<unknown> {
+  async #appendBatch(batch: readonly PendingRecord[]): Promise<unknown> {
     try {
-      const bytes = call.length === 1 ? call[0]!.record : Buffer.concat(call.map(({ record }) => record));
+      const bytes = batch.length === 1 ? batch[0]!.record : Buffer.concat(batch.map(({ record }) => record));
       let offset = await this.#appendWithRetry(++this.#sequence, bytes);
-      for (const { record, resolve } of call) {
+      for (const { record, resolve } of batch) {
         resolve({ offset });
         offset += record.length;
       }
       return undefined;
     } catch (error) {
-      const half = call.length >> 1;
+      const half = batch.length >> 1;
       if (half === 0 || !hasCode(error, 'EDQUOT')) {
-        for (const { reject } of call) reject(error);
+        for (const { reject } of batch) reject(error);
         return error;
       }
-      const refused = await this.#add(call.slice(0, half));
-      if (refused === undefined) return this.#add(call.slice(half));
-      for (const { reject } of call.slice(half)) reject(refused);
+      const refused = await this.#appendBatch(batch.slice(0, half));
+      if (refused === undefined) return this.#appendBatch(batch.slice(half));
+      for (const { reject } of batch.slice(half)) reject(refused);
       return refused;
     }
   }
 
-  #takeCall(): PendingRecord[] {
+  #takeBatch(): PendingRecord[] {
     const bytesMax = Math.min(LOG_CALL_BYTES_MAX, this.#location.chunkBytes);
     let bytes = 0;
     let count = 0;
@@ -115,17 +115,17 @@ export class LogWriter implements PanguLog {
     const giveUpAtMs = clock.monotonicMs() + RETRY_TIMEOUT_MS;
     const excluded = new Set<string>();
     for (;;) {
-      const failure = await this.#send(sequence, bytes);
-      if (typeof failure === 'number') return failure;
-      for (const node of failure.culprits) excluded.add(node);
+      const outcome = await this.#send(sequence, bytes);
+      if (typeof outcome === 'number') return outcome;
+      for (const node of outcome.culprits) excluded.add(node);
       const { mark } = await this.#nextChunk([...excluded], bytes.length, giveUpAtMs).catch((error) => {
         if (hasCode(error, 'EDQUOT') && markIn(error)?.sequence === sequence) return { mark: markIn(error) };
         throw error;
       });
       if (mark?.sequence === sequence) return mark.offset;
       if (clock.monotonicMs() >= giveUpAtMs)
-        throw new PanguError('EIO', `${this.path}: cannot append a record: ${messageOf(failure.error)}`, {
-          cause: failure.error,
+        throw new PanguError('EIO', `${this.path}: cannot append a record: ${messageOf(outcome.error)}`, {
+          cause: outcome.error,
           details: { chunk: this.#location.chunk, file: this.#location.file },
         });
     }
@@ -140,7 +140,7 @@ export class LogWriter implements PanguLog {
     // The primary's replica was moved away because the server is being drained.
     if (!first) return { culprits: [], error: new Error(`${primary} does not have the chunk any more`) };
     const others = present.filter((replica) => replica !== first);
-    const origin = chunk === this.#begunChunk ? undefined : this.#originOfChunk();
+    const origin = chunk === this.#lastUsedChunk ? undefined : this.#originOfChunk();
     try {
       const writer = this.#writer;
       const { offset } = await this.#context
@@ -149,7 +149,7 @@ export class LogWriter implements PanguLog {
           { node: primary, chunk, capacityBytes: chunkBytes, writer, sequence, crc: crc(bytes), others, lengthMax, ticket, origin },
           { attachment: bytes, timeoutMs: APPEND_TIMEOUT_MS },
         );
-      this.#begunChunk = chunk;
+      this.#lastUsedChunk = chunk;
       return base + offset;
     } catch (error) {
       const { log, failures, clock } = this.#context;

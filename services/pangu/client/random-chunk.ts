@@ -193,7 +193,7 @@ export class RandomChunkWriter {
           throw new PanguError('ENOSPC', `${this.#owner.path}: the disks of chunk ${location.chunk} are full`, {
             cause: failures[0]!.error,
           });
-        if (attempt === TRIES_MAX) throw this.#lost(failures[0]!.error);
+        if (attempt === TRIES_MAX) throw this.#tooFewReplicas(failures[0]!.error);
         for (const { node, error } of failures) this.#recordFailure(location, node, error);
         if (this.#location === location) await this.#startRecovery(location, failures[0]!.error);
       }
@@ -254,7 +254,7 @@ export class RandomChunkWriter {
       // Several unresponsive servers suggest an outage that may also affect those that just answered, so probe all of them again.
       if ([...this.#failedReplicas.values()].filter(({ guilty }) => !guilty).length > 1) survivors = [];
       for (;;) {
-        if (survivors.length < Math.max(1, minReplicas) && !(await this.#awaitOthers(current, survivors))) throw this.#lost(error);
+        if (survivors.length < Math.max(1, minReplicas) && !(await this.#awaitOthers(current, survivors))) throw this.#tooFewReplicas(error);
         try {
           const { chunk, version } = current;
           this.moveTo(
@@ -277,10 +277,10 @@ export class RandomChunkWriter {
 
   /** Clears the failure of a server that is back at another address, so that it keeps its replica. The master checks that the replica is complete. */
   async #keepRestarted(location: RandomLocation): Promise<void> {
-    const silent = location.replicas.filter(({ node }) => this.#failedReplicas.get(node)?.guilty === false);
-    if (silent.length === 0) return;
+    const unreachable = location.replicas.filter(({ node }) => this.#failedReplicas.get(node)?.guilty === false);
+    if (unreachable.length === 0) return;
     const { replicas } = await this.#owner.allocate(this.#index);
-    for (const { node, address } of silent)
+    for (const { node, address } of unreachable)
       if (replicas.some((current) => current.node === node && current.address !== undefined && current.address !== address))
         this.#failedReplicas.delete(node);
   }
@@ -328,7 +328,7 @@ export class RandomChunkWriter {
     }
   }
 
-  #lost(error: unknown): PanguError {
+  #tooFewReplicas(error: unknown): PanguError {
     const { path, file } = this.#owner;
     const chunk = this.#location?.chunk;
     return new PanguError('EIO', `${path}: too few replicas of chunk ${chunk} accept writes: ${messageOf(error)}`, {

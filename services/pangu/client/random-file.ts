@@ -1,7 +1,7 @@
 import { hasCode, ignoreCodes } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import { type FileStat, PanguError, type PanguFile, type ReadOptions, type WriteOptions } from '../contract.ts';
-import { splitByChunkIndex } from '../core/random-ranges.ts';
+import { splitByChunkIndex } from '../core/random-access-ranges.ts';
 import { RANDOM_TRANSFER_BYTES_MAX } from '../random-chunk-contract.ts';
 import { RANDOM_INDEXES_MAX, type RandomLocation, type RandomOpened } from '../random-contract.ts';
 import { checkBytes, checkNewFile } from './check-options.ts';
@@ -138,14 +138,14 @@ export class RandomFile implements PanguFile, RandomOwner {
           const { index, offset, length, start } = pieces[next++]!;
           const chunk = this.#chunk(index);
           await chunk.write(offset, length === bytes.length ? bytes : bytes.subarray(start, start + length));
-          if (this.durable) this.#stamped(chunk);
+          if (this.durable) this.#reportStampSoon(chunk);
         }
       };
       await this.#failIfTorn(async () => {
         if (end > this.#lengthMax) await this.#reserveUpTo(end);
         await (pieces.length === 1 ? worker() : allOrFirstError(Array.from({ length: Math.min(PARALLEL_MAX, pieces.length) }, worker)));
       });
-      this.#grownTo(end);
+      this.#growTo(end);
     });
   }
 
@@ -177,9 +177,9 @@ export class RandomFile implements PanguFile, RandomOwner {
       // The new end lies inside a chunk, so truncate that chunk. Any error fails the file, even ENOSPC (a chunk shared with a clone needs space for
       // this): if the file grew again, old bytes would reappear.
       await this.#failIfTorn(() => this.#chunk(index).cut(length % this.#chunkBytes), []);
-      this.#stamped(this.#chunk(index));
+      this.#reportStampSoon(this.#chunk(index));
       await this.#report(false);
-      await this.#orFail(masters.randomCutDone({ file: this.file, epoch: this.#epoch, length }));
+      await this.#failIfLost(masters.randomCutDone({ file: this.file, epoch: this.#epoch, length }));
     });
   }
 
@@ -193,7 +193,7 @@ export class RandomFile implements PanguFile, RandomOwner {
       const indexes = Array.from({ length: Math.min(RANDOM_INDEXES_MAX, end - from) }, (_, i) => from + i);
       await this.#ranges.hold(from * this.#chunkBytes, (from + indexes.length) * this.#chunkBytes, async () => {
         if (this.#failure) throw this.#failure;
-        const { chunks } = await this.#orFail(context.masters.randomLocate({ file, indexes }));
+        const { chunks } = await this.#failIfLost(context.masters.randomLocate({ file, indexes }));
         if (chunks.length === 0) return;
         // After a failure it is unknown whether the chunks exist, so no write may follow.
         await this.#failIfTorn(
@@ -291,15 +291,15 @@ export class RandomFile implements PanguFile, RandomOwner {
 
   /** Raises `#lengthMax` to at least `end`. Requests run in turn, since one often makes the next unnecessary. Errors: EDQUOT, those of `allocate`. */
   #reserveUpTo(end: number): Promise<void> {
-    const made = this.#reserving.then(async () => {
+    const reservation = this.#reserving.then(async () => {
       if (end <= this.#lengthMax) return;
       const index = Math.floor((end - 1) / this.#chunkBytes);
       const { lengthMax = (index + 1) * this.#chunkBytes, ...location } = await this.#allocate(index, end);
       this.#lengthMax = Math.max(end, lengthMax);
       this.#chunk(index).initLocation(location);
     });
-    this.#reserving = made.catch(() => {});
-    return made;
+    this.#reserving = reservation.catch(() => {});
+    return reservation;
   }
 
   async #allocate(index: number, end?: number): Promise<RandomLocation & { lengthMax?: number }> {
@@ -362,15 +362,15 @@ export class RandomFile implements PanguFile, RandomOwner {
     if (this.#failure) throw this.#failure;
     const unsynced = [...this.#chunks.values()].filter(({ isUnsynced }) => isUnsynced);
     await Promise.all(unsynced.map((chunk) => chunk.sync()));
-    for (const chunk of unsynced) this.#stamped(chunk);
+    for (const chunk of unsynced) this.#reportStampSoon(chunk);
   }
 
-  #stamped(chunk: RandomChunkWriter): void {
+  #reportStampSoon(chunk: RandomChunkWriter): void {
     this.#unreported.add(chunk);
     this.#reportSoon();
   }
 
-  #grownTo(end: number): void {
+  #growTo(end: number): void {
     if (end <= this.#size) return;
     this.#size = end;
     this.#reportSoon();
@@ -405,13 +405,13 @@ export class RandomFile implements PanguFile, RandomOwner {
   #enqueue<T>(call: () => Promise<T>): Promise<T> {
     const reported = this.#masterQueue.then(async () => {
       if (this.#failure) throw this.#failure;
-      return this.#orFail(call());
+      return this.#failIfLost(call());
     });
     this.#masterQueue = reported.catch(() => {});
     return reported;
   }
 
-  async #orFail<T>(request: Promise<T>): Promise<T> {
+  async #failIfLost<T>(request: Promise<T>): Promise<T> {
     try {
       return await request;
     } catch (error) {

@@ -39,15 +39,15 @@ export class RandomLocations {
     const found = new Map<number, Located>();
     const serialBefore = this.#serial;
     for (let at = 0; at < indexes.length; at += RANDOM_INDEXES_MAX) {
-      let unsure = indexes.slice(at, at + RANDOM_INDEXES_MAX);
+      let unresolved = indexes.slice(at, at + RANDOM_INDEXES_MAX);
       // Repeat for chunks that only an older request reported missing. That request is no longer cached for them, so a newer one answers.
-      while (unsure.length > 0) {
-        const lookups = this.#lookUp(unsure);
-        unsure = [];
+      while (unresolved.length > 0) {
+        const lookups = this.#lookUp(unresolved);
+        unresolved = [];
         for (const [index, { serial, untilMs, locations }] of lookups) {
           const location = (await locations).get(index);
           if (location) found.set(index, { location, untilMs });
-          else if (serial <= serialBefore) unsure.push(index);
+          else if (serial <= serialBefore) unresolved.push(index);
         }
       }
     }

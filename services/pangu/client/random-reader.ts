@@ -1,7 +1,7 @@
 import { hasCode, messageOf } from '../../base/errors.ts';
 import { ChunkError } from '../chunk-contract.ts';
 import { type FileStat, PanguError, type PanguFile, type ReadOptions } from '../contract.ts';
-import { splitByChunkIndex } from '../core/random-ranges.ts';
+import { splitByChunkIndex } from '../core/random-access-ranges.ts';
 import { orderReplicas } from '../core/replica-order.ts';
 import { crc } from '../crc.ts';
 import { RANDOM_TRANSFER_BYTES_MAX } from '../random-chunk-contract.ts';
@@ -162,7 +162,7 @@ export class RandomReader implements PanguFile {
       const { chunk, version, ticket } = located.location;
       const stampMin = Math.max(located.location.stamp ?? 0, this.#stampOf?.(index) ?? 0);
       let reply: { node: string; bytes: Buffer } | undefined;
-      for (const { node, address } of this.#order(located.location)) {
+      for (const { node, address } of this.#orderReplicas(located.location)) {
         if (address === undefined) {
           mayRecover = true;
           continue;
@@ -208,7 +208,7 @@ export class RandomReader implements PanguFile {
     }
   }
 
-  #order({ replicas }: RandomLocation): RandomLocation['replicas'] {
+  #orderReplicas({ replicas }: RandomLocation): RandomLocation['replicas'] {
     const { clock, failures, random, node: own } = this.#context;
     const failed = (node: string): boolean => failures.isRecent(node, clock.monotonicMs());
     // Any replica will do for a closed file, and for the writer, which never reads a range while writing it. Other readers keep a fixed order.

@@ -24,7 +24,7 @@ interface RepairedFile {
 export class RandomRepairer {
   readonly #owner: RepairedFile;
   #timer: NodeJS.Timeout | undefined;
-  #atMs = 0;
+  #dueAtMs = 0;
   #stopped = false;
 
   constructor(owner: RepairedFile) {
@@ -33,7 +33,7 @@ export class RandomRepairer {
   }
 
   soon(): void {
-    if (this.#atMs > performance.now() + REPAIR_MS) this.#schedule(REPAIR_MS);
+    if (this.#dueAtMs > performance.now() + REPAIR_MS) this.#schedule(REPAIR_MS);
   }
 
   stop(): void {
@@ -44,10 +44,10 @@ export class RandomRepairer {
   #schedule(ms: number): void {
     if (this.#stopped) return;
     clearTimeout(this.#timer);
-    this.#atMs = performance.now() + ms;
+    this.#dueAtMs = performance.now() + ms;
     this.#timer = setTimeout(async () => {
       // A due time of 0 keeps `soon` from scheduling a second round while this one runs.
-      this.#atMs = 0;
+      this.#dueAtMs = 0;
       const more = await this.#repairAll().catch((error) => {
         this.#owner.context.log.warn({ file: this.#owner.file, error: messageOf(error) }, 'random.not-mended');
         return true;
@@ -85,8 +85,8 @@ export class RandomRepairer {
     if (target === undefined) return;
     await this.#owner.hold(index, async () => {
       if (this.#owner.chunk(index) !== chunk) return; // the chunk was truncated or discarded
-      const counted = await requestRepair((await chunk.location()).version, target);
-      if (counted.place) chunk.moveTo(counted.place);
+      const reply = await requestRepair((await chunk.location()).version, target);
+      if (reply.place) chunk.moveTo(reply.place);
     });
   }
 }

@@ -12,12 +12,12 @@ export class RangeLocks {
   readonly #held = new Set<Lock>();
 
   async hold<T>(from: number, to: number, work: () => Promise<T>): Promise<T> {
-    const before = this.settled(from, to);
+    const overlapping = this.settled(from, to);
     let release!: () => void;
     const held: Lock = { from, to, done: new Promise((resolve) => (release = resolve)) };
     this.#held.add(held);
     try {
-      if (before) await before;
+      if (overlapping) await overlapping;
       return await work();
     } finally {
       this.#held.delete(held);
@@ -27,7 +27,7 @@ export class RangeLocks {
 
   /** Waits for the running operations that overlap the range; returns undefined if there are none. */
   settled(from: number, to: number): Promise<unknown> | undefined {
-    const before = [...this.#held].filter((other) => other.from < to && from < other.to);
-    return before.length > 0 ? Promise.all(before.map(({ done }) => done)) : undefined;
+    const overlapping = [...this.#held].filter((other) => other.from < to && from < other.to);
+    return overlapping.length > 0 ? Promise.all(overlapping.map(({ done }) => done)) : undefined;
   }
 }

@@ -44,7 +44,7 @@ export type SavedOutcome =
 
 const PARALLEL_DEFAULT = 8;
 /** Maximum number of reads of a chunk that keeps changing. The last read is accepted even if the chunk changed. */
-const CHANGES_MAX = 3;
+const READS_MAX = 3;
 
 /**
  * Copies chunks to a backup in parallel, and yields each result as soon as it is complete. A repeated run skips what the store already has. Deletions
@@ -66,11 +66,11 @@ class ChunkChanged extends Error {}
 class ChunkSaver {
   readonly #store: ObjectStore;
   readonly #source: SourceContext;
-  readonly #pace: RateLimiter;
+  readonly #rateLimiter: RateLimiter;
 
   constructor({ kuafu, cluster, store, bytesPerSecond, clock = systemClock }: SaveChunksOptions, signal: AbortSignal) {
     this.#store = store;
-    this.#pace = new RateLimiter(bytesPerSecond ?? Number.POSITIVE_INFINITY);
+    this.#rateLimiter = new RateLimiter(bytesPerSecond ?? Number.POSITIVE_INFINITY);
     this.#source = {
       masters: connectMasters(kuafu, cluster),
       chunkServerAt: chunkServersAt(kuafu),
@@ -117,7 +117,7 @@ class ChunkSaver {
       const sums = decodeChecksums(attachment, blocksIn(capacityBytes));
       const length = Math.min(body.end, lengthMax);
       const digest = createHash('sha256').update(encodeChecksums(sums)).digest('hex').slice(0, 16);
-      const isConsistent = attempt < CHANGES_MAX;
+      const isConsistent = attempt < READS_MAX;
       // If the blocks may be from different points in time, use a unique name that no later backup reuses.
       const object = objectName({ chunk, length }, isConsistent ? digest : newId());
       const existing = isConsistent ? await findChunkObject(this.#store, object, length) : undefined;
@@ -138,7 +138,7 @@ class ChunkSaver {
     for (let offset = 0; offset < length; offset += TRANSFER_BYTES_MAX) {
       signal.throwIfAborted();
       const bytes = Math.min(TRANSFER_BYTES_MAX, length - offset);
-      const waitMs = this.#pace.take(bytes, clock.monotonicMs());
+      const waitMs = this.#rateLimiter.take(bytes, clock.monotonicMs());
       if (waitMs > 0) await clock.sleep(waitMs, signal);
       yield await read(offset, bytes);
     }

@@ -22,21 +22,21 @@ export interface VisibleLength {
 export async function visibleLength(context: ClientContext, chunk: LocatedChunk): Promise<VisibleLength> {
   const { replicas, primary } = chunk;
   if (primary !== undefined) {
-    const [first] = await getStates(
+    const [primaryState] = await getStates(
       context,
       chunk,
       replicas.filter(({ node }) => node === primary),
     );
     // A primary that has fewer bytes than the masters know of has lost the chunk and created it again.
-    if (first !== 'changed' && first?.leads && first.acknowledgedLength >= chunk.length)
-      return { length: first.acknowledgedLength, changed: first.sealed };
+    if (primaryState !== 'changed' && primaryState?.leads && primaryState.acknowledgedLength >= chunk.length)
+      return { length: primaryState.acknowledgedLength, changed: primaryState.sealed };
     return { length: chunk.length, changed: chunk.length === 0, unsure: chunk.length > 0 };
   }
   const answers = await getStates(context, chunk, replicas);
   const states = answers.filter((answer) => answer !== 'changed');
-  const seen = states.filter(({ length }) => length >= chunk.length);
+  const upToDate = states.filter(({ length }) => length >= chunk.length);
   return {
-    length: seen.length > 0 ? commonLength(seen) : chunk.length,
+    length: upToDate.length > 0 ? commonLength(upToDate) : chunk.length,
     changed: states.length < answers.length || states.some(({ sealed }) => sealed),
   };
 }

@@ -76,9 +76,9 @@ export function assembleFile(replicas: readonly StrayReplica[]): StrayFile | und
   if (kept.length === 0) return undefined;
   const chunks = kept.map(({ chunk, offset, length, longest, isSealed, replicas }, i): StrayChunk => {
     const follower = kept[i + 1];
-    const ends = follower ? Math.min(longest, follower.offset - offset) : length;
-    const nodes = replicas.filter((replica) => replica.length >= ends).map(({ node }) => node);
-    return { chunk, offset, length: ends, isEnded: isSealed || follower !== undefined, nodes: [...new Set(nodes)].sort() };
+    const keptBytes = follower ? Math.min(longest, follower.offset - offset) : length;
+    const nodes = replicas.filter((replica) => replica.length >= keptBytes).map(({ node }) => node);
+    return { chunk, offset, length: keptBytes, isEnded: isSealed || follower !== undefined, nodes: [...new Set(nodes)].sort() };
   });
   const used = kept.flatMap(({ replicas }) => replicas);
   // The file may have been renamed, so use the path of the chunk that was written last.

@@ -63,11 +63,11 @@ export function updateBlockCrcs(
   table: Uint32Array,
   offset: number,
   bytes: Uint8Array,
-  before: number,
+  oldTailCrc: number,
   crc: Crc,
   crcs: readonly number[] = [],
 ): number {
-  let tailCrc = before;
+  let tailCrc = oldTailCrc;
   cutAtBlocks(offset, bytes.length).forEach(({ block, start, length, blockOffset }, i) => {
     const part = bytes.subarray(start, start + length);
     const sum = blockOffset === 0 ? (crcs[i] ?? crc(part)) : crc(part, tailCrc);

@@ -17,12 +17,12 @@ const GONE = ['EROFS', 'ENODEV', 'ENXIO', 'ESTALE', 'ENOTCONN', 'ESHUTDOWN', 'ER
 const DAMAGED = ['EIO', 'EUCLEAN', 'EBADMSG', 'EFAULT'];
 /** The directory has changed, for example because its mount has vanished. */
 const PATH_CHANGED = ['ENOENT', 'ENOTDIR', 'EACCES', 'EPERM', 'ELOOP'];
-const READING = ['read', 'readv', 'open', 'stat', 'access', 'scandir', 'opendir'];
+const READ_SYSCALLS = ['read', 'readv', 'open', 'stat', 'access', 'scandir', 'opendir'];
 
 export function classifyDiskError({ code = '', syscall = '' }: { code?: string; syscall?: string }): DiskFault {
   if (FULL.includes(code)) return 'full';
   if (GONE.includes(code)) return 'fail';
-  if (DAMAGED.includes(code)) return READING.includes(syscall) ? 'read' : 'fail';
+  if (DAMAGED.includes(code)) return READ_SYSCALLS.includes(syscall) ? 'read' : 'fail';
   return PATH_CHANGED.includes(code) ? 'check' : 'none';
 }
 

@@ -71,13 +71,13 @@ function throwUnclosed(pattern: string): never {
 function expandBraces(pieces: readonly string[]): string[][] {
   let start = -1;
   let depth = 0;
-  const cuts: number[] = [];
+  const commas: number[] = [];
   for (const [i, piece] of pieces.entries()) {
     if (piece === '{' && depth++ === 0) start = i;
-    else if (piece === ',' && depth === 1) cuts.push(i);
-    else if (piece === '}' && depth > 0 && --depth === 0 && cuts.length > 0) {
+    else if (piece === ',' && depth === 1) commas.push(i);
+    else if (piece === '}' && depth > 0 && --depth === 0 && commas.length > 0) {
       const rests = expandBraces(pieces.slice(i + 1));
-      const edges = [start, ...cuts, i];
+      const edges = [start, ...commas, i];
       const choices = edges.slice(1).flatMap((edge, n) => expandBraces(pieces.slice(edges[n]! + 1, edge)));
       if (choices.length * rests.length > ALTERNATIVES_MAX)
         throw new PanguError('EINVAL', `the braces of a pattern expand to more than ${ALTERNATIVES_MAX} names`);

@@ -37,11 +37,11 @@ export interface GlobSet {
  * Returns undefined if it is not closed. Errors: EINVAL (an unknown `[:…:]` class; `[=…=]` and `[.….]`, which depend on the locale).
  */
 export function readSet(pieces: readonly string[], start: number): GlobSet | undefined {
-  const not = pieces[start] === '!' || pieces[start] === '^';
-  const first = not ? start + 1 : start;
+  const isNegated = pieces[start] === '!' || pieces[start] === '^';
+  const first = isNegated ? start + 1 : start;
   const members: ((character: string) => boolean)[] = [];
   for (let at = first; at < pieces.length; at++) {
-    if (pieces[at] === ']' && at > first) return { isIn: (character) => members.some((isMember) => isMember(character)) !== not, end: at };
+    if (pieces[at] === ']' && at > first) return { isIn: (character) => members.some((isMember) => isMember(character)) !== isNegated, end: at };
     if (pieces[at] === '[' && /^[:=.]$/.test(pieces[at + 1] ?? '')) {
       const name = /^\[:([a-z]+):\]/.exec(pieces.slice(at, at + 12).join(''))?.[1] ?? '';
       const characters = CLASSES[name];

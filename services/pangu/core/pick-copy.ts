@@ -66,13 +66,13 @@ export function pickMoveToOtherRack(
   servers: readonly PlacementNode[],
   random: Random,
 ): { from: string; to: string } | undefined {
-  const held = servers.filter(({ id }) => nodes.includes(id));
-  const sharing = held.filter((one) => held.some((other) => other !== one && other.rack === one.rack));
+  const holders = servers.filter(({ id }) => nodes.includes(id));
+  const sharing = holders.filter((one) => holders.some((other) => other !== one && other.rack === one.rack));
   // Choose at random: free space is reported with a delay, so always choosing the fullest server would move too much off it.
   const from = sharing[random.int(sharing.length)];
   if (!from) return undefined;
-  const beside = held.filter((other) => other !== from);
+  const beside = holders.filter((other) => other !== from);
   const targets = bestTargets(servers, { chunkBytes: roomBytes, exclude: nodes, beside, kind });
-  const apart = targets.filter(({ rack }) => beside.every((other) => other.rack !== rack));
-  return apart.length === 0 ? undefined : { from: from.id, to: pickWeighted(apart, random).id };
+  const inOtherRacks = targets.filter(({ rack }) => beside.every((other) => other.rack !== rack));
+  return inOtherRacks.length === 0 ? undefined : { from: from.id, to: pickWeighted(inOtherRacks, random).id };
 }

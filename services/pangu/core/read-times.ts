@@ -15,7 +15,7 @@ const TOKENS_MAX = 32;
 const SAMPLES = 64;
 const SAMPLES_MIN = 16;
 /** The percentile is recomputed after this many reads, because sorting costs more than a small read. */
-const RENEW_EVERY = 16;
+const RECOMPUTE_EVERY = 16;
 const PERCENTILE = 0.95;
 /** Limits of the hedging delay. The minimum covers a brief pause of a process; the maximum also applies to a node without good samples. */
 const LATE_MS_MIN = 5;
@@ -58,7 +58,7 @@ export class ReadTimes {
     samples.ms[samples.next] = ms;
     samples.next = (samples.next + 1) % SAMPLES;
     samples.noted++;
-    if (samples.noted % RENEW_EVERY !== 0 || samples.ms.length < SAMPLES_MIN) return;
+    if (samples.noted % RECOMPUTE_EVERY !== 0 || samples.ms.length < SAMPLES_MIN) return;
     const sorted = [...samples.ms].sort((a, b) => a - b);
     const late = sorted[Math.floor(sorted.length * PERCENTILE)]!;
     samples.lateAfterMs = Math.min(LATE_MS_MAX, Math.max(LATE_MS_MIN, late));

@@ -52,11 +52,11 @@ export function planRecovery(chunks: readonly FoundChunk[]): Recovery {
       atSameOffset.some((other) => other.state === 'sealed' || other.length > 0 || longest(other) > longest({ replicas }))
     )
       continue;
-    const follower = chunks.find((later) => later.offset > offset && (later.state === 'sealed' || longest(later) > 0));
+    const nextChunk = chunks.find((later) => later.offset > offset && (later.state === 'sealed' || longest(later) > 0));
     // A later chunk that starts within this one's range was allocated for the bytes that this one could not take.
-    const lengthMax = follower ? follower.offset - offset : Number.POSITIVE_INFINITY;
+    const lengthMax = nextChunk ? nextChunk.offset - offset : Number.POSITIVE_INFINITY;
     const atLeast = (bytes: number) => replicas.filter((replica) => replica.length > 0 && replica.length >= bytes);
-    const whole = follower ? atLeast(Math.max(length, lengthMax)) : [];
+    const whole = nextChunk ? atLeast(Math.max(length, lengthMax)) : [];
     const counted = whole.length > 0 ? whole : atLeast(length);
     if (counted.length === 0 || offset !== end) {
       if (length > 0) return { kind: 'missing', chunk };

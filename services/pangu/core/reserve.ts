@@ -4,7 +4,7 @@
  * no other file can use the reserved space. So a step may double the file, but takes at most a quarter of the remaining quota: a directory can be
  * filled to the last byte, in steps that become smaller.
  */
-const FIRST_BYTES = 64 * 1024;
+const FIRST_STEP_BYTES = 64 * 1024;
 /** Smaller steps are not worth a request. */
 const STEP_BYTES_MIN = 4 * 1024;
 
@@ -22,7 +22,7 @@ export interface Growth {
 /** @returns the new size up to which the file may grow, which counts against the quota; undefined if the needed size does not fit */
 export function nextReservedSize({ counted, wanted, leftBytes, lengthMax }: Growth): number | undefined {
   if (wanted > counted + Math.max(leftBytes, 0)) return undefined;
-  const fair = Math.min(Math.max(counted, FIRST_BYTES), Math.floor(leftBytes / 4));
-  const step = Math.min(Math.max(fair, STEP_BYTES_MIN), leftBytes);
+  const fairStep = Math.min(Math.max(counted, FIRST_STEP_BYTES), Math.floor(leftBytes / 4));
+  const step = Math.min(Math.max(fairStep, STEP_BYTES_MIN), leftBytes);
   return Math.max(wanted, counted, Math.min(counted + step, lengthMax));
 }

@@ -94,11 +94,11 @@ export function planBalanceMoves(input: SpreadInput): Move[] {
     if (excess.get(from)! < length / 2 || excess.get(to)! > -length / 2) return false;
     return sameRackPairs(at, racks) >= sameRackPairs([...at.filter((node) => node !== from), to], racks);
   };
-  const takes = (id: string, below: number): boolean => excess.get(id)! < Math.min(0, below) && !givers?.has(id);
+  const canReceive = (id: string, below: number): boolean => excess.get(id)! < Math.min(0, below) && !givers?.has(id);
   const next = (): Move | undefined => {
     const order = [...excess].sort((a, b) => b[1] - a[1]).map(([id]) => id);
     for (const from of order.filter((id) => excess.get(id)! > 0 && givers?.has(id) !== false)) {
-      for (const to of order.filter((id) => takes(id, excess.get(from)! - EVEN_BYTES)).reverse()) {
+      for (const to of order.filter((id) => canReceive(id, excess.get(from)! - EVEN_BYTES)).reverse()) {
         const replica = heldBy.get(from)!.find((each) => mayMove(each, from, to));
         if (replica) return { chunk: replica.chunk, from, to, length: replica.length };
       }

@@ -11,15 +11,15 @@ export interface SurplusNode {
 
 /** `holders`: the running servers with replicas. @returns nodes whose replicas are removed; none if too few would remain */
 export function chooseSurplus(holders: readonly SurplusNode[], wanted: number): string[] {
-  const stay = holders.filter(({ draining }) => !draining);
-  if (wanted < 1 || stay.length < wanted || holders.length <= wanted) return [];
-  while (stay.length > wanted) {
-    const sharing = (node: SurplusNode): number => stay.filter(({ rack }) => rack === node.rack).length;
-    const removed = stay.reduce((worst, node) => {
+  const kept = holders.filter(({ draining }) => !draining);
+  if (wanted < 1 || kept.length < wanted || holders.length <= wanted) return [];
+  while (kept.length > wanted) {
+    const sharing = (node: SurplusNode): number => kept.filter(({ rack }) => rack === node.rack).length;
+    const removed = kept.reduce((worst, node) => {
       const more = sharing(node) - sharing(worst);
       return more > 0 || (more === 0 && node.freeBytes < worst.freeBytes) ? node : worst;
     });
-    stay.splice(stay.indexOf(removed), 1);
+    kept.splice(kept.indexOf(removed), 1);
   }
-  return holders.filter((node) => !stay.includes(node)).map(({ id }) => id);
+  return holders.filter((node) => !kept.includes(node)).map(({ id }) => id);
 }

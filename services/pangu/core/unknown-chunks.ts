@@ -4,8 +4,8 @@
  * administrator has checked it.
  */
 const SHARE_MAX = 0.05;
-const FEW = 10;
+const ALWAYS_TOLERATED = 10;
 
 export function hasTooManyUnknownChunks(unknown: number, files: number): boolean {
-  return unknown > FEW && unknown > files * SHARE_MAX;
+  return unknown > ALWAYS_TOLERATED && unknown > files * SHARE_MAX;
 }

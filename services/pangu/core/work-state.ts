@@ -1,7 +1,7 @@
 import { LongWorkState } from '../../base/long-state.ts';
 import type { NodeMoves, Work, WorkKind, WorkPhase, WorkPlan, WorkProgress, WorkResult, WorkStep } from '../work-contract.ts';
 
-const NOTHING: NodeMoves = { replicas: 0, bytes: 0, replicasLeft: 0, bytesLeft: 0, waiting: '' };
+const NO_MOVES: NodeMoves = { replicas: 0, bytes: 0, replicasLeft: 0, bytesLeft: 0, waiting: '' };
 
 /** The progress of a workflow that repairs, rebalances or drains Pangu's replicas. `planned` and `stepped` add the results of its activities. */
 export class WorkState extends LongWorkState<WorkPhase> {
@@ -10,7 +10,7 @@ export class WorkState extends LongWorkState<WorkPhase> {
   #replicas: number;
   #bytes: number;
   /** Remaining work by scope: the node for a drain, `all` for a repair or balance. */
-  readonly #left = new Map<string, { replicas: number; bytes: number; waiting: string }>();
+  readonly #remaining = new Map<string, { replicas: number; bytes: number; waiting: string }>();
   readonly #nodes: Map<string, NodeMoves>;
 
   constructor(kind: WorkKind, { bytesPerSecond, carried }: Work, nowMs: number) {
@@ -22,17 +22,17 @@ export class WorkState extends LongWorkState<WorkPhase> {
     this.#replicas = carried?.replicas ?? 0;
     this.#bytes = carried?.bytes ?? 0;
     this.#nodes = new Map(Object.entries(carried?.nodes ?? {}));
-    if (this.plan) this.#left.set('all', { replicas: this.plan.replicas, bytes: this.plan.bytes, waiting: '' });
+    if (this.plan) this.#remaining.set('all', { replicas: this.plan.replicas, bytes: this.plan.bytes, waiting: '' });
   }
 
   planned(plan: WorkPlan): void {
     this.plan = plan;
     this.enter('running');
-    this.#left.set('all', { replicas: plan.replicas, bytes: plan.bytes, waiting: '' });
+    this.#remaining.set('all', { replicas: plan.replicas, bytes: plan.bytes, waiting: '' });
     for (const { id, replicas, bytes, target } of plan.nodes) {
-      if (this.kind === 'drain') this.#nodes.set(id, { ...NOTHING, replicasLeft: replicas, bytesLeft: bytes });
+      if (this.kind === 'drain') this.#nodes.set(id, { ...NO_MOVES, replicasLeft: replicas, bytesLeft: bytes });
       // Cap at the plan's total bytes, because a repair may supply the rest of the bytes that the node should hold (`target`).
-      else if (target > bytes) this.#nodes.set(id, { ...NOTHING, bytesLeft: Math.min(target - bytes, plan.bytes) });
+      else if (target > bytes) this.#nodes.set(id, { ...NO_MOVES, bytesLeft: Math.min(target - bytes, plan.bytes) });
     }
   }
 
@@ -42,22 +42,22 @@ export class WorkState extends LongWorkState<WorkPhase> {
     this.#replicas += replicas;
     this.#bytes += bytes;
     if (scope !== 'all') {
-      this.#left.delete('all');
-      this.#moved(scope, step, { replicasLeft, bytesLeft, waiting });
+      this.#remaining.delete('all');
+      this.#addMoves(scope, step, { replicasLeft, bytesLeft, waiting });
     }
-    this.#left.set(scope, { replicas: replicasLeft, bytes: bytesLeft, waiting });
+    this.#remaining.set(scope, { replicas: replicasLeft, bytes: bytesLeft, waiting });
     for (const [node, moves] of Object.entries(arrived))
-      this.#moved(node, moves, { bytesLeft: Math.max(0, (this.#nodes.get(node)?.bytesLeft ?? 0) - moves.bytes) });
+      this.#addMoves(node, moves, { bytesLeft: Math.max(0, (this.#nodes.get(node)?.bytesLeft ?? 0) - moves.bytes) });
   }
 
-  #moved(node: string, { replicas, bytes }: Pick<NodeMoves, 'replicas' | 'bytes'>, left: Partial<NodeMoves>): void {
-    const before = this.#nodes.get(node) ?? NOTHING;
+  #addMoves(node: string, { replicas, bytes }: Pick<NodeMoves, 'replicas' | 'bytes'>, left: Partial<NodeMoves>): void {
+    const before = this.#nodes.get(node) ?? NO_MOVES;
     this.#nodes.set(node, { ...before, ...left, replicas: before.replicas + replicas, bytes: before.bytes + bytes });
   }
 
   override ended(...[phase, message, nowMs]: Parameters<LongWorkState<WorkPhase>['ended']>): void {
     super.ended(phase, message, nowMs);
-    if (phase === 'done') this.#left.clear();
+    if (phase === 'done') this.#remaining.clear();
   }
 
   /** The state that the workflow's next run continues with (continue-as-new). */
@@ -68,7 +68,7 @@ export class WorkState extends LongWorkState<WorkPhase> {
   }
 
   progress(): WorkProgress {
-    const left = [...this.#left.values()];
+    const left = [...this.#remaining.values()];
     return {
       kind: this.kind,
       phase: this.phase,
@@ -79,7 +79,7 @@ export class WorkState extends LongWorkState<WorkPhase> {
       bytesPerSecond: this.rate ?? null,
       message:
         this.message ||
-        [...this.#left].flatMap(([scope, { waiting }]) => (waiting ? [scope === 'all' ? waiting : `${scope}: ${waiting}`] : [])).join('; '),
+        [...this.#remaining].flatMap(([scope, { waiting }]) => (waiting ? [scope === 'all' ? waiting : `${scope}: ${waiting}`] : [])).join('; '),
       nodes: Object.fromEntries(this.#nodes),
       ...this.times,
     };

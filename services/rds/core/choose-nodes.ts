@@ -21,8 +21,8 @@ export interface NodeRequest {
 export function chooseNodes(nodes: readonly Candidate[], { staying, leaving, instances, cpu, memoryMiB }: NodeRequest): string[] {
   const size = `${cpu} cpu and ${memoryMiB} MiB of memory`;
   const taken = nodes.filter(({ id }) => staying.includes(id));
-  const small = taken.find(({ hasCapacity }) => !hasCapacity);
-  if (small) throw new RdsError('NoRoom', `${small.id} has no capacity for ${size}; see: feitian fuxi nodes`);
+  const tooSmall = taken.find(({ hasCapacity }) => !hasCapacity);
+  if (tooSmall) throw new RdsError('NoRoom', `${tooSmall.id} has no capacity for ${size}; see: feitian fuxi nodes`);
   const free = nodes.filter(({ id, hasCapacity }) => hasCapacity && !staying.includes(id) && !leaving.includes(id));
   const missing = instances - staying.length;
   if (free.length < missing) {

@@ -40,8 +40,8 @@ export function waitReasonFor(goal: Goal, database: Database, instances: readonl
       return state === 'upgraded' || state === 'notUpgraded' ? undefined : instanceWaitReason(goal.node, on(goal.node));
     }
     case 'synchronous': {
-      const late = [primary, on(goal.node)].find((each) => each && each.revision < database.revision && each.problem === undefined);
-      if (late) return { why: `${late.node} has not applied the change` };
+      const outdated = [primary, on(goal.node)].find((each) => each && each.revision < database.revision && each.problem === undefined);
+      if (outdated) return { why: `${outdated.node} has not applied the change` };
       return primary?.standbys?.some(({ node, isSynchronous }) => node === goal.node && isSynchronous)
         ? undefined
         : { why: `${goal.node} is not the synchronous standby` };

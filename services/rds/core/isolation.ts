@@ -4,7 +4,7 @@
  */
 
 /** Time without replies after which the primary is isolated. Standbys reply every 2 s. `Replies`: their last reply times, and when those changed. */
-const SILENT_MS = 7_000;
+const REPLY_TIMEOUT_MS = 7_000;
 
 export interface Replies {
   text: string | null;
@@ -21,5 +21,5 @@ export function isIsolated(
   instances: number,
   nowMs: number,
 ): boolean {
-  return instances > 2 && standbys.length > 1 && standbys.some(({ isSynchronous }) => isSynchronous) && nowMs - sinceMs > SILENT_MS;
+  return instances > 2 && standbys.length > 1 && standbys.some(({ isSynchronous }) => isSynchronous) && nowMs - sinceMs > REPLY_TIMEOUT_MS;
 }

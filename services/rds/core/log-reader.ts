@@ -19,14 +19,14 @@ const PASSWORD = /password(?! authentication failed| does not match)|:\/\/[^\s:/
 const NOISE = /\] FATAL: {2}the database system is (starting up|shutting down)$|^\/\S+:\d+ - (\w+ connections|no response)$/;
 
 export class LogReader {
-  #isHiding = false;
+  #isRedacting = false;
 
   /** Filters one line. @returns the `text` to log, if any, which is cut off at a message's first password, and the `event` that the line reports */
   read(line: string): { text: string | undefined; event: LogEvent | undefined } {
-    if (this.#isHiding && line.startsWith('\t')) return { text: undefined, event: undefined };
+    if (this.#isRedacting && line.startsWith('\t')) return { text: undefined, event: undefined };
     if (NOISE.test(line)) return { text: undefined, event: undefined };
     const found = PASSWORD.exec(line);
-    this.#isHiding = found !== null;
+    this.#isRedacting = found !== null;
     const [, level, message] = MESSAGE.exec(line) ?? [];
     const event = EVENTS.find(([, pattern]) => pattern.test(`${level} ${message}`))?.[0];
     return { text: found ? `${line.slice(0, found.index + found[0].length)} [the rest is hidden]` : line, event };

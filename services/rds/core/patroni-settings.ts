@@ -3,7 +3,7 @@ import { ADMIN, type Database } from '../contract.ts';
 import { REPLICATOR, settingsOf } from './postgres-settings.ts';
 
 /** Postgres settings that Patroni puts on the command line of Postgres, and takes only from its shared settings. */
-const SHARED =
+const SHARED_SETTING =
   /^(wal_level|hot_standby|wal_keep_size|wal_log_hints|track_commit_timestamp|max_(connections|wal_senders|prepared_transactions|locks_per_transaction|replication_slots|worker_processes))$/;
 
 /** Patroni's cluster name. Each major version is a separate cluster, because its data directory has another system identifier. */
@@ -31,7 +31,7 @@ export function sharedSettings(database: Database): object {
       use_pg_rewind: true,
       remove_data_directory_on_rewind_failure: true,
       remove_data_directory_on_diverged_timelines: true,
-      parameters: Object.fromEntries(Object.entries(settingsOf(database)).filter(([name]) => SHARED.test(name))),
+      parameters: Object.fromEntries(Object.entries(settingsOf(database)).filter(([name]) => SHARED_SETTING.test(name))),
     },
   };
 }

@@ -9,11 +9,11 @@ export const ROUTES = { port: 'primary', readPort: 'reader' } as const;
  * The keeper's watchdog treats Postgres, Patroni or the disk as hung after this long without a response, and Dayu does the same for the keeper. If
  * there are standbys, the instance is then killed. Less than the 20 s of Patroni's leader lock, so the old primary dies before a new one starts.
  */
-export const SILENT_MS_MAX = 15_000;
+export const HANG_MS_MAX = 15_000;
 /** Without standbys a restart is costly, so the watchdog then waits this much longer, during which Postgres must use neither CPU nor disk. */
-export const STALLED_MS_MAX = 45_000;
+export const IDLE_HANG_MS_MAX = 45_000;
 /** Without standbys, Dayu kills a keeper that passes no health check for this long. Even on an overloaded node, a live keeper answers sooner. */
-export const LONE_KEEPER_SILENT_MS_MAX = 120_000;
+export const LONE_KEEPER_HANG_MS_MAX = 120_000;
 /** Time for the shutdown checkpoint. After that Postgres is killed, and does crash recovery at its next start. */
 export const STOP_MS_MAX = 60_000;
 
@@ -30,7 +30,7 @@ export function descriptorOf({ name, id, cpu, memoryMiB }: Database) {
         ports: { keeper: 0, postgres: 0, patroni: 0, pool: 0 }, // `pool` is PgBouncer's
         resources: { cpu, memoryMiB },
         volumes: { data: { copies: false } }, // Dayu does not copy the volume to Pangu
-        health: { http: { port: 'keeper' }, killAfterMs: SILENT_MS_MAX - 2_000 },
+        health: { http: { port: 'keeper' }, killAfterMs: HANG_MS_MAX - 2_000 },
         drainMs: 0,
         stopGraceMs: STOP_MS_MAX + 15_000,
       },

@@ -50,7 +50,7 @@ export class InstanceBackups {
   readonly #options: BackupsOptions;
   readonly #dataDir: string;
   readonly #stopping = new AbortController();
-  readonly #answering: Promise<void>;
+  readonly #requestLoop: Promise<void>;
   #archiver: Archiver | undefined;
   #firstFlush: Promise<void> | undefined;
   #status: ArchiveStatus = {};
@@ -73,7 +73,7 @@ export class InstanceBackups {
       runAs: home.runAs,
       signal: this.#stopping.signal,
     };
-    this.#answering = answerRequests(requestOptions, (file, path) => this.#archiveFile(file, path)).catch((error) =>
+    this.#requestLoop = answerRequests(requestOptions, (file, path) => this.#archiveFile(file, path)).catch((error) =>
       log.error({ error }, 'archive.broken_off'),
     );
   }
@@ -133,16 +133,16 @@ export class InstanceBackups {
   /** Call this after Postgres has stopped, because it archives its last WAL during shutdown. */
   async stop(): Promise<void> {
     this.#stopping.abort(new Error('the instance stops'));
-    await Promise.all([this.#stopArchiver(), this.#answering, this.#checking]);
+    await Promise.all([this.#stopArchiver(), this.#requestLoop, this.#checking]);
   }
 
   /** Waits for `work`, but fails if archiving keeps failing. The archiver itself would wait forever for an unreachable store. */
   async #unlessFailing(work: Promise<void>): Promise<void> {
-    const over = new AbortController();
+    const finished = new AbortController();
     const startedMs = performance.now();
     const failing = async (): Promise<void> => {
-      while (!over.signal.aborted) {
-        await pause(1_000, over.signal);
+      while (!finished.signal.aborted) {
+        await pause(1_000, finished.signal);
         const { problem } = this.#status;
         // An earlier problem may be over, so give Postgres some seconds to retry.
         if (problem && !problem.isBase && performance.now() - startedMs > 10_000) throw new Error(problem.message);
@@ -153,7 +153,7 @@ export class InstanceBackups {
     } catch (cause) {
       throw new RdsError('BackupFailed', reasonOf(cause), { cause });
     } finally {
-      over.abort();
+      finished.abort();
     }
   }
 

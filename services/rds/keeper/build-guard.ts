@@ -47,10 +47,10 @@ export class BuildGuard {
   doubtfulSubscriptions: string[] | undefined;
   readonly #options: GuardOptions;
   #inventory: Inventory | undefined;
-  #checked: { role: Role; atMs: number } | undefined;
+  #lastCheck: { role: Role; atMs: number } | undefined;
   #pid: number | undefined;
   #needsAdoption = false;
-  #arePaused: boolean | undefined;
+  #subscriptionsPaused: boolean | undefined;
   #systemSettings: string | undefined;
   #checking: Promise<unknown> = Promise.resolve();
 
@@ -64,12 +64,12 @@ export class BuildGuard {
 
   /** Whether only the administrator may connect. */
   get isClosed(): boolean {
-    return this.#checked?.role === 'standby' ? !servesReads(this.#inventory) : changedCollations(this.#inventory).length > 0;
+    return this.#lastCheck?.role === 'standby' ? !servesReads(this.#inventory) : changedCollations(this.#inventory).length > 0;
   }
 
   /** Whether the routers may send clients here. After a failed rebuild they may, so that the administrator can fix its cause. */
   admits(role: Role): boolean {
-    return this.#checked?.role === role && (!this.isClosed || (role === 'primary' && this.problem !== undefined));
+    return this.#lastCheck?.role === role && (!this.isClosed || (role === 'primary' && this.problem !== undefined));
   }
 
   /** The keeper calls this after each poll, while Postgres is a primary or a standby. */
@@ -77,12 +77,12 @@ export class BuildGuard {
     const { context, database } = this.#options;
     // Patroni may have restarted Postgres, with libraries that were updated meanwhile.
     const pid = (await readPostmasterState(context.home.at(database().version)))?.pid;
-    if (pid !== this.#pid) [this.#pid, this.#checked] = [pid, undefined];
-    const isDue = role !== this.#checked?.role || performance.now() - this.#checked.atMs > CHECK_EVERY_MS[role];
+    if (pid !== this.#pid) [this.#pid, this.#lastCheck] = [pid, undefined];
+    const isDue = role !== this.#lastCheck?.role || performance.now() - this.#lastCheck.atMs > CHECK_EVERY_MS[role];
     if (!isDue && systemSettingsText(await readSystemSettings(context.home, database().version)) === this.#systemSettings) return;
     await this.check(role).catch((error) => {
       context.log.warn({ error: reasonOf(error) }, 'build.not_checked');
-      if (role !== this.#checked?.role) this.problem = `its extensions and collations can't be checked: ${reasonOf(error)}`;
+      if (role !== this.#lastCheck?.role) this.problem = `its extensions and collations can't be checked: ${reasonOf(error)}`;
     });
   }
 
@@ -102,7 +102,7 @@ export class BuildGuard {
   /** Primary only: rebuilds indexes, and pauses or resumes subscriptions. If `isClosed`, shut out clients first. @returns whether it is ready */
   async prepare({ state, nextPrimary, nodes }: Database): Promise<boolean> {
     const { context, socket, signal } = this.#options;
-    if (this.#checked?.role !== 'primary') return false;
+    if (this.#lastCheck?.role !== 'primary') return false;
     // The next primary may have to rebuild indexes first.
     await this.#setPaused(state !== 'open' || nextPrimary !== undefined || this.isClosed);
     if (!this.#needsAdoption) return !this.isClosed;
@@ -115,7 +115,7 @@ export class BuildGuard {
     } catch (error) {
       context.log.error({ error: reasonOf(error) }, 'collations.not_adopted');
       // The next check tries the rebuild again.
-      this.#checked = { role: 'primary', atMs: performance.now() };
+      this.#lastCheck = { role: 'primary', atMs: performance.now() };
       if (this.isClosed) this.problem = `it stays closed, because ${reasonOf(error)}`;
     }
     return false;
@@ -131,19 +131,19 @@ export class BuildGuard {
     await syncSystemSettings(home, version, socket, role === 'primary');
     const inventory = await inventoryOf(socket);
     const hasChanged = changedCollations(inventory).length > 0;
-    const isNewRole = role !== this.#checked?.role;
+    const isNewRole = role !== this.#lastCheck?.role;
     this.#needsAdoption = role === 'primary' && (hasChanged || (await withSql(socket, hasOtherVersions)));
-    if (isNewRole) this.#arePaused = undefined;
+    if (isNewRole) this.#subscriptionsPaused = undefined;
     if (isNewRole || !hasChanged) this.problem = undefined;
     const isNew = !isDeepStrictEqual(inventory, this.#inventory);
-    [this.#inventory, this.#systemSettings, this.#checked] = [inventory, systemSettings, { role, atMs: performance.now() }];
+    [this.#inventory, this.#systemSettings, this.#lastCheck] = [inventory, systemSettings, { role, atMs: performance.now() }];
     if (isNew) await onInventory(inventory);
     return inventory;
   }
 
   async #setPaused(arePaused: boolean): Promise<void> {
-    if (arePaused === this.#arePaused) return;
-    this.#arePaused = undefined;
+    if (arePaused === this.#subscriptionsPaused) return;
+    this.#subscriptionsPaused = undefined;
     const { socket, context } = this.#options;
     if (!arePaused) await resumeSubscriptions(socket);
     const stopped = arePaused ? await pauseSubscriptions(socket) : [];
@@ -151,6 +151,6 @@ export class BuildGuard {
       this.doubtfulSubscriptions = stopped;
       context.log.error({ subscriptions: stopped }, 'subscriptions.ran_before_rebuild');
     }
-    this.#arePaused = arePaused;
+    this.#subscriptionsPaused = arePaused;
   }
 }

@@ -45,16 +45,16 @@ export class Builds {
     const build = this.#build;
     const { earlier = [], ...last } = (await this.#read<Choice & { earlier?: Choice[] }>(CHOICES_FILE)) ?? {};
     const choices = [last, ...earlier].filter((each) => each.build !== undefined && each.build <= build);
-    const kept = choices.find((each) => each.build === build && (each.version ?? version) === version);
-    const preferred = source?.bin ?? kept?.bin;
+    const pinned = choices.find((each) => each.build === build && (each.version ?? version) === version);
+    const preferred = source?.bin ?? pinned?.bin;
     const { extensions } = source?.inventory ?? (await this.inventory()) ?? {};
     // Fall back to a build without the extensions: a missing one must not keep the database down, and is reported once Postgres runs.
     const found = await programs.postgres({ version, tools, extensions }, preferred).catch((error) => {
       if (!hasCode(error, 'ProgramMissing') || !extensions?.length) throw error;
       return programs.postgres({ version, tools }, preferred);
     });
-    const others = choices.filter((each) => each !== kept || each.bin !== found.bin).slice(0, EARLIER_MAX);
-    if (kept !== last || kept.bin !== found.bin)
+    const others = choices.filter((each) => each !== pinned || each.bin !== found.bin).slice(0, EARLIER_MAX);
+    if (pinned !== last || pinned.bin !== found.bin)
       await writePrivateFile(home, CHOICES_FILE, JSON.stringify({ build, version, bin: found.bin, earlier: others }));
     return found;
   }

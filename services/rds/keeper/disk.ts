@@ -35,9 +35,9 @@ export class DiskUse {
 
   async measure(home: Home, version: number, limitBytes: number): Promise<void> {
     const freeBytes = await freeBytesOf(home);
-    const isOld =
+    const needsRecount =
       performance.now() - this.#counted.atMs > COUNT_EVERY_MS || Math.abs(freeBytes - this.#counted.freeBytes) > limitBytes / 100;
-    if (isOld) this.#counted = { atMs: performance.now(), freeBytes, usedBytes: await bytesOf(home.at(version)) };
+    if (needsRecount) this.#counted = { atMs: performance.now(), freeBytes, usedBytes: await bytesOf(home.at(version)) };
     const use = { usedBytes: this.#counted.usedBytes, freeBytes };
     this.now = { ...use, level: diskLevel(use, limitBytes, this.now?.level ?? 'ok') };
   }

@@ -1,4 +1,4 @@
-/** An engine is how an RDS keeper runs Postgres: directly for a single instance (plain.ts), or through Patroni for several (patroni.ts). */
+/** An engine is how an RDS keeper runs Postgres: directly for a single instance (single-instance.ts), or through Patroni for several (patroni.ts). */
 import type { Logger } from '../../base/log.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { Database } from '../contract.ts';

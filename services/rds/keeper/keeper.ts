@@ -46,7 +46,7 @@ export class Keeper {
   readonly #atStart: Pick<Database, 'pool'>;
   readonly #builds: Builds;
   readonly #stopping = new AbortController();
-  readonly #working: Promise<void>;
+  readonly #workLoop: Promise<void>;
   /** The last record seen. `#isRemoved` is set if the database was removed since. */
   #database: Database;
   #isRemoved = false;
@@ -61,7 +61,7 @@ export class Keeper {
     this.#builds = new Builds(options.context, database.build);
     const { ports } = options.context;
     this.#routes = new InstanceRoutes(options.context, database.name, database.pool ? ports.pool : ports.postgres, this.#stopping.signal);
-    this.#working = this.#work();
+    this.#workLoop = this.#work();
   }
 
   get database(): Database {
@@ -79,13 +79,13 @@ export class Keeper {
   follow(database: Database | undefined): void {
     this.#database = database ?? this.#database;
     this.#isRemoved = database === undefined;
-    if (!isDeepStrictEqual(this.#wanted, this.#duty?.duty)) this.#duty?.over.abort(new Error('the record has changed'));
+    if (!isDeepStrictEqual(this.#wantedDuty, this.#duty?.duty)) this.#duty?.over.abort(new Error('the record has changed'));
   }
 
   async stop(): Promise<void> {
     this.#routes.set([]);
     this.#stopping.abort(new Error('the keeper stops'));
-    await this.#working;
+    await this.#workLoop;
   }
 
   async inspect(): Promise<Inspection> {
@@ -110,14 +110,14 @@ export class Keeper {
     };
   }
 
-  get #wanted(): Duty {
+  get #wantedDuty(): Duty {
     return dutyOf(this.#isRemoved ? undefined : this.#database, this.#options.context.node);
   }
 
   async #work(): Promise<void> {
     const { home, log } = this.#options.context;
     while (!this.#stopping.signal.aborted) {
-      const { duty, over } = (this.#duty = { duty: this.#wanted, over: new AbortController() });
+      const { duty, over } = (this.#duty = { duty: this.#wantedDuty, over: new AbortController() });
       const signal = AbortSignal.any([over.signal, this.#stopping.signal]);
       try {
         killPostgres(home);

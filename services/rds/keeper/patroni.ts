@@ -36,7 +36,7 @@ if __name__ == '__main__':
  */
 const REPLICATION_OPTIONS = '-c tcp_user_timeout=20000';
 const FILE = 'patroni.yml';
-const PATRONI = 'feitian_patroni';
+const PATRONI_USER = 'feitian_patroni';
 
 export async function startPatroni(context: KeeperContext, database: Database, bin: string): Promise<Engine> {
   const { home, node, nuwa, programs } = context;
@@ -52,11 +52,11 @@ export async function startPatroni(context: KeeperContext, database: Database, b
     PGOPTIONS: REPLICATION_OPTIONS,
   });
   const call = createApiClient(instance);
-  const over = new AbortController();
+  const stopWatching = new AbortController();
   let successor: string | undefined;
   void keepFollowing(nuwa, `${GUESTS_PATH}/${patroniScopeOf(database)}/sync`, {
     withSelf: true,
-    signal: over.signal,
+    signal: stopWatching.signal,
     take(update) {
       const value = update.kind === 'snapshot' ? update.nodes[0]?.value : update.event.value;
       const { leader, sync_standby } = JSON.parse(Buffer.from(value ?? []).toString() || '{}') as {
@@ -67,7 +67,7 @@ export async function startPatroni(context: KeeperContext, database: Database, b
     },
     onError: (error) => context.log.warn({ error }, 'patroni.not_followed'),
   });
-  void child.ended.then(() => over.abort());
+  void child.ended.then(() => stopWatching.abort());
   const command = async (method: string, path: string, body: object): Promise<void> => {
     const { status, answer } = await call(method, path, body);
     if (status !== 200) throw new RdsError('NotPossible', `Patroni says: ${answer}`);
@@ -130,12 +130,12 @@ async function patroniInstanceOf(
     node,
     postgres: at(ports.postgres),
     api: at(ports.patroni),
-    zookeeper: { hosts: await zookeeper(), path: GUESTS_PATH, login: `${patroniScopeOf(database)}:${password(PATRONI)}` },
+    zookeeper: { hosts: await zookeeper(), path: GUESTS_PATH, login: `${patroniScopeOf(database)}:${password(PATRONI_USER)}` },
     bin,
     dataDir: home.at(database.version),
     // Relative, because the instance's directory (`home`) can move, and Patroni may start Postgres with the configuration that it wrote last time.
     files: { settings: `../${SETTINGS_FILE}`, rules: home.at(HBA_FILE), sockets: home.sockets, passwords: home.at('pgpass') },
-    passwords: { admin: password(ADMIN), replicator: password(REPLICATOR), patroni: password(PATRONI) },
+    passwords: { admin: password(ADMIN), replicator: password(REPLICATOR), patroni: password(PATRONI_USER) },
     hasData: await hasData(home, database.version),
   };
 }

@@ -28,7 +28,7 @@ import { removeOtherVersions, writePrivateFile } from './home.ts';
 import { killPostgres } from './kill-postgres.ts';
 import { applyRoles } from './owner.ts';
 import { startPatroni } from './patroni.ts';
-import { startPlain } from './plain.ts';
+import { startPlain } from './single-instance.ts';
 import { startPooler } from './pooler.ts';
 import { watchActivity } from './postgres-activity.ts';
 import { readPostmasterState } from './postmaster-file.ts';
@@ -81,8 +81,8 @@ export class RunningInstance {
   #replies: Replies | undefined;
   #engineStatus: EngineStatus = { isLeader: false };
   /** The settings and `pg_hba` rules that were last written, and those that Postgres last reloaded. */
-  #written = '';
-  #loaded = '';
+  #writtenConfig = '';
+  #loadedConfig = '';
   #checkpointAtMs = Number.NEGATIVE_INFINITY;
   #applied = { revision: 0, isPrimary: false };
   #streamedAtMs = Number.NEGATIVE_INFINITY;
@@ -187,15 +187,15 @@ export class RunningInstance {
   /** Runs until the signal aborts. Fails if a process exits or hangs. No process is left running afterwards. */
   async run(): Promise<void> {
     const { context, database, build, routes, pool, signal } = this.#options;
-    const over = new AbortController();
+    const stopLoops = new AbortController();
     let pooler: Child | undefined;
     try {
       await this.#disk.measure(context.home, database().version, database().diskBytes);
       await this.#writeSettings(database());
       const engine = (this.engine = await (database().isReplicated ? startPatroni : startPlain)(context, database(), build.bin));
       pooler = pool ? await startPooler(context, database()) : undefined;
-      this.#startLoops(engine, over.signal);
-      const unhealthy = this.#watchdog.untilFailed(AbortSignal.any([signal, over.signal]));
+      this.#startLoops(engine, stopLoops.signal);
+      const unhealthy = this.#watchdog.untilFailed(AbortSignal.any([signal, stopLoops.signal]));
       const failure = await Promise.race([
         engine.ended,
         once(this.#isolated.signal, 'abort').then(() => new InstanceKilled('it could not reach its standbys')),
@@ -203,11 +203,11 @@ export class RunningInstance {
         unhealthy.then((why) => why && new InstanceKilled(why)),
       ]);
       if (failure) throw failure;
-      over.abort();
+      stopLoops.abort();
       routes.set([]);
       await Promise.race([engine.stop(), delay(STOP_MS_MAX, undefined, { ref: false })]);
     } finally {
-      over.abort();
+      stopLoops.abort();
       this.sample = undefined;
       await this.#killAll(pooler);
     }
@@ -244,7 +244,7 @@ export class RunningInstance {
       else if (engineStatus?.problem) this.#options.onProblem(engineStatus.problem);
       this.#replies = sample && trackReplies(this.#replies, sample.replies, performance.now());
       this.#sampledAtMs = performance.now();
-      this.#route();
+      this.#updateRoutes();
       applying.wake();
       return nextMs();
     });
@@ -274,7 +274,7 @@ export class RunningInstance {
     if ((await this.#options.keepersAlive()) >= instances) this.#isolated.abort();
   }
 
-  #route(): void {
+  #updateRoutes(): void {
     const { sample } = this;
     if (sample?.isStreaming) this.#streamedAtMs = performance.now();
     const isFresh = performance.now() - this.#streamedAtMs < READS_WITHOUT_PRIMARY_MS;
@@ -291,7 +291,7 @@ export class RunningInstance {
     if (role) await this.guard.checkIfDue(role);
     await this.#writeSettings(database);
     if (!sample || signal.aborted) return;
-    this.#route();
+    this.#updateRoutes();
     this.backups.follow(!isPrimary);
     await this.#enforce(database, sample);
     if (isPrimary && !(await this.guard.prepare(database))) return;
@@ -318,10 +318,10 @@ export class RunningInstance {
       default_transaction_read_only: refusesWrites(level) ? 'on' : 'off',
     };
     const [settings, rules] = [settingsText({ ...settingsOf(database), ...keeperSettings }), accessRules(this.#isClosed(database))];
-    if (settings + rules === this.#written) return;
+    if (settings + rules === this.#writtenConfig) return;
     await writePrivateFile(home, SETTINGS_FILE, settings);
     await writePrivateFile(home, HBA_FILE, rules);
-    this.#written = settings + rules;
+    this.#writtenConfig = settings + rules;
   }
 
   #isClosed({ state }: Database): boolean {
@@ -333,11 +333,11 @@ export class RunningInstance {
     const isClosed = this.#isClosed(database);
     // Test `isStreaming`, not `isStandby`, because Patroni starts a primary as a standby too, but without an upstream.
     const hasOldSlots = sample.isStreaming && sample.logicalSlots > 0;
-    if (this.#loaded === this.#written && !isFull && !isClosed && !hasOldSlots) return;
+    if (this.#loadedConfig === this.#writtenConfig && !isFull && !isClosed && !hasOldSlots) return;
     await withSql(this.socket, async (sql) => {
-      const isNew = this.#loaded !== this.#written;
+      const isNew = this.#loadedConfig !== this.#writtenConfig;
       if (isNew) await sql`select pg_reload_conf()`;
-      this.#loaded = this.#written;
+      this.#loadedConfig = this.#writtenConfig;
       // Ends client sessions; on a full disk only the writing ones. Later transactions can still ask to write, for example to drop a table.
       if (isClosed || (isFull && isNew))
         await sql`select pg_terminate_backend(pid) from pg_stat_activity

@@ -13,7 +13,7 @@ import { runRole } from '../../roles/client.ts';
 import type { RoleConfig, RunningRole } from '../../roles/config-contract.ts';
 import { RdsError } from '../contract.ts';
 import type { LogEvent } from '../core/log-reader.ts';
-import { LONE_KEEPER_SILENT_MS_MAX } from '../core/service.ts';
+import { LONE_KEEPER_HANG_MS_MAX } from '../core/service.ts';
 import { KEEPER_SERVICE } from '../keeper-contract.ts';
 import { Keepers } from '../keepers.ts';
 import { readKey } from '../passwords.ts';
@@ -84,7 +84,7 @@ export async function startKeeper(config: RoleConfig, start: KeeperStart & { pro
           await serveHealthCheck(env, (response) => {
             // Postgres can't start without its socket directory; a restarted keeper creates a new one.
             if (!existsSync(home.sockets)) response.statusCode = 500;
-            else if (keeper.database.nodes.length === 1) response.setHeader(KILL_AFTER_HEADER, LONE_KEEPER_SILENT_MS_MAX);
+            else if (keeper.database.nodes.length === 1) response.setHeader(KILL_AFTER_HEADER, LONE_KEEPER_HANG_MS_MAX);
           });
           return { over: Promise.race([unfollowed, home.lost.then(() => 'the guard of Postgres was killed')]) };
         },

@@ -22,21 +22,21 @@ const isTested = (setting: SystemSetting): boolean => isTransferable(setting) &&
 export async function revertUnstartable(files: DataDirectory, settings: Settings, isRunning = false): Promise<string[]> {
   const { home, directory } = files;
   const all = await readSystemSettings(home, directory);
-  const before = parseSystemSettings((await readText(home, TESTED_FILE)) ?? '');
+  const lastGood = parseSystemSettings((await readText(home, TESTED_FILE)) ?? '');
   const wanted = all.filter(isTested);
-  const fresh = wanted.filter(({ line }) => !before.some((each) => each.line === line));
-  if (fresh.length === 0) return [];
+  const untested = wanted.filter(({ line }) => !lastGood.some((each) => each.line === line));
+  if (untested.length === 0) return [];
 
   const notes: string[] = [];
   const kept = await withProbe(files, settings, async (failureWith) => {
-    const first = await failureWith(wanted);
-    if (first === undefined) return wanted;
+    const failureOfAll = await failureWith(wanted);
+    if (failureOfAll === undefined) return wanted;
     // The running Postgres may hold the shared memory that the probe lacks, so test again at the next start.
-    if (isRunning && /shared memory/.test(first)) return undefined;
-    let working = before.filter(({ name }) => wanted.some((each) => each.name === name));
+    if (isRunning && /shared memory/.test(failureOfAll)) return undefined;
+    let working = lastGood.filter(({ name }) => wanted.some((each) => each.name === name));
     // If the old settings fail too, something else is wrong, and the real start will report it.
     if ((await failureWith(working)) !== undefined) return undefined;
-    for (const setting of fresh) {
+    for (const setting of untested) {
       const next = [...working.filter(({ name }) => name !== setting.name), setting];
       const failure = await failureWith(next);
       if (failure === undefined) working = next;

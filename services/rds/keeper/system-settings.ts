@@ -60,9 +60,9 @@ export function copySystemSettings(home: Home, version: number, socket: Postgres
   });
 }
 
-async function adoptSettings(home: Home, version: number, sql: Sql, carried: readonly SystemSetting[]): Promise<void> {
+async function adoptSettings(home: Home, version: number, sql: Sql, replicated: readonly SystemSetting[]): Promise<void> {
   const present = await readSystemSettings(home, version);
-  if (systemSettingsText(present.filter(isTransferable)) === systemSettingsText(carried)) return;
-  await writeSystemSettings(home, version, [...present.filter((each) => !isTransferable(each)), ...carried]);
+  if (systemSettingsText(present.filter(isTransferable)) === systemSettingsText(replicated)) return;
+  await writeSystemSettings(home, version, [...present.filter((each) => !isTransferable(each)), ...replicated]);
   await sql`select pg_reload_conf()`;
 }

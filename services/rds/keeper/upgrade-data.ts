@@ -63,9 +63,9 @@ export async function upgradeData(upgrade: Upgrade): Promise<void> {
   await runUpgrade(upgrade, ['--old-options', noWorkers, '--new-options', noWorkers]);
   const rebuilt = await withPrivatePostgres(newFiles(upgrade), { ...settings, archive_mode: 'off' }, async (socket) => {
     const after = new Set(await tablesOf(socket));
-    const other = before.tables.find((table) => !after.has(table));
-    if (other !== undefined)
-      throw new RdsError('PostgresFailed', `the new version lacks this table, or has it with another size: ${other}`);
+    const changedTable = before.tables.find((table) => !after.has(table));
+    if (changedTable !== undefined)
+      throw new RdsError('PostgresFailed', `the new version lacks this table, or has it with another size: ${changedTable}`);
     if (from.version < KEEPS_REPLICATION_FROM) await writeSubscriptionStates(socket, before.subscriptions);
     const indexes = await adoptTextRules(socket, before.text);
     // pg_upgrade leaves out statistics, without which the first queries would be slow.

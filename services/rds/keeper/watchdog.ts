@@ -9,7 +9,7 @@
  */
 import { messageOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
-import { SILENT_MS_MAX, STALLED_MS_MAX } from '../core/service.ts';
+import { HANG_MS_MAX, IDLE_HANG_MS_MAX } from '../core/service.ts';
 
 export const TICK_MS = 500;
 /** Shorter failures, such as those of a restart, are not reported. */
@@ -47,7 +47,7 @@ export class Watchdog {
   }
 
   get problem(): string | undefined {
-    const silent = this.#silent[0];
+    const silent = this.#silentComponents[0];
     if (silent) return `${silent.part} has not answered for ${Math.floor(silent.ms / 1_000)} s`;
     const refusal = this.#refusal;
     return refusal && refusal.ms >= REPORT_AFTER_MS ? `Postgres refuses connections: ${refusal.message}` : undefined;
@@ -93,14 +93,14 @@ export class Watchdog {
     for (const [component, ms] of this.#silentMs) this.#silentMs.set(component, ms + TICK_MS);
     const refusal = this.#refusal;
     if (refusal) refusal.ms += TICK_MS;
-    if (refusal?.isCurable && refusal.ms >= SILENT_MS_MAX) return this.problem;
-    if (!this.#options.isAlone()) return this.#silent.length > 0 ? this.problem : undefined;
-    const isStalled = this.#silent.some(({ part: component }) => component !== 'the disk') && !this.#options.isBusy();
+    if (refusal?.isCurable && refusal.ms >= HANG_MS_MAX) return this.problem;
+    if (!this.#options.isAlone()) return this.#silentComponents.length > 0 ? this.problem : undefined;
+    const isStalled = this.#silentComponents.some(({ part: component }) => component !== 'the disk') && !this.#options.isBusy();
     this.#stalledMs = isStalled ? this.#stalledMs + TICK_MS : 0;
-    return this.#stalledMs >= STALLED_MS_MAX ? `${this.problem}, although it was not busy` : undefined;
+    return this.#stalledMs >= IDLE_HANG_MS_MAX ? `${this.problem}, although it was not busy` : undefined;
   }
 
-  get #silent(): { part: Component; ms: number }[] {
-    return [...this.#silentMs].filter(([, ms]) => ms >= SILENT_MS_MAX).map(([component, ms]) => ({ part: component, ms }));
+  get #silentComponents(): { part: Component; ms: number }[] {
+    return [...this.#silentMs].filter(([, ms]) => ms >= HANG_MS_MAX).map(([component, ms]) => ({ part: component, ms }));
   }
 }

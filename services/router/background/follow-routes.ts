@@ -14,10 +14,10 @@ export async function followRoutes(
 ): Promise<{ ended: Promise<void> }> {
   const applySetting = (path: string, value: Uint8Array | undefined): void => {
     const [application, what] = path.slice(ROUTES_PATH.length + 1).split('/');
-    if (what === 'shares') services.setShares(application!, parsed(sharesSchema, value));
-    if (what === 'scaled') services.setScaled(application!, parsed(namesSchema, value) ?? []);
-    if (what === 'ports') services.setPorts(application!, parsed(routerPortsSchema, value) ?? {});
-    if (what === 'domains') services.setDomains(application!, parsed(namesSchema, value) ?? []);
+    if (what === 'shares') services.setShares(application!, parseSetting(sharesSchema, value));
+    if (what === 'scaled') services.setScaled(application!, parseSetting(namesSchema, value) ?? []);
+    if (what === 'ports') services.setPorts(application!, parseSetting(routerPortsSchema, value) ?? {});
+    if (what === 'domains') services.setDomains(application!, parseSetting(namesSchema, value) ?? []);
   };
   const take = (update: FollowUpdate): void => {
     if (update.kind === 'event') applySetting(update.event.path, update.event.value);
@@ -30,6 +30,6 @@ export async function followRoutes(
   return keepFollowing(nuwa, ROUTES_PATH, { recursive: true, signal, log, take });
 }
 
-function parsed<T>(schema: z.ZodType<T>, value: Uint8Array | undefined): T | undefined {
+function parseSetting<T>(schema: z.ZodType<T>, value: Uint8Array | undefined): T | undefined {
   return tryOr(() => value && schema.parse(JSON.parse(Buffer.from(value).toString())), undefined);
 }

@@ -74,8 +74,8 @@ export function requestHeaders(raw: readonly string[], { address, protocol, host
   // HTTP/1.1 services read only one Cookie header (RFC 9113, section 8.2.3).
   const cookies = dropped?.has(COOKIE) ? [] : valuesOf(raw, COOKIE);
   if (cookies.length > 0) headers.push(COOKIE, cookies.join('; '));
-  const before = dropped?.has(FORWARDED_FOR) ? [] : valuesOf(raw, FORWARDED_FOR);
-  headers.push(FORWARDED_FOR, [...before, address].join(', '), 'x-forwarded-proto', protocol, 'x-forwarded-host', host);
+  const earlierHops = dropped?.has(FORWARDED_FOR) ? [] : valuesOf(raw, FORWARDED_FOR);
+  headers.push(FORWARDED_FOR, [...earlierHops, address].join(', '), 'x-forwarded-proto', protocol, 'x-forwarded-host', host);
   return headers;
 }
 

@@ -36,17 +36,17 @@ export class RecentResponses {
   }
 
   of(application: string, nowMs: number) {
-    const waited = new Map<Instance | undefined, number[]>();
+    const inFlightMs = new Map<Instance | undefined, number[]>();
     for (const { delivery, startedMs } of this.open) {
-      if (!waited.has(delivery.instance)) waited.set(delivery.instance, []);
-      waited.get(delivery.instance)!.push(nowMs - startedMs);
+      if (!inFlightMs.has(delivery.instance)) inFlightMs.set(delivery.instance, []);
+      inFlightMs.get(delivery.instance)!.push(nowMs - startedMs);
     }
     return [...this.#all].flatMap(([instance, { cameAtMs, leftAtMs = nowMs, ms: ended }]) => {
-      const ms = instance.application === application ? [...ended, ...(waited.get(instance) ?? [])] : [];
+      const ms = instance.application === application ? [...ended, ...(inFlightMs.get(instance) ?? [])] : [];
       if (ms.length === 0) return [];
       const { role, host, port, pid } = instance;
-      const good = ms.filter((each) => each >= 0).sort((a, b) => a - b);
-      const counts = { requests: ms.length, errors: ms.length - good.length, medianMs: good[good.length >> 1] ?? 0 };
+      const successMs = ms.filter((each) => each >= 0).sort((a, b) => a - b);
+      const counts = { requests: ms.length, errors: ms.length - successMs.length, medianMs: successMs[successMs.length >> 1] ?? 0 };
       return { role, host, port, pid, cameAgoMs: nowMs - cameAtMs, leftAgoMs: nowMs - leftAtMs, ...counts };
     });
   }

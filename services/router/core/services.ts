@@ -107,28 +107,28 @@ export class Services {
 
   /** Sets the registration at a Nuwa path; undefined removes it. @returns whether an instance was added or removed, or the primary changed */
   set(path: string, found: InstanceRegistration | undefined): boolean {
-    const before = this.#byPath.get(path);
+    const existing = this.#byPath.get(path);
     const registered = found?.isLeaving ? undefined : found;
-    if (before && found?.isLeaving) before.isLeaving = true;
-    if (before && registered && isSameInstance(before, registered)) {
-      if (before.isPrimary === registered.isPrimary) return false;
-      before.isPrimary = registered.isPrimary;
-      const { instances } = this.#serviceOf(before.application, before.role);
+    if (existing && found?.isLeaving) existing.isLeaving = true;
+    if (existing && registered && isSameInstance(existing, registered)) {
+      if (existing.isPrimary === registered.isPrimary) return false;
+      existing.isPrimary = registered.isPrimary;
+      const { instances } = this.#serviceOf(existing.application, existing.role);
       // Move it to the end, so that the latest claim to be primary is last.
-      instances.delete(before);
-      instances.add(before);
+      instances.delete(existing);
+      instances.add(existing);
       return true;
     }
-    if (before) {
+    if (existing) {
       this.#byPath.delete(path);
-      this.#serviceOf(before.application, before.role).instances.delete(before);
+      this.#serviceOf(existing.application, existing.role).instances.delete(existing);
     }
     if (registered) {
       const instance = { ...registered, underWay: 0, lastRequest: 0, failedAtMs: Number.NEGATIVE_INFINITY };
       this.#byPath.set(path, instance);
       this.#serviceOf(registered.application, registered.role).instances.add(instance);
     }
-    return before !== undefined || registered !== undefined;
+    return existing !== undefined || registered !== undefined;
   }
 
   paths(): string[] {

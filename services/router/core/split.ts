@@ -6,19 +6,19 @@ export type Shares = Readonly<Record<string, number>>;
  * credit; the version with the most credit gets the request and pays for it. Versions that `shares` does not list get the rest together.
  */
 export class TrafficSplit {
-  readonly #turns: { version: string | undefined; share: number; credit: number }[];
+  readonly #versions: { version: string | undefined; share: number; credit: number }[];
   readonly #shares: Shares;
 
   constructor(shares: Shares) {
     const rest = 100 - Object.values(shares).reduce((sum, share) => sum + share, 0);
     this.#shares = shares;
-    this.#turns = [...Object.entries(shares), [undefined, rest] as const].map(([version, share]) => ({ version, share, credit: 0 }));
+    this.#versions = [...Object.entries(shares), [undefined, rest] as const].map(([version, share]) => ({ version, share, credit: 0 }));
   }
 
   /** @returns a predicate for the versions that may get the next request */
   next(): (version: string) => boolean {
-    let best = this.#turns[0]!;
-    for (const turn of this.#turns) {
+    let best = this.#versions[0]!;
+    for (const turn of this.#versions) {
       turn.credit += turn.share;
       if (turn.credit > best.credit) best = turn;
     }

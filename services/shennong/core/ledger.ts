@@ -32,29 +32,29 @@ const DAY = 'yyyy-MM-dd'.length;
 const EVERY_DAY = new Timetable('UTC', parseCron('@daily'));
 
 const hasEnded = ({ outcome }: LedgerRun): boolean => outcome !== 'running' && outcome !== 'queued';
-const agree = (a: Parameters, b: Parameters): boolean => Object.keys(a).every((name) => !Object.hasOwn(b, name) || a[name] === b[name]);
+const parametersAgree = (a: Parameters, b: Parameters): boolean => Object.keys(a).every((name) => !Object.hasOwn(b, name) || a[name] === b[name]);
 
 /** @param all the runs of one job in one quota group whose date falls on a day of the span */
 export function evaluateSpan(all: readonly LedgerRun[], { span, parameters, schedule, scheduled }: SpanQuery): SpanVerdict {
-  const runs = all.filter((run) => agree(run.parameters, parameters)).sort((a, b) => b.atMs - a.atMs);
+  const runs = all.filter((run) => parametersAgree(run.parameters, parameters)).sort((a, b) => b.atMs - a.atMs);
   const ended = runs.filter(hasEnded);
   const periods = periodsOf(span, ended, ended.find((run) => run.schedule)?.schedule ?? schedule);
-  const counts = (run: LedgerRun): boolean => periods.wanted.has(periods.of(run.date));
+  const isInSpan = (run: LedgerRun): boolean => periods.wanted.has(periods.of(run.date));
   const isSuperseded = ({ outcome, workflowId, atMs }: LedgerRun): boolean =>
     outcome === 'queued' && ended.some((run) => run.workflowId === workflowId && run.atMs >= atMs);
-  const unfinished = runs.find((run) => !hasEnded(run) && (counts(run) || run.date.startsWith(span)) && !isSuperseded(run));
+  const unfinished = runs.find((run) => !hasEnded(run) && (isInSpan(run) || run.date.startsWith(span)) && !isSuperseded(run));
   if (unfinished) return { why: `${unfinished.workflowId} has not ended` };
 
-  const counted = ended.filter(counts);
+  const counted = ended.filter(isInSpan);
   const needed = [
     ...counted.map((run) => run.parameters),
-    ...(scheduled && counted.length > 0 && agree(scheduled, parameters) ? [scheduled] : []),
+    ...(scheduled && counted.length > 0 && parametersAgree(scheduled, parameters) ? [scheduled] : []),
   ];
   const sets = new Map(needed.map((values) => [JSON.stringify(Object.entries(values).sort()), values]));
   let last: LedgerRun | undefined;
   for (const values of sets.values()) {
     const byPeriod = new Map<string, LedgerRun[]>([...periods.wanted].map((period) => [period, []]));
-    for (const run of counted) if (agree(run.parameters, values)) byPeriod.get(periods.of(run.date))!.push(run);
+    for (const run of counted) if (parametersAgree(run.parameters, values)) byPeriod.get(periods.of(run.date))!.push(run);
     const missing = [...byPeriod].filter(([, ofPeriod]) => ofPeriod.length === 0).map(([period]) => period);
     if (missing.length > 0) return { why: describeMissing(missing, byPeriod.size, values) };
     for (const ofPeriod of byPeriod.values()) {
@@ -79,14 +79,14 @@ function periodsOf(span: string, ended: readonly LedgerRun[], schedule: string |
   if (schedule !== undefined) {
     const cron = parseCron(schedule);
     const timetable = new Timetable(cron.timeZone, cron);
-    const of = (date: string): string => timetable.periodOf(date);
-    const wanted = new Set(datesIn(span, timetable).map(of));
-    if (wanted.size > 0) return { wanted, of, isScheduled: true };
+    const periodOf = (date: string): string => timetable.periodOf(date);
+    const wanted = new Set(datesIn(span, timetable).map(periodOf));
+    if (wanted.size > 0) return { wanted, of: periodOf, isScheduled: true };
   }
   const days = new Set(ended.filter(({ isDated }) => isDated).map(({ date }) => date.slice(0, DAY)));
   const isDaily = schedule === undefined && span.length === MONTH && days.size > 1;
-  const of = (date: string): string => date.slice(0, isDaily ? DAY : span.length);
-  return { wanted: new Set(isDaily ? datesIn(span, EVERY_DAY).map(of) : [span]), of, isScheduled: false };
+  const periodOf = (date: string): string => date.slice(0, isDaily ? DAY : span.length);
+  return { wanted: new Set(isDaily ? datesIn(span, EVERY_DAY).map(periodOf) : [span]), of: periodOf, isScheduled: false };
 }
 
 function datesIn(span: string, timetable: Timetable): string[] {

@@ -30,17 +30,17 @@ export function planRemedy(trouble: Trouble, facts: RemedyFacts): RemedyPlan {
     case 'ProcessHangs': {
       const { role, pid, host } = trouble;
       if (facts.isSupervised) return { action: { kind: 'restart', pid }, text: `kill ${role} (process ${pid}), so that it starts again` };
-      return nothing(`no launcher runs ${role}. A unit of "feitian run --systemd" restarts it; otherwise kill process ${pid} on ${host}`);
+      return noRemedy(`no launcher runs ${role}. A unit of "feitian run --systemd" restarts it; otherwise kill process ${pid} on ${host}`);
     }
   }
 }
 
-const nothing = (text: string): RemedyPlan => ({ action: { kind: 'none' }, text });
+const noRemedy = (text: string): RemedyPlan => ({ action: { kind: 'none' }, text });
 
 function remedyForSickNode(node: string, { nodes, firing }: RemedyFacts): RemedyPlan {
   const affected = nodes.find(({ id }) => id === node);
-  if (!affected) return nothing(`${node} is not up`);
-  if (affected.problem?.startsWith('drained:')) return nothing(`${node} is drained already`);
+  if (!affected) return noRemedy(`${node} is not up`);
+  if (affected.problem?.startsWith('drained:')) return noRemedy(`${node} is drained already`);
   const isSick = (id: string): boolean => firing.some((each) => each.alert === 'NodeSick' && each.node === id);
   const working = nodes.filter(({ id, problem }) => id !== node && problem === undefined && !isSick(id)).length;
   const risk = working < WORKING_SHARE_MIN * nodes.length ? { risk: `only ${working} of ${nodes.length} nodes would take work` } : {};
@@ -49,7 +49,7 @@ function remedyForSickNode(node: string, { nodes, firing }: RemedyFacts): Remedy
 
 function remedyForSlowDisk(node: string, path: string, { disks, firing }: RemedyFacts): RemedyPlan {
   const affected = disks.find((disk) => disk.path === path);
-  if (affected?.state !== 'healthy') return nothing(`the disk ${path} of ${node} takes no chunks any more`);
+  if (affected?.state !== 'healthy') return noRemedy(`the disk ${path} of ${node} takes no chunks any more`);
   const isSlow = (disk: string): boolean => firing.some((each) => each.alert === 'DiskSlow' && each.node === node && each.disk === disk);
   const others = disks.filter((disk) => disk !== affected && disk.state === 'healthy' && !isSlow(disk.path));
   const spareBytes = others.reduce((sum, { freeBytes, totalBytes }) => sum + freeBytes - FREE_SHARE_MIN * totalBytes, 0);

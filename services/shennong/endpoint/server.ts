@@ -50,7 +50,7 @@ export function startMetricsEndpoint(options: MetricsEndpointOptions): MetricsEn
   let own: NuwaClient | undefined;
   let registration: Registration | undefined;
 
-  const untilDone = <T>(event: string, work: () => Promise<T>): Promise<T | undefined> =>
+  const retryLogged = <T>(event: string, work: () => Promise<T>): Promise<T | undefined> =>
     retryUntilSuccess(work, {
       signal: stopping.signal,
       ref: false,
@@ -60,14 +60,14 @@ export function startMetricsEndpoint(options: MetricsEndpointOptions): MetricsEn
 
   const run = async (): Promise<void> => {
     const { listen, httpTokenFile } = options;
-    http = await untilDone('metrics.unserved', async () => {
+    http = await retryLogged('metrics.unserved', async () => {
       const token = httpTokenFile === undefined ? undefined : await readHttpToken(httpTokenFile);
       return await serveHttp(listen, { 'GET /metrics': () => renderMetrics(log) }, log, { token });
     });
     if (!http) return;
     log.info({ address: http.address }, 'metrics.serving');
     const { address } = http;
-    if (options.nuwa.length > 0) await untilDone('metrics.unregistered', () => register(address));
+    if (options.nuwa.length > 0) await retryLogged('metrics.unregistered', () => register(address));
   };
 
   const register = async (address: string): Promise<void> => {

@@ -51,10 +51,10 @@ export async function loadHostCertificate(files: HostFiles): Promise<HostCertifi
 /** Creates the directory for the key. @returns a function that removes the created directories again if they are empty */
 export async function makeKeyDirectory({ keyFile }: HostFiles): Promise<() => Promise<void>> {
   const directory = dirname(resolve(keyFile));
-  const first = await mkdir(directory, { recursive: true, mode: 0o700 });
+  const firstCreated = await mkdir(directory, { recursive: true, mode: 0o700 });
   return async () => {
-    if (first === undefined) return;
-    for (let at = directory; at.length >= first.length; at = dirname(at)) {
+    if (firstCreated === undefined) return;
+    for (let at = directory; at.length >= firstCreated.length; at = dirname(at)) {
       // Stop at a directory that is not empty, because it is in use.
       if (
         !(await rmdir(at).then(

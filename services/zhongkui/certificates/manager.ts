@@ -50,14 +50,14 @@ const POLL_MS = 30_000;
 
 /** Errors: NoSuchKey, KeyMalformed, KeyUnsafe. */
 export async function openCertificateManager(options: ManagerOptions): Promise<CertificateManager> {
-  const keeper = new Manager(options, await loadHostCertificate(options.files));
-  keeper.start();
-  return keeper;
+  const manager = new Manager(options, await loadHostCertificate(options.files));
+  manager.start();
+  return manager;
 }
 
 class Manager implements CertificateManager {
   readonly #files: HostFiles;
-  readonly #ask: Pick<AuthorityClient, 'renew'> | undefined;
+  readonly #authority: Pick<AuthorityClient, 'renew'> | undefined;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #log: Logger;
@@ -75,7 +75,7 @@ class Manager implements CertificateManager {
 
   constructor({ files, ask, clock = systemClock, random = systemRandom, log = silentLogger }: ManagerOptions, current: HostCertificate) {
     this.#files = files;
-    this.#ask = ask;
+    this.#authority = ask;
     this.#clock = clock;
     this.#random = random;
     this.#log = log;
@@ -124,10 +124,10 @@ class Manager implements CertificateManager {
   }
 
   async renewNow(): Promise<void> {
-    if (!this.#ask) throw new Error('this keeper was not told how to renew');
+    if (!this.#authority) throw new Error('this keeper was not told how to renew');
     // This module is slow to load and needed only once a day.
     const { renewHostCertificate } = await import('./join-host.ts');
-    this.#switchTo(await renewHostCertificate(this.#files, this.#current, this.#ask, () => this.#clock.nowMs()));
+    this.#switchTo(await renewHostCertificate(this.#files, this.#current, this.#authority, () => this.#clock.nowMs()));
   }
 
   async close(): Promise<void> {
@@ -142,8 +142,8 @@ class Manager implements CertificateManager {
     while (!this.#closing.signal.aborted) {
       const nowMs = this.#clock.nowMs();
       const { urgency, waitMs } = renewalPlan(this.#current, nowMs, this.#failedAtMs, this.#jitter);
-      if (waitMs > 0 || !this.#ask) {
-        await this.#pause(this.#ask ? Math.min(waitMs, POLL_MS) : POLL_MS);
+      if (waitMs > 0 || !this.#authority) {
+        await this.#pause(this.#authority ? Math.min(waitMs, POLL_MS) : POLL_MS);
         await this.#reload();
         continue;
       }

@@ -54,34 +54,34 @@ export function parseLimits(texts: readonly string[]): CapabilityLimits | undefi
 /** A token bucket. Up to one second's worth of calls can be made at once; after that, calls become available at a constant rate. */
 export class CallBucket {
   readonly #perSecond: number;
-  #left: number;
+  #callsLeft: number;
   #atMs: number;
 
   constructor(perSecond: number, nowMs: number) {
     this.#perSecond = perSecond;
-    this.#left = perSecond;
+    this.#callsLeft = perSecond;
     this.#atMs = nowMs;
   }
 
   /** Time until the next call is allowed; 0 if it is allowed now. */
   waitMs(nowMs: number): number {
     this.#refill(nowMs);
-    return this.#left >= 1 ? 0 : Math.ceil(((1 - this.#left) * 1000) / this.#perSecond);
+    return this.#callsLeft >= 1 ? 0 : Math.ceil(((1 - this.#callsLeft) * 1000) / this.#perSecond);
   }
 
   take(): void {
-    this.#left -= 1;
+    this.#callsLeft -= 1;
   }
 
   /** Whether the bucket is full. It can then be deleted, because a new one would have the same state. */
   isFull(nowMs: number): boolean {
     this.#refill(nowMs);
-    return this.#left >= this.#perSecond;
+    return this.#callsLeft >= this.#perSecond;
   }
 
   #refill(nowMs: number): void {
     const more = (Math.max(0, nowMs - this.#atMs) * this.#perSecond) / 1000;
     this.#atMs = Math.max(this.#atMs, nowMs);
-    this.#left = Math.min(this.#perSecond, this.#left + more);
+    this.#callsLeft = Math.min(this.#perSecond, this.#callsLeft + more);
   }
 }

@@ -103,7 +103,7 @@ class LocalCopy implements RevocationView {
   /** Revision of the last change in the copy; -1 if it is not loaded yet. */
   #revision = -1;
   /** A confirmation (the periodic read) that returned a revision that the copy has not reached yet. */
-  #waiting: { revision: number; askedAtMs: number } | undefined;
+  #pendingConfirmation: { revision: number; askedAtMs: number } | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -129,7 +129,7 @@ class LocalCopy implements RevocationView {
 
   confirm(revision: number, askedAtMs: number): void {
     if (this.#revision >= revision) this.#confirmed(askedAtMs);
-    else if (!this.#waiting) this.#waiting = { revision, askedAtMs };
+    else if (!this.#pendingConfirmation) this.#pendingConfirmation = { revision, askedAtMs };
   }
 
   /** Deletes entries whose tokens have all expired. Nuwa deletes them too, but later, by their TTL. */
@@ -144,9 +144,9 @@ class LocalCopy implements RevocationView {
 
   #advance(revision: number): void {
     this.#revision = Math.max(this.#revision, revision);
-    if (!this.#waiting || this.#waiting.revision > this.#revision) return;
-    const { askedAtMs } = this.#waiting;
-    this.#waiting = undefined;
+    if (!this.#pendingConfirmation || this.#pendingConfirmation.revision > this.#revision) return;
+    const { askedAtMs } = this.#pendingConfirmation;
+    this.#pendingConfirmation = undefined;
     this.#confirmed(askedAtMs);
   }
 

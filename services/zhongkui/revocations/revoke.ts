@@ -12,18 +12,18 @@ const MARGIN_MS = 10 * CLOCK_SKEW_MS_MAX;
  */
 export async function revoke(
   nuwa: Pick<NuwaClient, 'create' | 'transact'>,
-  of: string,
+  id: string,
   revocation: Revocation,
   nowMs: number,
 ): Promise<void> {
-  if (!REVOCABLE.test(of))
-    throw new ZhongkuiError('NoSuchKey', `${JSON.stringify(of.slice(0, 80))} is neither the id of a token nor the fingerprint of a key`);
+  if (!REVOCABLE.test(id))
+    throw new ZhongkuiError('NoSuchKey', `${JSON.stringify(id.slice(0, 80))} is neither the id of a token nor the fingerprint of a key`);
   await nuwa.create(REVOCATIONS_PATH, new Uint8Array(), { parents: true }).catch(ignoreCodes('NodeExists'));
-  const path = `${REVOCATIONS_PATH}/${of}`;
+  const path = `${REVOCATIONS_PATH}/${id}`;
   const value = Buffer.from(JSON.stringify(revocation));
   const ttlMs = Math.max(0, Math.ceil(revocation.expiresAtMs - nowMs)) + MARGIN_MS;
   const create = { kind: 'create', path, value, ttlMs } as const;
-  const touch = { kind: 'set', path: REVOCATIONS_PATH, value: Buffer.from(of) } as const;
+  const touch = { kind: 'set', path: REVOCATIONS_PATH, value: Buffer.from(id) } as const;
   // A TTL can only be set when a node is created, so an existing entry is deleted first. Somebody else may write the same entry at the same time.
   for (let attempt = 1; ; attempt++) {
     try {

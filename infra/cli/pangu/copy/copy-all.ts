@@ -103,12 +103,12 @@ export async function copyAll(
 
   try {
     for (const file of files) {
-      const share = file.bytes < LARGE_BYTES ? 1 : LARGE_SLOTS;
-      await slots.take(share);
+      const slotCount = file.bytes < LARGE_BYTES ? 1 : LARGE_SLOTS;
+      await slots.take(slotCount);
       if (fatal || signal.aborted) break;
       const task = copyOne(file).finally(() => {
         running.delete(task);
-        slots.release(share);
+        slots.release(slotCount);
       });
       running.add(task);
     }

@@ -31,19 +31,19 @@ export async function put(
     return putStream(pangu, process.stdin, destination, options, copyOptions.signal);
   }
   const existing = await statIfExists(pangu, destination);
-  const into = copyOptions.journal.into ?? (sources.length > 1 || destination.endsWith('/') || existing?.type === 'directory');
+  const isIntoDirectory = copyOptions.journal.into ?? (sources.length > 1 || destination.endsWith('/') || existing?.type === 'directory');
   const plan = emptyPlan();
   for (const source of sources) {
-    const to = into ? childPath(destination, basename(resolve(source))) : destination;
+    const to = isIntoDirectory ? childPath(destination, basename(resolve(source))) : destination;
     await stat(source).catch((error: NodeJS.ErrnoException) => {
       const why = error.code === 'ENOENT' ? `ENOENT: there is no ${source} on this host` : error.message;
       throw new Error(why, { cause: error });
     });
     await planPut(source, to, plan, []);
   }
-  await prepareTargets(plan, into, copyOptions.journal, (directory) => pangu.mkdir(directory, { recursive: true }));
+  await prepareTargets(plan, isIntoDirectory, copyOptions.journal, (directory) => pangu.mkdir(directory, { recursive: true }));
   const copied = await copyAll('put', plan, putStrategy(pangu, options, copyOptions.signal), copyOptions);
-  const isFile = !into && plan.directories.length === 0 && copied.failed.length === 0 && !copyOptions.signal.aborted;
+  const isFile = !isIntoDirectory && plan.directories.length === 0 && copied.failed.length === 0 && !copyOptions.signal.aborted;
   // Warn after `put words.txt /books`: the destination has no extension, so the user probably meant a directory.
   if (isFile && !existing && extname(sources[0]!) !== '' && extname(destination) === '')
     process.stderr.write(
@@ -99,16 +99,16 @@ function putStrategy(pangu: PanguClient, options: WriteOptions, signal: AbortSig
 /** Retries on ESTALE, which means that the master considered this writer dead after a long pause and removed its unfinished file. */
 async function putWithRetries(...[pangu, file, options, onBytes, signal]: Parameters<typeof putFile>): ReturnType<typeof putFile> {
   for (let tries = 1; ; tries++) {
-    let sent = 0;
+    let sentBytes = 0;
     const count = (bytes: number): void => {
-      sent += bytes;
+      sentBytes += bytes;
       onBytes(bytes);
     };
     try {
       return await putFile(pangu, file, options, count, signal);
     } catch (error) {
       if (!hasCode(error, 'ESTALE') || tries === TRIES || signal.aborted) throw error;
-      onBytes(-sent);
+      onBytes(-sentBytes);
     }
   }
 }

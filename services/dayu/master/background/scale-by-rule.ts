@@ -47,10 +47,10 @@ class ApplicationScaler {
   readonly #loads: Pick<RouterLoads, 'of'>;
   /** The latest load samples, by role. */
   #samples: Record<string, Sample[]> = {};
-  readonly #processors = new Map<string, ProcessorLoad>();
+  readonly #cpuLoads = new Map<string, ProcessorLoad>();
   /** The scaled roles last published to the routers. Always published once, because Nuwa may have been restored from a backup. */
   #published: string | undefined;
-  #started: { after: string; atMs: number } | undefined;
+  #lastStart: { after: string; atMs: number } | undefined;
 
   constructor(context: MasterContext, loads: Pick<RouterLoads, 'of'>) {
     this.#context = context;
@@ -61,10 +61,10 @@ class ApplicationScaler {
     const { scaling = {}, rollout } = application;
     await this.#measure(application, scaling);
     const nowMs = systemClock.nowMs();
-    const runs = runningRelease(application);
-    await this.#publishScaledRoles(application.application, runs ? scaledByRequests(scaling) : []);
-    if (!runs || !rollout || (await this.#isBusy(application, nowMs))) return;
-    const { counts, ...release } = runs;
+    const running = runningRelease(application);
+    await this.#publishScaledRoles(application.application, running ? scaledByRequests(scaling) : []);
+    if (!running || !rollout || (await this.#isBusy(application, nowMs))) return;
+    const { counts, ...release } = running;
     const instances: Instances = {};
     for (const [role, rule] of Object.entries(scaling)) {
       const current = counts[role];
@@ -73,7 +73,7 @@ class ApplicationScaler {
       if (wanted !== current) instances[role] = wanted;
     }
     if (Object.keys(instances).length === 0 || (await this.#waitsForUpgrade(application))) return;
-    this.#started = { after: rollout.runId, atMs: nowMs };
+    this.#lastStart = { after: rollout.runId, atMs: nowMs };
     this.#context.log.info({ application: application.application, from: counts, to: instances }, 'instances.scaled');
     const id = automaticRolloutId(application.application, 'by-rule', rollout);
     await this.#context.workflows.startRollout(id, scaledTo(application.application, release, instances));
@@ -108,8 +108,8 @@ class ApplicationScaler {
         return load && Math.max(load.perSecond, load.underWay > 0 ? Number.EPSILON : 0);
       }
       case 'cpu': {
-        const processors = this.#processors.get(role) ?? new ProcessorLoad(this.#context.instancesOn);
-        this.#processors.set(role, processors);
+        const processors = this.#cpuLoads.get(role) ?? new ProcessorLoad(this.#context.instancesOn);
+        this.#cpuLoads.set(role, processors);
         return await processors.of(application, role, systemClock.nowMs());
       }
       case 'files':
@@ -132,7 +132,7 @@ class ApplicationScaler {
     const { workflowId, runId, state, endedAtMs = nowMs } = rollout!;
     if (state === 'running') return await this.#context.workflows.isRunning(workflowId, runId);
     if ((state === 'failed' || state === 'rolledBack') && nowMs - endedAtMs < RETRY_MS) return true;
-    if (this.#started?.after === runId && nowMs - this.#started.atMs < RETRY_MS) return true;
+    if (this.#lastStart?.after === runId && nowMs - this.#lastStart.atMs < RETRY_MS) return true;
     return new Set(placements.map(({ version }) => version)).size > 1;
   }
 }

@@ -5,7 +5,7 @@ import { DayuError, type Descriptor, type PlanFacts, type Rollout } from '../../
 import { isAutomatic, isStaleAutomaticRollout } from '../../core/automatic-rollouts.ts';
 import { assertScalable, wantedInstances } from '../../core/instances.ts';
 import { plan } from '../../core/planner.ts';
-import { rolesWithPage } from '../../core/rollout.ts';
+import { rolesWithHealthPath } from '../../core/rollout.ts';
 import { applications, placementHistory, rollouts } from '../../tables.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { isStopped } from '../describe-application.ts';
@@ -63,12 +63,12 @@ async function begin(
 
   const facts = await gatherFacts(tx, rollout, nodes);
   if (isAutomatic({ workflowId, user })) {
-    const now = await readApplication(tx, application);
-    if (isStaleAutomaticRollout({ workflowId, user }, now.rollout) || (await isHeldSinceRestore(tx, now, context.restoredAtMs)))
+    const current = await readApplication(tx, application);
+    if (isStaleAutomaticRollout({ workflowId, user }, current.rollout) || (await isHeldSinceRestore(tx, current, context.restoredAtMs)))
       throw new DayuError('InvalidRollout', `${application} has changed since this automatic rollout was started`);
     facts.failedStarts = await failedStartsOf(tx, application);
   }
-  if (rollout.gate.health?.startsWith('/') && rolesWithPage(facts.deployment.release.descriptor).length === 0)
+  if (rollout.gate.health?.startsWith('/') && rolesWithHealthPath(facts.deployment.release.descriptor).length === 0)
     throw new DayuError('InvalidRollout', `gate.health names a path, but no role of ${application} ${version} has a port named "http"`);
   if (!facts.wanted) plan(rollout, facts); // only to validate: throws the errors that planning in the workflow would
   const [holder] = await tx

@@ -16,15 +16,15 @@ export async function prepareRollback({ db }: MasterContext, request: Request<'p
   const { application, version, user } = request;
   return await inTransaction(db, async (tx) => {
     await assertApplication(tx, application, { lock: true });
-    const now = await readApplication(tx, application);
+    const state = await readApplication(tx, application);
     const newest = await configurationOf(tx, application);
     const [target] = await deploymentsOf(tx, application, [
       { version, configuration: (await lastConfiguration(tx, request)) ?? newest.version },
     ]);
-    if (!target) throw unknownVersion(application, version, now.releases);
+    if (!target) throw unknownVersion(application, version, state.releases);
     const earlier = target.configuration;
     const current =
-      now.placements.find((placement) => placement.version !== version) ?? now.placements[0] ?? (await desiredReleaseOf(tx, now));
+      state.placements.find((placement) => placement.version !== version) ?? state.placements[0] ?? (await desiredReleaseOf(tx, state));
     const [running] = await deploymentsOf(tx, application, current ? [current] : []);
     const next = rollbackVariables({ earlier, running: running?.configuration ?? newest, newest });
 
@@ -38,7 +38,7 @@ export async function prepareRollback({ db }: MasterContext, request: Request<'p
     const newerVariables = changedVariables(next, newest);
     const changes = [
       ...describeVariables({ running: running?.configuration ?? newest, earlier, next }),
-      ...(running ? describeRoles(running.release.descriptor, target.release.descriptor, now.scale) : []),
+      ...(running ? describeRoles(running.release.descriptor, target.release.descriptor, state.scale) : []),
       ...(!running || (await isStopped(tx, application)) ? [`${application} is stopped, and starts`] : []),
       ...(newerVariables.length > 0
         ? [`the next deploy, push or restart uses the newer ${newerVariables.join(', ')} again, unless you change that`]

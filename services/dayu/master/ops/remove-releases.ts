@@ -36,20 +36,20 @@ async function remove({ db, log }: MasterContext, { application, keep }: Request
 
 /** The versions that run or should run, and those that a rollback returns to. Errors: RolloutInProgress. */
 async function neededVersions(tx: Queryable, application: string): Promise<Set<string>> {
-  const of = eq(rollouts.application, application);
+  const ofApp = eq(rollouts.application, application);
   const [running] = await tx
     .select({ workflowId: rollouts.workflowId })
     .from(rollouts)
-    .where(and(of, eq(rollouts.state, 'running')));
+    .where(and(ofApp, eq(rollouts.state, 'running')));
   if (running) throw new DayuError('RolloutInProgress', `${running.workflowId} is under way`, { details: running });
   const done = await tx
     .select({ version: rollouts.version })
     .from(rollouts)
-    .where(and(of, eq(rollouts.state, 'done')))
+    .where(and(ofApp, eq(rollouts.state, 'done')))
     .orderBy(desc(rollouts.startedAt))
     .limit(ROLLOUTS_MAX);
-  const last = [...new Set(done.map(({ version }) => version))].slice(0, 2);
-  const now = await readApplication(tx, application);
-  const desired = await desiredReleaseOf(tx, now);
-  return new Set([...[...now.placements, ...(desired ? [desired] : [])].map(({ version }) => version), ...last]);
+  const lastVersions = [...new Set(done.map(({ version }) => version))].slice(0, 2);
+  const current = await readApplication(tx, application);
+  const desired = await desiredReleaseOf(tx, current);
+  return new Set([...[...current.placements, ...(desired ? [desired] : [])].map(({ version }) => version), ...lastVersions]);
 }

@@ -14,8 +14,8 @@ export async function setDomains(
     // Lock the table, so that two applications can't take the same custom host name.
     await tx.execute(sql`lock table ${applications} in share row exclusive mode`);
     for (const { name } of await tx.select({ name: applications.name }).from(applications).where(ne(applications.name, application))) {
-      const own = domains.find((domain) => `.${domain}`.endsWith(`.${name}.localhost`));
-      if (own !== undefined) throw new DayuError('DomainTaken', `${own} is the address of ${name}`);
+      const builtInDomain = domains.find((domain) => `.${domain}`.endsWith(`.${name}.localhost`));
+      if (builtInDomain !== undefined) throw new DayuError('DomainTaken', `${builtInDomain} is the address of ${name}`);
       const taken = (await routes.domains(name)).find((domain) => domains.includes(domain));
       if (taken !== undefined)
         throw new DayuError('DomainTaken', `${taken} leads to ${name}; to free it: feitian app domains ${name} ${taken}-`);

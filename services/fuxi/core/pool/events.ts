@@ -108,7 +108,7 @@ function handleNodeDown(pool: Pool, id: string, reason: string): PoolEffect[] {
 function handleExchange(pool: Pool, exchange: FullExchange): PoolEffect[] {
   for (const task of exchange.ended) handleEnded(pool, requesterKey({ ...exchange, task }));
   const requester = ensureRequester(pool, exchange);
-  if (exchange.epoch === epochName(pool)) handleAnswer(pool, exchange);
+  if (exchange.epoch === epochName(pool)) trackRecovery(pool, exchange);
   if (exchange.sequence <= requester.sequence) return []; // late or duplicate
   const { sequence, user, priority, jobStartedAtMs, resources, labels, gang, want, avoid, prefer } = exchange;
   leaveLine(requester);
@@ -197,7 +197,7 @@ function handleExpect(pool: Pool, keys: string[]): PoolEffect[] {
 }
 
 /** Tracks the recovery after a restart. A job has recovered when all its TaskMasters have sent an exchange; the first lists the others (`siblings`). */
-function handleAnswer(pool: Pool, { taskWorkflowId, taskRunId, task, siblings }: FullExchange): void {
+function trackRecovery(pool: Pool, { taskWorkflowId, taskRunId, task, siblings }: FullExchange): void {
   const { expected, answered } = pool.recovering ?? {};
   if (!expected || !answered) return;
   const run = { taskWorkflowId, taskRunId };

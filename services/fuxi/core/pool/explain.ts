@@ -32,11 +32,11 @@ export function explainJob(pool: Pool, workflowId: string): Explanation[] {
           why: `${answer.why}; its group has less than its minimum, so others give containers back`,
           takenBackMs: GRACE_MS,
         };
-      const before = [...new Set([...counts.keys(), ...waiting.slice(0, position)])];
+      const ahead = [...new Set([...counts.keys(), ...waiting.slice(0, position)])];
       return {
         ...answer,
-        before: before.slice(0, AHEAD_LISTED_MAX).map(({ taskWorkflowId, task }) => ({ taskWorkflowId, task })),
-        beforeCount: before.length,
+        before: ahead.slice(0, AHEAD_LISTED_MAX).map(({ taskWorkflowId, task }) => ({ taskWorkflowId, task })),
+        beforeCount: ahead.length,
         containers: [...counts.values()].reduce((sum, count) => sum + count, 0),
       };
     });
@@ -78,10 +78,10 @@ export function forecast(pool: Pool, exchanges: readonly FullExchange[], nowMs: 
   const waiting = waitingRequesters(copy);
   return exchanges.map((exchange) => {
     const requester = copy.requesters.get(requesterKey(exchange))!;
-    const now = requester.containers.size;
-    if (missingContainersOf(requester) === 0) return { now, takenBack: 0 };
-    const why = now > 0 ? 'the rest waits for free capacity' : whyWaiting(copy, requester, waiting.indexOf(requester) + 1);
-    return { now, takenBack: preempted, why };
+    const grantedNow = requester.containers.size;
+    if (missingContainersOf(requester) === 0) return { now: grantedNow, takenBack: 0 };
+    const why = grantedNow > 0 ? 'the rest waits for free capacity' : whyWaiting(copy, requester, waiting.indexOf(requester) + 1);
+    return { now: grantedNow, takenBack: preempted, why };
   });
 }
 

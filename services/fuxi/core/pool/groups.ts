@@ -65,7 +65,7 @@ export class Group {
   }
 
   rerank(): void {
-    const filled = this.#filled();
+    const filled = this.#minimumUsed();
     this.rank = filled < 1 ? filled - 1 : this.shareWith();
   }
 
@@ -83,7 +83,7 @@ export class Group {
   }
 
   /** Fraction of the minimum in use, by its most used resource. Infinity if the group has no minimum. */
-  #filled(load?: Load, times = 0): number {
+  #minimumUsed(load?: Load, times = 0): number {
     let filled = this.#min.size > 0 ? 0 : Number.POSITIVE_INFINITY;
     for (const [name, min] of this.#min) filled = Math.max(filled, ((this.used.get(name) ?? 0) + times * (load?.get(name) ?? 0)) / min);
     return filled;
@@ -91,14 +91,14 @@ export class Group {
 
   /** Whether `times` more containers of this load stay within the group's minimum. */
   guarantees(load: Load, times = 1): boolean {
-    if (this.#filled(load, times) > 1) return false;
+    if (this.#minimumUsed(load, times) > 1) return false;
     for (const name of this.#min.keys()) if ((load.get(name) ?? 0) > 0) return true;
     return false;
   }
 
   /** Whether the group still reaches its minimum with one container fewer. */
   canSpare(load: Load): boolean {
-    return this.#filled(load, -1) >= 1;
+    return this.#minimumUsed(load, -1) >= 1;
   }
 
   /** Whether `times` more containers stay within the group's maximum. */

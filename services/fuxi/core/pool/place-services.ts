@@ -50,7 +50,7 @@ export function placeServices(
     .map(
       (node): Candidate => ({
         node,
-        left: leftFor(node, present[node.id]),
+        left: availableOn(node, present[node.id]),
         instances: new Map(),
         failedStarts: failedStarts[node.id] ?? 0,
       }),
@@ -63,8 +63,8 @@ export function placeServices(
       candidate.instances.set(role.name, countOf(candidate, role) + by);
     };
     for (const candidate of candidates) {
-      const here = present[candidate.node.id]?.counts[role.name] ?? 0;
-      while (countOf(candidate, role) < here && hasCapacity(candidate, role)) change(candidate, 1);
+      const presentCount = present[candidate.node.id]?.counts[role.name] ?? 0;
+      while (countOf(candidate, role) < presentCount && hasCapacity(candidate, role)) change(candidate, 1);
     }
     let count = candidates.reduce((sum, candidate) => sum + countOf(candidate, role), 0);
     for (; count > role.count; count--) change(minBy(candidates, (a, b) => countOf(b, role) - countOf(a, role) || compareIds(b, a))!, -1);
@@ -85,7 +85,7 @@ export function placeServices(
 const resourcesOf = ({ cpu, memoryMiB }: Pick<Resources, 'cpu' | 'memoryMiB'>): Resources => ({ cpu, memoryMiB, virtual: {} });
 
 /** The node's total resources (`services.whole`) minus those that other services use. */
-function leftFor({ capacity, services }: NodeAllocations, present: PresentInstances | undefined): Resources {
+function availableOn({ capacity, services }: NodeAllocations, present: PresentInstances | undefined): Resources {
   if (!services) return capacity;
   const { cpu = 0, memoryMiB = 0 } = present ?? {};
   // The node may not have reported the newest instances yet.

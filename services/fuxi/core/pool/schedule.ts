@@ -55,10 +55,10 @@ export function schedule(pool: Pool, nowMs: number): { effects: PoolEffect[]; wa
   stopSaving(pool);
   useKeptNodes(pool, granted);
   useOpenNodes(pool, granted, localityWaits, nowMs);
-  let stuck = firstOfGroups(pool);
+  let stuck = stuckRequests(pool);
   if (releaseKeptNodesFor(pool, stuck)) {
     useOpenNodes(pool, granted, localityWaits, nowMs);
-    stuck = firstOfGroups(pool);
+    stuck = stuckRequests(pool);
   }
   for (const requester of localityWaits.keys()) stuck.delete(requester);
   for (const requester of stuck) {
@@ -150,23 +150,23 @@ function stopSaving({ groups }: Pool): void {
 // ---- all other nodes ----
 
 function useOpenNodes(pool: Pool, granted: Granted, localityWaits: LocalityWaits, nowMs: number): void {
-  let open = [...allLines(pool)].map((line) => ({ line, skipped: 0 }));
+  let openLines = [...allLines(pool)].map((line) => ({ line, skipped: 0 }));
   for (;;) {
-    open = open.filter(
+    openLines = openLines.filter(
       ({ line: { requesters, shape, group, load }, skipped }) =>
         requesters.length > skipped && shape.freeCount > 0 && mayGrow(group, load) && !savedFor(requesters[skipped]!),
     );
-    const next = firstOf(open);
+    const next = firstOf(openLines);
     if (!next) return;
     // Skip a request that avoids the free nodes, waits for locality, or is a gang that doesn't fit. Later ones may fit.
-    if (!grantTo(pool, next.line.requesters[next.skipped]!, granted, (requester) => maybeWait(pool, requester, localityWaits, nowMs)))
+    if (!grantTo(pool, next.line.requesters[next.skipped]!, granted, (requester) => nodeOrWait(pool, requester, localityWaits, nowMs)))
       next.skipped++;
   }
 }
 
-function firstOf(open: { line: Line; skipped: number }[]): { line: Line; skipped: number } | undefined {
-  let first = open[0];
-  for (const other of open)
+function firstOf(openLines: { line: Line; skipped: number }[]): { line: Line; skipped: number } | undefined {
+  let first = openLines[0];
+  for (const other of openLines)
     if (compareRequesters(other.line.requesters[other.skipped]!, first!.line.requesters[first!.skipped]!) < 0) first = other;
   return first;
 }
@@ -175,10 +175,10 @@ const openNode = (pool: Pool, requester: Requester): NodeAllocations | undefined
   nodeWithInput(pool, requester) ?? anyNode(pool, requester);
 
 /** Like `openNode`, but the request may wait for a node with its input. @returns undefined if it waits or no node fits */
-function maybeWait(pool: Pool, requester: Requester, localityWaits: LocalityWaits, nowMs: number): NodeAllocations | undefined {
-  const near = nodeWithInput(pool, requester);
-  if (near) requester.waitsSinceMs = undefined;
-  if (near || localityWaits.size >= WAITING_MAX || !mayWait(pool, requester)) return near ?? anyNode(pool, requester);
+function nodeOrWait(pool: Pool, requester: Requester, localityWaits: LocalityWaits, nowMs: number): NodeAllocations | undefined {
+  const localNode = nodeWithInput(pool, requester);
+  if (localNode) requester.waitsSinceMs = undefined;
+  if (localNode || localityWaits.size >= WAITING_MAX || !mayWait(pool, requester)) return localNode ?? anyNode(pool, requester);
   requester.waitsSinceMs ??= nowMs;
   const untilMs = requester.waitsSinceMs + LOCALITY_WAIT_MS;
   if (nowMs >= untilMs) return anyNode(pool, requester);
@@ -204,9 +204,9 @@ function nodeWithInput(pool: Pool, requester: Requester): NodeAllocations | unde
   const { shape } = line!;
   // Scan the shorter list: a full cluster has few free nodes, and in an empty one most preferred nodes are free.
   const nodes = preferred.length < shape.nodes.length ? nodesOf(pool, preferred) : rotated(pool, shape.nodes, PREFERRED_MAX);
-  const isNear = (node: NodeAllocations) =>
+  const isLocal = (node: NodeAllocations) =>
     shape.fitsOn(node) && !avoid.includes(node.id) && (prefer[node.id] ?? 0) > containersOn(requester, node);
-  return bestOf(nodes, isNear, isBetter);
+  return bestOf(nodes, isLocal, isBetter);
 }
 
 /** Picks among all free nodes: first one reserved for the request's group, then the emptiest, then the lowest id. */
@@ -294,7 +294,7 @@ function grantTo(
 }
 
 /** Up to two stuck requests per group: the first that is blocked only by a lack of capacity, and the first within the group's minimum. */
-function firstOfGroups(pool: Pool): Set<Requester> {
+function stuckRequests(pool: Pool): Set<Requester> {
   const firsts = new Set<Requester>();
   for (const { lines } of pool.groups.groups) {
     let [first, withinMinimum]: (Requester | undefined)[] = [];

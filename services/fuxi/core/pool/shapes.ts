@@ -41,7 +41,7 @@ class NodeList {
 export class Shape {
   readonly resources: Resources;
   readonly access: NodeConstraints;
-  readonly #open = new NodeList();
+  readonly #withRoom = new NodeList();
   readonly #large = new NodeList();
   /** Number of containers of this shape that fit in the free capacity of all nodes. */
   freeCount = 0;
@@ -60,7 +60,7 @@ export class Shape {
 
   /** Nodes with free capacity for at least one container. */
   get nodes(): readonly NodeAllocations[] {
-    return this.#open.nodes;
+    return this.#withRoom.nodes;
   }
 
   /** Nodes that are large enough for a container when idle. */
@@ -82,8 +82,8 @@ export class Shape {
     this.#freeCountOn[node.slot] = count;
     if (count === before) return;
     this.freeCount += count - before;
-    if (before === 0) this.#open.add(node);
-    else if (count === 0) this.#open.remove(node);
+    if (before === 0) this.#withRoom.add(node);
+    else if (count === 0) this.#withRoom.remove(node);
   }
 
   /** Updates the index after a node was added or removed, or its capacity has changed. */
@@ -117,7 +117,7 @@ export function nodeAllows({ labels = {}, owners }: NodeAllocations, access: Nod
 export class Shapes {
   readonly #shapes = new Map<string, Shape>();
   /** For each new shape, the nodes that it has not indexed yet. */
-  readonly #unread = new Map<Shape, Iterator<NodeAllocations>>();
+  readonly #unindexed = new Map<Shape, Iterator<NodeAllocations>>();
 
   /** Returns the shape for a request, creating it if needed. `nodes` iterates over all nodes, for indexing a new shape. */
   find(resources: Resources, { labels, reserving }: NodeConstraints, nodes: Iterator<NodeAllocations>): Shape {
@@ -128,14 +128,14 @@ export class Shapes {
     if (this.#shapes.size >= SHAPES_KEPT_MAX) this.#forgetUnused();
     const shape = new Shape(resources, { labels, reserving });
     this.#shapes.set(key, shape);
-    this.#unread.set(shape, nodes);
+    this.#unindexed.set(shape, nodes);
     return shape;
   }
 
   /** Indexes the next nodes for new shapes. @returns whether nodes remain */
   readNodes(): boolean {
     let read = 0;
-    for (const [shape, nodes] of this.#unread)
+    for (const [shape, nodes] of this.#unindexed)
       for (;;) {
         if (read === NODES_INDEXED_MAX) return true;
         const { done, value } = nodes.next();
@@ -143,7 +143,7 @@ export class Shapes {
         shape.refreshCapacity(value);
         read++;
       }
-    this.#unread.clear();
+    this.#unindexed.clear();
     return false;
   }
 
@@ -159,7 +159,7 @@ export class Shapes {
     for (const [key, shape] of this.#shapes) {
       if (shape.lines > 0) continue;
       this.#shapes.delete(key);
-      this.#unread.delete(shape);
+      this.#unindexed.delete(shape);
     }
   }
 }

@@ -26,7 +26,7 @@ const TURN_MS = 10_000;
 /** Minimum interval between two preemption searches for one request. */
 const ASK_INTERVAL_MS = 1_000;
 /** Limits the preemption candidates in each group to about this many of its newest requesters and containers. */
-const CONSIDERED_MAX = 200;
+const CANDIDATES_MAX = 200;
 /** Candidates tried per call, which takes less than a millisecond. Later calls try the rest. */
 const TRIED_MAX = 8;
 
@@ -265,8 +265,8 @@ function claimOn(requester: Requester, owner: Requester, load: Load): Claim | un
 function newestClaimed(pool: Pool, requester: Requester): PoolContainer[] {
   const found: PoolContainer[] = [];
   for (const { holders } of pool.groups.groups) {
-    const limit = found.length + CONSIDERED_MAX;
-    for (const owner of [...holders].slice(-CONSIDERED_MAX).reverse()) {
+    const limit = found.length + CANDIDATES_MAX;
+    for (const owner of [...holders].slice(-CANDIDATES_MAX).reverse()) {
       if (found.length >= limit || !mayClaim(requester, owner)) break;
       if (!claimOn(requester, owner, owner.load)) continue;
       for (const container of owner.containers.values()) if (!pool.toKill.has(container)) found.push(container);
@@ -275,11 +275,11 @@ function newestClaimed(pool: Pool, requester: Requester): PoolContainer[] {
   return found.sort((a, b) => b.age - a.age);
 }
 
-const NOTHING: Load = new Map();
+const NO_LOAD: Load = new Map();
 
 /** False if no container of the owner's group can be claimed, however small it is. */
 const mayClaim = (requester: Requester, owner: Requester): boolean =>
-  owner.group === requester.group || claimOn(requester, owner, NOTHING) !== undefined;
+  owner.group === requester.group || claimOn(requester, owner, NO_LOAD) !== undefined;
 
 /** Enforces a preemption: kills the program after the grace period, and later declares the container lost. @returns when to check again */
 function enforcePreemption(pool: Pool, container: PoolContainer, nowMs: number, signals: PreemptionSignals): number | undefined {

@@ -34,28 +34,28 @@ export function listWaitingRequests(pool: Pool): WaitingRequest[] {
 
 export function whyWaiting(pool: Pool, requester: Requester, position: number): string {
   const needs = `needs ${describe(requester.resources)}`;
-  const holds = requester.containers.size > 0 ? `holds ${requester.containers.size} of ${requester.want}; ` : '';
-  if (pool.recovering) return `${holds}${needs}; FuxiMaster has just started and waits for running tasks to report what they hold`;
+  const holdsText = requester.containers.size > 0 ? `holds ${requester.containers.size} of ${requester.want}; ` : '';
+  if (pool.recovering) return `${holdsText}${needs}; FuxiMaster has just started and waits for running tasks to report what they hold`;
   const all = [...pool.nodes.values()].filter(({ leaving }) => !leaving);
-  if (all.length === 0) return `${holds}${needs}; the cluster has no nodes`;
+  if (all.length === 0) return `${holdsText}${needs}; the cluster has no nodes`;
   const nodes = all.filter(isSchedulable);
-  if (nodes.length === 0) return `${holds}${needs}; no node takes new work: ${all[0]!.id}, because ${all[0]!.problem}`;
-  const never = whyNeverFits(pool, requester);
-  if (never !== undefined) return `${holds}${never}`;
+  if (nodes.length === 0) return `${holdsText}${needs}; no node takes new work: ${all[0]!.id}, because ${all[0]!.problem}`;
+  const neverFitsReason = whyNeverFits(pool, requester);
+  if (neverFitsReason !== undefined) return `${holdsText}${neverFitsReason}`;
   const groupAtMaximum = requester.group.path.find((group) => !group.mayHave(requester.load, grantSizeOf(requester)));
   if (groupAtMaximum)
-    return `${holds}${needs}${requester.gang ? ` for each of ${requester.want} instances at once` : ''}; ${maximumOf(groupAtMaximum)}, and has less than that left`;
-  const before = savedFor(requester);
-  if (before) return `${holds}${needs}; its group first gives ${before.taskWorkflowId} what that needs of the maximum`;
-  const large = nodes.filter((node) => fits(requester.resources, node.capacity) && nodeAllows(node, constraintsOf(requester)));
-  const allowed = large.filter((node) => !requester.avoid.includes(node.id));
-  if (allowed.length === 0) return `${holds}${needs}; it avoids ${listed(large.map((node) => node.id))}, and no other node is large enough`;
+    return `${holdsText}${needs}${requester.gang ? ` for each of ${requester.want} instances at once` : ''}; ${maximumOf(groupAtMaximum)}, and has less than that left`;
+  const favoredRequester = savedFor(requester);
+  if (favoredRequester) return `${holdsText}${needs}; its group first gives ${favoredRequester.taskWorkflowId} what that needs of the maximum`;
+  const largeNodes = nodes.filter((node) => fits(requester.resources, node.capacity) && nodeAllows(node, constraintsOf(requester)));
+  const allowed = largeNodes.filter((node) => !requester.avoid.includes(node.id));
+  if (allowed.length === 0) return `${holdsText}${needs}; it avoids ${formatNames(largeNodes.map((node) => node.id))}, and no other node is large enough`;
   if (requester.gang) {
     const fitting = allowed.reduce((sum, node) => sum + countFitting(requester.resources, node.free), 0);
-    return `${holds}${needs} for each of ${requester.want} instances at once, and the nodes have free capacity for ${fitting} now; ${ordinal(position)} in line`;
+    return `${holdsText}${needs} for each of ${requester.want} instances at once, and the nodes have free capacity for ${fitting} now; ${ordinal(position)} in line`;
   }
-  const avoided = requester.avoid.length > 0 ? `; avoids ${listed(requester.avoid)}` : '';
-  return `${holds}${needs}; ${describeClosestNodes(requester, allowed, freeOf)}${avoided}; ${ordinal(position)} in line`;
+  const avoided = requester.avoid.length > 0 ? `; avoids ${formatNames(requester.avoid)}` : '';
+  return `${holdsText}${needs}; ${describeClosestNodes(requester, allowed, freeOf)}${avoided}; ${ordinal(position)} in line`;
 }
 
 const maximumOf = ({ name, settings }: Group): string =>
@@ -83,7 +83,7 @@ export function whyNeverFits(pool: Pool, requester: Requester): string | undefin
   if (labelled.length === 0) return `${needs}, on a node with ${describeLabels(labels)}, and there is none`;
   const nodes = labelled.filter((node) => nodeAllows(node, access));
   if (nodes.length === 0)
-    return `${needs}, but ${listed(labelled.map(({ id }) => id))} ${labelled.length === 1 ? 'is' : 'are'} reserved for other groups`;
+    return `${needs}, but ${formatNames(labelled.map(({ id }) => id))} ${labelled.length === 1 ? 'is' : 'are'} reserved for other groups`;
   if (nodes.some(({ services }) => services && fits(resources, services.whole)))
     return `${needs}, but services take too much of each node that is large enough; see: feitian dayu ps`;
   return `${needs}: more than any node has, so it can never start here (${describeClosestNodes(requester, nodes, capacityOf)})`;
@@ -129,7 +129,7 @@ function amount(dimension: string, value: number): string {
   return dimension === 'memoryMiB' ? `${rounded} MiB` : `${dimension} ${rounded}`;
 }
 
-const listed = (names: readonly string[]): string =>
+const formatNames = (names: readonly string[]): string =>
   names.length <= NODES_NAMED_MAX
     ? names.join(', ')
     : `${names.slice(0, NODES_NAMED_MAX).join(', ')} and ${quantity(names.length - NODES_NAMED_MAX, 'other')}`;

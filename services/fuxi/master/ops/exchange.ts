@@ -18,13 +18,13 @@ export function createExchange(master: FuxiMaster) {
     if (granted) requester.replied = { sequence, grant: granted };
     const grant = requester.replied?.sequence === sequence ? requester.replied.grant : undefined;
     const waiting = missingContainersOf(requester);
-    const never = waiting > 0 ? whyNeverFits(master.pool, requester) : undefined;
+    const neverReason = waiting > 0 ? whyNeverFits(master.pool, requester) : undefined;
     return {
       epoch: epochName(master.pool),
       held: requester.containers.size,
       waiting,
       ...(grant ? { grant } : {}),
-      ...(never === undefined ? {} : { never }),
+      ...(neverReason === undefined ? {} : { never: neverReason }),
     };
   };
 }

@@ -5,30 +5,30 @@ import { isOneByte, type PackedBytes } from '../tree/bytes.ts';
  * each if they all fit. So any text can be restored exactly, even invalid Unicode, which UTF-8 cannot represent.
  */
 export class BytesWriter {
-  #bytes = Buffer.alloc(FIRST_BYTES);
-  #at = 0;
+  #bytes = Buffer.alloc(INITIAL_BYTES);
+  #offset = 0;
 
   /** Starts again, discarding what a failed write may have left. */
   begin(): void {
-    this.#at = 0;
+    this.#offset = 0;
   }
 
   byte(value: number): void {
-    if (this.#at === this.#bytes.length) this.#grow(1);
-    this.#bytes[this.#at++] = value;
+    if (this.#offset === this.#bytes.length) this.#grow(1);
+    this.#bytes[this.#offset++] = value;
   }
 
   /** Writes an integer from 0 to 2^53 - 1. */
   uint(value: number): void {
-    if (this.#bytes.length - this.#at < UINT_BYTES_MAX) this.#grow(UINT_BYTES_MAX);
+    if (this.#bytes.length - this.#offset < UINT_BYTES_MAX) this.#grow(UINT_BYTES_MAX);
     const bytes = this.#bytes;
-    let at = this.#at;
+    let at = this.#offset;
     let rest = value;
     // Bit operations work on 32 bits only.
     for (; rest > 0x7fff_ffff; rest = Math.floor(rest / 128)) bytes[at++] = (rest % 128) | 128;
     for (; rest > 127; rest >>>= 7) bytes[at++] = (rest & 127) | 128;
     bytes[at++] = rest;
-    this.#at = at;
+    this.#offset = at;
   }
 
   /** A signed integer: a byte for the sign, then the absolute value. */
@@ -39,13 +39,13 @@ export class BytesWriter {
 
   text(value: string): void {
     const { length } = value;
-    if (this.#bytes.length - this.#at < UINT_BYTES_MAX + 2 * length) this.#grow(UINT_BYTES_MAX + 2 * length);
+    if (this.#bytes.length - this.#offset < UINT_BYTES_MAX + 2 * length) this.#grow(UINT_BYTES_MAX + 2 * length);
     const narrow = isOneByte(value);
     this.uint(length * 2 + (narrow ? 0 : 1));
     const bytes = this.#bytes;
-    if (!narrow) this.#at += bytes.write(value, this.#at, 'utf16le');
-    else if (length > LOOP_LENGTH_MAX) this.#at += bytes.write(value, this.#at, 'latin1');
-    else for (let i = 0; i < length; i++) bytes[this.#at++] = value.charCodeAt(i);
+    if (!narrow) this.#offset += bytes.write(value, this.#offset, 'utf16le');
+    else if (length > LOOP_LENGTH_MAX) this.#offset += bytes.write(value, this.#offset, 'latin1');
+    else for (let i = 0; i < length; i++) bytes[this.#offset++] = value.charCodeAt(i);
   }
 
   texts(values: readonly string[]): void {
@@ -55,9 +55,9 @@ export class BytesWriter {
 
   bytes(value: Uint8Array): void {
     this.uint(value.length);
-    if (this.#bytes.length - this.#at < value.length) this.#grow(value.length);
-    this.#bytes.set(value, this.#at);
-    this.#at += value.length;
+    if (this.#bytes.length - this.#offset < value.length) this.#grow(value.length);
+    this.#bytes.set(value, this.#offset);
+    this.#offset += value.length;
   }
 
   /** Writes a value of Nuwa's tree, which may be stored as a latin1 string, in the same format as `bytes`. */
@@ -67,41 +67,41 @@ export class BytesWriter {
       return;
     }
     this.uint(value.length);
-    if (this.#bytes.length - this.#at < value.length) this.#grow(value.length);
-    this.#at += this.#bytes.write(value, this.#at, 'latin1');
+    if (this.#bytes.length - this.#offset < value.length) this.#grow(value.length);
+    this.#offset += this.#bytes.write(value, this.#offset, 'latin1');
   }
 
   get size(): number {
-    return this.#at;
+    return this.#offset;
   }
 
   /** Four bytes, big-endian. */
   uint32(value: number): void {
-    if (this.#bytes.length - this.#at < 4) this.#grow(4);
-    this.#at = this.#bytes.writeUInt32BE(value, this.#at);
+    if (this.#bytes.length - this.#offset < 4) this.#grow(4);
+    this.#offset = this.#bytes.writeUInt32BE(value, this.#offset);
   }
 
   written(): Buffer {
-    return this.#bytes.subarray(0, this.#at);
+    return this.#bytes.subarray(0, this.#offset);
   }
 
   /** Returns a copy of what was written, and starts again. */
   take(): Uint8Array {
-    const taken = new Uint8Array(this.#at);
-    taken.set(this.#bytes.subarray(0, this.#at));
-    this.#at = 0;
-    if (this.#bytes.length > KEPT_BYTES_MAX) this.#bytes = Buffer.alloc(FIRST_BYTES);
+    const taken = new Uint8Array(this.#offset);
+    taken.set(this.#bytes.subarray(0, this.#offset));
+    this.#offset = 0;
+    if (this.#bytes.length > KEPT_BYTES_MAX) this.#bytes = Buffer.alloc(INITIAL_BYTES);
     return taken;
   }
 
   #grow(by: number): void {
-    const grown = Buffer.alloc(Math.max(this.#bytes.length * 2, this.#at + by));
-    this.#bytes.copy(grown, 0, 0, this.#at);
+    const grown = Buffer.alloc(Math.max(this.#bytes.length * 2, this.#offset + by));
+    this.#bytes.copy(grown, 0, 0, this.#offset);
     this.#bytes = grown;
   }
 }
 
-const FIRST_BYTES = 64 * 1024;
+const INITIAL_BYTES = 64 * 1024;
 /** Release the buffer if a rare large batch made it larger than this. */
 const KEPT_BYTES_MAX = 4 * 1024 * 1024;
 const UINT_BYTES_MAX = 8;

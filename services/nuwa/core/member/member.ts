@@ -180,7 +180,7 @@ export class Member {
     for (const batch of this.#changes.removeAll(
       ({ sentTo, sinceTick }) => sinceTick < (sentTo === undefined ? held : sent) && sentTo !== this.id,
     ))
-      this.#lose(batch);
+      this.#reportLost(batch);
     for (const ask of this.#reads.takeOlder(held)) this.#loseReads(ask);
     this.#adminRequests.giveUpBefore(held, this.#effects);
   }
@@ -221,7 +221,7 @@ export class Member {
     }
   }
 
-  #lose({ firstId, commands }: PendingBatch): void {
+  #reportLost({ firstId, commands }: PendingBatch): void {
     if (firstId < 0) return this.#duties?.ended(commands);
     for (let i = 0; i < commands.length; i++) this.#effects.lost.push(firstId + i);
   }
@@ -262,7 +262,7 @@ export class Member {
 
   #releaseReads(): void {
     for (const confirmed of this.#reads.takeReady(this.state.index)) this.#release(confirmed);
-    for (const { ask, index } of this.#peerReads.takeReady(this.state.index)) this.#answer(ask, index);
+    for (const { ask, index } of this.#peerReads.takeReady(this.state.index)) this.#answerPeerRead(ask, index);
   }
 
   #release({ ask, endedSessions: gone }: ConfirmedRead): void {
@@ -281,7 +281,7 @@ export class Member {
     for (const { id } of keepAlives) this.#effects.lost.push(id);
   }
 
-  #answer({ from, askId, sessions }: PeerRead, index: number): void {
+  #answerPeerRead({ from, askId, sessions }: PeerRead, index: number): void {
     const gone = sessions.filter((session) => !this.#duties?.renew(this.state, session, this.#now));
     this.#send(from, { kind: 'answer', askId, index, gone });
   }
@@ -297,7 +297,7 @@ export class Member {
         return this.#handleForward(from, message.term, message.batchId, message.batch);
       case 'refused': {
         const batch = this.#changes.remove(message.batchId);
-        if (batch) this.#lose(batch);
+        if (batch) this.#reportLost(batch);
         return;
       }
       case 'ask':
@@ -389,7 +389,7 @@ export class Member {
 
   #loseSent(): void {
     // Drop the leader's own commands; the next leader determines by itself what is due.
-    for (const batch of this.#changes.removeAll(({ sentTo, firstId }) => sentTo !== undefined || firstId < 0)) this.#lose(batch);
+    for (const batch of this.#changes.removeAll(({ sentTo, firstId }) => sentTo !== undefined || firstId < 0)) this.#reportLost(batch);
     this.#reads.holdAllAsked();
   }
 

@@ -14,17 +14,17 @@ import type { LeaderState, Server } from './server.ts';
  */
 export class Lease {
   /** Heartbeat rounds that no majority has answered yet, with their start times; ascending. */
-  #begun: { round: number; atMs: number }[] = [];
+  #openRounds: { round: number; atMs: number }[] = [];
   #untilMs = Number.NEGATIVE_INFINITY;
   #givenUp = false;
 
   began(round: number, atMs: number): void {
-    this.#begun.push({ round, atMs });
-    if (this.#begun.length > ROUNDS_MAX) this.#begun.shift();
+    this.#openRounds.push({ round, atMs });
+    if (this.#openRounds.length > ROUNDS_MAX) this.#openRounds.shift();
   }
 
   answered(round: number, leaseMs: number): void {
-    while (this.#begun.length > 0 && this.#begun[0]!.round <= round) this.#untilMs = this.#begun.shift()!.atMs + leaseMs;
+    while (this.#openRounds.length > 0 && this.#openRounds[0]!.round <= round) this.#untilMs = this.#openRounds.shift()!.atMs + leaseMs;
   }
 
   giveUp(): void {

@@ -51,15 +51,15 @@ export class Directory {
   add(name: string, node: TreeNode): void {
     this.#nodes.set(name, node);
     if (this.#order) this.#order.add(name);
-    else if (this.#nodes.size >= ORDERED_FROM) this.#order = new SortedNames([...this.#nodes.keys()].sort());
+    else if (this.#nodes.size >= SORTED_SIZE_MIN) this.#order = new SortedNames([...this.#nodes.keys()].sort());
   }
 
   remove(name: string): void {
     this.#nodes.delete(name);
-    if (this.#nodes.size < ORDERED_FROM / 2) this.#order = undefined;
+    if (this.#nodes.size < SORTED_SIZE_MIN / 2) this.#order = undefined;
     else this.#order?.remove(name);
   }
 }
 
 /** A directory of this size keeps its names sorted. Sorting fewer takes at most 0.2 ms, which is acceptable for each listing. */
-const ORDERED_FROM = 1_024;
+const SORTED_SIZE_MIN = 1_024;

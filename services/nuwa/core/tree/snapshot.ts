@@ -129,7 +129,7 @@ export class SnapshotRestorer {
 
   #nodeOf(row: NodeRow): TreeNode {
     const [path, packed, version, createRevision, modifyRevision, createdAtMs, modifiedAtMs, creator, owner] = row;
-    const node = new TreeNode({ packed, revision: createRevision, nowMs: createdAtMs, creator: this.#shared(creator) });
+    const node = new TreeNode({ packed, revision: createRevision, nowMs: createdAtMs, creator: this.#intern(creator) });
     node.version = version;
     node.modifyRevision = modifyRevision;
     node.modifiedAtMs = modifiedAtMs;
@@ -140,7 +140,7 @@ export class SnapshotRestorer {
       node.directory = Object.assign(new Directory(createRevision), { nextSequence, childVersion, childRevision: row[11] });
     }
     node.rare = rarePropsOf({
-      ephemeralOwner: owner === null ? undefined : this.#shared(owner),
+      ephemeralOwner: owner === null ? undefined : this.#intern(owner),
       container: row[12],
       ttlMs: row[13] ?? undefined,
       aclVersion: row[14],
@@ -157,11 +157,11 @@ export class SnapshotRestorer {
   #newSession(of: { id: string; ttlMs: number; creator: string; holder: string | undefined }, password: Uint8Array | null): Session {
     const { id, ttlMs, creator, holder } = of;
     const passwordCopy = password === null ? undefined : new Uint8Array(password);
-    const holderField = holder === undefined ? {} : { holder: this.#shared(holder) };
-    return newSession({ id: this.#shared(id), ttlMs, creator: this.#shared(creator), password: passwordCopy, ...holderField });
+    const holderField = holder === undefined ? {} : { holder: this.#intern(holder) };
+    return newSession({ id: this.#intern(id), ttlMs, creator: this.#intern(creator), password: passwordCopy, ...holderField });
   }
 
-  #shared(text: string): string {
+  #intern(text: string): string {
     const known = this.#texts.get(text);
     if (known === undefined) this.#texts.set(text, text);
     return known ?? text;

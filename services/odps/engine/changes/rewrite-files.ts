@@ -30,7 +30,7 @@ export async function rewriteFiles(
   { storage, store }: Pick<QueryServices, 'storage' | 'store'>,
   { connection, directory }: OpenQuery,
   table: StoredTable,
-  given: readonly AssignedColumn[],
+  assigned: readonly AssignedColumn[],
   signal: AbortSignal,
 ): Promise<Rewritten> {
   const found = await connection.runAndReadAll(
@@ -43,10 +43,10 @@ export async function rewriteFiles(
   const beginMs = Date.now();
   for (const [fileIndex, rows] of matches) {
     const old = table.files[fileIndex]!;
-    if (given.length === 0 && rows === old.rows) continue;
+    if (assigned.length === 0 && rows === old.rows) continue;
     await pipeline(storage.pangu.createReadStream(old.path), createWriteStream(local), { signal });
     const oldRows = await parquetQuery(connection, [{ path: local, source: old.path }], [...table.columns, ...ROW_ID_COLUMNS]);
-    const written = await writeFiles(connection, changedRows(oldRows.query, table, given, fileIndex), table, directory);
+    const written = await writeFiles(connection, changedRows(oldRows.query, table, assigned, fileIndex), table, directory);
     add.push(...(await store.store(table.id, written, signal)));
     for (const { path } of written) await rm(path);
   }
@@ -60,12 +60,12 @@ export async function rewriteFiles(
   };
 }
 
-function changedRows(oldRows: string, { columns }: StoredTable, given: readonly AssignedColumn[], fileIndex: number): string {
+function changedRows(oldRows: string, { columns }: StoredTable, assigned: readonly AssignedColumn[], fileIndex: number): string {
   const values = columns.map((column) => {
     const old = `old.${quotedName(column.name)}`;
-    const change = given.find(({ to }) => to === column);
+    const change = assigned.find(({ to }) => to === column);
     return change ? `case when chosen.${row} is null then ${old} else cast(chosen.${quotedName(change.name)} as ${column.type}) end` : old;
   });
-  return `select ${values.join(', ')} from (${oldRows}) as old ${given.length === 0 ? 'anti' : 'left'} join (from ${RESULT_TABLE} where ${file} = ${fileIndex}) as chosen
+  return `select ${values.join(', ')} from (${oldRows}) as old ${assigned.length === 0 ? 'anti' : 'left'} join (from ${RESULT_TABLE} where ${file} = ${fileIndex}) as chosen
     on chosen.${row} = old.${row}`;
 }

@@ -39,14 +39,14 @@ export class Placeholders {
 }
 
 /** Rejects requests that mix expressions with the `legacy` parameters that they replace, and placeholders without an expression. */
-export function checkNoMixedParameters(fields: Fields, legacy: readonly string[], expressions: readonly string[], whereMissing = ''): void {
+export function checkNoMixedParameters(fields: Fields, legacy: readonly string[], expressions: readonly string[], errorSuffix = ''): void {
   const [old, current] = [legacy, expressions].map((names) => names.filter((name) => fields.has(name)).join(', '));
   if (old && current)
     throw invalid(
       `Can not use both expression and non-expression parameters in the same request: Non-expression parameters: {${old}} Expression parameters: {${current}}`,
     );
   if (!current && fields.has(NAMES)) throw invalid(`${NAMES} can only be specified when using expressions`);
-  if (!current && fields.has(VALUES)) throw invalid(`${VALUES} can only be specified when using expressions${whereMissing}`);
+  if (!current && fields.has(VALUES)) throw invalid(`${VALUES} can only be specified when using expressions${errorSuffix}`);
 }
 
 function readMap<T>(fields: Fields, field: string, pattern: RegExp, parse: (json: unknown, key: string) => T): Map<string, T> {

@@ -31,7 +31,7 @@ export function applyUpdate(item: Item, actions: readonly Action[], mismatch = W
   // List elements are removed last, and from the end, so that the other indexes stay valid.
   const removals = results.filter(({ path, value }) => !value && valueAt(item, path)).reverse();
   const inOrder = [...results.filter(({ value }) => value), ...removals];
-  return inOrder.reduce<Value>((whole, { path, value }) => replaced(whole, path, value), { M: item }).M!;
+  return inOrder.reduce<Value>((whole, { path, value }) => withValueAt(whole, path, value), { M: item }).M!;
 }
 
 /** The value at the action's path after the action; undefined if it is removed. */
@@ -70,8 +70,8 @@ function evaluate(term: Term, item: Item): Value {
 }
 
 /** A copy with the value at the path replaced or removed. An index past the end of a list appends. */
-function replaced(whole: Value, [step, ...rest]: readonly Step[], value: Value | undefined): Value {
-  const part = rest.length === 0 ? value : replaced(childAt(whole, step!)!, rest, value);
+function withValueAt(whole: Value, [step, ...rest]: readonly Step[], value: Value | undefined): Value {
+  const part = rest.length === 0 ? value : withValueAt(childAt(whole, step!)!, rest, value);
   if (typeof step === 'number') return { L: part ? whole.L!.toSpliced(step, 1, part) : whole.L!.toSpliced(step, 1) };
   if (part) return { M: { ...whole.M, [step!]: part } };
   const { [step!]: _removed, ...others } = whole.M!;

@@ -30,19 +30,19 @@ export function keyTestsOf(condition: Condition): KeyTest[] {
       throw refusal('KeyConditionExpressions must only contain one condition per key');
     return tests;
   }
-  const written = condition.kind === 'test' ? condition.operator : condition.kind;
-  if (condition.kind !== 'test' || !KEY_OPERATORS.some((each) => each === written))
-    throw invalid(`Invalid operator used in KeyConditionExpression: ${written}`);
+  const operatorName = condition.kind === 'test' ? condition.operator : condition.kind;
+  if (condition.kind !== 'test' || !KEY_OPERATORS.some((each) => each === operatorName))
+    throw invalid(`Invalid operator used in KeyConditionExpression: ${operatorName}`);
   const mirrored = condition.operands[0]!.kind === 'value' ? MIRRORED[condition.operator] : undefined;
   const [subject, ...others] = mirrored ? condition.operands.toReversed() : condition.operands;
   const values = others.flatMap((each) => (each.kind === 'value' ? [each.value] : []));
   if (subject?.kind !== 'path' || values.length < others.length)
     throw invalid('Invalid condition in KeyConditionExpression: Each condition must compare one key attribute with values');
   if (subject.path.length > 1) throw refusal('KeyConditionExpressions cannot have conditions on nested attributes');
-  const unordered = written === '=' ? undefined : values.map(typeOf).find((type) => !['S', 'N', 'B'].includes(type));
+  const unordered = operatorName === '=' ? undefined : values.map(typeOf).find((type) => !['S', 'N', 'B'].includes(type));
   if (unordered)
-    throw refusal(`Incorrect operand type for operator or function; operator or function: ${written}, operand type: ${unordered}`);
-  return [{ name: subject.path[0], operator: (mirrored ?? written) as KeyTest['operator'], values }];
+    throw refusal(`Incorrect operand type for operator or function; operator or function: ${operatorName}, operand type: ${unordered}`);
+  return [{ name: subject.path[0], operator: (mirrored ?? operatorName) as KeyTest['operator'], values }];
 }
 
 /** Matches the tests to the key attributes of a table or an index, and checks them against that schema. */
@@ -53,18 +53,18 @@ export function bindKeyTests(tests: readonly KeyTest[], schema: KeySchema): KeyC
       `The number of query conditions (${tests.length}) exceeds the number of key attributes defined in the schema (${attributes.length})`,
     );
   const testOf = ({ name }: KeyAttribute): KeyTest | undefined => tests.find((test) => test.name === name);
-  const notEqual = (some: readonly KeyAttribute[]): string =>
+  const namesNotEqual = (some: readonly KeyAttribute[]): string =>
     some.flatMap((each) => (testOf(each)?.operator === '=' ? [] : [each.name])).join(', ');
-  const missed = ({ name }: KeyAttribute): Error => invalid(`Query condition missed key schema element: ${name}`);
+  const missingKey = ({ name }: KeyAttribute): Error => invalid(`Query condition missed key schema element: ${name}`);
 
-  const withoutEquality = notEqual(schema.partition);
+  const withoutEquality = namesNotEqual(schema.partition);
   if (withoutEquality && (schema.partition.length > 1 || schema.sort.length > 1))
     throw invalid(`HASH key attributes ${withoutEquality} must have equality conditions specified in the query`);
-  if (withoutEquality) throw testOf(schema.partition[0]!) ? invalid('Query key condition not supported') : missed(schema.partition[0]!);
-  if (attributes.filter(testOf).length < tests.length) throw missed(attributes.find((each) => !testOf(each))!);
+  if (withoutEquality) throw testOf(schema.partition[0]!) ? invalid('Query key condition not supported') : missingKey(schema.partition[0]!);
+  if (attributes.filter(testOf).length < tests.length) throw missingKey(attributes.find((each) => !testOf(each))!);
 
   const sort = schema.sort.slice(0, schema.sort.findLastIndex(testOf) + 1);
-  const skipped = notEqual(sort.slice(0, -1));
+  const skipped = namesNotEqual(sort.slice(0, -1));
   if (skipped)
     throw invalid(
       `RANGE key attributes ${skipped} must have equality conditions specified in the query because a condition is present on key attribute ${sort.at(-1)!.name}`,

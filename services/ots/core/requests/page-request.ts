@@ -73,11 +73,11 @@ function legacyKeyCondition(fields: Fields): Condition {
 }
 
 function checkSelect(fields: Fields, select: PageRequest['select']): void {
-  const named = ['AttributesToGet', 'ProjectionExpression'].find((name) => fields.has(name));
-  if (select === 'SPECIFIC_ATTRIBUTES' && !named)
+  const projectionField = ['AttributesToGet', 'ProjectionExpression'].find((name) => fields.has(name));
+  if (select === 'SPECIFIC_ATTRIBUTES' && !projectionField)
     throw invalid('Must specify the AttributesToGet or ProjectionExpression when choosing to get SPECIFIC_ATTRIBUTES');
-  if (select && select !== 'SPECIFIC_ATTRIBUTES' && named)
-    throw invalid(`Cannot specify the ${named} when choosing to get ${select === 'COUNT' ? 'only the Count' : select}`);
+  if (select && select !== 'SPECIFIC_ATTRIBUTES' && projectionField)
+    throw invalid(`Cannot specify the ${projectionField} when choosing to get ${select === 'COUNT' ? 'only the Count' : select}`);
   if (select === 'ALL_PROJECTED_ATTRIBUTES' && !fields.has('IndexName'))
     throw invalid('ALL_PROJECTED_ATTRIBUTES can be used only when Querying using an IndexName');
 }

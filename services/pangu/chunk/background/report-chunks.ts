@@ -46,18 +46,18 @@ export function startReportingChunks(context: ReportChunksContext, options: Repo
     clock,
     log,
     round: async (signal) => {
-      const hurry = urgent;
+      const isUrgentRound = urgent;
       urgent = false;
       const graceMs = graceEndsMs - clock.monotonicMs();
       // If one disk failed and another is missing, it is unknown which had a chunk. So a disk failure also ends the grace period.
-      if (!hurry && store.disks.isMissingSome && graceMs > 0) {
+      if (!isUrgentRound && store.disks.isMissingSome && graceMs > 0) {
         void clock.sleep(graceMs, signal, { ref: false }).then(loop.wake, () => {});
         return;
       }
       try {
-        await reportOnce(context, hurry ? 0 : pauseMs, signal);
+        await reportOnce(context, isUrgentRound ? 0 : pauseMs, signal);
       } catch (error) {
-        urgent ||= hurry;
+        urgent ||= isUrgentRound;
         throw error;
       }
     },

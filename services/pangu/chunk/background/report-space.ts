@@ -33,16 +33,16 @@ export function startSpaceReports(
   const round = async (): Promise<void> => {
     await disks.measure();
     const attributes = await spaceAttributes(options);
-    const now = { ...attributes, states: statesNow() };
+    const current = { ...attributes, states: statesNow() };
     const changed =
-      now.states !== reported.states ||
-      hasChangedEnough(now.freeBytes, reported.freeBytes, now.totalBytes) ||
-      hasChangedEnough(now.chunkRoomBytes, reported.chunkRoomBytes, now.totalBytes) ||
-      hasChangedEnough(now.randomFreeBytes, reported.randomFreeBytes, Math.max(now.totalBytes, reported.randomFreeBytes)) ||
-      Math.abs(now.busy - reported.busy) >= BUSY_CHANGE_MIN;
+      current.states !== reported.states ||
+      hasChangedEnough(current.freeBytes, reported.freeBytes, current.totalBytes) ||
+      hasChangedEnough(current.chunkRoomBytes, reported.chunkRoomBytes, current.totalBytes) ||
+      hasChangedEnough(current.randomFreeBytes, reported.randomFreeBytes, Math.max(current.totalBytes, reported.randomFreeBytes)) ||
+      Math.abs(current.busy - reported.busy) >= BUSY_CHANGE_MIN;
     if (!changed) return;
     await announce(attributes);
-    reported = now;
+    reported = current;
   };
   const loop = startLoop({ name: 'space.report', intervalMs: reportMs, clock, log, round });
   disks.onFailed(loop.wake);
@@ -50,6 +50,6 @@ export function startSpaceReports(
 }
 
 /** Whether free space changed by 1% of the disk, or by a quarter of itself: on a nearly full disk, less than 1% decides whether a chunk fits. */
-function hasChangedEnough(now: number, reported: number, total: number): boolean {
-  return Math.abs(now - reported) >= total * CHANGE_MIN || now < reported * 0.75 || now > reported * 1.25;
+function hasChangedEnough(current: number, reported: number, total: number): boolean {
+  return Math.abs(current - reported) >= total * CHANGE_MIN || current < reported * 0.75 || current > reported * 1.25;
 }

@@ -27,7 +27,7 @@ export interface ScrubOptions {
 const MIB = 1024 * 1024;
 /** Size of one read, which limits how long another reader may have to wait. */
 const STEP_BYTES = 8 * BLOCK_BYTES;
-const PAGE = 1_000;
+const PAGE_SIZE = 1_000;
 const metrics = createMetrics(PANGU_SCRUB_METRICS);
 
 export interface Scrub {
@@ -88,7 +88,7 @@ export function startScrub(options: {
   };
   const round = async (from: string, until: string | undefined): Promise<void> => {
     for (let after = from, more = true; more; ) {
-      const page = await store.list(after, PAGE);
+      const page = await store.list(after, PAGE_SIZE);
       for (const chunk of page.chunks) {
         if (until !== undefined && chunk > until) return;
         signal.throwIfAborted();
@@ -128,7 +128,7 @@ export function startScrub(options: {
 
 /** Returns a list cursor that skips about this fraction of the chunks. */
 async function cursorAt(store: ChunkStore, share: number): Promise<string> {
-  const { chunks, more } = await store.list('', PAGE);
+  const { chunks, more } = await store.list('', PAGE_SIZE);
   // Ids are evenly distributed, so in a long list the first characters determine the position.
   if (more) return `c-${'0123456789abcdefghjkmnpqrstvwxyz'[Math.floor(share * 32)]}`;
   return chunks[Math.floor(share * chunks.length) - 1] ?? '';

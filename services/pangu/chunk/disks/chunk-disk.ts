@@ -239,12 +239,12 @@ export class ChunkDisk {
 
   async #check(): Promise<void> {
     const answered = new AbortController();
-    const late = this.#clock.sleep(CHECK_MS_MAX, answered.signal, { ref: false }).then(
+    const timedOut = this.#clock.sleep(CHECK_MS_MAX, answered.signal, { ref: false }).then(
       () => this.#timeoutReason(),
       () => undefined,
     );
     const startedMs = this.#clock.monotonicMs();
-    const problem = await Promise.race([this.#problem(), late]);
+    const problem = await Promise.race([this.#problem(), timedOut]);
     this.checkMs = this.#clock.monotonicMs() - startedMs;
     answered.abort();
     if (problem !== undefined) this.fail(problem);

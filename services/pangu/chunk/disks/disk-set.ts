@@ -33,7 +33,7 @@ export class DiskSet {
   readonly #random: Random;
   #disks: ChunkDisk[] = [];
   /** Known disks that are missing, or were refused, for example because they belong to another node. */
-  #absent: FoundDisk[] = [];
+  #unusable: FoundDisk[] = [];
   /** LRU cache of each chunk's disk. */
   readonly #diskByChunk = new Map<string, ChunkDisk>();
   readonly #listeners: ((disk: ChunkDisk) => void)[] = [];
@@ -67,7 +67,7 @@ export class DiskSet {
   }
 
   get isMissingSome(): boolean {
-    return this.#absent.some(({ state }) => state === 'missing');
+    return this.#unusable.some(({ state }) => state === 'missing');
   }
 
   onFailed(listener: (disk: ChunkDisk) => void): void {
@@ -76,7 +76,7 @@ export class DiskSet {
 
   /** All known disks with their last measurements. */
   get measured(): MeasuredDisk[] {
-    const absent = this.#absent.map((disk) => ({ ...disk, freeBytes: 0, totalBytes: 0, device: '', busy: 0 }));
+    const absent = this.#unusable.map((disk) => ({ ...disk, freeBytes: 0, totalBytes: 0, device: '', busy: 0 }));
     return [...this.#disks.map(({ space }) => space), ...absent];
   }
 
@@ -91,10 +91,10 @@ export class DiskSet {
   /** Runs each disk's health check, and takes missing disks back into use if they have reappeared. */
   async check(): Promise<void> {
     await Promise.all(this.#disks.map((disk) => disk.check()));
-    for (const found of this.#absent.filter(({ state }) => state === 'missing')) {
+    for (const found of this.#unusable.filter(({ state }) => state === 'missing')) {
       const identity = await readIdentity(found.path).catch(() => undefined);
       if (identity?.id !== found.id || identity.node !== this.#options.node) continue;
-      this.#absent = this.#absent.filter((other) => other !== found);
+      this.#unusable = this.#unusable.filter((other) => other !== found);
       await this.#add({ id: found.id, path: found.path, state: 'healthy' });
       this.#options.log.info({ disk: found.id, path: found.path }, 'disk.back');
     }
@@ -148,7 +148,7 @@ export class DiskSet {
     const { id, path, state, reason } = found;
     if (state === 'missing' || state === 'refused') {
       log.error({ disk: id, path, state, reason }, 'disk.unusable');
-      this.#absent.push(found);
+      this.#unusable.push(found);
       return;
     }
     const onFailed = (disk: ChunkDisk): void => {
@@ -162,7 +162,7 @@ export class DiskSet {
       this.#disks.push(disk);
     } catch (error) {
       log.error({ disk: id, path, error: messageOf(error) }, 'disk.unusable');
-      this.#absent.push({ ...found, state: 'missing', reason: messageOf(error) });
+      this.#unusable.push({ ...found, state: 'missing', reason: messageOf(error) });
     }
   }
 }

@@ -42,7 +42,7 @@ export async function findDisks({ node, cluster, dataDir, disks }: DiskConfig): 
   const isFound = (id: string): boolean => found.some((disk) => disk.id === id && disk.state !== 'missing' && disk.state !== 'refused');
   const classify = async (path: string, state: 'healthy' | 'retiring'): Promise<FoundDisk> => {
     const identity = identities.get(path);
-    const before = knownDisks.find((disk) => disk.path === path && !isElsewhere(disk.id, path, identities));
+    const before = knownDisks.find((disk) => disk.path === path && !isMountedElsewhere(disk.id, path, identities));
     const id = before?.id ?? path;
     if (identity instanceof Error) return { id, path, state: 'missing', reason: messageOf(identity) };
     if (identity === undefined) {
@@ -86,7 +86,7 @@ function identityAt(path: string): Promise<DiskIdentity | Error | undefined> {
   return readIdentity(path).catch((error) => (error instanceof Error ? error : new Error(String(error))));
 }
 
-function isElsewhere(id: string, path: string, identities: ReadonlyMap<string, DiskIdentity | Error | undefined>): boolean {
+function isMountedElsewhere(id: string, path: string, identities: ReadonlyMap<string, DiskIdentity | Error | undefined>): boolean {
   return [...identities].some(([other, identity]) => other !== path && identity && 'id' in identity && identity.id === id);
 }
 

@@ -17,13 +17,13 @@ export interface Quarantined {
 }
 
 export class Quarantine {
-  readonly #chunks: string;
+  readonly #chunksPath: string;
   readonly #path: string;
   /** Days that have a directory, oldest first. Most disks have none; then looking up a chunk costs nothing. */
   #days: string[];
 
   private constructor(directory: string, days: string[]) {
-    this.#chunks = join(directory, 'chunks');
+    this.#chunksPath = join(directory, 'chunks');
     this.#path = join(directory, 'quarantine');
     this.#days = days;
   }
@@ -45,7 +45,7 @@ export class Quarantine {
       await syncDirectories(this.#path, join(this.#path, '..'));
       this.#days = [...this.#days, day].sort();
     }
-    const [from, to] = [join(this.#chunks, chunk), join(this.#path, day, chunk)];
+    const [from, to] = [join(this.#chunksPath, chunk), join(this.#path, day, chunk)];
     try {
       await rename(from, to);
       faultPoint('quarantine.taken');
@@ -64,13 +64,13 @@ export class Quarantine {
       const quarantinedPath = join(this.#path, day, chunk);
       try {
         // Never overwrites a file that was created meanwhile.
-        await link(quarantinedPath, join(this.#chunks, chunk));
+        await link(quarantinedPath, join(this.#chunksPath, chunk));
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code === 'ENOENT') continue;
         if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
         throw error;
       }
-      await syncDirectories(this.#chunks);
+      await syncDirectories(this.#chunksPath);
       faultPoint('quarantine.linked');
       await unlink(quarantinedPath).catch(ignoreMissing);
       return true;

@@ -26,7 +26,7 @@ interface Call {
  */
 export class LogPrimary {
   readonly #chunk: LogChunk;
-  readonly #others: { node: string; server: ServiceClient<ChunkServerContract> }[];
+  readonly #secondaries: { node: string; server: ServiceClient<ChunkServerContract> }[];
   readonly #confirm: (length: number) => Promise<boolean>;
   readonly #lengthMax: number;
   /** The last call of each writer, completed or running. */
@@ -34,7 +34,7 @@ export class LogPrimary {
   #waiting: Call[] = [];
   #working = false;
   #acknowledgedLength = 0;
-  #ended: ChunkError | undefined;
+  #endError: ChunkError | undefined;
   #reportTimer: NodeJS.Timeout | undefined;
 
   /** `confirm`: asks a master whether the log may continue in this chunk, and reports its length. `lengthMax`: the limit set by a quota. */
@@ -45,7 +45,7 @@ export class LogPrimary {
     lengthMax = chunk.file.capacityBytes,
   ) {
     this.#chunk = chunk;
-    this.#others = others;
+    this.#secondaries = others;
     this.#confirm = confirm;
     this.#lengthMax = Math.min(lengthMax, chunk.file.capacityBytes);
   }
@@ -60,7 +60,7 @@ export class LogPrimary {
     if (last?.sequence === sequence) return last.done;
     if (last && last.sequence > sequence)
       return Promise.reject(new ChunkError('BadRange', `call ${sequence} of ${writer} arrived after call ${last.sequence}`));
-    if (this.#ended) return Promise.reject(this.#ended);
+    if (this.#endError) return Promise.reject(this.#endError);
     const done = new Promise<number>((resolve, reject) => this.#waiting.push({ writer, sequence, bytes, resolve, reject }));
     this.#last.set(writer, { sequence, done });
     if (!this.#working) void this.#work();
@@ -69,7 +69,7 @@ export class LogPrimary {
 
   async #work(): Promise<void> {
     this.#working = true;
-    while (this.#waiting.length > 0 && !this.#ended) {
+    while (this.#waiting.length > 0 && !this.#endError) {
       const batch = this.#nextBatch();
       if (batch.length === 0) {
         this.#end(new ChunkError('Sealed', `chunk ${this.#chunk.file.chunk} is full`, { details: { length: this.#chunk.length } }));
@@ -107,7 +107,7 @@ export class LogPrimary {
     const { chunk, capacityBytes } = file;
     const origin = offset === 0 ? file.origin : undefined;
     await Promise.all([
-      ...this.#others.map(({ node, server }) =>
+      ...this.#secondaries.map(({ node, server }) =>
         server
           .appendBatch({ node, chunk, capacityBytes, offset, crcs, calls, origin }, { attachment: bytes, timeoutMs: BATCH_TIMEOUT_MS })
           .catch((error: unknown) => {
@@ -140,7 +140,7 @@ export class LogPrimary {
   }
 
   #end(error: ChunkError): void {
-    this.#ended = error;
+    this.#endError = error;
     for (const { reject } of this.#waiting) reject(error);
     this.#waiting = [];
   }

@@ -1,4 +1,4 @@
-import { firstSortedNames } from '../../core/smallest.ts';
+import { firstSortedNames } from '../../core/first-sorted-names.ts';
 import type { ChunkServerContext, Request } from '../context.ts';
 import { quarantinesOf } from '../disks/quarantines.ts';
 

@@ -54,7 +54,7 @@ export class Journal {
   #generation = 0;
   #previousBytes = RECORDS_OFFSET;
   readonly #fds: (number | undefined)[] = [undefined, undefined];
-  readonly #grownBytes = [0, 0];
+  readonly #allocatedBytes = [0, 0];
   /** The offset of the next record in the current segment, and the ends of what is written and synced. */
   #position = RECORDS_OFFSET;
   #writtenBytes = RECORDS_OFFSET;
@@ -98,7 +98,7 @@ export class Journal {
     if (this.#rotating) return this.#rotating;
     const end = this.#position + bytes;
     if (end > this.#options.segmentBytes) return this.#rotate();
-    return end > this.#grownBytes[this.#generation % 2]! ? this.#grow(end) : undefined;
+    return end > this.#allocatedBytes[this.#generation % 2]! ? this.#grow(end) : undefined;
   }
 
   /** Adds a record. Call this only in a tick in which `waitForSpace` returned undefined. */
@@ -223,7 +223,7 @@ export class Journal {
     this.#fds[slot] ??= await openFile(join(this.#path, String(slot)), constants.O_RDWR | constants.O_CREAT);
     await pwrite(this.#fd, [encodeSegmentHeader({ generation: this.#generation, previousBytes: this.#previousBytes }, crc)], 0);
     await fdatasync(this.#fd);
-    this.#grownBytes[slot] = Math.max(this.#grownBytes[slot]!, RECORDS_OFFSET);
+    this.#allocatedBytes[slot] = Math.max(this.#allocatedBytes[slot]!, RECORDS_OFFSET);
     this.#position = RECORDS_OFFSET;
     this.#writtenBytes = RECORDS_OFFSET;
     this.#syncedBytes = RECORDS_OFFSET;
@@ -235,10 +235,10 @@ export class Journal {
   #grow(end: number): Promise<void> {
     const slot = this.#generation % 2;
     this.#growing ??= (async () => {
-      const from = this.#grownBytes[slot]!;
+      const from = this.#allocatedBytes[slot]!;
       const to = Math.min(this.#options.segmentBytes, Math.max(end, from + GROW_BYTES));
       await pwrite(this.#fds[slot]!, [Buffer.alloc(to - from)], from);
-      this.#grownBytes[slot] = to;
+      this.#allocatedBytes[slot] = to;
     })().finally(() => {
       this.#growing = undefined;
     });
@@ -278,7 +278,7 @@ export class Journal {
     this.#fds[slot] = fd;
     const segment = Buffer.allocUnsafeSlow(this.#options.segmentBytes);
     const read = await pread(fd, segment, 0);
-    this.#grownBytes[slot] = read;
+    this.#allocatedBytes[slot] = read;
     return segment.subarray(0, read);
   }
 }

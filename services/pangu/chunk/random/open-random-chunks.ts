@@ -17,7 +17,7 @@ export class OpenRandomChunks {
   readonly #path: string;
   readonly #files: SharedFiles;
   /** The chunks that are open or being opened, in order of last use. */
-  readonly #opening = new Map<string, Promise<RandomChunk>>();
+  readonly #entries = new Map<string, Promise<RandomChunk>>();
   /** The chunks from `#entries` that have finished opening. */
   readonly #open = new Map<string, RandomChunk>();
   /** During journal replay: for each chunk, the sequence number of the checkpoint before its first record. */
@@ -80,7 +80,7 @@ export class OpenRandomChunks {
 
   /** Checks a chunk without reading its data. If the chunk was not open, it is closed again at once, so that it does not evict others. */
   async inspect(chunk: string, capacityBytes: number, expected: Partial<Expected>): Promise<void> {
-    if (this.#opening.has(chunk)) return this.use(chunk, (file) => file.inspect(expected));
+    if (this.#entries.has(chunk)) return this.use(chunk, (file) => file.inspect(expected));
     if (await this.#openOrRestore(chunk, () => quickCheckFile(this.#file(chunk), chunk, capacityBytes, expected))) return;
     const file = await RandomChunk.open(this.#files, chunk, this.#bases.get(chunk));
     await file.inspect(expected).finally(() => file.close());
@@ -105,36 +105,36 @@ export class OpenRandomChunks {
   /** Opens a chunk, or returns it if it is open. `base`: during journal replay, the sequence number of the checkpoint that the record follows. */
   async load(chunk: string, base?: number): Promise<RandomChunk> {
     if (base !== undefined && !this.#bases.has(chunk)) this.#bases.set(chunk, base);
-    const known = this.#opening.get(chunk);
+    const known = this.#entries.get(chunk);
     if (known) {
-      this.#opening.delete(chunk);
-      this.#opening.set(chunk, known);
+      this.#entries.delete(chunk);
+      this.#entries.set(chunk, known);
       return known;
     }
     const opening = RandomChunk.open(this.#files, chunk, this.#bases.get(chunk));
-    this.#opening.set(chunk, opening);
+    this.#entries.set(chunk, opening);
     try {
       const file = await opening;
       // The chunk may have been deleted or created while it was being opened.
-      if (this.#opening.get(chunk) === opening) this.#open.set(chunk, file);
+      if (this.#entries.get(chunk) === opening) this.#open.set(chunk, file);
       else file.deleted = true;
       return file;
     } catch (error) {
-      if (this.#opening.get(chunk) === opening) this.#opening.delete(chunk);
+      if (this.#entries.get(chunk) === opening) this.#entries.delete(chunk);
       throw error;
     }
   }
 
   make(chunk: string, capacityBytes: number, version: number): RandomChunk {
     const file = RandomChunk.make(this.#files, chunk, capacityBytes, version);
-    this.#opening.set(chunk, Promise.resolve(file));
+    this.#entries.set(chunk, Promise.resolve(file));
     this.#open.set(chunk, file);
     return file;
   }
 
   forget(file: RandomChunk): void {
     file.deleted = true;
-    this.#opening.delete(file.id);
+    this.#entries.delete(file.id);
     this.#open.delete(file.id);
     if (file.users === 0) file.close();
   }
@@ -151,10 +151,10 @@ export class OpenRandomChunks {
   }
 
   #evictOldest(): void {
-    for (const id of this.#opening.keys()) {
+    for (const id of this.#entries.keys()) {
       const file = this.#open.get(id);
       if (!file || file.users > 0 || !file.isClean) continue;
-      this.#opening.delete(id);
+      this.#entries.delete(id);
       this.#open.delete(id);
       file.close();
       return;

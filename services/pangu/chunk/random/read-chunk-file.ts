@@ -48,7 +48,7 @@ export async function readChunkFile(paths: { path: string; linkPath: string }, c
     throw error;
   }
   closeFile(fd);
-  if (stub.chunk !== chunk) throw damaged(chunk);
+  if (stub.chunk !== chunk) throw damagedError(chunk);
   return readShared(paths.linkPath, stub);
 }
 
@@ -58,13 +58,13 @@ export async function findTable(fd: number, { chunk, capacityBytes, tableCrc }: 
   const [found] = regions
     .flatMap(({ whole }, slot) => (whole && crc(encodeChecksums(whole.table)) === tableCrc ? [{ ...whole, turn: slot }] : []))
     .sort(newestFirst);
-  if (!found) throw damaged(chunk);
+  if (!found) throw damagedError(chunk);
   return found;
 }
 
 async function readShared(path: string, stub: Stub): Promise<OpenedFile> {
   const fd = await openFile(path, constants.O_RDONLY).catch((error) => {
-    throw hasCode(error, 'NoChunk') ? damaged(stub.chunk) : error;
+    throw hasCode(error, 'NoChunk') ? damagedError(stub.chunk) : error;
   });
   try {
     return { state: stub, table: (await findTable(fd, stub)).table, fd, isShared: true };
@@ -76,12 +76,12 @@ async function readShared(path: string, stub: Stub): Promise<OpenedFile> {
 
 async function readNewest(fd: number, firstPage: Buffer, chunk: string, base: number | undefined): Promise<Region> {
   const capacityBytes = decodeState(firstPage, crc)?.capacityBytes ?? (await capacityInSecondRegion(fd));
-  if (capacityBytes === undefined) throw damaged(chunk);
+  if (capacityBytes === undefined) throw damagedError(chunk);
   const regions = await readRegions(fd, capacityBytes);
   const [newest] = regions.flatMap(({ whole }) => whole ?? []).sort(newestFirst);
-  if (newest?.state.chunk !== chunk) throw damaged(chunk);
+  if (newest?.state.chunk !== chunk) throw damagedError(chunk);
   const complete = regions.every(({ whole, empty }) => whole || (empty && newest.state.sequence === 1));
-  if (!complete && !(base !== undefined && newest.state.sequence >= base)) throw damaged(chunk);
+  if (!complete && !(base !== undefined && newest.state.sequence >= base)) throw damagedError(chunk);
   return newest;
 }
 
@@ -108,6 +108,6 @@ async function capacityInSecondRegion(fd: number): Promise<number | undefined> {
 
 const newestFirst = (a: Region, b: Region): number => b.state.sequence - a.state.sequence;
 
-function damaged(chunk: string): ChunkError {
+function damagedError(chunk: string): ChunkError {
   return new ChunkError('BadChecksum', `the state of chunk ${chunk} is damaged`, { details: { offset: 0 } });
 }

@@ -15,7 +15,7 @@ import {
   regionOffset,
   STATE_BYTES,
 } from '../../core/random-format.ts';
-import { differingRanges } from '../../core/random-ranges.ts';
+import { differingRanges } from '../../core/random-access-ranges.ts';
 import { crc } from '../../crc.ts';
 import { DirectorySync } from '../directory-sync.ts';
 import { fdatasync, fileBytesAt, fsync, pread, pwrite, toDiskError, withFile } from '../disk.ts';

@@ -54,8 +54,8 @@ async function recoverOnce(context: MasterContext, writers: WatchedWriters, sign
         select id, kind from pangu.inodes where writer = ${writer} and deleted_at is null
           and (recovery_until is null or recovery_until < now()) limit ${BATCH}`,
     );
-    const more = (): boolean => !signal.aborted;
-    await inParallel(left, PARALLEL_MAX, more, async ({ id, kind }) => {
+    const shouldContinue = (): boolean => !signal.aborted;
+    await inParallel(left, PARALLEL_MAX, shouldContinue, async ({ id, kind }) => {
       const recover = kind === 'random' ? recoverRandomFile : recoverFile;
       const outcome = await recover(context, id, { writer });
       if (outcome === 'missing') context.log.warn({ file: id, writer }, 'file.not-recovered');
@@ -66,12 +66,12 @@ async function recoverOnce(context: MasterContext, writers: WatchedWriters, sign
 /** Seals chunks of logs that have a replica on a server that is draining, or that has been down for longer than a restart takes. */
 async function sealLogsOnLeavingServers(context: MasterContext): Promise<void> {
   const { db, chunkServers } = context;
-  const away = await rows<{ id: string }>(
+  const absentNodes = await rows<{ id: string }>(
     db,
     sql`select id from pangu.nodes where gone_at <= now() - make_interval(secs => ${ABSENT_MS / 1000})`,
   );
   const draining = chunkServers.list().filter((server) => server.draining);
-  const left = [...away.filter(({ id }) => !chunkServers.get(id)), ...draining].map(({ id }) => id);
+  const left = [...absentNodes.filter(({ id }) => !chunkServers.get(id)), ...draining].map(({ id }) => id);
   if (left.length === 0) return;
   const hasReplicaThere = sql`exists (
     select from pangu.replicas r where r.chunk = c.id and r.node in (select jsonb_array_elements_text(${JSON.stringify(left)}::jsonb))
@@ -97,6 +97,6 @@ async function sealUnderReplicatedLogs(context: MasterContext): Promise<void> {
     return now.kind === 'placed' && now.nodes.length > held ? [chunk] : [];
   });
   if (improvable.length === 0) return;
-  const these = sql`c.id in (select jsonb_array_elements_text(${JSON.stringify(improvable)}::jsonb))`;
-  await sealOpenLogChunks(context, these, 'more replicas are possible now');
+  const isImprovable = sql`c.id in (select jsonb_array_elements_text(${JSON.stringify(improvable)}::jsonb))`;
+  await sealOpenLogChunks(context, isImprovable, 'more replicas are possible now');
 }

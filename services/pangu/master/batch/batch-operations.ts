@@ -31,10 +31,10 @@ type Names = readonly string[];
 const AT_ONCE = 2;
 /** Larger batches save nothing, and delay their first request. */
 const BATCH_MAX = 64;
-const NOTHING = sql``;
+const NO_EXTRA_COLUMNS = sql``;
 
 export function batchOperations(context: MasterContext, db: Database): BatchedOperations {
-  const gather = <Item, Result>(
+  const createBatcher = <Item, Result>(
     work: (items: Item[]) => Promise<Result[]>,
     alone: (item: Item) => Promise<Result>,
   ): Batcher<Item, Result> => {
@@ -42,14 +42,14 @@ export function batchOperations(context: MasterContext, db: Database): BatchedOp
       isDatabaseUnavailable(error) ? Promise.reject(error) : alone(item);
     return new Batcher({ work, onItemFailed: retryAlone, concurrency: AT_ONCE, batchSizeMax: BATCH_MAX });
   };
-  const stat = (paths: Names[]) => resolveLastInodes<object>(db, paths, NOTHING);
+  const stat = (paths: Names[]) => resolveLastInodes<object>(db, paths, NO_EXTRA_COLUMNS);
   const open = (paths: Names[]) => resolveLastInodes<WithChunks>(db, paths, CHUNKS_COLUMN);
   const notDone = async () => undefined;
   return {
-    stat: gather(stat, async (names) => (await stat([names]))[0]!),
-    open: gather(open, async (names) => (await open([names]))[0]!),
-    create: gather((requests) => createInBatch(context, db, requests), notDone),
-    close: gather((requests) => closeInBatch(db, requests), notDone),
+    stat: createBatcher(stat, async (names) => (await stat([names]))[0]!),
+    open: createBatcher(open, async (names) => (await open([names]))[0]!),
+    create: createBatcher((requests) => createInBatch(context, db, requests), notDone),
+    close: createBatcher((requests) => closeInBatch(db, requests), notDone),
   };
 }
 

@@ -13,10 +13,10 @@ import { type InspectedChunk, inspectReplicas } from '../replicas/inspect-replic
 import type { ControlContext } from './context.ts';
 import type { StorageMismatches } from './mark-storage.ts';
 
-const PAGE = 2_000;
+const PAGE_CHUNKS = 2_000;
 /** Pause between pages, because checking a page of chunks costs the chunk server up to 0.6 s of CPU time. */
 const PAGE_PAUSE_MS = 1_000;
-const AT_ONCE = 4;
+const PARALLEL_MAX = 4;
 
 /**
  * The last check of a server. `registration` identifies the server's registration in Nuwa at that time. `servers`: those of all servers, set if the
@@ -28,13 +28,13 @@ interface Check {
 }
 
 /** Which chunks a checker covers. There can be millions of sealed chunks, so they are checked separately from those of random-access files. */
-type Chunks = 'random' | 'sealed';
+type ChunkKind = 'random' | 'sealed';
 
 export class ReturnedServerChecker {
-  readonly #chunks: Chunks;
+  readonly #chunks: ChunkKind;
   readonly #checks = new Map<string, Check>();
 
-  constructor(chunks: Chunks) {
+  constructor(chunks: ChunkKind) {
     this.#chunks = chunks;
   }
 
@@ -57,7 +57,7 @@ export class ReturnedServerChecker {
 }
 
 /** @returns whether a replica had a problem */
-async function checkServer(control: ControlContext, node: string, chunks: Chunks): Promise<boolean> {
+async function checkServer(control: ControlContext, node: string, chunks: ChunkKind): Promise<boolean> {
   let hasProblems = false;
   for (let after = ''; ; ) {
     control.ending.throwIfAborted();
@@ -68,7 +68,7 @@ async function checkServer(control: ControlContext, node: string, chunks: Chunks
         from pangu.replicas r join pangu.chunks c on c.id = r.chunk join pangu.inodes i on i.id = c.file
         where r.node = ${node} and r.chunk > ${after} and i.deleted_at is null and c.length > 0
           and ${chunks === 'random' ? sql`i.kind = 'random'` : sql`c.state = 'sealed'`}
-        order by r.chunk limit ${PAGE}`,
+        order by r.chunk limit ${PAGE_CHUNKS}`,
     );
     const { reports, silent } = await inspectReplicas(control, page);
     if (silent.size > 0) throw new Error(silent.get(node));
@@ -79,7 +79,7 @@ async function checkServer(control: ControlContext, node: string, chunks: Chunks
     hasProblems ||= found.length > 0;
     await inParallel(
       found,
-      AT_ONCE,
+      PARALLEL_MAX,
       () => !control.ending.aborted,
       async ({ chunk, kind, detail }) => {
         const handling =
@@ -87,7 +87,7 @@ async function checkServer(control: ControlContext, node: string, chunks: Chunks
         await handling.catch(ignoreCodes('ENOENT'));
       },
     );
-    if (page.length < PAGE) return hasProblems;
+    if (page.length < PAGE_CHUNKS) return hasProblems;
     after = page.at(-1)!.id;
     await pause(PAGE_PAUSE_MS, control.ending);
   }

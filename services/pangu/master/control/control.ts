@@ -115,7 +115,7 @@ interface ControlTask {
 
 function controlTasks(control: ControlContext, { watchMs, repairMs, markMs }: Required<ControlOptions>): ControlTask[] {
   const pace = new RateLimiter(Number.POSITIVE_INFINITY);
-  const suspects: UnknownFileTimes = new Map();
+  const unknownFiles: UnknownFileTimes = new Map();
   let sweptAtMs = Number.NEGATIVE_INFINITY;
   let mismatches: StorageMismatches | undefined;
   let stable = { up: '', untilMs: 0 };
@@ -160,7 +160,7 @@ function controlTasks(control: ControlContext, { watchMs, repairMs, markMs }: Re
         const { sweepMs } = await control.healing();
         if (!mismatches) return watchMs;
         if (performance.now() < sweptAtMs + sweepMs) return Math.min(sweepMs, repairMs);
-        await sweepOnce(control, suspects, mismatches);
+        await sweepOnce(control, unknownFiles, mismatches);
         sweptAtMs = performance.now();
         return watchMs;
       },
@@ -169,14 +169,14 @@ function controlTasks(control: ControlContext, { watchMs, repairMs, markMs }: Re
 }
 
 /** Repeats a task until control ends. If another master has taken control, `onLost` ends all tasks. After any other failure, the task is retried. */
-function repeat({ ending, log }: ControlContext, { name, run }: ControlTask, lose: () => void): Promise<void> {
+function repeat({ ending, log }: ControlContext, { name, run }: ControlTask, onLost: () => void): Promise<void> {
   const round = async (): Promise<number> => {
     try {
       return await run();
     } catch (error) {
       if (!(error instanceof ControlLost)) throw error;
       log.warn({ duty: name, error: error.message }, 'control.lost');
-      lose();
+      onLost();
       return RETRY_MS;
     }
   };
@@ -201,8 +201,8 @@ async function repairOnce(control: ControlContext, pace: RateLimiter): Promise<{
   const queryMs = performance.now() - startedMs;
   repairMetrics.lackingBytes.set(lackingBytes);
   await recordUnderReplication(control.db, { chunks: lackingChunks, bytes: lackingBytes, atMs: Date.now() });
-  const claimed = lacking.length > 0 && (await repairClaim(control.db)) !== undefined;
-  const { made } = claimed ? { made: 0 } : await repairChunks(control, lacking, pace);
+  const hasRepairWorkflow = lacking.length > 0 && (await repairClaim(control.db)) !== undefined;
+  const { made } = hasRepairWorkflow ? { made: 0 } : await repairChunks(control, lacking, pace);
   const trimmed = await removeSurplus(control, over);
   // Spread replicas over racks only when no repair is pending.
   const movedApart = lacking.length === 0 ? await spreadOverRacks(control, crowded, pace) : 0;
@@ -225,9 +225,9 @@ async function removeSurplus(control: ControlContext, over: readonly string[]): 
   return trimmed;
 }
 
-async function sweepOnce(control: ControlContext, suspects: UnknownFileTimes, mismatches: StorageMismatches): Promise<void> {
+async function sweepOnce(control: ControlContext, unknownFiles: UnknownFileTimes, mismatches: StorageMismatches): Promise<void> {
   const { ledgerKeepMs } = await control.healing();
-  const { orphans, lost } = await sweepDisks(control, suspects, mismatches);
+  const { orphans, lost } = await sweepDisks(control, unknownFiles, mismatches);
   repairMetrics.orphansRemoved.inc(orphans);
   if (orphans + lost > 0) control.log.info({ orphans, lost }, 'disks.swept');
   await control.db.execute(sql`delete from pangu.ledger where at < now() - make_interval(secs => ${ledgerKeepMs / 1000})`);

@@ -82,16 +82,16 @@ async function markServer(
 
   const isClaimed = ({ name, claimed }: ConfirmedPart): boolean => claimed && name.startsWith(diskPart(''));
   const found = await call([...confirmed.values()].filter(isClaimed).map(({ name }) => name.slice(diskPart('').length)));
-  const ours: string[] = [];
+  const disksToClaim: string[] = [];
   for (const { disk, marked, sample } of found)
-    if (!marked && sample.length > 0 && (await areKnown(control, node, sample))) ours.push(disk);
-  if (ours.length > 0) await call(ours);
+    if (!marked && sample.length > 0 && (await areKnown(control, node, sample))) disksToClaim.push(disk);
+  if (disksToClaim.length > 0) await call(disksToClaim);
 
   const mismatches: DiskMismatch[] = [];
   for (const { disk, marked, before } of found) {
     const name = diskPart(disk);
     // A disk that was restored from an older copy is accepted: its missing and stale replicas are never read, and are repaired (check-returned.ts).
-    if (marked || ours.includes(disk)) await confirmPart(db, { name, node, generation: mark.generation });
+    if (marked || disksToClaim.includes(disk)) await confirmPart(db, { name, node, generation: mark.generation });
     else mismatches.push({ disk, standing: before ? markStatusOf(before, mark, confirmed.get(name)?.generation) : 'unknown' });
   }
   return mismatches;

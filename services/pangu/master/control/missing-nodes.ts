@@ -15,14 +15,14 @@ export async function watchNodes(control: ControlContext): Promise<{ changed: bo
   const { deadAfterMs } = await control.healing();
   const up = JSON.stringify(chunkServers.list().map(({ id }) => id));
   const isUp = (column: SQL): SQL => sql`${column} in (select jsonb_array_elements_text(${up}::jsonb))`;
-  const late = sql`dead_at is null and gone_at <= now() - make_interval(secs => ${deadAfterMs / 1000})`;
+  const isOverdue = sql`dead_at is null and gone_at <= now() - make_interval(secs => ${deadAfterMs / 1000})`;
 
   const [check] = await rows<{ work: boolean }>(
     db,
     sql`
       with recursive ${HOLDERS}
       select exists (select from holder where node is not null and not ${isUp(sql`node`)} and node not in (select id from pangu.nodes))
-        or exists (select from pangu.nodes where ${isUp(sql`id`)} or ${late} or id not in (select node from holder where node is not null)) as work`,
+        or exists (select from pangu.nodes where ${isUp(sql`id`)} or ${isOverdue} or id not in (select node from holder where node is not null)) as work`,
   );
   if (!check!.work) return { changed: false };
   const { dead, back } = await inTransaction(db, async (tx) => {
@@ -37,7 +37,7 @@ export async function watchNodes(control: ControlContext): Promise<{ changed: bo
       tx,
       sql`delete from pangu.nodes where ${isUp(sql`id`)} returning id, dead_at is not null as dead`,
     );
-    const dead = await rows<{ id: string }>(tx, sql`update pangu.nodes set dead_at = now() where ${late} returning id`);
+    const dead = await rows<{ id: string }>(tx, sql`update pangu.nodes set dead_at = now() where ${isOverdue} returning id`);
     const revived = back.filter((node) => node.dead).map(({ id }) => id);
     const died = dead.map(({ id }) => id);
     await noteNodes(tx, 'nodeDead', died, `down for ${deadAfterMs / 1000} s`);

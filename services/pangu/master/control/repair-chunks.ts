@@ -23,8 +23,8 @@ export async function repairChunks(
   const atOnce = Math.floor((chunkServers.list().length * copiesPerNode) / 2);
   const { fitting: left, short } = splitByFreeSpace(underReplicated, chunkServers.list());
   await noteNoSpace(control.db, short);
-  const busy = new Map<string, number>();
-  const countBusy = (node: string, change: 1 | -1): void => void busy.set(node, (busy.get(node) ?? 0) + change);
+  const copiesByNode = new Map<string, number>();
+  const countBusy = (node: string, change: 1 | -1): void => void copiesByNode.set(node, (copiesByNode.get(node) ?? 0) + change);
   const running = new Set<Promise<void>>();
   const total = { made: 0, bytes: 0 };
 
@@ -43,7 +43,7 @@ export async function repairChunks(
     }
   };
   while (!ending.aborted) {
-    const picked = pickCopy(left, chunkServers.list(), busy, copiesPerNode, random);
+    const picked = pickCopy(left, chunkServers.list(), copiesByNode, copiesPerNode, random);
     if (!picked && running.size === 0) break;
     if (!picked) {
       await Promise.race(running);

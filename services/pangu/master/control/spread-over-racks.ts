@@ -10,7 +10,7 @@ const MOVES_AT_ONCE = 2;
 /** Moves replicas that share a rack, as after a repair during a rack outage, to other racks that have space. @returns how many were moved */
 export async function spreadOverRacks(
   control: ControlContext,
-  crowded: readonly UnderReplicatedChunk[],
+  badlySpread: readonly UnderReplicatedChunk[],
   pace: RateLimiter,
 ): Promise<number> {
   const { chunkServers, random, ending, log } = control;
@@ -26,6 +26,6 @@ export async function spreadOverRacks(
       if (!ending.aborted) log.warn({ chunk: chunk.chunk, error: messageOf(error) }, 'chunk.moving-apart.failed');
     }
   };
-  await inParallel(crowded, MOVES_AT_ONCE, () => !ending.aborted, move);
+  await inParallel(badlySpread, MOVES_AT_ONCE, () => !ending.aborted, move);
   return moved;
 }

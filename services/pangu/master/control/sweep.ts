@@ -84,8 +84,8 @@ async function compare(
       if (suspects.has(suspect)) unknown.push(chunk);
       else suspects.set(suspect, performance.now());
     }
-    const here = new Set(page.chunks);
-    for (const chunk of sealed) if (!here.has(chunk) && (await dropLostReplica(control, chunk, node))) lost++;
+    const onDisk = new Set(page.chunks);
+    for (const chunk of sealed) if (!onDisk.has(chunk) && (await dropLostReplica(control, chunk, node))) lost++;
     after = until ?? '';
   }
   return { unknown, files: count, lost };

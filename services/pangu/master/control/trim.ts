@@ -32,8 +32,8 @@ export async function removeSurplusReplicas(control: ControlContext, chunk: stri
   const removed = await inTransaction(control.db, async (tx) => {
     await assertControl(tx, control.holder);
     await tx.execute(sql`select id from pangu.chunks where id = ${chunk} for update`);
-    const [now] = await rows<Replicas>(tx, replicasOf(chunk));
-    if (now?.wanted !== found.wanted || present.some((node) => !now.nodes.includes(node))) return false;
+    const [latest] = await rows<Replicas>(tx, replicasOf(chunk));
+    if (latest?.wanted !== found.wanted || present.some((node) => !latest.nodes.includes(node))) return false;
     await discardReplicas(
       tx,
       surplus.map((node) => ({ chunk, node })),

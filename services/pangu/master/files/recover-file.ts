@@ -80,7 +80,7 @@ async function finishRecovery(context: MasterContext, claimed: ClaimedFile, foun
     await releaseClaim(context, claimed);
     return 'missing';
   }
-  const outcome = await record(context, claimed, { kept, lost, drop: plan.drop });
+  const outcome = await recordRecovery(context, claimed, { kept, lost, drop: plan.drop });
   if (outcome === 'closed') {
     for (const { chunk, length } of kept.filter(({ chunk }) => lost.includes(chunk))) {
       context.log.error({ file, chunk, length }, 'recovery.bytes.lost');
@@ -121,7 +121,7 @@ async function sealKept(context: MasterContext, kept: RecoveredChunk): Promise<R
   return { ...kept, nodes: kept.nodes.filter((node) => !failed.includes(node)) };
 }
 
-function record(
+function recordRecovery(
   context: MasterContext,
   file: ClaimedFile,
   { kept, lost, drop }: { kept: readonly RecoveredChunk[]; lost: readonly string[]; drop: readonly string[] },
@@ -129,12 +129,12 @@ function record(
   return recordIfStillClaimed(context, file, async (tx, inode) => {
     await discardChunks(tx, drop);
     const ended = kept.filter(({ chunk, nodes }) => nodes !== undefined || lost.includes(chunk));
-    const without = await Promise.all(ended.map(({ chunk, nodes }) => (nodes ? otherNodes(tx, chunk, nodes) : [])));
+    const lostNodes = await Promise.all(ended.map(({ chunk, nodes }) => (nodes ? otherNodes(tx, chunk, nodes) : [])));
     if (ended.length > 0)
       await recordChunks(
         tx,
         inode,
-        ended.map(({ chunk, offset, length }, i) => ({ chunk, offset, length, state: 'sealed', lost: without[i]! })),
+        ended.map(({ chunk, offset, length }, i) => ({ chunk, offset, length, state: 'sealed', lost: lostNodes[i]! })),
       );
     await closeFile(tx, file.id);
     faultPoint('recovery.recorded');

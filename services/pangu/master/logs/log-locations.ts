@@ -128,7 +128,7 @@ export async function endLogChunk(context: MasterContext, request: EndRequest): 
       : [];
   const kept = frozen.replicas.filter(({ node }) => lost || complete.includes(node) || recopied.includes(node));
   // Without space or a server for the next chunk, nothing is committed. A repeated call finds the same state.
-  const outcome = await record(context, claimed, { kept, length, frozen, wish: request }).catch(async (error) => {
+  const outcome = await commitEnd(context, claimed, { kept, length, frozen, wish: request }).catch(async (error) => {
     await unclaim();
     throw error;
   });
@@ -166,15 +166,15 @@ function claim(db: Database, id: string, chunkId: string, force: boolean): Promi
   });
 }
 
-function record(
+function commitEnd(
   context: MasterContext,
   { file, chunk }: OpenLogChunk,
   found: { kept: SealedReplicas['replicas']; length: number; frozen: SealedReplicas; wish: EndRequest },
 ): Promise<EndChunkOutcome> {
   const { kept, length, frozen, wish: request } = found;
   return inTransaction(context.db, async (tx) => {
-    const now = await lockLog(tx, file.id);
-    if (now.epoch !== file.epoch) return 'moved';
+    const current = await lockLog(tx, file.id);
+    if (current.epoch !== file.epoch) return 'moved';
     if (kept.length === 0) {
       await discardChunks(tx, [chunk.id]);
     } else {
@@ -192,13 +192,13 @@ function record(
         from jsonb_to_recordset(${JSON.stringify(marks)}::jsonb) as m (writer text, sequence bigint, "offset" bigint)
         on conflict (file, writer) do update set sequence = excluded.sequence, "offset" = excluded."offset", at = now()`);
     }
-    const grown = kept.length > 0 ? length : 0;
+    const addedBytes = kept.length > 0 ? length : 0;
     await tx.execute(sql`
-      update pangu.inodes set recovery_until = null, size = size + ${grown}, reserved = null, modified_at = now(), state = 'closed'
+      update pangu.inodes set recovery_until = null, size = size + ${addedBytes}, reserved = null, modified_at = now(), state = 'closed'
       from ${SKIP_QUOTA_LIMITS} where id = ${file.id}`);
     if (request.next) {
-      const ended = { ...now, size: now.size + grown, reserved: null };
-      const placed = placeLogChunk(context, now, [...request.next.exclude, ...frozen.silent]);
+      const ended = { ...current, size: current.size + addedBytes, reserved: null };
+      const placed = placeLogChunk(context, current, [...request.next.exclude, ...frozen.silent]);
       await addLogChunk(tx, ended, placed, request.next.bytes).catch(ignoreCodes('EDQUOT'));
     }
     return 'ended';

@@ -14,7 +14,7 @@ import { IS_REACHABLE } from '../tree/tree.ts';
 export async function sealRemovedLogs(context: MasterContext, removed?: Inode): Promise<void> {
   if (removed?.type === 'file' && removed.kind !== 'log') return;
   // There are few open logs, but a directory can be large. So start from the logs, and check whether each is still reachable from the root.
-  const which = !removed
+  const condition = !removed
     ? sql`i.deleted_at is not null`
     : removed.type === 'directory'
       ? sql`not ${IS_REACHABLE}`
@@ -23,7 +23,7 @@ export async function sealRemovedLogs(context: MasterContext, removed?: Inode): 
     context.db,
     sql`
       select c.id as chunk, ${REPLICA_NODES} as nodes from pangu.chunks c join pangu.inodes i on i.id = c.file
-      where c.state = 'open' and c.primary_node is not null and ${which}`,
+      where c.state = 'open' and c.primary_node is not null and ${condition}`,
   );
   await Promise.all(open.map(({ chunk, nodes }) => sealOnAllReplicas(context, chunk, nodes)));
 }

@@ -46,9 +46,9 @@ export async function allocate(context: MasterContext, request: Request<'allocat
       returning node`,
   );
   if (inserted.length > 0) return { chunk, index, replicas: nodes.map((node) => toReplica(context, node)) };
-  const [now] = await rows<{ epoch: number }>(context.db, sql`select epoch from pangu.inodes where id = ${file}`);
-  if (now) assertEpoch(now, epoch ?? inode.epoch);
-  const before = await findAllocation(context, file, index);
-  if (!before) throw new PanguError('EBADF', 'the file is closed');
-  return before;
+  const [current] = await rows<{ epoch: number }>(context.db, sql`select epoch from pangu.inodes where id = ${file}`);
+  if (current) assertEpoch(current, epoch ?? inode.epoch);
+  const existing = await findAllocation(context, file, index);
+  if (!existing) throw new PanguError('EBADF', 'the file is closed');
+  return existing;
 }

@@ -30,9 +30,9 @@ export async function commit({ db, batched }: MasterContext, request: Request<'c
     if (inode.state === 'closed') return statOf(inode);
     if (chunks.length > 0) await recordChunks(tx, inode, chunks);
     const destination = close && inode.target ? await clearTarget(tx, inode.target) : undefined;
-    const now = close ? await closeFile(tx, file, destination) : await updateSize(tx, file);
+    const updated = close ? await closeFile(tx, file, destination) : await updateSize(tx, file);
     faultPoint('commit.recorded');
-    return statOf(now);
+    return statOf(updated);
   });
 }
 

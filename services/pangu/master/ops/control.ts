@@ -19,7 +19,7 @@ export async function claimRepair({ db }: MasterContext, { holder, forMs }: { ho
 }
 
 export async function controlState({ db }: MasterContext) {
-  const [missed, holder, seen, claim, { workflowBytesMin }] = await Promise.all([
+  const [missed, holder, shortfall, claim, { workflowBytesMin }] = await Promise.all([
     rows<{ node: string; goneAtMs: number; deadAtMs: number | null }>(
       db,
       sql`
@@ -34,9 +34,9 @@ export async function controlState({ db }: MasterContext) {
   return {
     holder,
     missed: missed.map(({ deadAtMs, ...node }) => ({ ...node, ...(deadAtMs === null ? {} : { deadAtMs }) })),
-    lacking: seen,
+    lacking: shortfall,
     claim,
-    repairWanted: claim === undefined && seen !== undefined && seen.bytes > workflowBytesMin,
+    repairWanted: claim === undefined && shortfall !== undefined && shortfall.bytes > workflowBytesMin,
   };
 }
 

@@ -7,7 +7,7 @@ import { toReplica } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
 import { resolveLogLength } from '../logs/resolve-log-length.ts';
 
-interface Found {
+interface ChunkRow {
   file: string | null;
   kind: FileKind | null;
   state: ChunkState | null;
@@ -31,10 +31,10 @@ interface ReadableChunk {
 
 /** Tells a backup where a chunk can be read, even if its file was removed meanwhile (backup-contract.ts). */
 export async function findChunk(context: MasterContext, { chunk }: { chunk: string }): Promise<ReadableChunk> {
-  const seen = await readChunkRow(context, chunk);
-  const acknowledgedLength = await endOfOpenLog(context, chunk, seen);
+  const row = await readChunkRow(context, chunk);
+  const acknowledgedLength = await endOfOpenLog(context, chunk, row);
   // Read the row again if asking for the length has sealed the log's open chunk.
-  const { kind, length, version, stamp, nodes, leftOn } = acknowledgedLength === 'ended' ? await readChunkRow(context, chunk) : seen;
+  const { kind, length, version, stamp, nodes, leftOn } = acknowledgedLength === 'ended' ? await readChunkRow(context, chunk) : row;
   // For a random-access file that still exists, the replicas in `leftOn` have missed writes.
   const readable = kind === 'random' ? nodes : [...nodes, ...leftOn];
   if (readable.length === 0) throw new PanguError('ENOENT', `no server has any data of chunk ${chunk}`, { details: { chunk } });
@@ -49,15 +49,15 @@ export async function findChunk(context: MasterContext, { chunk }: { chunk: stri
 }
 
 /** Gets the acknowledged length of a log's open chunk from its primary, because masters learn it late. Undefined for other or empty chunks. */
-async function endOfOpenLog(context: MasterContext, chunk: string, seen: Found): Promise<number | 'ended' | undefined> {
-  if (seen.kind !== 'log' || seen.state !== 'open' || seen.length === 0) return undefined;
-  const { settled, length } = await resolveLogLength(context, seen.file!, chunk);
+async function endOfOpenLog(context: MasterContext, chunk: string, row: ChunkRow): Promise<number | 'ended' | undefined> {
+  if (row.kind !== 'log' || row.state !== 'open' || row.length === 0) return undefined;
+  const { settled, length } = await resolveLogLength(context, row.file!, chunk);
   if (settled) return length ?? 'ended';
   throw new PanguError('EIO', `no server can tell which records of chunk ${chunk} were acknowledged`, { details: { chunk } });
 }
 
-async function readChunkRow({ db }: MasterContext, chunk: string): Promise<Found> {
-  const [found] = await rows<Found>(
+async function readChunkRow({ db }: MasterContext, chunk: string): Promise<ChunkRow> {
+  const [found] = await rows<ChunkRow>(
     db,
     sql`
       select c.file, i.kind, c.state, c.length, coalesce(c.version, 0) as version, coalesce(c.stamp, 0) as stamp,

@@ -46,7 +46,7 @@ export async function fsckFiles(context: MasterContext, request: { path: string;
   const page = found.slice(0, limit);
   const writers = page.some(({ writer }) => writer !== null) ? await livingWriters(context) : undefined;
   return {
-    ...EMPTY,
+    ...EMPTY_PAGE,
     files: page.length,
     // The sizes as `ls` shows them. Chunk lengths would be wrong, because a random-access file's chunks are recorded with their capacity.
     bytes: page.reduce((sum, { size }) => sum + size, 0),
@@ -114,7 +114,7 @@ function unverifiedServers({ silent, outdated }: Inspection, verify: boolean): F
   ];
 }
 
-const EMPTY: FsckPage = { files: 0, chunks: 0, replicas: 0, bytes: 0, verifiedBytes: 0, problems: [] };
+const EMPTY_PAGE: FsckPage = { files: 0, chunks: 0, replicas: 0, bytes: 0, verifiedBytes: 0, problems: [] };
 /** Adds the paths of the files. Files that were removed meanwhile have no path, and their findings are left out. */
 async function withPaths({ db }: MasterContext, found: { file: string; chunk?: string; finding: Finding }[]): Promise<FsckProblem[]> {
   if (found.length === 0) return [];
@@ -228,11 +228,11 @@ async function dropStaleProblems(
   const suspects = page.filter(({ id }) => reports.get(id)!.some(({ problem }) => problem));
   if (suspects.length === 0) return;
   const ids = JSON.stringify(suspects.map(({ id }) => id));
-  const now = await rows<{ id: string; length: number; nodes: string[] }>(
+  const currentRows = await rows<{ id: string; length: number; nodes: string[] }>(
     db,
     sql`select c.id, c.length, ${REPLICA_NODES} as nodes from pangu.chunks c where c.id in (select jsonb_array_elements_text(${ids}::jsonb))`,
   );
-  const rowsNow = new Map(now.map((row) => [row.id, row]));
+  const rowsNow = new Map(currentRows.map((row) => [row.id, row]));
   for (const { id, length, random } of suspects) {
     const row = rowsNow.get(id);
     for (const report of reports.get(id)!) {

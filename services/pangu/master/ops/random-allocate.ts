@@ -46,13 +46,13 @@ async function findOrMake(context: MasterContext, request: Request<'randomAlloca
     if (row.length > 0) return toRandomLocation(context, row);
     const failed = await createOnServers(context, row);
     exclude.push(...failed);
-    const left = row.nodes.length - failed.length;
-    if (left >= Math.max(1, row.minReplicas) && (left === row.nodes.length || attempt === TRIES)) {
+    const createdCount = row.nodes.length - failed.length;
+    if (createdCount >= Math.max(1, row.minReplicas) && (createdCount === row.nodes.length || attempt === TRIES)) {
       const activated = await inTransaction(context.db, (tx) => activate(tx, request, row, failed));
       return toRandomLocation(context, activated);
     }
     if (attempt === TRIES)
-      throw new PanguError('EIO', `a chunk could only be created on ${left} of ${quantity(row.nodes.length, 'server')}`, {
+      throw new PanguError('EIO', `a chunk could only be created on ${createdCount} of ${quantity(row.nodes.length, 'server')}`, {
         details: { file: request.file, excluded: exclude },
       });
     await inTransaction(context.db, (tx) => discardUnused(tx, row));

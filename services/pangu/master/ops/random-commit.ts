@@ -33,12 +33,12 @@ export async function randomCommit(
     const moved = destination ? sql`, parent = ${destination.parent}, name = ${destination.name}, target = null` : sql``;
     const closed = close ? sql`, state = 'closed', writer = null, reserved = null` : sql``;
     // Bytes that are already written bypass the quota. But a file that only now appears at its path is checked with its whole size.
-    const acknowledged = grow || destination ? sql`` : sql`from ${SKIP_QUOTA_LIMITS}`;
+    const quotaBypass = grow || destination ? sql`` : sql`from ${SKIP_QUOTA_LIMITS}`;
     const [changed] = await rows<Inode & { lengthMax: number | null }>(
       tx,
       sql`
         update pangu.inodes i set size = greatest(size, ${size}::bigint), modified_at = now() ${closed} ${moved}
-        ${acknowledged} where i.id = ${file} returning ${INODE_COLUMNS}, ${LENGTH_MAX} as "lengthMax"`,
+        ${quotaBypass} where i.id = ${file} returning ${INODE_COLUMNS}, ${LENGTH_MAX} as "lengthMax"`,
     );
     const { lengthMax } = changed!;
     return { ...statOf(changed!), ...(lengthMax === null ? {} : { lengthMax }) };

@@ -29,19 +29,19 @@ export async function randomMend(context: MasterContext, { target, ...request }:
 export async function randomShort(context: MasterContext, { file }: { file: string }): Promise<{ indexes: number[] }> {
   const { db, chunkServers } = context;
   const servers = chunkServers.list();
-  const possible = servers.filter(({ draining }) => !draining).length;
+  const usableServers = servers.filter(({ draining }) => !draining).length;
   const dead = await stillDeadNodes(context);
   const leaving = JSON.stringify([...dead, ...servers.filter(({ draining }) => draining).map(({ id }) => id)]);
-  const short = await rows<{ index: number }>(
+  const underReplicated = await rows<{ index: number }>(
     db,
     sql`
       select c.index from pangu.chunks c join pangu.inodes i on i.id = c.file, lateral (
         select count(*) from pangu.replicas r where r.chunk = c.id and r.node not in (select jsonb_array_elements_text(${leaving}::jsonb))
       ) staying
-      where c.file = ${file} and c.length > 0 and staying.count < least(i.replicas, ${possible}::int)
+      where c.file = ${file} and c.length > 0 and staying.count < least(i.replicas, ${usableServers}::int)
       order by staying.count, c.index limit ${RANDOM_INDEXES_MAX}`,
   );
-  return { indexes: short.map(({ index }) => index) };
+  return { indexes: underReplicated.map(({ index }) => index) };
 }
 
 /** Called by the writer after a replica failed: keeps only the `survivors` and raises the chunk's version, which fences the other replicas. */

@@ -23,12 +23,12 @@ export async function randomTruncate(
   context: MasterContext,
   { requestId, file, epoch, length }: Request<'randomTruncate'>,
 ): Promise<Reply<'randomTruncate'>> {
-  const call = `truncate:${file}:${requestId}`;
-  const done = await inTransaction(context.db, async (tx) => {
+  const requestKey = `truncate:${file}:${requestId}`;
+  const outcome = await inTransaction(context.db, async (tx) => {
     const inode = await lockOpenRandomFile(tx, file);
     const cutAt = length % inode.chunkBytes;
     const last = Math.floor(length / inode.chunkBytes);
-    const earlierCalls = await rows(tx, sql`select 1 from pangu.requests where id = ${call}`);
+    const earlierCalls = await rows(tx, sql`select 1 from pangu.requests where id = ${requestKey}`);
     if (earlierCalls.length > 0) {
       const cut = await rows(
         tx,
@@ -38,7 +38,7 @@ export async function randomTruncate(
     }
     assertEpoch(inode, epoch);
     await tx.execute(sql`
-      insert into pangu.requests (id, keep_until) values (${call}, now() + make_interval(secs => ${REQUEST_KEEP_MS / 1000}))`);
+      insert into pangu.requests (id, keep_until) values (${requestKey}, now() + make_interval(secs => ${REQUEST_KEEP_MS / 1000}))`);
     await tx.execute(
       sql`update pangu.inodes set size = ${length}, reserved = null, epoch = epoch + 1, modified_at = now() where id = ${file}`,
     );
@@ -61,10 +61,10 @@ export async function randomTruncate(
           );
     return { epoch: inode.epoch + 1, cutting: cut.length > 0, gone: discarded, again: false };
   });
-  await Promise.all(done.gone.map(({ chunk, nodes }) => retireReplicas(context, chunk, nodes)));
+  await Promise.all(outcome.gone.map(({ chunk, nodes }) => retireReplicas(context, chunk, nodes)));
   // This is a retry, and the first attempt may still be removing the chunks. So wait until clients' cached locations have expired.
-  if (done.again) await awaitLocationExpiry();
-  return { epoch: done.epoch, cutting: done.cutting };
+  if (outcome.again) await awaitLocationExpiry();
+  return { epoch: outcome.epoch, cutting: outcome.cutting };
 }
 
 /** Called when the writer has truncated the last chunk on its servers: clears the pending truncation in the chunk's row. */

@@ -24,11 +24,11 @@ export async function secureChunk(
   if (known) return { ...known, damaged: false };
   const lengths = await Promise.all(nodes.map((node) => sealOnNode(context, chunk, node, wanted)));
   const length = wanted ?? Math.max(...lengths);
-  const whole = nodes.filter((_, i) => lengths[i]! >= length);
+  const fullLengthNodes = nodes.filter((_, i) => lengths[i]! >= length);
   const damaged: string[] = [];
-  for (const [i, node] of (length > 0 ? whole : []).entries()) {
+  for (const [i, node] of (length > 0 ? fullLengthNodes : []).entries()) {
     const { kind, reason } = await verifyReplica(context, chunk, node, length);
-    if (kind === 'good') return { length, nodes: whole.slice(i), damaged: false };
+    if (kind === 'good') return { length, nodes: fullLengthNodes.slice(i), damaged: false };
     if (kind === 'bad') damaged.push(node);
     context.log.warn({ chunk, node, reason }, 'adopt.replica.left-out');
   }

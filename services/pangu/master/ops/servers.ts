@@ -14,7 +14,7 @@ interface Response {
 
 /** Lists the chunk servers that are up or still have replicas, with their usage, and the highest replication that any file asks for. */
 export async function servers({ db, chunkServers }: MasterContext): Promise<Response> {
-  const [held, files] = await Promise.all([
+  const [replicaRows, files] = await Promise.all([
     rows<{ node: string; replicas: number; bytes: number }>(
       db,
       sql`
@@ -28,9 +28,9 @@ export async function servers({ db, chunkServers }: MasterContext): Promise<Resp
         from (select * from pangu.inodes where type = 'file' and deleted_at is null order by replicas desc limit 1) file`,
     ),
   ]);
-  const usageByNode = new Map(held.map((row) => [row.node, row]));
+  const usageByNode = new Map(replicaRows.map((row) => [row.node, row]));
   const up = chunkServers.list();
-  const away = held.filter(({ node }) => !chunkServers.get(node));
+  const downNodes = replicaRows.filter(({ node }) => !chunkServers.get(node));
   const states = [
     ...up.map(({ id, rack, machine = id, freeBytes, totalBytes = 0, disks = [], draining = false }) => ({
       node: id,
@@ -43,7 +43,7 @@ export async function servers({ db, chunkServers }: MasterContext): Promise<Resp
       disks: [...disks],
       ...usageOf(usageByNode.get(id)),
     })),
-    ...away.map((row) => ({ ...DOWN_SERVER, node: row.node, machine: row.node, ...usageOf(row) })),
+    ...downNodes.map((row) => ({ ...DOWN_SERVER, node: row.node, machine: row.node, ...usageOf(row) })),
   ];
   const { replicas: replicasMax = 0, path } = files[0] ?? {};
   return { servers: states.sort((a, b) => (a.node < b.node ? -1 : 1)), replicasMax, ...(path ? { replicasMaxPath: path } : {}) };
@@ -84,8 +84,8 @@ export async function retireDisk(context: MasterContext, request: { node: string
 export async function forgetNode({ db, chunkServers }: MasterContext, { node }: { node: string }) {
   if (chunkServers.get(node)) throw new PanguError('EINVAL', `the chunk server of ${node} is still up`);
   await inTransaction(db, async (tx) => {
-    const held = await rows(tx, sql`select 1 from pangu.replicas where node = ${node} limit 1`);
-    if (held.length > 0) throw new PanguError('EINVAL', `${node} still has replicas`);
+    const replicaRows = await rows(tx, sql`select 1 from pangu.replicas where node = ${node} limit 1`);
+    if (replicaRows.length > 0) throw new PanguError('EINVAL', `${node} still has replicas`);
     await tx.execute(sql`delete from pangu.copies where node = ${node}`);
     await tx.execute(sql`delete from pangu.garbage where node = ${node}`);
   });

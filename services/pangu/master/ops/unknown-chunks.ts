@@ -21,14 +21,14 @@ interface Page {
 export async function unknownChunks(context: MasterContext, { node, after, limit }: Request<'unknownChunks'>): Promise<Page> {
   const server = context.chunkServers.get(node);
   if (!server) throw new PanguError('EIO', `the chunk server of ${node} is down`);
-  const call = context.chunkServerAt(server.address);
-  const listed = await call.list({ node, after, limit, quarantined: true }, { timeoutMs: TIMEOUT_MS });
+  const chunkServer = context.chunkServerAt(server.address);
+  const listed = await chunkServer.list({ node, after, limit, quarantined: true }, { timeoutMs: TIMEOUT_MS });
   const unknown = await withoutRow(
     context,
     listed.chunks.filter((chunk) => CHUNK_ID.test(chunk)),
   );
   const { headers, unreadable } =
-    unknown.length > 0 ? await call.headers({ node, chunks: unknown }, { timeoutMs: TIMEOUT_MS }) : { headers: [], unreadable: [] };
+    unknown.length > 0 ? await chunkServer.headers({ node, chunks: unknown }, { timeoutMs: TIMEOUT_MS }) : { headers: [], unreadable: [] };
   const leftovers = await leftoversAmong(context, headers);
   const next = listed.more ? listed.chunks.findLast((chunk) => CHUNK_ID.test(chunk)) : undefined;
   return { chunks: headers.filter(({ chunk }) => !leftovers.has(chunk)), unreadable, ...(next === undefined ? {} : { next }) };

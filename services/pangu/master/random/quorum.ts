@@ -9,8 +9,8 @@ import type { ChunkServers } from '../context.ts';
  */
 export async function assertQuorum(db: Queryable, chunkServers: ChunkServers): Promise<void> {
   if (chunkServers.list().length > 1) return;
-  const missed = await rows<{ id: string }>(db, sql`select id from pangu.nodes where dead_at is null order by id`);
-  const away = missed.map(({ id }) => id).filter((node) => !chunkServers.get(node));
+  const notDead = await rows<{ id: string }>(db, sql`select id from pangu.nodes where dead_at is null order by id`);
+  const away = notDead.map(({ id }) => id).filter((node) => !chunkServers.get(node));
   if (away.length > 1)
     throw new PanguError(
       'EIO',

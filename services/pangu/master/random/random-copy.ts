@@ -57,23 +57,23 @@ export async function commitRandomCopy(
 ): Promise<RandomChunkRow | undefined> {
   const { states } = await probeReplicas(context, row);
   const sources = repairSources(states, row).filter(({ version }) => version === row.version);
-  const made = await whileRenewing(context, row.chunk, target, () => tryToCommit(context, row, target, { epoch, from, sources }));
-  if (!made) {
+  const committedRow = await whileRenewing(context, row.chunk, target, () => tryToCommit(context, row, target, { epoch, from, sources }));
+  if (!committedRow) {
     await inTransaction(context.db, (tx) => cancelCopy(tx, row.chunk, target));
     return undefined;
   }
   const current = [...sources.filter(({ node }) => node !== from), { node: target }];
   await Promise.all([
-    setReplicaVersions(context, made, current),
+    setReplicaVersions(context, committedRow, current),
     from === undefined ? undefined : retireReplicas(context, row.chunk, [from]),
   ]);
-  context.log.info({ chunk: row.chunk, node: target, from, version: made.version }, 'random.replica.made');
+  context.log.info({ chunk: row.chunk, node: target, from, version: committedRow.version }, 'random.replica.made');
   // Drop replicas on dead nodes here: nothing else removes the rows of an open file, so such a node could never be drained.
-  const survivors = await liveNodes(context, made);
-  if (survivors.length === made.nodes.length || survivors.length < made.wanted) return made;
+  const survivors = await liveNodes(context, committedRow);
+  if (survivors.length === committedRow.nodes.length || survivors.length < committedRow.wanted) return committedRow;
   const why = { kind: 'replicaLeft', cause: 'its node is dead, and it was replaced' } as const;
-  const request = { chunk: made.chunk, version: made.version, survivors, epoch, leastReplicas: made.wanted, why };
-  return (await keepOnlyReplicas(context, request).catch(ignoreCodes('EIO')))?.row ?? made;
+  const request = { chunk: committedRow.chunk, version: committedRow.version, survivors, epoch, leastReplicas: committedRow.wanted, why };
+  return (await keepOnlyReplicas(context, request).catch(ignoreCodes('EIO')))?.row ?? committedRow;
 }
 
 /** The nodes of the chunk's replicas, without dead ones. */
@@ -99,8 +99,8 @@ async function tryToCommit(
     await tx.execute(sql`select id from pangu.inodes where id = ${row.file} for share`);
     await tx.execute(sql`select id from pangu.chunks where id = ${row.chunk} for update`);
     const now = await findRandomAccessChunk(tx, row.chunk);
-    const ours = await rows(tx, sql`select 1 from pangu.copies where chunk = ${row.chunk} and node = ${target} for update`);
-    if (!now || now.version !== row.version || now.epoch !== epoch || now.open !== row.open || ours.length === 0) return undefined;
+    const reservations = await rows(tx, sql`select 1 from pangu.copies where chunk = ${row.chunk} and node = ${target} for update`);
+    if (!now || now.version !== row.version || now.epoch !== epoch || now.open !== row.open || reservations.length === 0) return undefined;
     if (from !== undefined && !now.nodes.includes(from)) return undefined;
     await tx.execute(sql`delete from pangu.copies where chunk = ${row.chunk}`);
     await tx.execute(sql`update pangu.chunks set version = version + 1 where id = ${row.chunk}`);
@@ -138,8 +138,8 @@ export async function copyRandomReplica(
   }
   const begun = await beginRandomCopy(context, row, options);
   if (begun.outcome !== 'begun') return begun;
-  const made = await commitRandomCopy(context, { ...begun.row, open: false }, begun.node, { epoch: row.epoch, from });
-  if (!made) return { outcome: 'failed', reason: `chunk ${chunk} was written while it was being copied` };
+  const committedRow = await commitRandomCopy(context, { ...begun.row, open: false }, begun.node, { epoch: row.epoch, from });
+  if (!committedRow) return { outcome: 'failed', reason: `chunk ${chunk} was written while it was being copied` };
   return { outcome: 'done', node: begun.node, bytes: row.chunkBytes };
 }
 

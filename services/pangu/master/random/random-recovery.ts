@@ -61,11 +61,11 @@ export async function recoverRandomFile(
     context.db,
     sql`select ${RANDOM_COLUMNS} from pangu.chunks c join pangu.inodes i on i.id = c.file where c.file = ${file} order by c.index`,
   );
-  const made = chunks.filter(({ length }) => length > 0);
+  const createdChunks = chunks.filter(({ length }) => length > 0);
   const dead = await stillDeadNodes(context);
   const isUp = (node: string): boolean => context.chunkServers.get(node) !== undefined;
-  let isPossible = made.every((row) =>
-    isEnough(
+  let isPossible = createdChunks.every((row) =>
+    hasEnoughReplicas(
       row,
       row.nodes.filter(isUp).length,
       row.nodes.filter((node) => !isUp(node)),
@@ -75,7 +75,7 @@ export async function recoverRandomFile(
   const recovered: RecoveredChunk[] = [];
   try {
     await inParallel(
-      made,
+      createdChunks,
       PARALLEL_MAX,
       () => isPossible,
       async (row) => {
@@ -94,11 +94,11 @@ export async function recoverRandomFile(
   }
   const unmade = chunks.filter(({ length }) => length === 0).map(({ chunk }) => chunk);
   const outcome = await record(context, claimed, unmade, recovered);
-  context.log.info({ file, chunks: made.length, outcome }, 'file.recovered');
+  context.log.info({ file, chunks: createdChunks.length, outcome }, 'file.recovered');
   return outcome;
 }
 
-function isEnough({ minReplicas }: RandomChunkRow, count: number, silent: readonly string[], dead: readonly string[]): boolean {
+function hasEnoughReplicas({ minReplicas }: RandomChunkRow, count: number, silent: readonly string[], dead: readonly string[]): boolean {
   return count > 0 && !mustAwaitServers({ count, minReplicas, silent, dead });
 }
 
@@ -129,12 +129,12 @@ async function recoverChunk(context: MasterContext, found: RandomChunkRow, dead:
     const fenced = await keepOnlyReplicas(context, { chunk, version: found.version, survivors: found.nodes, epoch });
     const { row, current, silent } = await makeAllEqual(context, fenced, epoch);
     const kept = latestReplica(current);
-    if (!kept || !isEnough(row, current.length, silent, dead)) return undefined;
+    if (!kept || !hasEnoughReplicas(row, current.length, silent, dead)) return undefined;
     const end = Math.min(kept.end, length);
-    const ending = { chunk, end: end > 0 ? index * chunkBytes + end : 0 };
-    if (length < chunkBytes) return { ...ending, stamp: await completeTruncation(context, row, current) };
+    const chunkEnd = { chunk, end: end > 0 ? index * chunkBytes + end : 0 };
+    if (length < chunkBytes) return { ...chunkEnd, stamp: await completeTruncation(context, row, current) };
     // A silent replica has all acknowledged writes, but perhaps not the latest one.
-    return { ...ending, stamp: silent.length > 0 ? row.stamp : (kept.stamp ?? 0) };
+    return { ...chunkEnd, stamp: silent.length > 0 ? row.stamp : (kept.stamp ?? 0) };
   } catch (error) {
     context.log.warn({ file, chunk, error: messageOf(error) }, 'random.not-recovered');
     if (hasCode(error, 'ESTALE')) throw error;

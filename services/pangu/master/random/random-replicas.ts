@@ -25,7 +25,7 @@ import { findRandomAccessChunk, type RandomChunkRow, withWriterStamp } from './r
 import { type ProbeResults, probeReplicas, pullReplica, setReplicaVersions } from './replica-calls.ts';
 import { retireReplicas } from './retire.ts';
 
-export interface BumpRequest {
+export interface VersionChange {
   chunk: string;
   /** The version known to the caller. If it has changed, no replica is dropped. */
   version: number;
@@ -52,21 +52,21 @@ export interface AlignedReplicas extends Pick<ProbeResults, 'broken' | 'silent'>
 const MISSED = { kind: 'replicaMissed', cause: 'it missed a write' } as const;
 
 /** Keeps only `survivors` and raises the chunk's version. Errors: ENOENT, ESTALE, EIO (too few complete replicas answer; nothing was changed). */
-export async function keepOnlyReplicas(context: MasterContext, request: BumpRequest): Promise<AlignedReplicas> {
-  const before = withWriterStamp(await getRandomChunk(context.db, request.chunk), request.stamp);
-  assertEpoch(before, request.epoch);
-  if (before.version !== request.version) return completeEarlierChange(context, request);
-  const nodes = before.nodes.filter((node) => request.survivors.includes(node));
-  const probed = await probeReplicas(context, { ...before, nodes });
-  const complete = probed.states.filter((state) => isComplete(state, before)).length;
-  const least = nodes.length < before.nodes.length ? Math.max(1, request.leastReplicas ?? before.minReplicas) : 1;
-  if (complete >= least) return raiseAndAlign(context, before, probed, request);
+export async function keepOnlyReplicas(context: MasterContext, request: VersionChange): Promise<AlignedReplicas> {
+  const probedRow = withWriterStamp(await getRandomChunk(context.db, request.chunk), request.stamp);
+  assertEpoch(probedRow, request.epoch);
+  if (probedRow.version !== request.version) return completeEarlierChange(context, request);
+  const nodes = probedRow.nodes.filter((node) => request.survivors.includes(node));
+  const probed = await probeReplicas(context, { ...probedRow, nodes });
+  const complete = probed.states.filter((state) => isComplete(state, probedRow)).length;
+  const completeMin = nodes.length < probedRow.nodes.length ? Math.max(1, request.leastReplicas ?? probedRow.minReplicas) : 1;
+  if (complete >= completeMin) return raiseAndAlign(context, probedRow, probed, request);
   if ((await getRandomChunk(context.db, request.chunk)).version !== request.version) return completeEarlierChange(context, request);
   const silent = probed.silent.length > 0 ? `; no answer from ${probed.silent.join(', ')}` : '';
   throw new PanguError(
     'EIO',
-    `chunk ${request.chunk} has only ${quantity(complete, 'replica')} left, and needs at least ${least}${silent}`,
-    { details: { chunk: request.chunk, file: before.file } },
+    `chunk ${request.chunk} has only ${quantity(complete, 'replica')} left, and needs at least ${completeMin}${silent}`,
+    { details: { chunk: request.chunk, file: probedRow.file } },
   );
 }
 
@@ -83,7 +83,7 @@ export async function dropAlignedReplicas(
   context: MasterContext,
   { row, current }: AlignedReplicas,
   nodes: readonly string[],
-  why: BumpRequest['why'],
+  why: VersionChange['why'],
 ): Promise<boolean> {
   if (current.every(({ node }) => nodes.includes(node))) return false;
   const survivors = row.nodes.filter((node) => !nodes.includes(node));
@@ -98,7 +98,7 @@ async function getRandomChunk(db: Queryable, chunk: string): Promise<RandomChunk
 }
 
 /** Completes a version change that another call began, possibly an earlier attempt of this call: aligns the replicas, and retires the dropped ones. */
-async function completeEarlierChange(context: MasterContext, { chunk, stamp }: BumpRequest): Promise<AlignedReplicas> {
+async function completeEarlierChange(context: MasterContext, { chunk, stamp }: VersionChange): Promise<AlignedReplicas> {
   const aligned = await alignReplicas(context, chunk, stamp);
   const garbage = await rows<{ node: string }>(context.db, sql`select node from pangu.garbage where chunk = ${chunk}`);
   await retireReplicas(
@@ -111,15 +111,15 @@ async function completeEarlierChange(context: MasterContext, { chunk, stamp }: B
 
 async function raiseAndAlign(
   context: MasterContext,
-  before: RandomChunkRow,
+  probedRow: RandomChunkRow,
   probed: ProbeResults,
-  request: BumpRequest,
+  request: VersionChange,
 ): Promise<AlignedReplicas> {
   const raised = await inTransaction(context.db, (tx) => raise(tx, request));
   if (!raised) return completeEarlierChange(context, request);
   const { row, dropped } = raised;
   const [aligned] = await Promise.all([
-    align(context, withWriterStamp(row, request.stamp), probed, before),
+    align(context, withWriterStamp(row, request.stamp), probed, probedRow),
     retireReplicas(context, row.chunk, dropped),
   ]);
   context.log.info({ chunk: row.chunk, version: row.version, nodes: row.nodes, dropped, silent: aligned.silent }, 'random.version');
@@ -127,7 +127,7 @@ async function raiseAndAlign(
 }
 
 /** Step 2. @returns undefined if another call has changed the version */
-async function raise(tx: Queryable, request: BumpRequest): Promise<{ row: RandomChunkRow; dropped: string[] } | undefined> {
+async function raise(tx: Queryable, request: VersionChange): Promise<{ row: RandomChunkRow; dropped: string[] } | undefined> {
   await tx.execute(sql`select i.id from pangu.inodes i join pangu.chunks c on c.file = i.id where c.id = ${request.chunk} for share of i`);
   await tx.execute(sql`select id from pangu.chunks where id = ${request.chunk} for update`);
   const row = await getRandomChunk(tx, request.chunk);
@@ -151,12 +151,12 @@ async function align(
   context: MasterContext,
   row: RandomChunkRow,
   { states, broken, silent }: ProbeResults,
-  before: RandomChunkRow,
+  probedRow: RandomChunkRow,
 ): Promise<AlignedReplicas> {
-  const sources = repairSources(states, before);
+  const sources = repairSources(states, probedRow);
   const current = sources[0]?.version === row.version ? sources : await setReplicaVersions(context, row, sources);
   const others = current.length > 0 ? states.filter((state) => !sources.includes(state)) : [];
-  const equal = await Promise.all(others.map((state) => makeEqual(context, row, state, { current, isStale: !isComplete(state, before) })));
+  const equal = await Promise.all(others.map((state) => makeEqual(context, row, state, { current, isStale: !isComplete(state, probedRow) })));
   const updated = await setReplicaVersions(
     context,
     row,

@@ -22,11 +22,11 @@ export async function retireReplicas(context: MasterContext, chunk: string, node
   const { db, chunkServers, chunkServerAt } = context;
   const sinceMs = performance.now();
   const isHeld = (await deletionHolds(db)).length > 0;
-  const away = nodes.some((node) => !chunkServers.get(node)) ? await longMissingNodes(db) : [];
+  const longMissing = nodes.some((node) => !chunkServers.get(node)) ? await longMissingNodes(db) : [];
   const retired = await Promise.all(
     nodes.map(async (node) => {
       const server = chunkServers.get(node);
-      if (!server) return away.includes(node);
+      if (!server) return longMissing.includes(node);
       const retiring = isHeld
         ? chunkServerAt(server.address).randomSetVersion({ node, chunk, version: RANDOM_VERSION_MAX }, { timeoutMs: RETIRE_TIMEOUT_MS })
         : deleteChunksOn(context, { node, address: server.address }, [chunk], RETIRE_TIMEOUT_MS);

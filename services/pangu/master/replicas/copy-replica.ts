@@ -98,10 +98,10 @@ async function copyOnce(context: MasterContext, options: CopyRequest): Promise<C
   if (target === 'moved' || 'outcome' in target) return target;
 
   faultPoint('copy.reserved');
-  const copied = await copyFrom(context, { chunk, target, sources, length: sealed.length, timeoutMs, bytesPerSecond });
-  if (copied !== undefined) {
+  const failureReason = await copyFrom(context, { chunk, target, sources, length: sealed.length, timeoutMs, bytesPerSecond });
+  if (failureReason !== undefined) {
     await inTransaction(context.db, (tx) => cancelCopy(tx, chunk.id, target.id));
-    return { outcome: 'failed', reason: copied };
+    return { outcome: 'failed', reason: failureReason };
   }
   const outcome = await commitCopy(context, { chunk: chunk.id, from, to: target.id, length: sealed.length, cause: options.cause ?? '' });
   if (outcome === 'done') await recordChunkAvailable(context.db, chunk.id);
@@ -281,26 +281,26 @@ function commitCopy(
         select c.length, i.replicas as wanted from pangu.chunks c join pangu.inodes i on i.id = c.file
         where c.id = ${copy.chunk} for update of c`,
     );
-    const ours = await rows(tx, sql`select 1 from pangu.copies where chunk = ${copy.chunk} and node = ${to} for update`);
+    const reservations = await rows(tx, sql`select 1 from pangu.copies where chunk = ${copy.chunk} and node = ${to} for update`);
     const held = await rows<{ node: string; dead: boolean }>(
       tx,
       sql`select node, node in ${DEAD_NODES} as dead from pangu.replicas where chunk = ${copy.chunk}`,
     );
     const left = held.map(({ node }) => node);
     const counted = held.filter(({ dead }) => !dead).length;
-    const leaves = from !== undefined && left.includes(from);
+    const removesOld = from !== undefined && left.includes(from);
     // A call that joined this copy was faster, or the copy has expired.
-    if (ours.length === 0) return left.includes(to) && !leaves ? 'done' : 'failed';
-    const wanted = chunk !== undefined && copy.length >= chunk.length && (leaves || counted < chunk.wanted);
+    if (reservations.length === 0) return left.includes(to) && !removesOld ? 'done' : 'failed';
+    const wanted = chunk !== undefined && copy.length >= chunk.length && (removesOld || counted < chunk.wanted);
     if (!wanted) {
       await cancelCopy(tx, copy.chunk, to);
       return 'gone';
     }
     await tx.execute(sql`delete from pangu.copies where chunk = ${copy.chunk}`);
     await tx.execute(sql`insert into pangu.replicas (chunk, node) values (${copy.chunk}, ${to})`);
-    if (leaves) await discardReplicas(tx, [{ chunk: copy.chunk, node: from }]);
-    const kind = leaves ? 'replicaMoved' : 'replicaMade';
-    const cause = [leaves ? `from ${from}` : '', copy.cause].filter(Boolean).join(': ');
+    if (removesOld) await discardReplicas(tx, [{ chunk: copy.chunk, node: from }]);
+    const kind = removesOld ? 'replicaMoved' : 'replicaMade';
+    const cause = [removesOld ? `from ${from}` : '', copy.cause].filter(Boolean).join(': ');
     faultPoint('copy.counted');
     await noteInLedger(tx, [{ kind, chunk: copy.chunk, node: to, bytes: copy.length, cause }]);
     return 'done';

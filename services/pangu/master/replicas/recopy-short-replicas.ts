@@ -16,7 +16,7 @@ const TIMEOUT_MS = 10_000;
 /** Replaces the too short replicas on the nodes `to`, one at a time so that a second replica always exists. @returns the repaired nodes */
 export async function recopyShortReplicas(context: MasterContext, { chunk, chunkBytes, length, from, to }: CopyRequest): Promise<string[]> {
   const { chunkServers, chunkServerAt, log } = context;
-  const whole: string[] = [];
+  const repaired: string[] = [];
   for (const node of to) {
     const [source, target] = [chunkServers.get(from), chunkServers.get(node)];
     if (!source || !target) continue;
@@ -26,10 +26,10 @@ export async function recopyShortReplicas(context: MasterContext, { chunk, chunk
       await deleteChunksOn(context, { node, address: target.address }, [chunk], TIMEOUT_MS);
       const request = { node, chunk, capacityBytes: chunkBytes, length, from: { node: from, address: source.address }, origin };
       await call.copy(request, { timeoutMs: TIMEOUT_MS });
-      whole.push(node);
+      repaired.push(node);
     } catch (error) {
       log.warn({ chunk, from, node, error: messageOf(error) }, 'chunk.not-copied-whole');
     }
   }
-  return whole;
+  return repaired;
 }

@@ -22,8 +22,8 @@ const OLD_CLUSTER_SETTINGS = ['control', 'lacking', 'repair-claim', 'deletion-ho
 export async function adaptRestoredPanguTables(db: Database, chunks: AsyncIterable<StoredChunk> | Iterable<StoredChunk>): Promise<void> {
   // For sealed chunks, the tables are already correct.
   for await (const batch of inBatches(chunks, BATCH)) {
-    const grown = batch.filter(({ kind }) => kind !== 'append');
-    if (grown.length > 0) await inTransaction(db, (tx) => recordEnds(tx, grown));
+    const logAndRandomChunks = batch.filter(({ kind }) => kind !== 'append');
+    if (logAndRandomChunks.length > 0) await inTransaction(db, (tx) => recordEnds(tx, logAndRandomChunks));
   }
   await inTransaction(db, async (tx) => {
     // Acknowledged bytes count, even if they exceed a quota.

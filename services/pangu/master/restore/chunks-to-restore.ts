@@ -26,9 +26,9 @@ export async function* locateChunksToRestore(
         from pangu.chunks c join pangu.inodes i on i.id = c.file
         where c.id in (select jsonb_array_elements_text(${ids}::jsonb)) and exists (select from pangu.replicas r where r.chunk = c.id)`,
     );
-    const named = new Map(found.map(({ chunk, nodes, ...origin }) => [chunk, { nodes, origin }]));
+    const byChunk = new Map(found.map(({ chunk, nodes, ...origin }) => [chunk, { nodes, origin }]));
     for (const stored of batch) {
-      const row = named.get(stored.chunk);
+      const row = byChunk.get(stored.chunk);
       if (row) yield { stored, ...row };
     }
   }

@@ -152,6 +152,6 @@ export function updateInode(db: Database, path: string, statement: (inode: Inode
 }
 
 /** The chunk size for a new file: the setting of the nearest ancestor directory that has one. */
-export function inheritedChunkBytes(above: readonly Inode[]): number {
-  return above.findLast(({ type, chunkBytes }) => type === 'directory' && chunkBytes > 0)?.chunkBytes ?? CHUNK_BYTES_DEFAULT;
+export function inheritedChunkBytes(ancestors: readonly Inode[]): number {
+  return ancestors.findLast(({ type, chunkBytes }) => type === 'directory' && chunkBytes > 0)?.chunkBytes ?? CHUNK_BYTES_DEFAULT;
 }

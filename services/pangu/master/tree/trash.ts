@@ -25,8 +25,8 @@ export async function moveToTrash(tx: Queryable, inode: Inode, names: readonly s
   const chosen = free === -1 ? paths.length - 1 : free;
   const path = paths[chosen]!;
   // A bucket covers ten minutes, so the parent often exists already, from another file of the same directory.
-  const ready = found[chosen]![path.length - 1];
-  const parent = ready?.id ?? (await makeDirectories(tx, path.slice(0, -1), owner));
+  const existingParent = found[chosen]![path.length - 1];
+  const parent = existingParent?.id ?? (await makeDirectories(tx, path.slice(0, -1), owner));
   if (inode.type === 'directory') await lockQuotasForMove(tx, inode.parent, parent);
   await moveInode(tx, inode, parent, path.at(-1)!);
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { hiddenFor } from '../../../../services/datasets/files/hidden-files.ts';
+import { hiddenFileTest } from '../../../../services/datasets/files/hidden-files.ts';
 
 test.each([
   ['marks and checksums of Spark', '/t', ['/t/_SUCCESS', '/t/.part-0.crc', '/t/._SUCCESS.crc'], ['/t/part-0', '/t/a_b.csv']],
@@ -17,6 +17,6 @@ test.each([
   ['nothing that is named with a backslash', '/t/\\.*', ['/t/_a'], ['/t/.a']],
   ['nothing of a directory whose name is no pattern', '/t/_[1', ['/t/_[1/_a'], ['/t/_[1/a']],
 ])('hidden are %s', (_, pattern, hidden, input) => {
-  const isHidden = hiddenFor(pattern);
+  const isHidden = hiddenFileTest(pattern);
   expect([...hidden, ...input].filter(isHidden)).toEqual(hidden);
 });

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { firstSortedNames } from '../../../../services/pangu/core/smallest.ts';
+import { firstSortedNames } from '../../../../services/pangu/core/first-sorted-names.ts';
 
 it('is what sorting all of them and cutting off would give', () => {
   const few = fc.string({ maxLength: 2 });

@@ -116,7 +116,7 @@ export class ChunkRangeWriter {
         this.#attempts++;
         if (this.#stopped) return;
         if (present.length < Math.max(1, this.#owner.minReplicas))
-          return this.#break(
+          return this.#abandonChunk(
             attempt,
             absent,
             new Error(`only ${quantity(present.length, 'server of the new chunk is', 'servers of the new chunk are')} up`),
@@ -132,7 +132,7 @@ export class ChunkRangeWriter {
     try {
       await this.#withTicket(attempt, () => this.#appendPiece(attempt, piece));
     } catch (error) {
-      if (!attempt.broken && !this.#stopped) this.#break(attempt, [failedNodeOf(error, first!.node)], error);
+      if (!attempt.broken && !this.#stopped) this.#abandonChunk(attempt, [failedNodeOf(error, first!.node)], error);
       return;
     }
     if (!attempt.broken && !this.#stopped) this.#acknowledge(attempt, piece);
@@ -196,7 +196,7 @@ export class ChunkRangeWriter {
     }
   }
 
-  #break(attempt: Attempt, failedNodes: string[], error: unknown): void {
+  #abandonChunk(attempt: Attempt, failedNodes: string[], error: unknown): void {
     attempt.broken = true;
     attempt.abort.abort();
     const { context } = this.#owner;
@@ -211,7 +211,7 @@ export class ChunkRangeWriter {
     this.#emptyAttempts = length > 0 ? 0 : this.#emptyAttempts + 1;
     if (length > 0) {
       const survivors = await this.#sealSurvivors(attempt, length, failedNodes, error);
-      if (this.#onlySealLeft(survivors)) return;
+      if (this.#finishIfSealed(survivors)) return;
     }
     if (this.#emptyAttempts === ATTEMPTS_MAX)
       throw this.#ioError(attempt, `${ATTEMPTS_MAX} chunks failed in a row; the last error: ${messageOf(error)}`, error);
@@ -223,7 +223,7 @@ export class ChunkRangeWriter {
   }
 
   /** If only the seal was pending, which the recovery has just done, acknowledges the pending pieces and returns true. */
-  #onlySealLeft(survivors: number): boolean {
+  #finishIfSealed(survivors: number): boolean {
     const { pending } = this.#window;
     if (pending.at(-1)?.finish !== 'seal' || pending.some((piece) => piece.length > 0)) return false;
     const { minReplicas } = this.#owner;
@@ -239,9 +239,9 @@ export class ChunkRangeWriter {
   /** Seals the chunk at `length` on the servers that still work. @returns the number of sealed replicas */
   async #sealSurvivors(attempt: Attempt, length: number, failedNodes: string[], error: unknown): Promise<number> {
     // Skip a node that did not answer, unless there is no other.
-    const hopeless = (node: string): boolean =>
+    const shouldSkip = (node: string): boolean =>
       failedNodes.includes(node) && !DATA_KEPT_CODES.includes(causeOf(error) ?? '') && attempt.replicas.length > failedNodes.length;
-    const candidates = attempt.replicas.filter(({ node }) => !hopeless(node));
+    const candidates = attempt.replicas.filter(({ node }) => !shouldSkip(node));
     let { sealed, mayCome: mayRecover } = await this.#seal(attempt, length, candidates);
     for (let tries = 0; sealed.length === 0; tries++) {
       if (tries > 0) {
