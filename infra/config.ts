@@ -131,9 +131,16 @@ function endpointOf(
   return { listen, ...(tls ? { tls } : {}) };
 }
 
-function certificateOf(certificate: string | undefined, key: string | undefined, certificateSetting: Setting, keySetting: Setting, problems: string[]) {
+function certificateOf(
+  certificate: string | undefined,
+  key: string | undefined,
+  certificateSetting: Setting,
+  keySetting: Setting,
+  problems: string[],
+) {
   if (certificate !== undefined && key !== undefined) return { certificateFile: resolve(certificate), keyFile: resolve(key) };
-  if (certificate !== undefined || key !== undefined) problems.push(`${nameOf(certificateSetting)} and ${nameOf(keySetting)} must be set together`);
+  if (certificate !== undefined || key !== undefined)
+    problems.push(`${nameOf(certificateSetting)} and ${nameOf(keySetting)} must be set together`);
   return undefined;
 }
 

@@ -124,7 +124,11 @@ export async function restoreCluster(options: RestoreOptions): Promise<{ manifes
 }
 
 /** Finds the named backup, or else the newest. Ignores backups whose database dump is newer than `takenByMs`. Errors: BadStore. */
-export async function chooseBackup(store: BackupStore, set: string | undefined, takenByMs: number | 'latest' = 'latest'): Promise<Manifest> {
+export async function chooseBackup(
+  store: BackupStore,
+  set: string | undefined,
+  takenByMs: number | 'latest' = 'latest',
+): Promise<Manifest> {
   await assertStore(store);
   const all = (await findSets(store)).flatMap(({ manifest }) => manifest ?? []);
   const finished = all.filter(({ parts }) => takenByMs === 'latest' || Date.parse(parts.postgres.takenAt) <= takenByMs);

@@ -19,7 +19,12 @@ export function launcherProcesses(dir: string | undefined): RemedyServices['supe
     async kill(pid) {
       const found = await find(pid);
       const nodeOrInstance = found?.node ?? found?.instance;
-      if (found) await callLauncher(clusterLayoutOf(dir!).controlSocket, { method: 'kill', role: found.role, ...(nodeOrInstance ? { of: nodeOrInstance } : {}) });
+      if (found)
+        await callLauncher(clusterLayoutOf(dir!).controlSocket, {
+          method: 'kill',
+          role: found.role,
+          ...(nodeOrInstance ? { of: nodeOrInstance } : {}),
+        });
     },
   };
 }

@@ -76,5 +76,7 @@ function cronOfInterval({ interval, phase }: temporal.api.schedule.v1.IIntervalS
     );
   if (!Number.isInteger(everyMinutes)) return undefined;
   if (60 % everyMinutes === 0) return `${steps(firstMinute, everyMinutes, 60)} * * * *`;
-  return everyMinutes % 60 === 0 && 24 % (everyMinutes / 60) === 0 ? `${firstMinute % 60} ${steps(Math.floor(firstMinute / 60), everyMinutes / 60, 24)} * * *` : undefined;
+  return everyMinutes % 60 === 0 && 24 % (everyMinutes / 60) === 0
+    ? `${firstMinute % 60} ${steps(Math.floor(firstMinute / 60), everyMinutes / 60, 24)} * * *`
+    : undefined;
 }

@@ -44,7 +44,8 @@ export function isHourlyAround({ hours }: Cron, { fromMs, untilMs }: ClockChange
 }
 
 /** Start of the catch-up run for a clock change, in UTC. */
-const catchUpStartMs = (cron: Cron, change: ClockChange): number => endOfChange(change) + (runsAt(cron, change.untilMs) ? EXTRA_RUN_DELAY_MS : 0);
+const catchUpStartMs = (cron: Cron, change: ClockChange): number =>
+  endOfChange(change) + (runsAt(cron, change.untilMs) ? EXTRA_RUN_DELAY_MS : 0);
 
 /** If `startMs` is the start of a catch-up run, returns the scheduled local time that the run stands for. */
 export function delayedTime(cron: Cron, change: ClockChange, startMs: number): number | undefined {

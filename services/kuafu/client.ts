@@ -302,7 +302,9 @@ class Client implements KuafuClient {
       call.credentialsResent = true;
       return 0;
     }
-    const failure = connectionFailed ? new KuafuError('Unavailable', `${what}: ${error.message}`, { details: { address: choice.address } }) : error;
+    const failure = connectionFailed
+      ? new KuafuError('Unavailable', `${what}: ${error.message}`, { details: { address: choice.address } })
+      : error;
     call.failure = failure;
     const facts = { broke: connectionFailed || unanswered, neverRan: unsent || isDeclined || neverRan(error) };
     if (begun) this.#instances.end(choice.address, outcomeOf(error, facts, unanswered), retryAfterMs(error));

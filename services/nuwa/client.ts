@@ -257,7 +257,10 @@ class Client implements NuwaClient {
   }
 
   async register(service: string, instance: string, info: ServiceInfo): Promise<Registration> {
-    return this.#keepRegistered(`${SERVICES_PATH}/${validName('service', service)}/${validName('instance', instance)}`, encodeServiceInfo(info));
+    return this.#keepRegistered(
+      `${SERVICES_PATH}/${validName('service', service)}/${validName('instance', instance)}`,
+      encodeServiceInfo(info),
+    );
   }
 
   async present(path: string, value: Uint8Array): Promise<Presence> {

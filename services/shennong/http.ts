@@ -117,7 +117,8 @@ async function answer(routes: Routes, request: IncomingMessage): Promise<HttpRes
   const route = Object.hasOwn(routes, key) ? routes[key] : undefined;
   if (route) return await route({ query, text: () => textOf(request) });
   const otherMethodRoutes = Object.keys(routes).filter((each) => each.endsWith(` ${path}`));
-  if (otherMethodRoutes.length > 0) throw new HttpProblem(405, `${path} only accepts ${otherMethodRoutes.map((each) => each.split(' ')[0]).join(', ')}`);
+  if (otherMethodRoutes.length > 0)
+    throw new HttpProblem(405, `${path} only accepts ${otherMethodRoutes.map((each) => each.split(' ')[0]).join(', ')}`);
   throw new HttpProblem(404, `there is no ${path}; the paths are ${Object.keys(routes).join(', ')}`);
 }
 

@@ -34,14 +34,28 @@ export function serveJobs(
   };
   const recordEnds = createEndRecorder(db, jobRuns, record);
   // All errors count as transient, because Temporal and Postgres have their own alerts.
-  const jobEndLoop = startLoop({ name: 'jobs.ends', intervalMs: JOB_END_INTERVAL_MS, firstMs: 0, isPassing: () => true, ...timing, round: recordEnds });
+  const jobEndLoop = startLoop({
+    name: 'jobs.ends',
+    intervalMs: JOB_END_INTERVAL_MS,
+    firstMs: 0,
+    isPassing: () => true,
+    ...timing,
+    round: recordEnds,
+  });
   let used: UsageRow[] = [];
   const round = async (): Promise<void> => {
     const nowMs = Date.now();
     used = await usage(db, { by: ['user', 'group'], fromMs: nowMs - DAY_MS, untilMs: nowMs });
     await forgetJobs(db, KEEP_MS);
   };
-  const usageLoop = startLoop({ name: 'jobs.count', intervalMs: USAGE_INTERVAL_MS, firstMs: 0, isPassing: isDatabaseUnavailable, ...timing, round });
+  const usageLoop = startLoop({
+    name: 'jobs.count',
+    intervalMs: USAGE_INTERVAL_MS,
+    firstMs: 0,
+    isPassing: isDatabaseUnavailable,
+    ...timing,
+    round,
+  });
   const samples = (value: (row: UsageRow) => number) => () =>
     used.map((row) => ({ labels: { user: row.user!, group: row.group! }, value: value(row) }));
   const stops = [

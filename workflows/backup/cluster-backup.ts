@@ -34,7 +34,10 @@ const ACTIVITY_OPTIONS = {
 } as const;
 const { beginBackup, saveParts, endBackup, holdDeletions, reportBackup } = proxyActivities<Activities>(ACTIVITY_OPTIONS);
 /** A cancelled step returns what it has copied before it ends, so wait for it. */
-const { saveChunks } = proxyActivities<Activities>({ ...ACTIVITY_OPTIONS, cancellationType: ActivityCancellationType.WAIT_CANCELLATION_COMPLETED });
+const { saveChunks } = proxyActivities<Activities>({
+  ...ACTIVITY_OPTIONS,
+  cancellationType: ActivityCancellationType.WAIT_CANCELLATION_COMPLETED,
+});
 
 export async function clusterBackup(document: unknown): Promise<BackupResult> {
   const { to, keep, files, bytesPerSecond, takeOver, user } = parseOrThrow(document);

@@ -21,13 +21,7 @@ import {
 } from './messages.ts';
 import { beginCountingTask } from './metrics.ts';
 import { runStep, StepQueue } from './short-steps.ts';
-import {
-  logAndIgnore,
-  TaskMasterRunner,
-  type TaskMasterRunnerInput,
-  type TaskOwner,
-  type TaskRunResult,
-} from './task-master-runner.ts';
+import { logAndIgnore, TaskMasterRunner, type TaskMasterRunnerInput, type TaskOwner, type TaskRunResult } from './task-master-runner.ts';
 
 const READ_OPTIONS = {
   startToCloseTimeout: '1 minute',

@@ -71,7 +71,9 @@ async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<v
   };
   const results = await Promise.all(
     shards.map((range, shard) =>
-      shard < SHARDS_AT_ONCE ? runShard(range, shard) : condition(() => shardsEnded > shard - SHARDS_AT_ONCE).then(() => runShard(range, shard)),
+      shard < SHARDS_AT_ONCE
+        ? runShard(range, shard)
+        : condition(() => shardsEnded > shard - SHARDS_AT_ONCE).then(() => runShard(range, shard)),
     ),
   );
   run.state.finished(task.name, joinWinners(results.map((result) => result.winners)), Date.now());

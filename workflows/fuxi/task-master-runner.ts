@@ -256,7 +256,9 @@ export class TaskMasterRunner {
     for (const batch of start) this.#start(batch);
     if (exchange) void this.#askForContainers(exchange);
     for (const { task, instances } of lost)
-      void this.#owner.shuffleLost({ task, instances, generation: this.#inputRepairs }).catch((error) => this.#failOnLostSignal(task, error));
+      void this.#owner
+        .shuffleLost({ task, instances, generation: this.#inputRepairs })
+        .catch((error) => this.#failOnLostSignal(task, error));
   }
 
   /** Fails the task if the job could not be told about lost inputs. Only the job can reproduce them, so the task would wait forever. */

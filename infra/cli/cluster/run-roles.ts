@@ -35,7 +35,9 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
   const creator = `feitian run ${roles.join(' ')}`;
   const startsFirst = names.includes('nuwa') || names.includes('zhongkui');
   const hostTls = securityConfig?.tls ? await openHostTls(securityConfig.tls, { log }) : undefined;
-  const security = securityConfig ? await openSecurity({ cluster, security: securityConfig, nuwa: nuwaServers, startsFirst, creator, log }) : undefined;
+  const security = securityConfig
+    ? await openSecurity({ cluster, security: securityConfig, nuwa: nuwaServers, startsFirst, creator, log })
+    : undefined;
   if (!security) log.warn({}, 'role.insecure');
 
   const running: RunningRole[] = [];

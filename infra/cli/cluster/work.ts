@@ -26,13 +26,15 @@ export function register(program: Command): void {
 
 /** The verbs that take a workflow id. `feitian fs` has them too. */
 export function registerWorkControl(parent: Command): void {
-  verb(parent, 'watch <id>', 'show the progress of long-running work until it has ended', `feitian ${parent.name()} watch pangu-repair`).run(
-    onTemporal,
-    async ({ client, cluster }, id: string, options: VerbOptions) => {
-      const { handle, kind } = await findWork(client, id);
-      await kind.untilEnd(handle, { id }, { ...options, watch: true }, { client, cluster });
-    },
-  );
+  verb(
+    parent,
+    'watch <id>',
+    'show the progress of long-running work until it has ended',
+    `feitian ${parent.name()} watch pangu-repair`,
+  ).run(onTemporal, async ({ client, cluster }, id: string, options: VerbOptions) => {
+    const { handle, kind } = await findWork(client, id);
+    await kind.untilEnd(handle, { id }, { ...options, watch: true }, { client, cluster });
+  });
   verb(parent, 'pause <id>', 'pause long-running work', `feitian ${parent.name()} pause pangu-repair`).run(
     onTemporal,
     ({ client }, id: string) => update(client, id, 'pause'),

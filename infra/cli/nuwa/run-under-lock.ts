@@ -95,7 +95,10 @@ const WATCHDOG_SCRIPT = 'read -r _ && exit; kill -s TERM -- "-$0" || exit; sleep
  * it
  */
 function guardGroup(pid: number, graceMs: number): () => void {
-  const watchdog = spawn('/bin/sh', ['-c', WATCHDOG_SCRIPT, `${pid}`, `${graceMs / 1000}`], { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
+  const watchdog = spawn('/bin/sh', ['-c', WATCHDOG_SCRIPT, `${pid}`, `${graceMs / 1000}`], {
+    stdio: ['pipe', 'ignore', 'ignore'],
+    detached: true,
+  });
   // Without a shell there is no watchdog; everything else still works.
   watchdog.on('error', () => {});
   watchdog.stdin.on('error', () => {});

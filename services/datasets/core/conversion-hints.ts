@@ -31,7 +31,8 @@ const DOTS_HINT: ConversionHint = { is: '', write: ["replace(?, '.', '')::double
 export function conversionNote(column: string, because: string, earlierType?: 'DOUBLE' | 'TIMESTAMP'): string | undefined {
   if (because === AMBIGUOUS_DOTS) return `${column}: text, because of ${because}; to compare it, write ${conversionsOf(column, DOTS_HINT)}`;
   const value = exampleIn(because);
-  const hint = dateHint(value) ?? numberHint(value) ?? (earlierType && NO_VALUE.test(value) ? strayWordHint(because, earlierType) : undefined);
+  const hint =
+    dateHint(value) ?? numberHint(value) ?? (earlierType && NO_VALUE.test(value) ? strayWordHint(because, earlierType) : undefined);
   if (!hint) return undefined;
   return `${column}: text, because ${because} ${hint.is}; to compare it, write ${conversionsOf(column, hint)}`;
 }

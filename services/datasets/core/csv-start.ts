@@ -52,14 +52,18 @@ export function sniffCsv(
   const hasBackslash = Buffer.from(table.buffer, table.byteOffset, table.length).includes('\\"');
   const tries = delimiters.flatMap((delimiter) => {
     const candidate = tryDialect(table, isWhole, { delimiter }, sniffOptions);
-    return hasBackslash && candidate.problems > 0 ? [candidate, tryDialect(table, isWhole, { delimiter, backslash: true }, sniffOptions)] : [candidate];
+    return hasBackslash && candidate.problems > 0
+      ? [candidate, tryDialect(table, isWhole, { delimiter, backslash: true }, sniffOptions)]
+      : [candidate];
   });
   const regular = tries.filter(({ share, width }) => width > 1 && share > 0.5);
   // If the rows all differ in length, a header still reveals the delimiter. Such rows are rejected later, with their row numbers.
   const withHeader = tries.filter(({ start }) => start.header && start.rows[0]!.length > 1);
   const [best] = (regular.length > 0 ? regular : withHeader).sort(compareCandidates);
   const candidate = best ?? oneColumn(table, isWhole, hasBackslash, sniffOptions);
-  const found = isPadded(candidate.start) ? tryDialect(table, isWhole, { ...candidate.start.syntax, padded: true }, sniffOptions) : candidate;
+  const found = isPadded(candidate.start)
+    ? tryDialect(table, isWhole, { ...candidate.start.syntax, padded: true }, sniffOptions)
+    : candidate;
   return { ...found.start, skip: skip + found.start.skip };
 }
 

@@ -32,7 +32,12 @@ export function preambleRows(rows: readonly FirstRow[], width: number, queryColu
 }
 
 /** Whether the lines with several cells are prose or label-value pairs, rather than part of a table. */
-function arePlainLines(above: readonly FirstRow[], header: FirstRow, below: readonly string[][], queryColumns: ReadonlySet<string>): boolean {
+function arePlainLines(
+  above: readonly FirstRow[],
+  header: FirstRow,
+  below: readonly string[][],
+  queryColumns: ReadonlySet<string>,
+): boolean {
   const names = filledCells(header);
   const lines = above.filter((row) => filledCells(row).length > 1);
   if (lines.some((row) => filledCells(row).length >= names.length || row.cells[0]!.trim() === '' || isTypedValue(row.cells[0]!)))

@@ -30,7 +30,9 @@ export async function findObjects(
   const wildcardAt = key.search(WILDCARD);
   const below = key === '' || key.endsWith('/') ? key : `${key}/`;
   const matches =
-    wildcardAt >= 0 ? globMatcher(key.replace(ANY_DIRECTORIES, '{,**/}')) : (each: string): boolean => each === key || each.startsWith(below);
+    wildcardAt >= 0
+      ? globMatcher(key.replace(ANY_DIRECTORIES, '{,**/}'))
+      : (each: string): boolean => each === key || each.startsWith(below);
   const found: FoundObject[] = [];
   let after: string | undefined;
   do {

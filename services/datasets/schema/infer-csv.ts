@@ -7,7 +7,11 @@ import { samplesOf, type TableFile } from './samples.ts';
 const FILES_AT_ONCE = 8;
 
 /** Infers from samples how to read CSV files as one table. `usedColumns`, the names that the query references, help to detect a header. */
-export async function inferCsv(files: readonly TableFile[], usedColumns: ReadonlySet<string>, options: TableOptions): Promise<TableReading> {
+export async function inferCsv(
+  files: readonly TableFile[],
+  usedColumns: ReadonlySet<string>,
+  options: TableOptions,
+): Promise<TableReading> {
   const samples = samplesOf(files);
   const inspections: (CsvInspection | undefined)[] = [];
   await inParallel(

@@ -176,14 +176,14 @@ function slices<T>(items: T[], size: number): T[][] {
 
 /** Sorts `node-2` before `node-10`. */
 export function compareNames(a: string, b: string): number {
-  const vacated = a.match(/\d+|\D+/g) ?? [];
+  const left = a.match(/\d+|\D+/g) ?? [];
   const right = b.match(/\d+|\D+/g) ?? [];
-  for (const [i, part] of vacated.entries()) {
+  for (const [i, part] of left.entries()) {
     const other = right[i];
     if (other === undefined) return 1;
     const byNumber = Number(part) - Number(other);
     if (byNumber) return byNumber;
     if (part !== other) return part < other ? -1 : 1;
   }
-  return vacated.length - right.length;
+  return left.length - right.length;
 }

@@ -35,8 +35,11 @@ export function checkStage(
   const published = outputs.find((one) => one.kind === 'files');
   const peers = [...(input.kind === 'shuffle' ? input.from : []), ...shuffles.map(({ to }) => to)];
   const nonQueryPeer = peers.find((each) => tasks[each]?.run.operator !== 'query');
-  if (nonQueryPeer !== undefined) refuse(at, `"query" can exchange rows only with other tasks that run "query", and not with ${nonQueryPeer}`);
-  if (shuffles.some(({ by = 'hash' }) => by !== 'hash' && by !== 'broadcast')) refuse(at, '"query" sends its rows by "hash" or "broadcast"');
-  if (published ? shuffles.length > 0 : shuffles.length === 0) refuse(at, '"query" gives its rows either to other tasks or to one directory');
+  if (nonQueryPeer !== undefined)
+    refuse(at, `"query" can exchange rows only with other tasks that run "query", and not with ${nonQueryPeer}`);
+  if (shuffles.some(({ by = 'hash' }) => by !== 'hash' && by !== 'broadcast'))
+    refuse(at, '"query" sends its rows by "hash" or "broadcast"');
+  if (published ? shuffles.length > 0 : shuffles.length === 0)
+    refuse(at, '"query" gives its rows either to other tasks or to one directory');
   if (published && !published.format) refuse(at, '"query" writes tables; add a "format" beside the "filePattern" of its destination');
 }

@@ -50,7 +50,9 @@ export function pendingWork(): string[] {
 
 /** The longest delay of a pending timer that fires only once. */
 export function longestTimerMs(): number {
-  const timers = [...trackedWork.values()].filter((work) => work.type === 'Timeout' && isPending(work)).map(({ resource }) => resource.deref());
+  const timers = [...trackedWork.values()]
+    .filter((work) => work.type === 'Timeout' && isPending(work))
+    .map(({ resource }) => resource.deref());
   return timers.reduce((longest, timer) => Math.max(longest, timer?._repeat ? 0 : (timer?._idleTimeout ?? 0)), 0);
 }
 

@@ -1,6 +1,18 @@
 /** The globals that plain modules (users' modules without imports) share in one process, and the checks and cleanup needed between tasks. */
 
-const TYPED_ARRAY_KINDS = ['Int8', 'Uint8', 'Uint8Clamped', 'Int16', 'Uint16', 'Int32', 'Uint32', 'Float32', 'Float64', 'BigInt64', 'BigUint64'];
+const TYPED_ARRAY_KINDS = [
+  'Int8',
+  'Uint8',
+  'Uint8Clamped',
+  'Int16',
+  'Uint16',
+  'Int32',
+  'Uint32',
+  'Float32',
+  'Float64',
+  'BigInt64',
+  'BigUint64',
+];
 export const SHARED_GLOBALS = [
   ...['undefined', 'NaN', 'Infinity', 'isNaN', 'isFinite', 'parseInt', 'parseFloat', 'structuredClone', 'atob', 'btoa'],
   ...['encodeURI', 'decodeURI', 'encodeURIComponent', 'decodeURIComponent', 'URL', 'URLSearchParams', 'TextEncoder', 'TextDecoder'],

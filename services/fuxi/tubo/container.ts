@@ -88,7 +88,10 @@ export class Container {
       this.#lastRequest = undefined;
       await this.#prepareFiles(request);
       const { hadModule, onlyUser } = this.#runner ? this.#history : { hadModule: false, onlyUser: request.job.user };
-      this.#history = { hadModule: hadModule || 'module' in request.program, onlyUser: onlyUser === request.job.user ? onlyUser : undefined };
+      this.#history = {
+        hadModule: hadModule || 'module' in request.program,
+        onlyUser: onlyUser === request.job.user ? onlyUser : undefined,
+      };
       this.#runner ??= await this.#start(request);
       await this.#group?.limit(request.resources);
       this.#lastRequest = request;

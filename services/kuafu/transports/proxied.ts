@@ -48,7 +48,10 @@ function proxiedTransports(proxy: string, options: { tls?: TlsMaterial; log?: Lo
     async connect(address, signal) {
       if (isLocalHost(parseAddressAs('tcp', address).host)) return tcpTransport.connect(address, signal);
       const direct = (stopSignal: AbortSignal): Promise<Channel> => tcpTransport.connect(address, stopSignal);
-      return watch.connect({ through: (stopSignal) => plainChannel(path, address, `${address} through ${proxy}`, stopSignal), direct }, signal);
+      return watch.connect(
+        { through: (stopSignal) => plainChannel(path, address, `${address} through ${proxy}`, stopSignal), direct },
+        signal,
+      );
     },
     listen: noListening,
   };

@@ -73,7 +73,9 @@ export class SocketChannel implements Channel {
     socket.on('drain', this.#drained);
     socket.on('error', (error) => this.#handleClosed(error.message));
     // A peer that has ended its side does not read either: there are no half-open connections.
-    socket.on('end', () => this.#handleClosed(reader.atBoundary ? 'the peer closed the connection' : 'the connection ended within a frame'));
+    socket.on('end', () =>
+      this.#handleClosed(reader.atBoundary ? 'the peer closed the connection' : 'the connection ended within a frame'),
+    );
     socket.on('close', () => this.#handleClosed('the connection is closed'));
   }
 

@@ -23,7 +23,12 @@ export const FOLLOW_OPTIONS = { recursive: 'boolean', signal: 'signal' } as cons
 export const WATCH_OPTIONS = { ...FOLLOW_OPTIONS, afterRevision: 'integer' } as const satisfies OptionTypes;
 export const WAIT_OPTIONS = { signal: 'signal' } as const satisfies OptionTypes;
 export const LOCK_OPTIONS = { ...WAIT_OPTIONS, mode: 'mode', holder: 'string' } as const satisfies OptionTypes;
-export const CONNECT_OPTIONS = { cluster: 'string', creator: 'string', ttlMs: 'integer', timeoutMs: 'integer' } as const satisfies OptionTypes;
+export const CONNECT_OPTIONS = {
+  cluster: 'string',
+  creator: 'string',
+  ttlMs: 'integer',
+  timeoutMs: 'integer',
+} as const satisfies OptionTypes;
 
 const OPERATIONS: Readonly<Record<string, OptionTypes>> = {
   create: CREATE_OPTIONS,

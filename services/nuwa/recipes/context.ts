@@ -81,7 +81,8 @@ async function untilEvent(
 ): Promise<void> {
   for (let position = afterRevision; ; ) {
     try {
-      for await (const { kind } of context.watches.watch(path, { afterRevision: position, signal: cancellation })) if (kind === wanted) return;
+      for await (const { kind } of context.watches.watch(path, { afterRevision: position, signal: cancellation }))
+        if (kind === wanted) return;
       cancellation.throwIfAborted();
       throw new NuwaError('NoSession', 'the client was closed');
     } catch (error) {

@@ -91,7 +91,13 @@ function leaveQueue(context: RecipeContext, { path }: QueueNode): void {
 }
 
 /** Waits until no earlier node blocks ours. @returns false if another client deleted our node although our session is alive */
-async function awaitTurn(context: RecipeContext, path: string, mode: LockMode, ownNode: QueueNode, stopSignal: AbortSignal): Promise<boolean> {
+async function awaitTurn(
+  context: RecipeContext,
+  path: string,
+  mode: LockMode,
+  ownNode: QueueNode,
+  stopSignal: AbortSignal,
+): Promise<boolean> {
   for (;;) {
     const { children, revision } = await childrenOf(context, path, stopSignal);
     if (!children.some((child) => child.path === ownNode.path)) return false;

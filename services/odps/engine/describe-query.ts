@@ -13,7 +13,9 @@ export async function describeQuery(connection: DuckDBConnection, sql: string): 
   const statement = await connection.prepare(sql);
   try {
     // Undefined if the parameter accepts any type, as in `select $1`.
-    const parameterTypes = Array.from({ length: statement.parameterCount }, (_, i) => tryOr(() => statement.parameterType(i + 1), undefined));
+    const parameterTypes = Array.from({ length: statement.parameterCount }, (_, i) =>
+      tryOr(() => statement.parameterType(i + 1), undefined),
+    );
     const parameters = parameterTypes.map((type) => type ?? ANY);
     const columns = parameterTypes.includes(undefined) ? undefined : columnsOf(statement);
     return { parameters, columns: columns ?? (await columnsWithText(connection, sql, parameterTypes)) };

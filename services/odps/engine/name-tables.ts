@@ -95,7 +95,13 @@ export function nameTables(sql: string, nodes: readonly Node[], { target, scope 
     const name = written.slice(-2).join('.').toLowerCase();
     const view = node.at_clause ? `/${scope}${found.states.length}` : name;
     const table = catalogueName(name);
-    references.push(() => ({ first: firstToken(), last: firstToken() + 2 * (written.length - 1), table, view, hasAlias: node.alias !== '' }));
+    references.push(() => ({
+      first: firstToken(),
+      last: firstToken() + 2 * (written.length - 1),
+      table,
+      view,
+      hasAlias: node.alias !== '',
+    }));
     if (node.at_clause) {
       const { unit } = node.at_clause as NamedState;
       const { wanted, edit } = removeAtClause(sql, tokens(), firstToken(), unit);
@@ -121,7 +127,8 @@ export function nameTables(sql: string, nodes: readonly Node[], { target, scope 
   return { ...found, names: [...new Set(found.names)], files: found.files.filter(isFirstWithName) };
 }
 
-const isFirstWithName = ({ name }: NamedFiles, i: number, all: readonly NamedFiles[]): boolean => all.findIndex((each) => each.name === name) === i;
+const isFirstWithName = ({ name }: NamedFiles, i: number, all: readonly NamedFiles[]): boolean =>
+  all.findIndex((each) => each.name === name) === i;
 
 function unknownFileError(path: string, position: number): SqlError {
   const hint = "Files of the cluster are named 'pangu://<cluster>/<path>', 'oss://<bucket>/<key>' or 'file:///<shared directory>/<path>'.";

@@ -120,6 +120,7 @@ export function splitWindow(
   const { fragment, indexes } = withKeyColumns(candidates, common);
   if (isPartitionedBy(input.spread, indexes)) return applyLocally(input);
   const colocated = stages.colocate(fragment, indexes);
-  if (colocated.spread.kind === 'whole' && candidates.size > FEW_ROWS) notes.add('a window function over all rows: one instance calculates it');
+  if (colocated.spread.kind === 'whole' && candidates.size > FEW_ROWS)
+    notes.add('a window function over all rows: one instance calculates it');
   return applyLocally(colocated);
 }

@@ -37,7 +37,14 @@ export const CREATE_BASE_TABLES = `create table own_tables
 const DEFAULT_SCHEMA_OID = 2200;
 
 /** Oids of the catalogue's own tables, which clients look up to find comments. */
-const CATALOGUE_OIDS = { pg_type: 1247, pg_proc: 1255, pg_class: 1259, pg_database: 1262, pg_constraint: 2606, pg_namespace: 2615 } as const;
+const CATALOGUE_OIDS = {
+  pg_type: 1247,
+  pg_proc: 1255,
+  pg_class: 1259,
+  pg_database: 1262,
+  pg_constraint: 2606,
+  pg_namespace: 2615,
+} as const;
 /** Oid of `array_recv`, by which Npgsql recognises array types. */
 const ARRAY_RECV = 2400;
 

@@ -17,7 +17,9 @@ interface Scope {
   isInFrom: boolean;
 }
 
-const WORDS_ENDING_FROM = new Set('select values with where group having window qualify order limit offset union intersect except'.split(' '));
+const WORDS_ENDING_FROM = new Set(
+  'select values with where group having window qualify order limit offset union intersect except'.split(' '),
+);
 const BEFORE_TABLE = new Set(['lateral', 'only']);
 
 /** Lists the tables that a query reads, except CTEs and functions that only generate rows. */

@@ -102,4 +102,8 @@ const invalidArgument = (problem: string, name: string, value: string): S3Error 
   new S3Error('InvalidArgument', problem, { ArgumentName: name, ArgumentValue: value });
 
 const missingField = (field: string): S3Error =>
-  invalidArgument(`Bucket POST must contain a field named '${field}'.  If it is specified, please check the order of the fields.`, field, '');
+  invalidArgument(
+    `Bucket POST must contain a field named '${field}'.  If it is specified, please check the order of the fields.`,
+    field,
+    '',
+  );

@@ -39,7 +39,10 @@ function elementOf(node: Node): XmlElement {
   const name = Object.keys(node).find((each) => each !== ':@')!;
   const content = node[name] as Node[];
   const children = content.filter((each) => !('#text' in each || '#cdata' in each)).map(elementOf);
-  const attributes = Object.entries((node[':@'] as Record<string, string> | undefined) ?? {}).map(([key, value]) => [key, decodeEntities(value)]);
+  const attributes = Object.entries((node[':@'] as Record<string, string> | undefined) ?? {}).map(([key, value]) => [
+    key,
+    decodeEntities(value),
+  ]);
   return { name, attributes: Object.fromEntries(attributes), text: children.length > 0 ? '' : content.map(textOf).join(''), children };
 }
 

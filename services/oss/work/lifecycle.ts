@@ -23,7 +23,11 @@ export const lifecycle: WorkStepRunner = async (context, { bucket: onlyBucket },
     const rules = lifecycleRulesOf(bucket);
     if (!rules || (position && name < position.bucket)) continue;
     try {
-      const rest = await applyRulesToBucket(context, { bucket: name, rules, after: position?.bucket === name ? position.key : undefined }, pace);
+      const rest = await applyRulesToBucket(
+        context,
+        { bucket: name, rules, after: position?.bucket === name ? position.key : undefined },
+        pace,
+      );
       if (rest) return { done: false, cursor: JSON.stringify(rest) };
     } catch (error) {
       const isRemoved = error instanceof S3Error && error.code === 'NoSuchBucket';

@@ -89,7 +89,8 @@ export async function followLocation(
     } catch (error) {
       // If only Nuwa fails, keep the current connections.
       if (error instanceof OtsError) await switchTo(unavailableBinding(error.reason));
-      else if (!rdsConnection) await switchTo(unavailableBinding(`${describeTablesLocation(location)} does not answer: ${messageOf(error)}`));
+      else if (!rdsConnection)
+        await switchTo(unavailableBinding(`${describeTablesLocation(location)} does not answer: ${messageOf(error)}`));
       throw error;
     }
     if (!location) await switchTo(ownDatabase);

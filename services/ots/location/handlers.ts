@@ -18,11 +18,13 @@ export function locationHandlers(services: LocationServices, follower: LocationF
     await follower.refresh().catch(() => {}); // the store reports the error below
     // Tables that remain in the cluster's own database although RDS is in use, as after a restore to a time before the switch.
     const hiddenTables = location ? (await tableNames(own.db)).length : 0;
-    const problems = hiddenTables > 0 ? [`the cluster's own database also has ${quantity(hiddenTables, 'table')}, which no client sees`] : [];
+    const problems =
+      hiddenTables > 0 ? [`the cluster's own database also has ${quantity(hiddenTables, 'table')}, which no client sees`] : [];
     try {
       const { db } = follower.current.store;
       const useCommand = `feitian ots use ${location ? `--database ${location.database}` : '--own'}`;
-      if (await isFenced(db)) problems.push(`a switch is under way or was interrupted, so no table can be created. This ends it: ${useCommand}`);
+      if (await isFenced(db))
+        problems.push(`a switch is under way or was interrupted, so no table can be created. This ends it: ${useCommand}`);
       return { place: location, tables: (await tableNames(db)).length, problems };
     } catch (error) {
       if (!isTransientFailure(error)) throw error;

@@ -65,7 +65,13 @@ export class LocalChunk {
       this.#runningReads--;
       if (this.#closed && this.#runningReads === 0) closeFile(this.#fd);
     }
-    const badAt = findBadBlock(bytes, read, from, (block) => (block === this.#blockCrcs.length ? this.#tailCrc : this.#blockCrcs[block]), crc);
+    const badAt = findBadBlock(
+      bytes,
+      read,
+      from,
+      (block) => (block === this.#blockCrcs.length ? this.#tailCrc : this.#blockCrcs[block]),
+      crc,
+    );
     if (badAt !== undefined) throw new ChunkError('BadChecksum', `chunk ${this.#chunk} is damaged on disk`, { details: { offset: badAt } });
     if (length === bytes.length) return bytes;
     const piece = Buffer.from(bytes.subarray(offset - from, offset - from + length));

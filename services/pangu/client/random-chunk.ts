@@ -254,7 +254,8 @@ export class RandomChunkWriter {
       // Several unresponsive servers suggest an outage that may also affect those that just answered, so probe all of them again.
       if ([...this.#failedReplicas.values()].filter(({ guilty }) => !guilty).length > 1) survivors = [];
       for (;;) {
-        if (survivors.length < Math.max(1, minReplicas) && !(await this.#awaitOthers(current, survivors))) throw this.#tooFewReplicas(error);
+        if (survivors.length < Math.max(1, minReplicas) && !(await this.#awaitOthers(current, survivors)))
+          throw this.#tooFewReplicas(error);
         try {
           const { chunk, version } = current;
           this.moveTo(

@@ -41,7 +41,8 @@ export function readSet(pieces: readonly string[], start: number): GlobSet | und
   const first = isNegated ? start + 1 : start;
   const members: ((character: string) => boolean)[] = [];
   for (let at = first; at < pieces.length; at++) {
-    if (pieces[at] === ']' && at > first) return { isIn: (character) => members.some((isMember) => isMember(character)) !== isNegated, end: at };
+    if (pieces[at] === ']' && at > first)
+      return { isIn: (character) => members.some((isMember) => isMember(character)) !== isNegated, end: at };
     if (pieces[at] === '[' && /^[:=.]$/.test(pieces[at + 1] ?? '')) {
       const name = /^\[:([a-z]+):\]/.exec(pieces.slice(at, at + 12).join(''))?.[1] ?? '';
       const characters = CLASSES[name];

@@ -79,7 +79,9 @@ export class WorkState extends LongWorkState<WorkPhase> {
       bytesPerSecond: this.rate ?? null,
       message:
         this.message ||
-        [...this.#remaining].flatMap(([scope, { waiting }]) => (waiting ? [scope === 'all' ? waiting : `${scope}: ${waiting}`] : [])).join('; '),
+        [...this.#remaining]
+          .flatMap(([scope, { waiting }]) => (waiting ? [scope === 'all' ? waiting : `${scope}: ${waiting}`] : []))
+          .join('; '),
       nodes: Object.fromEntries(this.#nodes),
       ...this.times,
     };

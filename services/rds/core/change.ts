@@ -71,7 +71,8 @@ export function stayingNodes(
 ): string[] {
   const { leave = [] } = change;
   const unknownNode = leave.find((node) => !nodes.includes(node));
-  if (unknownNode !== undefined) throw new RdsError('NotPossible', `${name} has no instance on ${unknownNode}; it runs on ${nodes.join(', ')}`);
+  if (unknownNode !== undefined)
+    throw new RdsError('NotPossible', `${name} has no instance on ${unknownNode}; it runs on ${nodes.join(', ')}`);
   const rank = (node: string): number => (node === now.primary ? 0 : now.up.includes(node) ? 1 : 2);
   const kept = nodes.filter((node) => !leave.includes(node)).sort((a, b) => rank(a) - rank(b));
   return nodes.filter((node) => kept.slice(0, change.instances ?? instances).includes(node));

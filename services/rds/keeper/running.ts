@@ -28,7 +28,6 @@ import { removeOtherVersions, writePrivateFile } from './home.ts';
 import { killPostgres } from './kill-postgres.ts';
 import { applyRoles } from './owner.ts';
 import { startPatroni } from './patroni.ts';
-import { startPlain } from './single-instance.ts';
 import { startPooler } from './pooler.ts';
 import { watchActivity } from './postgres-activity.ts';
 import { readPostmasterState } from './postmaster-file.ts';
@@ -36,6 +35,7 @@ import { HBA_FILE } from './private-postgres.ts';
 import { keepReadersGranted } from './readers.ts';
 import type { InstanceRoutes } from './routes.ts';
 import { type PostgresSample, samplePostgres } from './sample.ts';
+import { startPlain } from './single-instance.ts';
 import { Watchdog } from './watchdog.ts';
 
 /** Polls are more frequent while there is no primary, because clients are waiting. */

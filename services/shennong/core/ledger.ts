@@ -32,7 +32,8 @@ const DAY = 'yyyy-MM-dd'.length;
 const EVERY_DAY = new Timetable('UTC', parseCron('@daily'));
 
 const hasEnded = ({ outcome }: LedgerRun): boolean => outcome !== 'running' && outcome !== 'queued';
-const parametersAgree = (a: Parameters, b: Parameters): boolean => Object.keys(a).every((name) => !Object.hasOwn(b, name) || a[name] === b[name]);
+const parametersAgree = (a: Parameters, b: Parameters): boolean =>
+  Object.keys(a).every((name) => !Object.hasOwn(b, name) || a[name] === b[name]);
 
 /** @param all the runs of one job in one quota group whose date falls on a day of the span */
 export function evaluateSpan(all: readonly LedgerRun[], { span, parameters, schedule, scheduled }: SpanQuery): SpanVerdict {

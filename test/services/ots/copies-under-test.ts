@@ -98,12 +98,12 @@ export async function withCopies() {
       { front = opened.front, cursor }: { front?: Frontend; cursor?: string } = {},
     ) {
       const pace = { objects: 0, bytes: 0, hasTime: false, atOnce: () => items };
-      const did = async (more: number, bytes: number): Promise<void> => {
+      const record = async (more: number, bytes: number): Promise<void> => {
         pace.objects += more;
         pace.bytes += bytes;
       };
       const work = kind === 'export' ? exportTable : importTable;
-      return { ...(await work.step(front, { user: 'test', task }, cursor, Object.assign(pace, { did }) as never)), objects: pace.objects };
+      return { ...(await work.step(front, { user: 'test', task }, cursor, Object.assign(pace, { record }) as never)), objects: pace.objects };
     },
     abandon: (kind: 'export' | 'import', task: string, isCancelled: boolean, reason = '') =>
       workHandlers(opened.front).abandon({ kind, task, reason, isCancelled }, undefined as never),

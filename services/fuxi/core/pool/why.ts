@@ -46,10 +46,12 @@ export function whyWaiting(pool: Pool, requester: Requester, position: number): 
   if (groupAtMaximum)
     return `${holdsText}${needs}${requester.gang ? ` for each of ${requester.want} instances at once` : ''}; ${maximumOf(groupAtMaximum)}, and has less than that left`;
   const favoredRequester = savedFor(requester);
-  if (favoredRequester) return `${holdsText}${needs}; its group first gives ${favoredRequester.taskWorkflowId} what that needs of the maximum`;
+  if (favoredRequester)
+    return `${holdsText}${needs}; its group first gives ${favoredRequester.taskWorkflowId} what that needs of the maximum`;
   const largeNodes = nodes.filter((node) => fits(requester.resources, node.capacity) && nodeAllows(node, constraintsOf(requester)));
   const allowed = largeNodes.filter((node) => !requester.avoid.includes(node.id));
-  if (allowed.length === 0) return `${holdsText}${needs}; it avoids ${formatNames(largeNodes.map((node) => node.id))}, and no other node is large enough`;
+  if (allowed.length === 0)
+    return `${holdsText}${needs}; it avoids ${formatNames(largeNodes.map((node) => node.id))}, and no other node is large enough`;
   if (requester.gang) {
     const fitting = allowed.reduce((sum, node) => sum + countFitting(requester.resources, node.free), 0);
     return `${holdsText}${needs} for each of ${requester.want} instances at once, and the nodes have free capacity for ${fitting} now; ${ordinal(position)} in line`;

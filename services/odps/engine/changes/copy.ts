@@ -50,7 +50,8 @@ async function writeLocal(
 ): Promise<{ local: string; rows: number }> {
   const local = join(directory, 'copy');
   const [, extension] = /\.(gz|zst)$/i.exec(path) ?? [];
-  const compressed = extension && format !== 'parquet' ? { compression: COMPRESSIONS[extension.toLowerCase() as keyof typeof COMPRESSIONS] } : {};
+  const compressed =
+    extension && format !== 'parquet' ? { compression: COMPRESSIONS[extension.toLowerCase() as keyof typeof COMPRESSIONS] } : {};
   const all = Object.entries({ ...compressed, ...Object.fromEntries(options) }).map(([name, value]) => `, ${name} ${quoted(value)}`);
   if (format === 'parquet') await checkIntervals(connection, RESULT_TABLE, await resultColumns({ connection }));
   const rows = format === 'parquet' ? await exactRows(connection, RESULT_TABLE) : RESULT_TABLE;

@@ -1,7 +1,7 @@
 import { FeitianError, hasCode, messageOf } from '../../../base/errors.ts';
 import { ChunkError } from '../../chunk-contract.ts';
-import { blocksIn, decodeChecksums, FIRST_STAMP, RANDOM_BLOCK_BYTES } from '../../core/random-format.ts';
 import { differingRanges } from '../../core/random-access-ranges.ts';
+import { blocksIn, decodeChecksums, FIRST_STAMP, RANDOM_BLOCK_BYTES } from '../../core/random-format.ts';
 import { crc } from '../../crc.ts';
 import { RANDOM_TRANSFER_BYTES_MAX } from '../../random-chunk-contract.ts';
 import type { ChunkServerContext, Request } from '../context.ts';

@@ -5,6 +5,7 @@ import { ignoreCodes } from '../../../base/errors.ts';
 import { faultPoint } from '../../../base/fault-points.ts';
 import { newId } from '../../../base/ids.ts';
 import { ChunkError } from '../../chunk-contract.ts';
+import { differingRanges } from '../../core/random-access-ranges.ts';
 import {
   encodeChecksums,
   encodeRegion,
@@ -15,7 +16,6 @@ import {
   regionOffset,
   STATE_BYTES,
 } from '../../core/random-format.ts';
-import { differingRanges } from '../../core/random-access-ranges.ts';
 import { crc } from '../../crc.ts';
 import { DirectorySync } from '../directory-sync.ts';
 import { fdatasync, fileBytesAt, fsync, pread, pwrite, toDiskError, withFile } from '../disk.ts';

@@ -156,7 +156,9 @@ async function align(
   const sources = repairSources(states, probedRow);
   const current = sources[0]?.version === row.version ? sources : await setReplicaVersions(context, row, sources);
   const others = current.length > 0 ? states.filter((state) => !sources.includes(state)) : [];
-  const equal = await Promise.all(others.map((state) => makeEqual(context, row, state, { current, isStale: !isComplete(state, probedRow) })));
+  const equal = await Promise.all(
+    others.map((state) => makeEqual(context, row, state, { current, isStale: !isComplete(state, probedRow) })),
+  );
   const updated = await setReplicaVersions(
     context,
     row,

@@ -19,7 +19,7 @@ function reader(length: number, failsAt = Number.POSITIVE_INFINITY) {
       if (position >= failsAt) throw new PanguError('EIO', 'no replica answers');
       return Buffer.alloc(Math.min(wanted, length - position));
     },
-    look: async () => {
+    refreshLength: async () => {
       told.looks++;
     },
     close: async () => {
