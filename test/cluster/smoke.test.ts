@@ -25,7 +25,7 @@ test('a rollout starts a service', async () => {
 
 test('a query sums a CSV file', async () => {
   await cluster.pangu.writeFile('/sales.csv', 'city,amount\nOslo,3\nRome,4\nOslo,5\n');
-  const sql = "select city, sum(amount) as total from '/sales.csv' group by city order by city";
+  const sql = "select city, sum(amount) as total from 'pangu://local/sales.csv' group by city order by city";
   const answer = await feitian(['sql', '-e', sql, '--csv', '--dir', cluster.dir]);
-  expect(answer).toMatchObject({ code: 0, stdout: 'city,total\nOslo,8\nRome,4\n' });
+  expect(answer).toMatchObject({ code: 0, stderr: '', stdout: 'city,total\nOslo,8\nRome,4\n' });
 });

@@ -41,8 +41,8 @@ export interface ServerSpace {
 export function totalSpaceOf(disks: readonly MeasuredDisk[]): ServerSpace {
   const healthy = disks.filter(({ state }) => state === 'healthy');
   const devices = [...new Map(healthy.map((disk) => [disk.device, disk])).values()];
-  const sum = (valueOf: (disk: MeasuredDisk) => number, list: readonly MeasuredDisk[]): number =>
-    list.reduce((total, disk) => total + valueOf(disk), 0);
+  const sum = (measure: (disk: MeasuredDisk) => number, list: readonly MeasuredDisk[]): number =>
+    list.reduce((total, disk) => total + measure(disk), 0);
   return {
     freeBytes: sum(({ freeBytes }) => freeBytes, devices),
     totalBytes: sum(({ totalBytes }) => totalBytes, devices),

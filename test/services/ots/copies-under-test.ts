@@ -103,7 +103,10 @@ export async function withCopies() {
         pace.bytes += bytes;
       };
       const work = kind === 'export' ? exportTable : importTable;
-      return { ...(await work.step(front, { user: 'test', task }, cursor, Object.assign(pace, { record }) as never)), objects: pace.objects };
+      return {
+        ...(await work.step(front, { user: 'test', task }, cursor, Object.assign(pace, { record }) as never)),
+        objects: pace.objects,
+      };
     },
     abandon: (kind: 'export' | 'import', task: string, isCancelled: boolean, reason = '') =>
       workHandlers(opened.front).abandon({ kind, task, reason, isCancelled }, undefined as never),
