@@ -1,8 +1,9 @@
 /** Runs a suite of tests and prints a summary: `npm test`, `npm run test:all` and `npm run test:clusters`. Vitest's filters and options apply. */
 import { randomInt } from 'node:crypto';
+import { rmSync } from 'node:fs';
 import { parseCLI } from 'vitest/node';
 import { runFiles } from './run-files.ts';
-import { filesOf, type Suite } from './suites.ts';
+import { filesOf, OUTPUT_LOG, type Suite } from './suites.ts';
 import { summarize } from './summary.ts';
 
 const [suite, ...args] = process.argv.slice(2) as [Suite, ...string[]];
@@ -20,6 +21,7 @@ process.env.FEITIAN_SEED = seed;
 process.env.FEITIAN_TEST_SUITE = suite;
 
 console.log(`${files.length} test ${files.length === 1 ? 'file' : 'files'}, FEITIAN_SEED=${seed}`);
+rmSync(OUTPUT_LOG, { force: true });
 const startedMs = performance.now();
 const first = await runFiles(files, filter, options);
 

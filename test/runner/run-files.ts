@@ -1,8 +1,8 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createWriteStream, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { type CliOptions, MinimalReporter, type SerializedError, startVitest, type TestModule } from 'vitest/node';
-import { isClusterTest, ROOT } from './suites.ts';
+import { isClusterTest, OUTPUT_LOG, ROOT } from './suites.ts';
 import type { FileResult } from './summary.ts';
 
 /** Small tests wait for disks and timers a third of their time, so there is one more worker than there are cores. */
@@ -78,6 +78,9 @@ class FailuresReporter extends MinimalReporter {
   override onInit(vitest: Parameters<MinimalReporter['onInit']>[0]): void {
     vitest.logger.printBanner = () => {};
     super.onInit(vitest);
+    // Workers and the servers that they start write to these streams directly, past the capture of `console`.
+    const output = createWriteStream(OUTPUT_LOG, { flags: 'a' });
+    Object.assign(vitest.logger, { outputStream: output, errorStream: output });
   }
 
   override onTestModuleEnd(module: TestModule): void {

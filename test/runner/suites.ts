@@ -1,10 +1,13 @@
 /** Which test files belong to which suite. That never depends on the speed of the computer. */
 import { readFileSync } from 'node:fs';
-import { isAbsolute, normalize, relative } from 'node:path';
+import { isAbsolute, join, normalize, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { filesBelow } from '../helpers/source-files.ts';
 
 export const ROOT: string = fileURLToPath(new URL('../..', import.meta.url));
+
+/** Receives the standard output and error of the test processes. Each run starts it anew. */
+export const OUTPUT_LOG: string = join(ROOT, 'test-output.log');
 
 /** The npm script of each suite. */
 export const COMMANDS = { quick: 'npm test', all: 'npm run test:all', clusters: 'npm run test:clusters' } as const;

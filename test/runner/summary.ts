@@ -1,6 +1,7 @@
 /** Decides whether a run is green, and words its summary. The last line is `N passed, N failed`, with `, N skipped` if there are any. */
+import { basename } from 'node:path';
 import { OPTIONAL_IN_CI } from './optional-in-ci.ts';
-import { COMMANDS, SLOW_FILES, type Suite } from './suites.ts';
+import { COMMANDS, OUTPUT_LOG, SLOW_FILES, type Suite } from './suites.ts';
 
 export interface FileResult {
   file: string;
@@ -47,6 +48,7 @@ export function summarize({ suite, seed, first, retried, isCi, isFiltered, secon
     ),
     ...section('Failed, then passed when retried:', retried.filter((result) => result.failed === 0).map(repeat)),
     ...section('Failed. To repeat:', failed.map(repeat)),
+    ...(failed.length > 0 ? [`The output of the test processes is in ${basename(OUTPUT_LOG)}.`] : []),
     '',
     `${Math.floor(seconds / 60)} min ${Math.floor(seconds % 60)} s, FEITIAN_SEED=${seed}.` +
       (suite === 'quick' && leftOut === Object.keys(SLOW_FILES).length && slowest.length > 0

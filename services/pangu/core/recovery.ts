@@ -46,7 +46,7 @@ export function planRecovery(chunks: readonly FoundChunk[]): Recovery {
       end = offset + length;
       continue;
     }
-    // Of several chunks at the same offset, the one with a recorded length counts, or else the longest, because all have the same bytes.
+    // If several chunks have the same offset, the one with a recorded length counts, or else the longest, because all have the same bytes.
     if (
       length === 0 &&
       atSameOffset.some((other) => other.state === 'sealed' || other.length > 0 || longest(other) > longest({ replicas }))
