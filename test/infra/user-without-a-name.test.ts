@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { canEnter } from '../../infra/setup/postgres-user.ts';
-import { lacks } from '../helpers/requirements.ts';
+import { lacks, lacksRoot } from '../helpers/requirements.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 /** No entry of /etc/passwd has it, as with `docker run --user` and on OpenShift. */
@@ -23,26 +23,23 @@ const modes = [open, open + '/programs', open + '/data'].map((path) => (statSync
 console.log(JSON.stringify({ cache: await cacheDirectory(), open, modes, postgres: (await postgresUser()) ?? null, name: userName() }));
 `;
 
-const mayTry = process.getuid?.() === 0 && (await canEnter(ROOT, NAMELESS));
+const cannotTry = lacksRoot() || lacks('a checkout that all users may read', await canEnter(ROOT, NAMELESS));
 
-test.skipIf(lacks('root, and a checkout that all users may read', mayTry))(
-  'a user id without a name has all directories that a start needs, with their modes whatever the umask',
-  async () => {
-    const directory = await mkdtemp(join(tmpdir(), 'feitian-test-user-'));
-    try {
-      await chmod(directory, 0o777);
-      const args = ['--import', 'tsx', '--input-type=module', '-e', PROGRAM];
-      const env = { PATH: process.env.PATH, TMPDIR: directory };
-      const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT, env, ...NAMELESS });
-      expect(JSON.parse(stdout)).toEqual({
-        cache: join(directory, `feitian-${NAMELESS.uid}`),
-        open: join(directory, `feitian-public-${NAMELESS.uid}`),
-        modes: ['755', '755', '755'],
-        postgres: null,
-        name: 'default',
-      });
-    } finally {
-      await rm(directory, { recursive: true, force: true });
-    }
-  },
-);
+test.skipIf(cannotTry)('a user id without a name has all directories that a start needs, with their modes whatever the umask', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'feitian-test-user-'));
+  try {
+    await chmod(directory, 0o777);
+    const args = ['--import', 'tsx', '--input-type=module', '-e', PROGRAM];
+    const env = { PATH: process.env.PATH, TMPDIR: directory };
+    const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT, env, ...NAMELESS });
+    expect(JSON.parse(stdout)).toEqual({
+      cache: join(directory, `feitian-${NAMELESS.uid}`),
+      open: join(directory, `feitian-public-${NAMELESS.uid}`),
+      modes: ['755', '755', '755'],
+      postgres: null,
+      name: 'default',
+    });
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+});
