@@ -9,7 +9,7 @@ import { createRecordActivities } from './record.ts';
 import { createChangeGuestRule } from './rules.ts';
 import type { EcsServices } from './services.ts';
 
-/** The ECS activities on the task queue `feitian`. */
+/** The ECS activities on the task queue `feitian`. `withRefusals` makes errors of these classes non-retryable. A "machine" is a guest. */
 export function createEcsActivities(services: EcsServices) {
   return withRefusals([EcsError, DayuError], {
     ...createRecordActivities(services),

@@ -14,6 +14,10 @@ const settings = {
 } as const;
 export type OdpsSettings = SettingsOf<typeof settings>;
 
+/**
+ * The role `odps`, the SQL server. `stops` is its shutdown group, and `guards` the URI scheme that it protects. In `rights`, its own permissions,
+ * `at` builds a resource URI. `shown` says how its address is stored in cluster.json (`key`, `entry`) and printed (`label`, `text`).
+ */
 export const odpsRole = {
   name: 'odps',
   about: 'answers SQL over files and tables',

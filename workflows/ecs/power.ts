@@ -1,4 +1,7 @@
-/** The workflows that start, stop and restart a guest. A stopped guest keeps its disk, address and ports, but uses no capacity on a node. */
+/**
+ * The workflows that start, stop and restart a guest, under its lock (`withGuest`). A stopped guest keeps its disk, address and ports, but uses no
+ * capacity on a node. `wanted` is its desired state, and `boot` and `shutDown` return a suffix for the result's message.
+ */
 import { type GuestResult, guestOnlySchema, stopSchema } from '../../services/ecs/work-contract.ts';
 import { withGuest } from './guest-steps.ts';
 

@@ -1,6 +1,7 @@
 /**
  * Reads the input of one instance of a task: its byte ranges of files, in order and block by block. It yields *pieces*: the slices of blocks that
- * hold the instance's records. A range's `trimmer` finds where its first record starts and its last one ends (core/records.ts).
+ * hold the instance's records. A range's `trimmer` finds where its first record starts and its last one ends (core/records.ts). A file is in Pangu,
+ * in OSS (`isObject`), or in a directory that all nodes mount (`isShared`).
  *
  * Read-ahead hides Pangu's latency in two ways. Within a range, two blocks are requested at a time. While a range is processed, the first blocks of
  * the next ranges are already requested, which matters most for instances with a thousand small files.

@@ -5,7 +5,7 @@ import type { Outcome } from '../core/breaker.ts';
 /** Cap on the retry-after delay that a server can request, because the caller has its own deadline. */
 const RETRY_AFTER_MS_MAX = 1_000;
 
-/** Classifies a failed attempt of a call, for the called instance's circuit breaker. `unanswered`: the attempt timed out or the peer is silent. */
+/** Classifies a failed attempt for its instance's circuit breaker. `unanswered`: timeout or silent peer. `neverRan`: no handler got it. */
 export function outcomeOf(error: unknown, failure: { broke: boolean; neverRan: boolean }, unanswered: boolean): Outcome {
   if (unanswered) return 'unanswered';
   // An instance that cannot take calls counts as failed, whether the client or the server detects it.

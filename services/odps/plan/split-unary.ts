@@ -1,4 +1,7 @@
-/** Plans operators with one input, whose rows are replicated (`whole`) or partitioned (`parts`) across the instances of a stage. */
+/**
+ * Plans operators with one input, whose rows are replicated (`whole`) or partitioned (`parts`) across the instances of a stage. `stages.colocate`
+ * brings rows with equal keys into one instance. `isQuickScan`: the fragment only scans a table, so it is cheaper to rerun than to store.
+ */
 import { withKeyColumns } from './computed-columns.ts';
 import { combineFragments, type Fragment, SINGLE_INSTANCE } from './fragment.ts';
 import { operatorRows, type UnaryOperator } from './operator-sql.ts';

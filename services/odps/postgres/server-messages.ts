@@ -69,7 +69,7 @@ export function writeColumns(to: ByteWriter, columns: readonly DescribedColumn[]
     to.int16(columns.length);
     columns.forEach(({ name, type, modifier }, i) => {
       to.cString(name);
-      // Table oid and column number are 0, because the engine does not report a value's origin.
+      // Table oid and column number are 0, because DuckDB does not report a value's origin.
       to.int32(0);
       to.int16(0);
       to.uint32(type.oid);

@@ -1,6 +1,7 @@
 /**
  * Exports a Postgres snapshot of a table to OSS. Each step of the workflow adds a file to a private directory in Pangu, and the last publishes all
- * files as objects in one transaction. If the snapshot is lost, the files are dropped and the export restarts with a new one.
+ * files as objects in one transaction. If the snapshot is lost, the files are dropped and the export restarts with a new one. In the task's state,
+ * `after` is the last exported key, and `isLate` says that the snapshot was taken later than the request.
  */
 import { hash } from 'node:crypto';
 import { promisify } from 'node:util';

@@ -7,7 +7,10 @@ import type { Keeper } from './keeper.ts';
 import type { RunningInstance } from './running.ts';
 import { checkUpgrade } from './upgrade-data.ts';
 
-/** The RPC handlers of the keeper of one Postgres instance. */
+/**
+ * The RPC handlers of the keeper of one Postgres instance. `flushLog` waits until the WAL archive has every commit. `backUp` makes a base backup
+ * (`isNew`: even if one exists) and test-restores it; `problem` is why that failed.
+ */
 export function createKeeperHandlers(keeper: Keeper, context: KeeperContext) {
   /** A caller is authorized for the database named in the request, so that must be this keeper's database. */
   const keeperFor = (database: string): Keeper => {

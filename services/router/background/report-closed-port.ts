@@ -4,7 +4,10 @@ import type { Logger } from '../../base/log.ts';
 import { CLOSED_PORTS_PATH, type ClosedPort } from '../../dayu/contract.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 
-/** Reports to Dayu's master, through Nuwa, that this router cannot open a TCP port. The promise `over` resolves once it is open or not wanted. */
+/**
+ * Tells Dayu's master that this router cannot open a TCP port, by an ephemeral Nuwa node (`present`) that lasts until `over` resolves: when the port
+ * is open or no longer wanted.
+ */
 export async function reportClosedPort(
   nuwa: Pick<NuwaClient, 'present'>,
   found: Omit<ClosedPort, 'host'>,

@@ -1,6 +1,6 @@
 /**
  * A host has one name in certificates, `<host>.<cluster>`. Both parts are single DNS labels of lowercase letters, digits and dashes, without a dash
- * at the start or end. No other kind of name is allowed. This excludes wildcards, names of other clusters, and look-alike names in other scripts.
+ * at the start or end. No other kind of name is allowed. This excludes wildcards, names of other clusters, and look-alike names in other alphabets.
  */
 
 const LABEL = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/;

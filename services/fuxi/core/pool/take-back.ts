@@ -9,6 +9,7 @@
  *
  * The last two kill no program: containers return when their current batch of attempts ends, within seconds if instances are short. There is no
  * thrashing, because a group that gave up a container has no claim on the group that got it. Nothing is preempted unless the request then fits.
+ * A container's `askedBack` is set once it is being preempted, and `pool.toKill` has those that will be killed if they do not return in time.
  */
 import type { Resources } from '../../contract.ts';
 import type { PoolEffect } from './events.ts';

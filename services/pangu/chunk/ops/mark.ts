@@ -3,7 +3,7 @@ import type { StorageMark } from '../../core/storage-mark.ts';
 import type { ChunkServerContext, Request } from '../context.ts';
 import type { ChunkDisk } from '../disks/chunk-disk.ts';
 
-/** Number of chunk ids returned for an unmarked disk: enough to decide whether the database knows its chunks. */
+/** Number of chunk ids (`disk.names()`) returned for an unmarked disk: enough to decide whether the database knows its chunks. */
 const SAMPLE = 1_000;
 
 /** Writes the storage mark (the database's id and generation) to the disks, so that they can refuse deletions by a foreign or outdated database. */
@@ -12,7 +12,7 @@ export async function mark(context: ChunkServerContext, request: Request<'mark'>
   return { disks };
 }
 
-/** Marks a disk if its old mark is of the same database and not newer, if it is unmarked and empty, or if the master claims it. */
+/** Overwrites a mark (`disk.storage`) of the same database that is not newer; also marks an empty unmarked disk, or any by force (`isClaimed`). */
 async function markDisk(disk: ChunkDisk, mark: StorageMark, isClaimed: boolean): Promise<DiskMark> {
   const { id, storage: before } = disk;
   const sample = before || isClaimed ? [] : (await disk.names()).slice(0, SAMPLE);

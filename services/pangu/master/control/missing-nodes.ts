@@ -9,6 +9,7 @@ import { assertControl } from './fence.ts';
  * Tracks missing chunk servers: those that have replicas but are not registered in Nuwa. The table `nodes` stores since when each is missing, so that
  * a new master does not restart the wait. After `deadAfterMs` the server is dead: its replicas no longer count and are created again elsewhere. Their
  * rows are kept, because its disk may have the last copy of a chunk. If it comes back after that, surplus replicas are removed (trim.ts).
+ * `healing()` returns the repair settings. `assertControl` throws unless this master (`control.holder`) still runs the control loop.
  */
 export async function watchNodes(control: ControlContext): Promise<{ changed: boolean }> {
   const { db, chunkServers, log, holder } = control;
@@ -74,7 +75,7 @@ async function noteNodes(tx: Queryable, kind: 'nodeDead' | 'nodeBack', nodes: re
   );
 }
 
-/** Logs in the ledger the chunks that became unavailable, or available again, because they have no live replica except on these nodes. */
+/** Logs in the ledger (the history of replicas) the chunks that became unavailable, or available again, as only these nodes have them. */
 async function noteAvailability(tx: Queryable, kind: 'chunkUnavailable' | 'chunkAvailable', nodes: readonly string[]): Promise<void> {
   if (nodes.length === 0) return;
   const ids = sql`(select jsonb_array_elements_text(${JSON.stringify(nodes)}::jsonb))`;

@@ -7,7 +7,7 @@
  * - If the disk does not belong to this database, its files are not checked at all (mark-storage.ts).
  * - If many files are unknown, all are left alone and an alert fires; `feitian fs adopt` restores them.
  * - If the file's chunk is in the tables, the file becomes a spare: it is kept until another replica is verified (background/spares.ts).
- * - Otherwise, after a grace period, the file is moved to the quarantine of its disk for some days.
+ * - Otherwise, after a grace period, the file is moved to the quarantine of its disk for some days. `control.healing()` has both durations.
  */
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';

@@ -24,7 +24,10 @@ interface ReopenSteps<T> {
   opened(tx: Queryable, inode: Inode, epoch: number): Promise<T>;
 }
 
-/** Takes a file's lease for a new writer, after closing it if the last writer failed. Errors: EISDIR, EBUSY, EIO, those of `findInode` and `check`. */
+/**
+ * Takes a file's lease for a new writer, after closing the file if its last writer failed (`isAbandoned`). Recovery is `missing` if it must wait for
+ * chunk servers, and `underway` if another master is at it. Errors: EISDIR, EBUSY, EIO, those of `findInode` and `check`.
+ */
 export async function reopenForWrite<T>(
   context: MasterContext,
   { requestId, path, writer }: { requestId: string; path: string; writer?: string },
