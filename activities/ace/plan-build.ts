@@ -5,7 +5,7 @@ import { checkPusher } from './push-signature.ts';
 import type { AceServices } from './services.ts';
 import { signedIfNeeded } from './signed-if-needed.ts';
 
-/** Activity of `feitian app push`: checks the user's rights, then plans the job that builds the new version with the app's variables. */
+/** Activity of `feitian app push`: checks the user's rights, and returns the job that builds the new version, signed if the cluster requires it. */
 export function createPlanBuild(services: AceServices) {
   return async function planBuild(push: Push): Promise<object> {
     await checkPusher(services, push);

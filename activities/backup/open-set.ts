@@ -6,7 +6,8 @@ import type { BackupServices } from './services.ts';
 
 /**
  * Opens the store at `to` for the unfinished backup with the id `set`. Errors: PlaceFailed (store unavailable), NotStored (backup deleted), RESTORED.
- * A backup's copy of Temporal contains the backup's own running workflow, which resumes in a restored cluster; RESTORED stops it.
+ * A backup's copy of Temporal contains the backup's own running workflow, which resumes in a restored cluster; RESTORED stops it. `begunFile` marks a
+ * backup that has started, and `OWNER_FILE` a store that is in use.
  */
 export async function openSet({ backupSources }: Pick<BackupServices, 'backupSources'>, to: string, set: string): Promise<BackupStore> {
   const store = openStore(to);

@@ -7,7 +7,10 @@ import { readClusterFacts } from './cluster-facts.ts';
 import { invalidNodeChange } from './node-failures.ts';
 import type { NodeServices } from './node-services.ts';
 
-/** First step of a shrink (removing nodes): checks that they may leave, and locks out other shrinks until `endShrink`. Failures: InvalidShrink. */
+/**
+ * First step of a shrink (removing nodes): checks that they may leave, and locks out other shrinks until `endShrink`. `holder` is the calling
+ * workflow run. Returns what each leaving node stores. Failures: InvalidShrink.
+ */
 export function createBeginShrink(services: NodeServices) {
   return async function beginShrink({ holder, document }: { holder: Holder; document: Shrink }): Promise<ShrinkFacts> {
     // Shrinks exclude each other, because each checks the remaining nodes as if no other nodes were leaving.

@@ -9,7 +9,8 @@ import type { FuxiServices } from './services.ts';
 
 /**
  * Plans a task of the operator `copy`: chooses each file's name in the directory `to`, and creates the staging directory that holds the copies until
- * they are complete. Failures: InvalidJob (two files would have the same name, or Pangu does not allow a name), StorageFailed.
+ * they are complete. `to` is in Pangu, or in a shared directory (one that all nodes mount; `isShared`). Failures: InvalidJob (two files would have
+ * the same name, or Pangu does not allow a name), StorageFailed.
  */
 export async function planCopy(
   { pangu, sharedFiles }: Pick<FuxiServices, 'pangu' | 'sharedFiles'>,

@@ -13,7 +13,8 @@ import { removeEmpty, removeTree } from './remove-tree.ts';
 
 /**
  * For `feitian down --delete-data`: deletes a stopped cluster's data, including disks outside its directory, and the directory unless it is a mount
- * point or has foreign files. @returns those files' names. Errors: Leftovers (the cluster is running); NotRunning (there never was one).
+ * point or has foreign files (`others`). `begun` means that a cluster was started there, or a start was tried. @returns the foreign files' names.
+ * Errors: Leftovers (the cluster is running); NotRunning (there never was one).
  */
 export async function deleteClusterData(given?: string): Promise<string[]> {
   const layout = clusterLayoutOf(clusterDirectory(given));

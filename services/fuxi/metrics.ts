@@ -1,6 +1,7 @@
 import { counter, gauge, histogram } from '../base/declare-metric.ts';
 import type { MetricSpecs } from '../base/metrics.ts';
 
+/** Prometheus metrics of FuxiMaster. The arguments are the name, the help text and the label names. */
 export const FUXI_MASTER_METRICS = {
   containers: gauge('feitian_fuxi_containers', 'Containers that are granted now', 'node'),
   cpu: gauge('feitian_fuxi_node_cpu', 'CPU cores of a node; kind is used or total', 'node', 'kind'),

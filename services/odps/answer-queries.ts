@@ -36,6 +36,7 @@ export const queryHandlers = (
   },
 });
 
+/** The caller as a user of the SQL engine. `may` checks the caller's permission for an operation on a resource. */
 const userOf = (caller: CallContext['caller']): SqlUser => ({
   name: caller.name,
   capabilities: [],

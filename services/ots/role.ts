@@ -1,7 +1,11 @@
 import type { Role } from '../roles/contract.ts';
 import { REGION } from './core/describe.ts';
 
-/** Declares the role `ots`. `infra/roles/ots.ts` starts it, because restores need the Postgres binaries. `guards` is the URI scheme it protects. */
+/**
+ * Declares the role `ots`. `infra/roles/ots.ts` starts it, because restores need the Postgres binaries. `stops` is its group in the shutdown order,
+ * and `guards` the URI scheme that it protects. `at` builds the URI of a resource in this cluster. `shown` says how the endpoint appears in `feitian
+ * status` (`label`, `text`) and in `cluster.json` (`key`, `entry`).
+ */
 export const otsRole = {
   name: 'ots',
   about: 'tables for DynamoDB clients',

@@ -1,4 +1,8 @@
-/** Adds or removes a firewall rule of a guest. Traffic can come from another guest, a group, NODES (the cluster's hosts) or OUTSIDE (the router). */
+/**
+ * Adds or removes a firewall rule of a guest. Traffic can come from another guest, a group, NODES (the cluster's hosts) or OUTSIDE (the router).
+ * `unbridged` says why the hosts cannot reach the guest through their bridge, and `closedPorts` why routers cannot open its port. `SLIRP.node` is the
+ * address at which a guest reaches its node's 127.0.0.1.
+ */
 import { EcsError, NODES, OUTSIDE } from '../../services/ecs/contract.ts';
 import { isLoopback, SLIRP } from '../../services/ecs/core/addresses.ts';
 import { hasRule } from '../../services/ecs/core/rules.ts';

@@ -1,6 +1,7 @@
 /**
- * Creates missing replicas, starting with the chunks that have the fewest. It is started by hand, or automatically when a node has failed and many replicas
- * are missing. While it runs or is paused, the masters' own control loop copies nothing.
+ * Creates missing replicas, starting with the chunks that have the fewest. It is started by hand, or automatically when a node has failed and many
+ * replicas are missing. While it runs or is paused, the masters' own control loop copies nothing. `WorkRun` drives it in steps of `stepMs`, and
+ * handles pausing; `maybeContinue` is Temporal's continue-as-new.
  */
 import { CancellationScope, sleep, workflowInfo } from '@temporalio/workflow';
 import type { WorkResult } from '../../services/pangu/work-contract.ts';

@@ -12,7 +12,7 @@ import { requireApp } from './existing-app.ts';
 import { omittedSecretsWarning } from './omitted-secrets.ts';
 import { createSchedule, removeSchedule, scheduleSpecOf, schedulesOf } from './schedules.ts';
 
-/** `feitian app cron …`: runs an app's commands on a cron schedule. */
+/** `feitian app cron …`: runs an app's commands on a cron schedule. `differs` marks an older schedule that Temporal fires at other times. */
 export function registerCron(app: Command): void {
   const cron = verb(
     app,

@@ -19,6 +19,7 @@ const DAY_MS = 86_400_000;
 const DAYS_DEFAULT = 30;
 const BY_DEFAULT: UsageKey[] = ['day', 'user', 'group'];
 
+/** `feitian usage`: reports the resources that ended jobs have used, grouped by the columns in `--by`. */
 export function register(program: Command): void {
   verb(
     program,

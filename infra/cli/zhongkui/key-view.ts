@@ -1,4 +1,4 @@
-/** Formats keys and tokens for `feitian key`. Never shows a private key or a complete token. `revoked.of` is the revoked key or token id. */
+/** Formats keys and tokens for `feitian key`, never a private key or a whole token. `holder` is a token's key; `revoked.of` the revoked id. */
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import {
   decodeToken,

@@ -53,6 +53,7 @@ export function followPlacements(
   return startLoop({ name: 'placements', intervalMs: POLL_MS, firstMs: 0, clock, log, round });
 }
 
+/** Whether Feitian chooses the nodes: the deployment has instance counts for this node, or is a built-in service such as a keeper. */
 const mayMove = ({ instances, release }: Deployment): boolean =>
   instances !== undefined || Object.values(release.descriptor.roles).some(({ builtIn }) => builtIn);
 

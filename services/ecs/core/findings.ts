@@ -1,4 +1,7 @@
-/** Derives a guest's displayed state and its problems from its record (desired state) and the status that its keeper reports. */
+/**
+ * Derives a guest's displayed state and its problems from its record (desired state) and the status that its keeper reports. `stuck` says why the
+ * last automatic failover or migration failed, and `unbridged` why the hosts cannot reach the guest through their bridge.
+ */
 import type { Guest } from '../contract.ts';
 import type { KeeperStatus } from '../keeper-contract.ts';
 

@@ -1,4 +1,7 @@
-/** The checks of `feitian job` on a job document and its schedule, repeated in the workflow for jobs that a plain Temporal client has started. */
+/**
+ * The checks of `feitian job` on a job document and its schedule, repeated in the workflow for jobs that a plain Temporal client has started. A job's
+ * date fills the placeholders `{date}` and `{hour}` (`mentionsDate`). A timetable is a cron schedule with its time zone.
+ */
 import type { Problem } from '../../base/problems.ts';
 import { localMsOf, timetableOf } from '../../base/timetable.ts';
 import { parseJob } from './document.ts';

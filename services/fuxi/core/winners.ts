@@ -1,5 +1,6 @@
 import type { Winners } from '../contract.ts';
 
+/** The number of the attempt whose output is used for this instance: `first`, unless `exceptions` names another. */
 export function winningAttempt(winners: Winners, instance: number): number {
   return winners.exceptions[instance] ?? winners.first;
 }

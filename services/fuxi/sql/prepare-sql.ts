@@ -77,7 +77,7 @@ function assertNoProblem(problem: string | undefined): void {
   if (problem !== undefined) throw new FuxiError('InvalidJob', `the SQL has a mistake: ${problem}`);
 }
 
-/** Throws if DuckDB rejects the query for these column types. If `cause` or `reasons` name input values, the error blames the input, not the SQL. */
+/** Throws if DuckDB rejects the query for these column types. Blames the input if a column (`cause`) or values (`reasons`) may explain it. */
 function assertQueryFitsInput(mismatch: QueryMismatch | undefined): void {
   if (!mismatch) return;
   const { problem, cause, reasons } = mismatch;

@@ -2,7 +2,7 @@ import type { ServiceHandlers } from '../../kuafu/contract.ts';
 import type { nuwaService, ServerStatus } from '../contract.ts';
 import type { NuwaContext } from './context.ts';
 
-/** The `status` RPC of a Nuwa server. If there is no other problem, it reports the initial members that a new group still waits for. */
+/** The `status` RPC of a Nuwa server. `founder` bootstraps a new group: the members that it `waitsFor` are reported if there is no other problem. */
 export function statusHandler(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService>['status'] {
   const startedMs = nuwa.clock.monotonicMs();
   return async () => statusOf(nuwa, nuwa.clock.monotonicMs() - startedMs);

@@ -43,6 +43,7 @@ const IDLE = {
   inside: { setting: 'idle_in_transaction_session_timeout', state: 'idleInTransaction' },
 } as const;
 
+/** `inbox` reads the client's messages and `outbox` buffers the replies. `measure` records the metrics of a query. */
 export interface ConnectionOptions {
   readonly inbox: Inbox;
   readonly outbox: Outbox;

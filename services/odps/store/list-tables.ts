@@ -15,6 +15,7 @@ export interface TableSummary {
   isView: boolean;
 }
 
+/** Lists all tables and views in ODPS's catalogue, with the row and byte counts of their current files. */
 export const listTables = (db: Queryable): Promise<TableSummary[]> =>
   rows(
     db,

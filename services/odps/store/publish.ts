@@ -76,6 +76,7 @@ export async function retireFiles(tx: Queryable, id: string, name: string, versi
   return retired.length;
 }
 
+/** Adds files to a table's version. `claimFiles` takes them off the list of pending uploads, which are deleted if abandoned. */
 export async function addFiles(tx: Queryable, name: string, version: number, files: readonly TableFile[]): Promise<void> {
   await claimFiles(
     tx,

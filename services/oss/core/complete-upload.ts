@@ -12,6 +12,7 @@ export interface UploadChecksum {
 
 export const DEFAULT_CHECKSUM: UploadChecksum = { algorithm: 'CRC64NVME', type: 'FULL_OBJECT' };
 
+/** The checksum settings that were stored with the upload, among the untyped fields (`other`) of its details. */
 export const uploadChecksum = ({ other }: ObjectDetails): UploadChecksum | undefined => other?.checksum as UploadChecksum | undefined;
 
 const PART_BYTES_MIN = 5 * 1024 ** 2;

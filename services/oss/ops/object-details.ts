@@ -24,6 +24,7 @@ const PRIVATE = ['private', 'bucket-owner-read', 'bucket-owner-full-control'];
 const METADATA = 'x-amz-meta-';
 const METADATA_BYTES_MAX = 2048;
 
+/** Reads what is stored with an object from its upload request: headers, metadata, tags and lock. `allow` throws without permission. */
 export function readObjectDetails(call: ObjectCall, nowMs: number): ObjectDetails {
   const { request, bucket, key } = call;
   checkAcl(call);

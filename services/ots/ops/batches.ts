@@ -1,4 +1,8 @@
-/** DynamoDB's calls `BatchGetItem` and `BatchWriteItem`. */
+/**
+ * DynamoDB's calls `BatchGetItem` and `BatchWriteItem`. `Fields` reads a request: `need`, `note` and `violate` record validation errors, and `check`
+ * throws them. `capacityMode` reads `ReturnConsumedCapacity`, and `onlyProjectionOf` the projection of a request without other expressions.
+ * `tablesForItemCall` finds each entry's table and checks the caller's `right` on it. An address is a table id and an item's key.
+ */
 import type { Item } from '../contract.ts';
 import { type Charge, consumedCapacity, readUnits, writeCharges } from '../core/capacity.ts';
 import { checkIndexKeys, checkKey, checkKeyAttributes } from '../core/check-keys.ts';

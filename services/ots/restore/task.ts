@@ -13,6 +13,7 @@ export interface RestoreState {
   readonly holder?: { readonly front: string; readonly untilMs: number };
 }
 
+/** The result of one step of the restore, which its workflow requests step by step. */
 export type Step = Awaited<ReturnType<Work['step']>>;
 
 export const restoreError = (reason: string): OtsWorkError => new OtsWorkError('WorkFailed', reason);

@@ -17,7 +17,7 @@ export interface ReplicaState {
   digest: number;
 }
 
-/** The version and stamp in the chunk's row. */
+/** The chunk's row in the database. In `ReplicaState` above, `digest` is a checksum of the replica's content. */
 export interface VersionAndStamp {
   version: number;
   stamp: number;

@@ -1,4 +1,4 @@
-/** The router treats the OTS frontends as a service without an application. It gets the DynamoDB requests whose host names no other service. */
+/** The router treats the OTS frontends as one service without an application, which gets DynamoDB requests unless their `Host` is another's. */
 import type { ServiceName } from './host.ts';
 import type { InstanceRegistration } from './services.ts';
 
@@ -11,8 +11,9 @@ export const isForTables = (target: unknown): boolean => typeof target === 'stri
 export const isLoopback = (host: string): boolean => /^(127\.|localhost$|::1$)/.test(host);
 
 /**
- * The OTS frontend of a process, from the attributes of its metrics registration. Undefined for a frontend without a fixed port (it announces no
- * address), with its own certificate (the router speaks plain HTTP to instances), or on another host's loopback.
+ * Finds the OTS frontend of a process. Each process registers in Nuwa for metrics scraping, and that entry's attribute `at.ots` has the address of
+ * its frontend. Undefined for a frontend without a fixed port (it announces no address), with its own certificate (the router speaks plain HTTP to
+ * instances), or on another host's loopback.
  */
 export function frontendIn(
   attributes: Readonly<Record<string, unknown>>,

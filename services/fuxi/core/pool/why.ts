@@ -1,6 +1,7 @@
 /**
  * Explains to users why a TaskMaster's request for containers is not granted. The pool is FuxiMaster's scheduling state. A `gang` request needs all
- * its containers at once. A quota group's `path` is the group and its ancestors.
+ * its containers at once. A quota group's `path` is the group and its ancestors; `savedFor` finds the request for which one of them reserves the rest
+ * of its quota. A node's `capacity` excludes what Dayu's services use; `services.whole` includes it.
  */
 import { quantity } from '../../../base/units.ts';
 import type { Resources } from '../../contract.ts';

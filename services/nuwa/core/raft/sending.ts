@@ -2,7 +2,10 @@ import type { Progress } from './progress.ts';
 import type { Server } from './server.ts';
 import type { RaftMessage, ServerId } from './types.ts';
 
-/** What a Raft leader sends to each member (Ongaro's dissertation, sections 3.5, 5.3 and 10.2.1). `Progress` is its record of that member's log. */
+/**
+ * What a Raft leader sends to each member (Ongaro's dissertation, sections 3.5, 5.3 and 10.2.1). `Progress` is its record of that member's log.
+ * `log.mark` is the last entry that the snapshot covers. `round` numbers the leader's heartbeat rounds, which confirm reads.
+ */
 
 /** Sends missing entries, as far as the limit of unanswered appends allows. */
 export function sendAppends(server: Server, to: ServerId, progress: Progress): void {

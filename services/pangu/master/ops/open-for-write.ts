@@ -6,7 +6,7 @@ import type { MasterContext } from '../context.ts';
 import { recoverFile } from '../files/recover-file.ts';
 import { reopenForWrite } from '../files/reopen.ts';
 
-/** Opens an existing append-only file for a new writer. If the last writer has failed, `recoverFile` closes the file first. */
+/** Opens an append-only file for a new writer. `recover` closes it first if the last writer failed; `missing` is the error text if it can't. */
 export function openForWrite(context: MasterContext, request: { requestId: string; path: string; writer?: string }): Promise<Opened> {
   return reopenForWrite(context, request, {
     check: ({ kind }) => {

@@ -12,7 +12,8 @@ import { isUnusable, VERIFY_TIMEOUT_MS, verifyReplica } from '../replicas/verify
 /**
  * Handles a report of a damaged replica. The fault may be in the reader's memory or network, so the replica is verified on its server. It is dropped
  * only if that check fails and another replica is valid. If all replicas are damaged, the reported one is repaired block by block from the others.
- * The last replica is never dropped. If a block is damaged on all, the chunk is recorded as damaged until a valid replica is found.
+ * The last replica is never dropped. If a block is damaged on all, the chunk is recorded as damaged until a valid replica is found. For a
+ * random-access file, `alignReplicas` first brings all reachable replicas up to date.
  */
 export async function reportBadReplica(context: MasterContext, { chunk, node, reason }: { chunk: string; node: string; reason: string }) {
   const { db, log } = context;
