@@ -26,6 +26,7 @@ const replicaFields = { node: nodeSchema, chunk: idSchema, version: versionSchem
 const replicaState = z.object({ stamp: stampSchema, end: offsetSchema, digest: crcSchema });
 const changedSchema = z.object({ boot: z.string(), stampBefore: stampSchema });
 
+/** Access: `PEER` admits only masters and chunk servers; `WITH_TICKET` needs a master's signed permission for the chunk. */
 export const randomChunkMethods = {
   /** Creates a chunk of zeros on disk. An existing chunk with this version is not changed. */
   randomMake: idempotentMethod({ request: z.object({ ...replicaFields, capacityBytes: chunkBytesSchema }), access: PEER }),

@@ -23,6 +23,7 @@ export function describeShares(application: string, shares: Shares): string {
   return [...lines, ...(rest > 0 ? [`the other versions get ${rest}%`] : [])].join('\n');
 }
 
+/** Units of the load by which a rule scales: requests in flight, their rate, percent of `resources.cpu`, or Pangu files waiting to be processed. */
 const UNITS: Readonly<Record<ScalingRule['by'], string>> = {
   requests: 'requests under way',
   rate: 'requests a second',
@@ -30,6 +31,7 @@ const UNITS: Readonly<Record<ScalingRule['by'], string>> = {
   files: 'files',
 };
 
+/** One line for each role's autoscaling rule. `target` is the load per instance, and `calmMs` the scale-down delay. */
 export function describeRules(application: string, scaling: Scaling): string {
   const lines = Object.entries(scaling).map(([role, rule]) => {
     const { by, target, min, max, calmMs } = rule;

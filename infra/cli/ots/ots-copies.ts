@@ -31,7 +31,7 @@ const API_NAMES = {
 } as const;
 const NO_WAIT = ['--no-wait', 'print the id of the workflow, and do not wait for its end'] as const;
 
-/** `feitian ots export` and `import`: copy a table to or from object storage, through DynamoDB's export and import API. */
+/** Expected column names */
 export function registerExportImport(ots: Command): void {
   verb(
     ots,

@@ -1,6 +1,7 @@
 import { S3Error } from '../error.ts';
 import type { ObjectCall, Operation } from './operation.ts';
 
+/** S3's AbortMultipartUpload. */
 export const abortUpload: Operation<ObjectCall> = async ({ request, store, bucket, key }) => {
   const upload = await store.upload(bucket.name, key, request.query.get('uploadId')!);
   const expected = Date.parse(String(request.headers['x-amz-if-match-initiated-time']));

@@ -2,7 +2,10 @@ import { sumResources } from '../../core/pool/resources.ts';
 import { listWaitingRequests } from '../../core/pool/why.ts';
 import type { FuxiMaster } from '../master.ts';
 
-/** FuxiMaster's method `nodes`: lists each node's total and used resources (of jobs and services), and the waiting TaskMasters with their reasons. */
+/**
+ * FuxiMaster's method `nodes`: lists each node's total and used resources, and the waiting TaskMasters with their reasons. `capacity` is only what
+ * jobs may use; if services run on the node, `services.whole` has its total. `owners` are the quota groups for which the node is reserved.
+ */
 export function createNodes({ pool }: FuxiMaster) {
   return async () => {
     const nodes = [...pool.nodes.values()].map(({ id, rack, capacity, services, containers, problem, owners }) => {

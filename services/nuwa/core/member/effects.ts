@@ -1,6 +1,7 @@
 import type { DiskWrite } from '../raft/types.ts';
 import type { MemberEffects } from './types.ts';
 
+/** The empty output of one step of a server's state machine: what it must send, answer and report. types.ts explains each list. */
 export function newEffects(): MemberEffects {
   return {
     messages: [],
