@@ -15,8 +15,10 @@ const POLL_MS = 50;
 const APPLY_MS_MAX = 10_000;
 
 /**
- * Adds or removes a firewall rule, and waits for the keepers to apply it. @returns the updated record, the rules that overlap this one (`beside`),
- * and the guests that have not confirmed it (`silent`). Failures: UnknownMachine, NoRoom, NotPossible.
+ * Adds or removes a firewall rule, and waits for the keepers to apply it. As a source, `NODES` means jobs and services, and `OUTSIDE` the router's
+ * clients. `guests.admit` stores changed records within their quotas; a keeper's `links` are the ports of other guests that its guest can reach.
+ * @returns the updated record, the rules that overlap this one (`beside`), and the guests that have not confirmed it (`silent`). Failures:
+ * UnknownMachine, NoRoom, NotPossible.
  */
 export function createChangeGuestRule(services: EcsServices) {
   const guests = new Guests(services.nuwa);

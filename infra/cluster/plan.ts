@@ -37,7 +37,7 @@ export interface PlanInput {
 /** The key in `PlanInput.ports` of the port at which a role serves external clients. */
 export const endpointPortKey = (role: RoleName): string => `${role}-endpoint`;
 
-/** Stop order, lowest first, so that each process stops before those that it uses. `watching` is monitoring, `engines` Postgres and Temporal. */
+/** Stop order by a role's `stops`, lowest first: a process stops before those that it uses. `watching`: monitoring; `engines`: Postgres, Temporal. */
 export const STOP_TIERS = { watching: -1, work: 0, storage: 1, coordination: 2, engines: 3 } as const;
 
 /** One process of a cluster and its roles. */
@@ -144,7 +144,8 @@ function commonSpec({ entry }: PlanInput, name: string, roles: readonly RoleName
     command: entry.command,
     args: [...entry.args, 'run', ...roles],
     ready: 'message' as const,
-    // At SIGTERM, Tubo leaves the deployed services running, so a full stop needs SIGINT.
+    // At SIGTERM, Tubo leaves the deployed services running, so a full stop needs SIGINT. `startsBeside`: a replacement starts before the old process
+    // stops.
     stopSignal: roles.includes('tubo') ? ('SIGINT' as const) : ('SIGTERM' as const),
     restartSignal: 'SIGTERM' as const,
     startsBeside: roles.length === 1 && roleOf(roles[0]!).endpoint?.tls === true,

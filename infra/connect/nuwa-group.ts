@@ -1,4 +1,7 @@
-/** Collects and formats the state of Nuwa's Raft group, for commands. Each server reports its own status; the leader's view fills the gaps. */
+/**
+ * Collects and formats the state of Nuwa's Raft group, for commands. Each server reports its own status; the leader's view fills the gaps.
+ * `status.part` is set if a server does not fully participate in the group, for example while it is `waiting` for the others of a new group.
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, messageOf } from '../../services/base/errors.ts';
 import type { KuafuClient, ServiceClient } from '../../services/kuafu/contract.ts';

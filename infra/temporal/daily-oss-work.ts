@@ -10,8 +10,8 @@ const POLL_MS = 10 * 60_000;
 type Services = Pick<MaintenanceServices, 'client' | 'log'> & { ossWork: ServiceClient<typeof ossWorkService> };
 
 /**
- * Once a day, starts the workflows that object storage needs: for lifecycle rules, and to free the space of deleted objects. Every worker polls; the
- * workflow id contains the date, so only one start succeeds.
+ * Once a day, starts the workflows that object storage needs (`wanted`): for lifecycle rules, and to free the space of deleted objects. Every worker
+ * polls; the workflow id contains the date, so only one start succeeds. After a restore of the cluster, expiry is paused.
  */
 export function startDailyOssWork({ ossWork, client, log }: Services): Loop {
   const round = async (): Promise<void> => {

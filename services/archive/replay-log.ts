@@ -1,6 +1,7 @@
 /**
  * The second step of a point-in-time restore: replays the WAL of a span (a base backup with the gapless WAL after it) over the unpacked backup, up to
- * `moment`. The caller runs Postgres; this file supplies the recovery settings and the WAL files.
+ * `moment`. The caller runs Postgres; this file supplies the recovery settings and the WAL files, which Postgres requests through its
+ * `restore_command` (`answerRequests`).
  */
 import { createWriteStream } from 'node:fs';
 import { chown, readFile, rm } from 'node:fs/promises';

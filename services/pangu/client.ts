@@ -67,7 +67,10 @@ export interface PanguOptions {
 const READDIR_PAGE = 1_000;
 const encoder = new TextEncoder();
 
-/** Creates the public client of the file system. It asks masters for names and chunk locations, and exchanges data with chunk servers. */
+/**
+ * Creates the public client of the file system. It asks masters for names and chunk locations, and exchanges data with chunk servers. `failures` and
+ * `slow` remember the nodes that recently failed or stalled; `presence` is the client's write lease in Nuwa.
+ */
 export function createPangu({ cluster, kuafu, nuwa, node, clock = systemClock, log = silentLogger }: PanguOptions): PanguClient {
   const chunkServerAt = chunkServersAt(kuafu);
   const context: ClientContext = {

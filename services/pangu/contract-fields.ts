@@ -21,7 +21,7 @@ export const offsetSchema = z.int().min(0).max(CHUNK_BYTES_MAX);
 /** A master's signed permission to access a chunk (core/ticket.ts), returned with its location. Masters and chunk servers need none. */
 export const ticketSchema = z.string().max(128).optional();
 
-/** A chunk's file, for the header of the chunk file (core/chunk-origin.ts). Sent only with the first bytes; older callers never send it. */
+/** The file that a chunk belongs to, for its header on disk (core/chunk-origin.ts). Sent only with the first bytes; older callers never send it. */
 export const originSchema = z
   .object({
     file: idSchema,

@@ -1,4 +1,7 @@
-/** Removes a database. Its clients are shut out first, so that the final backup has every commit. */
+/**
+ * Removes a database. Its clients are shut out first, so that the final backup has every commit. `run.release` stops the instances on the given nodes
+ * and deletes their files; `facts.placed` are the nodes on which Dayu runs the database.
+ */
 import { CancellationScope, isCancellation } from '@temporalio/workflow';
 import { REMOVED_KEEP_MS } from '../../services/rds/contract.ts';
 import { type DatabaseResult, removeSchema } from '../../services/rds/work-contract.ts';
@@ -34,7 +37,7 @@ export function rdsRemove(document: unknown): Promise<DatabaseResult> {
   });
 }
 
-/** Closes the database and makes its final backup. @returns why that failed, or null */
+/** Closes the database and makes its final backup (`isNew`: even if a base backup exists). @returns why that failed, or null */
 async function lastBackup(run: DatabaseRun, { primary }: ObservedDatabase): Promise<string | null> {
   if (primary === undefined) return 'it has no primary';
   await run.change({ state: 'closed' });

@@ -1,4 +1,7 @@
-/** Runs the remedy (automatic repair) for one alert, the `trouble`. A risky remedy waits for approval. Phase `left` means that it was not done. */
+/**
+ * Runs the remedy (automatic repair) for one alert, the `trouble`. A risky remedy waits for approval. In phase `mending` it is being applied; phase
+ * `left` means that it was not done.
+ */
 import {
   CancellationScope,
   condition,

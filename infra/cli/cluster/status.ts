@@ -74,7 +74,10 @@ async function status({ dir }: VerbOptions) {
   };
 }
 
-/** Finds the processes and services that should run but do not. `registered` is set only for a cluster without a launcher. */
+/**
+ * Finds the processes and services that should run but do not. `silent`: started, but not registered in Nuwa. `registered` is set only for a cluster
+ * without a launcher.
+ */
 async function findMissing(
   dir: string,
   launcherStatus: typeof EXTERNAL_STATUS,

@@ -1,4 +1,7 @@
-/** Autoscaling rules for `feitian dayu scale`: builds them from options or reads them from a file, and sends them to the Dayu master. */
+/**
+ * Autoscaling rules for `feitian dayu scale`: builds them from options or reads them from a file, and sends them to the Dayu master. A rule's `by` is
+ * the metric, such as `cpu`, and `target` its wanted value per instance. `pattern` selects the waiting Pangu files for the metric `files`.
+ */
 import { describeProblem, schemaProblems } from '../../../services/base/problems.ts';
 import { scalingDocumentSchema } from '../../../services/dayu/scaling-contract.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
@@ -8,7 +11,7 @@ import { readDocument } from '../shared/read-document.ts';
 import type { VerbOptions } from '../shared/verb.ts';
 import { describeRules } from './traffic-view.ts';
 
-/** Missing options get the document's defaults. `calm`: how long fewer instances must have been enough before some are stopped. */
+/** Missing options get the document's defaults. `calm` is the scale-down delay: how long fewer instances must have been enough. */
 export interface RuleFlags {
   rule?: string;
   target?: number;

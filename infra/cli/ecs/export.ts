@@ -36,7 +36,7 @@ export async function exportGuest(member: ClusterConnection, dir: string, disk: 
   }
 }
 
-/** Writes the disk to `file`. For a container, only the file system is written, without the partition table, because it has outgrown its partition. */
+/** Writes the disk to `file`. For a container, only the file system is written, without the partition table: it has outgrown its partition. */
 function saveDisk(member: ClusterConnection, guest: Guest, path: string, file: string): Promise<ExportedDisk> {
   return usePangu(member, async (pangu) => {
     const offset = guest.engine === 'container' ? (await layoutOf(pangu, path)).root!.offset : 0;

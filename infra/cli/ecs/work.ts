@@ -15,7 +15,10 @@ const OPTION_NAMES = {
   ...{ port: 'the port', from: '<from>', to: 'the target' },
 };
 
-/** Runs a workflow on a guest, and shows its steps. @returns undefined after Ctrl-C, which does not stop the workflow */
+/**
+ * Runs a workflow on a guest, and shows its steps. It first waits for a running maintenance workflow (`waitsFor`); with `force`, it cancels a running
+ * workflow with the same id (`cancels`). @returns undefined after Ctrl-C, which does not stop the workflow
+ */
 export function runGuestWorkflow<Schema extends z.ZodType<{ machine: string }>>(
   dir: string,
   type: string,

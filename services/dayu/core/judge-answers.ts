@@ -1,6 +1,6 @@
 /**
  * Decides whether a rollout's new instances have clearly more errors or latency than the old ones. A needless rollback does harm too, so a verdict
- * needs `REQUESTS_MIN` requests, and the error rate must exceed the old one by `moreShare` and by several standard errors.
+ * needs `REQUESTS_MIN` requests, and the error rate must exceed the old one by the margin `moreShare` and by several standard errors.
  */
 import type { InstanceAnswers } from '../answers-contract.ts';
 

@@ -19,7 +19,7 @@ import { statusHandler } from './status.ts';
 /** Size of one page of a listing: half of Kuafu's limit for a body, because the caller decodes it on its event loop. */
 const PAGE_BYTES_MAX = 4 * 1024 * 1024;
 
-/** The RPC handlers of the `nuwa` service. The longer ones have their own files. */
+/** The RPC handlers of the `nuwa` service. The longer ones have their own files. `holderOf` ties a new session to the caller's key. */
 export function createNuwaHandlers(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService> {
   const { group } = nuwa;
   return {

@@ -69,6 +69,7 @@ const ERROR_OF: Partial<Record<NuwaCode, number>> = {
   NoAuth: ERRORS.noAuth,
 };
 
+/** Maps Nuwa's refusal to ZooKeeper's error code. `found` says why a transaction's check failed, and is more specific than `code`. */
 export function zookeeperErrorOf({ code, found }: Refused): number {
   return ERROR_OF[found ?? code] ?? ERRORS.runtimeInconsistency;
 }

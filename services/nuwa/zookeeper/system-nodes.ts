@@ -8,7 +8,8 @@ import { ERRORS } from './protocol.ts';
 
 /**
  * Emulates `/zookeeper` with its children `config` and `quota`, which ZooKeeper clients expect. They are not stored in Nuwa's tree, and have the
- * contents of an idle ZooKeeper server. They cannot be changed: use `feitian nuwa members` to change the group; there are no quotas.
+ * contents of an idle ZooKeeper server. They cannot be changed: use `feitian nuwa members` to change the group; there are no quotas. A node's `rare`
+ * holds the properties that few nodes have, such as an ACL.
  */
 const ROOT = SYSTEM_PATH;
 const NAME = SYSTEM_NAME;

@@ -6,8 +6,9 @@ import { FEW_ROWS } from './sizes.ts';
 
 /**
  * Collects a query's stages. Each method that moves rows ends a fragment (the SQL built so far) as a stage, and returns a fragment that reads that
- * stage's output. Rows are replicated (`whole`) or partitioned (`parts`). A stage's `sends` is either the columns by which it hashes its rows, or
- * `own`: each instance sends its rows to the reader's instance with the same number.
+ * stage's output, and names that stage in `sentBy`. Rows are replicated (`whole`; with `once`, only one instance may compute them) or partitioned
+ * (`parts`). A stage's `sends` is either the columns by which it hashes its rows, or `own`: each instance sends its rows to the reader's instance
+ * with the same number.
  */
 export class Stages {
   readonly drafts: StageDraft[] = [];

@@ -8,6 +8,7 @@ import type { BucketCall, Operation } from './operation.ts';
 import { readText } from './read-document.ts';
 import { ownerXml } from './response-xml.ts';
 
+/** S3's PutBucketAcl. A grantee is `EVERYONE` or the id of an access key, which must exist (`hasKey`). */
 export const putBucketAcl: Operation<BucketCall> = async ({ request, store, bucket, hasKey }) => {
   if (!allowsAcl(bucket.settings.ownership)) throw new S3Error('AccessControlListNotSupported');
   const headerAcl = parseAclHeaders(request.headers);

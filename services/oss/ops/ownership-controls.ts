@@ -4,6 +4,7 @@ import { S3Error } from '../error.ts';
 import type { BucketCall, Operation } from './operation.ts';
 import { readDocument } from './read-document.ts';
 
+/** S3's PutBucketOwnershipControls. The setting `ownership` decides whether the bucket's ACL applies. */
 export const putOwnershipControls: Operation<BucketCall> = async ({ request, store, bucket }) => {
   const rules = childrenOf(await readDocument(request.body), 'Rule');
   const ownership = textOf(rules[0], 'ObjectOwnership');

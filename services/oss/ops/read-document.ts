@@ -7,6 +7,7 @@ export async function readText(body: Body, bytesMax = DOCUMENT_BYTES_MAX): Promi
   return Buffer.concat(await readBuffers(body, bytesMax)).toString('utf8');
 }
 
+/** Reads the body of an S3 request and parses it as XML. */
 export async function readDocument(body: Body, bytesMax?: number): Promise<XmlElement> {
   return readXml(await readText(body, bytesMax));
 }

@@ -5,7 +5,7 @@ import { type Replacement, replaceLatest, type WriteOutcome } from './replace.ts
 const AT_ONCE = 2;
 const BATCH_MAX = 200;
 
-/** Group commit: concurrent object writes share a transaction. `shard` selects which row of a bucket's sharded size counters to update. */
+/** Group commit: concurrent puts and deletes (`Replacement`) share a transaction. `shard` picks the row of a bucket's size counters to update. */
 export class WriteBatcher {
   readonly #db: Database;
   readonly #shard: number;

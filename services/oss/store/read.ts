@@ -8,7 +8,7 @@ import type { RecentBytes } from './recent-bytes.ts';
 const BUFFER_BYTES_MAX = 1024 * 1024;
 const OPEN_MAX = 256;
 
-/** Reads object data, which is stored as extents (ranges of Pangu files). Written ranges never change, so file handles are cached. */
+/** Reads object data, stored as extents (ranges of Pangu files). These never change, so handles and small objects (`recent`) are cached. */
 export class Reader {
   readonly #pangu: Pick<PanguClient, 'open' | 'createReadStream'>;
   readonly #recent: RecentBytes;

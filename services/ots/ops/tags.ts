@@ -7,6 +7,7 @@ import { withTags } from '../core/requests/table-settings.ts';
 import { ANY_RIGHT, type Operation, tableFor } from './call.ts';
 import { changeTableAsAdmin } from './tables.ts';
 
+/** DynamoDB's TagResource. `fields` is the request; `withTags` merges its tags into a list. The caller needs the right `admin` on the table. */
 export const tagResource: Operation = async (call, fields) => {
   const name = tableNameOfArn(fields);
   if (withTags([], fields).length === 0) throw invalid('Atleast one Tag needs to be provided as Input.');

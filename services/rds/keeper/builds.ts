@@ -39,7 +39,10 @@ export class Builds {
     return writePrivateFile(this.#context.home, INVENTORY_FILE, JSON.stringify(inventory));
   }
 
-  /** `source`: for an instance without data, the build of the server that its data will come from. Errors: ProgramMissing. */
+  /**
+   * `tools`: the tools for standbys and upgrades are needed. `source`: for an instance without data, the build of the server that its data will come
+   * from. Errors: ProgramMissing.
+   */
   async choose(version: number, tools: boolean, source?: BuildRecord): Promise<PostgresBuild> {
     const { home, programs } = this.#context;
     const build = this.#build;

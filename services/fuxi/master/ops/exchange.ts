@@ -6,8 +6,9 @@ import type { GrantSignal } from '../../master-contract.ts';
 import type { FuxiMaster } from '../master.ts';
 
 /**
- * FuxiMaster's method `exchange`: receives all containers that a TaskMaster wants and holds. An immediate grant is in the reply; later grants are
- * signals. The reply's `never` is the reason why the present cluster can never satisfy the request, if so.
+ * FuxiMaster's method `exchange`: receives all containers that a TaskMaster wants and holds. An immediate grant is in the reply, and is kept in
+ * `replied` for a retry of the call; later grants are signals. The reply's `never` is the reason why the present cluster can never satisfy the
+ * request, if so.
  */
 export function createExchange(master: FuxiMaster) {
   return async (exchange: FullExchange): Promise<{ epoch: string; held: number; waiting: number; grant?: GrantSignal; never?: string }> => {

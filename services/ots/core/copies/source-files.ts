@@ -1,4 +1,7 @@
-/** Decides which OSS objects an import into an OTS table reads. An export is a directory `AWSDynamoDB/<id>/` with data files and manifests. */
+/**
+ * Decides which OSS objects an import into an OTS table reads. An export is a directory `AWSDynamoDB/<id>/` with data files and manifests. With
+ * `hasWholeNames`, the prefix `a` matches the object `a` and those below `a/`, but not `ab`.
+ */
 import { asDirectory } from './export.ts';
 import type { SourceFile } from './import.ts';
 import type { ImportSource } from './requests.ts';

@@ -1,4 +1,7 @@
-/** Parses the request `RestoreTableToPointInTime`, and defines the restored table. `moment` is the point in time, in ms since 1970. */
+/**
+ * Parses the request `RestoreTableToPointInTime`, and defines the restored table. `moment` is the point in time, in ms since 1970. `fields` reads the
+ * request and collects its violations, which `check` throws; `need` marks a field as required.
+ */
 import { invalid, invalidParameter } from '../errors.ts';
 import { Fields } from '../fields.ts';
 import { asNumber } from '../json.ts';

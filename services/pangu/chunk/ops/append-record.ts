@@ -3,7 +3,10 @@ import { ChunkError } from '../../chunk-contract.ts';
 import { crc } from '../../crc.ts';
 import type { ChunkServerContext, Request } from '../context.ts';
 
-/** Handles a writer's append to a log on the chunk's primary, which batches it and sends it to the secondaries (`appendBatch`). */
+/**
+ * Handles a writer's append to a log on the chunk's primary, which batches it and sends it to the secondaries (`others`). `logs.lead` makes this
+ * server the primary. `origin` names the chunk's file, for its header on disk. `lengthMax` caps the chunk's length for a quota.
+ */
 export async function appendRecords(
   context: ChunkServerContext,
   request: Request<'appendRecords'>,
@@ -21,7 +24,7 @@ export async function appendRecords(
   return { offset };
 }
 
-/** On a secondary replica: writes one batch of records that the primary has sent. */
+/** On a secondary replica: writes one batch of records that the primary has sent. `calls` lists the writers' appends in the batch. */
 export async function appendBatch(
   context: ChunkServerContext,
   request: Request<'appendBatch'>,

@@ -36,7 +36,7 @@ export class Checkpointer {
     this.#closed = true;
   }
 
-  /** Checkpoints one chunk at a time, so that the journal's syncs get most of the disk's bandwidth. */
+  /** Checkpoints one chunk at a time, so that the journal's syncs get most of the disk's bandwidth. `users` keeps a chunk open meanwhile. */
   async #flush(dirty: readonly RandomChunk[], chunks: OpenRandomChunks): Promise<void> {
     for (const file of dirty) {
       file.users++;

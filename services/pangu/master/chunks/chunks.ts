@@ -95,7 +95,10 @@ function distanceFrom({ chunkServers }: MasterContext, near: string | undefined,
   return to ? { distance: distanceOf(from, to) } : {};
 }
 
-/** Queues replicas for deletion from their disks. `why`: the entry for the ledger (the log of replica losses and repairs), if one is due. */
+/**
+ * Queues replicas for deletion from their disks. One that a writer continued without (`replicaMissed`) is kept for now, as a `spare`. `why`: the
+ * entry for the ledger (the log of replica losses and repairs), if one is due.
+ */
 export async function discardReplicas(
   tx: Queryable,
   replicas: readonly { chunk: string; node: string }[],

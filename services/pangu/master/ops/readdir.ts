@@ -4,6 +4,7 @@ import { PanguError } from '../../contract.ts';
 import type { MasterContext } from '../context.ts';
 import { findInode, INODE_COLUMNS, type Inode, statOf } from '../tree/inodes.ts';
 
+/** The master's method `readdir`: one page of a directory's entries, sorted by name, starting behind the name `after`. */
 export async function readdir({ db }: MasterContext, { path, after, limit }: { path: string; after?: string; limit: number }) {
   const directory = await findInode(db, path);
   if (directory.type === 'file') throw new PanguError('ENOTDIR', `${path} is a file`);
