@@ -7,6 +7,7 @@ import { like, max, rate, series, sum, top } from './promql.ts';
 
 const SELECTED = { table: like('$table') };
 
+/** Dashboard of OTS. `contents` counts items, `unfilled` marks indexes being backfilled, `expiredAt` is the oldest overdue expiry time. */
 export function otsDashboard(settings: DashboardSettings): Dashboard {
   return clientServiceDashboard(OTS, OTS_METRICS, settings, [
     graph({

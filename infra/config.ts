@@ -190,6 +190,7 @@ function nuwaServerOf(
   return { id, members, ...(zookeeper ? { zookeeper } : {}), ...(nuwaLeaseReads === 'on' ? { leaseReads: true } : {}) };
 }
 
+/** The address of this process's Nuwa server in its group's member list. */
 function ownAddress(server: RoleConfig['nuwaServer']): string | undefined {
   return server?.members.find(({ id }) => id === server.id)?.address;
 }

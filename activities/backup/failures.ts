@@ -5,7 +5,7 @@ import { reasonOf } from '../../services/base/errors.ts';
 
 /**
  * Converts a backup activity's error to a non-retryable failure, so that the workflow sees it at once instead of Temporal retrying silently. The
- * workflow shows the reason, and retries unless the error is permanent. `PlaceFailed` (store full or unreachable) is temporary.
+ * workflow shows the reason, and retries if the type is FIXABLE (an operator can fix it), as for `PlaceFailed` (store full or unreachable).
  */
 export function explainBackup(error: unknown): unknown {
   if (error instanceof ApplicationFailure || error instanceof CancelledFailure) return error;

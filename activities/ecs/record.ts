@@ -43,7 +43,7 @@ export function createRecordActivities(services: EcsServices) {
       await Promise.all(names.map((name) => releaseRunLock(services, lockPath(name), holder)));
     },
 
-    /** Adds all the records atomically. Failures: MachineExists, QuotaExceeded, NoRoom. */
+    /** Adds all the records atomically (`admit`). `reaches` are a guest's outbound firewall rules. Failures: MachineExists, QuotaExceeded, NoRoom. */
     async addMachines({ drafts }: { drafts: Draft[] }): Promise<Guest[]> {
       const existsError = (why: string): EcsError => new EcsError('MachineExists', `the guest ${why}`);
       await Promise.all(drafts.map(({ name }) => assertNoOtherService(services, applicationOf(name), existsError)));

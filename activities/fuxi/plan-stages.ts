@@ -13,7 +13,8 @@ import { LOCATE_CONCURRENCY, locateChunks } from './find-input.ts';
 
 /**
  * Part of planning a job: plans the tasks that each run one stage of a distributed SQL query. ODPS has written the query's plan to Pangu; this checks
- * that the tasks match it, and finds the nodes that hold the input of each instance. Failures: InvalidJob.
+ * that the tasks match it, and finds the nodes that hold the input of each instance. Only Pangu files have such nodes, unlike OSS objects
+ * (`isObject`) and files in a directory that all nodes mount (`isShared`). Failures: InvalidJob.
  */
 export async function planStages(pangu: PanguClient, tasks: readonly Task[]): Promise<Map<string, PlannedTask>> {
   const plans = new Map<string, QueryPlan>();

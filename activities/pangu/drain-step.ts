@@ -10,8 +10,9 @@ const PAGE_SIZE = 200;
 const PAUSE_MS = 500;
 
 /**
- * One step of draining a node, which may be up or down: moves its replicas to other nodes until none is left or the time is over. Chunks that are being
- * written are skipped for `sealAfterMs`. Then they are sealed on this node, so that their writers continue on other nodes.
+ * One step of draining a node, which may be up or down: moves its replicas to other nodes until none is left or the time is over. Chunks that are
+ * being written are skipped for `sealAfterMs`. Then they are sealed on this node, so that their writers continue on other nodes. `heldReplicas` lists
+ * the node's replicas (`removed`: of a deleted file), and `healingSettings` returns the cluster's repair settings.
  */
 export function createDrainStep({ panguMaster }: PanguServices) {
   return async function drainStep(

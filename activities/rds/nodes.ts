@@ -99,7 +99,7 @@ export function createNodeActivities(services: RdsServices) {
         );
     },
 
-    /** Removes the instance from a node in Dayu. Its files are deleted within a minute, or when the node comes back. */
+    /** Removes a node's instance in Dayu, and marks its volumes as removed. Its files are deleted within a minute, or when the node comes back. */
     async releaseDatabaseNode({ name, node, holder }: { name: string; node: string; holder: Holder }): Promise<void> {
       const application = applicationOf(name);
       await removeFromNode(services, application, node, holder);

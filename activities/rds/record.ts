@@ -1,4 +1,4 @@
-/** Activities that lock a database, and create, change and delete its record (its desired state) in Nuwa. */
+/** Activities that lock a database for a workflow run (`holder`), and create, change and delete its record (its desired state) in Nuwa. */
 
 import { isPortFree } from '../../services/base/listen-at.ts';
 import { Routes } from '../../services/dayu/client.ts';
@@ -46,7 +46,7 @@ export function createRecordActivities(services: RdsServices) {
 
     changeDatabase: ({ name, change }: { name: string; change: RecordChange<Database> }): Promise<Database> => records.change(name, change),
 
-    /** Deletes Patroni's state for a major version that no instance runs. */
+    /** Deletes Patroni's state for a major version that no instance runs. GUESTS_PATH is Nuwa's subtree for ZooKeeper clients, such as Patroni. */
     forgetDatabaseVersion: (version: Pick<Database, 'id' | 'version'>): Promise<void> =>
       deleteTree(nuwa, `${GUESTS_PATH}/${patroniScopeOf(version)}`),
 

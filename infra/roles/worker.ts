@@ -42,7 +42,11 @@ import { startWantedRepairs } from '../temporal/wanted-repairs.ts';
 import { workflowBundle } from '../workflow-bundle.ts';
 import { createNodeProvider } from './node-provider.ts';
 
-/** The role `worker`: runs the workflows and all activities that are not bound to a node. Any number of workers can run in parallel. */
+/**
+ * The role `worker`: runs the workflows and all activities that are not bound to a node. Any number of workers can run in parallel. `ossWork` and
+ * `otsWork` run the steps of long OSS and OTS work; `cutTask` splits a task's SQL into stages; `submitters` and `pushers` verify the signatures of
+ * jobs and of `app push`; `supervised` finds and kills the processes of a local cluster.
+ */
 export async function start(config: RoleConfig): Promise<RunningRole> {
   if (!config.temporal) throw new Error('the role worker needs a Temporal server: set TEMPORAL_ADDRESS');
   const { cluster, temporal } = config;

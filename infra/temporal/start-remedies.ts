@@ -1,4 +1,4 @@
-/** Starts the remedy (an automatic repair workflow) for each firing alert that has one. All workers use the same workflow id, so it runs once. */
+/** Starts the remedy (a repair workflow, with the input `trouble`) for each firing alert that has one. All workers use one id, so it runs once. */
 import { systemClock } from '../../services/base/clock.ts';
 import { hasCode } from '../../services/base/errors.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';
@@ -24,7 +24,7 @@ export function startRemedies({ shennong, client, log }: Services): Loop {
     }
     started = new Set(events.map(remedyId));
   };
-  // These errors are expected, because a cluster need not run Shennong.
+  // Transient errors (`isPassing`), logged only as info, because a cluster need not run Shennong.
   const isPassing = (error: unknown): boolean => hasCode(error, 'Unavailable', 'DeadlineExceeded');
   return startLoop({ name: 'remedies', intervalMs: POLL_MS, clock: systemClock, isPassing, log, round });
 }

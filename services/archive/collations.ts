@@ -31,7 +31,7 @@ const FIRST_USER_OID = 16_384;
 
 export const hasChanged = ({ recorded, actual }: Collation): boolean => recorded !== actual;
 
-/** The versioned collations that a database uses. Function bodies are searched as text, because Postgres records no dependencies for them. */
+/** The versioned collations that a database uses, except built-in ones (`b`). Function bodies have no recorded dependencies, so are searched. */
 export async function collationsInUse(sql: Sql): Promise<Collation[]> {
   const rows = await sql<Collation[]>`
     with bodies as materialized (select prosrc from pg_proc where oid >= ${FIRST_USER_OID} and prosrc ilike '%collate%')
@@ -61,7 +61,8 @@ export async function adoptCollations(inDatabase: InDatabase, beforeRebuild?: ()
     'postgres',
     async (sql) =>
       [
-        // The database `postgres` comes last: its recorded versions tell a repeated run whether databases that accept no connections are done.
+        // The database `postgres` comes last: if its versions are current, an earlier run finished, and databases that accept no connections
+        // (not `isOpen`) can be skipped. A connection limit of -2 marks a half-dropped database.
         await sql`select datname as name, quote_ident(datname) as quoted, datallowconn and datname <> 'template0' as "isOpen"
       from pg_database where datconnlimit <> -2 order by datname = 'postgres', datname`,
         await hasOtherVersions(sql),

@@ -86,6 +86,7 @@ const CONNECT_TIMEOUT_MS = 30_000;
 /** Limits how long `close` waits, because the session expires by itself anyway. */
 const CLOSE_TIMEOUT_MS = 1_000;
 
+/** Creates a client of Nuwa and opens its session. The client offers the tree's operations, watches, locks, elections and service registration. */
 export async function connectNuwa(options: ConnectOptions): Promise<NuwaClient> {
   assertConnect(options);
   const {

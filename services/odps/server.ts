@@ -35,7 +35,10 @@ const LEFTOVERS_MS = 3_600_000;
 
 export const start: StartRole = (config) => startOdps(config);
 
-/** Starts the role `odps`. Tables are in Postgres and Pangu, so any number of processes can run. */
+/**
+ * Starts the role `odps`. Tables are in Postgres and Pangu, so any number of processes can run. The loop `leftovers` deletes expired table versions
+ * and old queries; `sweep` renews the leases on unpublished files. The RPC `lend` stores a client's local files in Pangu for its queries.
+ */
 export function startOdps(
   config: RoleConfig,
   log: Logger = createLogger({ role: ODPS_SERVICE }),

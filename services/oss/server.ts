@@ -19,7 +19,7 @@ import { credentialsFor } from './work/credentials.ts';
 import { workHandlers } from './work/handlers.ts';
 import { ossWorkService } from './work-contract.ts';
 
-/** Starts the role `oss`. All state is in Postgres, Pangu and Nuwa, so any number of processes can run. */
+/** Starts the role `oss`. All state is in Postgres, Pangu and Nuwa, so any number of processes can run. `clusterKey` derives access keys' secrets. */
 export function startOss(config: RoleConfig, iceberg: IcebergHandler): Promise<RunningRole> {
   const log = createLogger({ role: OSS_SERVICE });
   const { cluster, endpoint, onPortTaken } = config;

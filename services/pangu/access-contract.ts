@@ -6,6 +6,7 @@ export const resourceOfPath = ({ path }: { path: string }, cluster: string): str
 export const READ_PATH = { operation: 'read', on: resourceOfPath } as const;
 export const WRITE_PATH = { operation: 'write', on: resourceOfPath } as const;
 export const ADMIN_PATH = { operation: 'admin', on: resourceOfPath } as const;
+/** Requires the right on Pangu as a whole (`wholeOf`), rather than on one path. */
 export const ADMIN = { operation: 'admin', on: wholeOf('pangu') } as const;
 /** Only masters and chunk servers. */
 export const PEER = { operation: 'peer', on: wholeOf('pangu') } as const;

@@ -1,5 +1,9 @@
 import type { Role } from '../roles/contract.ts';
 
+/**
+ * `stops` is the role's shutdown group, and `guards` the URI scheme of the resources that it protects. `rights` are the role's own permissions:
+ * `at('pangu')` names all files of the cluster, and `peer` allows the calls between masters and chunk servers.
+ */
 export const panguMasterRole = {
   name: 'pangu-master',
   about: 'names of files, and where their chunks are',

@@ -3,7 +3,7 @@ import type { Http2ServerResponse } from 'node:http2';
 import type { Service } from './core/services.ts';
 import { TABLE_FRONTENDS } from './core/table-frontends.ts';
 
-/** An error response that the router generates itself. */
+/** An error response that the router generates itself. TABLE_FRONTENDS is the pseudo-service under which it routes to the OTS servers. */
 export interface Problem {
   readonly status: number;
   readonly text: string;

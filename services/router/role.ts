@@ -1,5 +1,9 @@
 import type { Role } from '../roles/contract.ts';
 
+/**
+ * The reverse proxy's role. `stops` is its shutdown group (`work` stops first). `shown` publishes its address: `entry` builds the value under `key`
+ * in `cluster.json`, and `feitian up` and `status` print `label` and `text`.
+ */
 export const routerRole = {
   name: 'router',
   about: 'one address for the services of all nodes',

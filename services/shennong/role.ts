@@ -17,6 +17,10 @@ const settings = {
 } as const;
 export type ShennongSettings = SettingsOf<typeof settings>;
 
+/**
+ * `stops` is the role's shutdown group (`work` stops first), and `guards` the URI scheme of the resources that it protects. `rights` are the role's
+ * own permissions; `at('pangu')` names all of Pangu's resources in this cluster.
+ */
 export const shennongRole = {
   name: 'shennong',
   about: 'tells Prometheus what to watch, keeps records of alerts and jobs, and tells people of failed jobs',

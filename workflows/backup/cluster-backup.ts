@@ -1,7 +1,8 @@
 /**
  * Saves a running cluster to a backup store, part by part (the order matters: see services/backup/contract.ts). `set` is the backup's id. `LongWork`
  * handles pause, rate limit and progress. If a worker dies, its activity is retried and skips the parts that are already saved. The failure type
- * RESTORED means that this workflow runs in a cluster that was restored from the very backup that it was writing.
+ * RESTORED means that this workflow runs in a cluster that was restored from the very backup that it was writing. `files`: also copy Pangu's chunks.
+ * `takeOver`: use a store that belonged to another cluster. `state.lost` says why chunks are missing, if any are.
  */
 import {
   ActivityCancellationType,

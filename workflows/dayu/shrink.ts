@@ -1,8 +1,8 @@
 /**
  * Removes nodes from a running cluster, in two parts. First Pangu drains them: they get no new data, and their replicas are copied to other nodes
  * before the old ones are deleted. This part can be aborted. Then services and jobs end on the nodes, data written in the meantime is drained too,
- * and the roles are stopped. When the masters confirm that no data on the nodes is needed, the nodes' entries and data are deleted. This second part
- * is always completed, even after a cancellation.
+ * and the roles are stopped: by the launcher, or by an operator if `keeper` is `manual`. When the masters confirm that no data on the nodes is
+ * needed, the nodes' entries and data are deleted. This second part is always completed, even after a cancellation.
  */
 import { ActivityCancellationType, CancellationScope, patched, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { NodeActivities } from '../../activities/index.ts';

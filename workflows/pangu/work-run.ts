@@ -1,6 +1,6 @@
 /**
  * Shared by Pangu's repair, balance and drain workflows: makes the plan, runs steps (activities that copy replicas for some seconds), and continues
- * as new. The field `long`, a `LongWork`, provides pausing, the rate limit and progress reports.
+ * as new, with the state so far in `carried`. The field `long`, a `LongWork`, provides pausing, the rate limit and progress reports.
  */
 import {
   ActivityCancellationType,

@@ -68,6 +68,7 @@ export function guestTable(guests: readonly GuestStatus[]): string {
   return [table, ...(problems.length > 0 ? ['', ...problems] : [])].join('\n');
 }
 
+/** Formats `ecs status`. `ports` are the inbound firewall rules, and `reaches` the outbound ones; OUTSIDE means all clients of the router. */
 export function statusText({ name, state, node, ssh, problems, bootedAtMs, sentBytes, work, record }: GuestStatus): string {
   const { cpu, memoryMiB, diskBytes, ports, reaches, snapshots } = record;
   const rules = [

@@ -13,7 +13,7 @@ export function assertSchedulesAllowed({ requireSubmitter }: ClusterInfo): void 
     );
 }
 
-/** Finds a job's schedule, for a command that starts runs of it. Warns if the local document or programs have changed since they were uploaded. */
+/** Finds a job's schedule, to start runs of it. Warns if the local programs (`state`) or document (`isEdited`) changed since their upload. */
 export async function runnableSchedule(temporal: Temporal, name: string): Promise<JobSchedule> {
   assertSchedulesAllowed(temporal.cluster);
   const schedule = await controllableSchedule(temporal, name);

@@ -6,7 +6,8 @@ import { kindsOf } from './value-kinds.ts';
 
 /**
  * Whether a row in the middle of a CSV file looks like a header, as when the file has two tables or was concatenated. The row is still read as data,
- * with a notice. `kinds`: the types that each column's values have fitted so far.
+ * with a notice. `kinds`: the types that each column's values have fitted so far; `kindsOf` is 0 for plain text. `isBelowBlank`: blank lines precede
+ * the row.
  */
 export function isSecondHeader(cells: CsvCells, bytes: Uint8Array, { header, rows }: CsvStart, kinds: readonly ColumnKinds[]): boolean {
   const headerNames = header ? rows[0]! : [];

@@ -17,6 +17,7 @@ export function parseFormatted(text: string, column: TableColumn, spelling: Spel
   return `case when ${text} is not null then coalesce(${read}, ${failure}) end`;
 }
 
+/** `isNeeded`: the column was text, and got this type because the query needs it. `isGiven`: the user set the type. */
 function describeExpected({ type, isGiven, isNeeded }: TableColumn): string {
   if (isNeeded) return `${type} like the values in the samples; set the type of the column, and its decimal and thousands separators`;
   return `${type} in the given spelling${isGiven ? '' : `, with at most ${DOUBLE_DIGITS} digits`}`;

@@ -11,7 +11,7 @@ import {
   type RolloutRecord,
 } from '../contract.ts';
 
-/** How many instances of each role the cluster should run; `scale` overrides the descriptor. @returns undefined if each node runs one of each role */
+/** Instances of each role that the cluster should run; `scale` overrides the descriptor (`dayu.json`). Undefined: one of each role on each node. */
 export function wantedInstances({ roles }: Descriptor, scale: Instances = {}): Instances | undefined {
   const counts = Object.entries(roles).flatMap(([role, { instances }]) =>
     instances === undefined ? [] : [[role, scale[role] ?? instances]],

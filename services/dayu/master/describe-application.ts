@@ -33,6 +33,7 @@ export async function describeApplication({ db, routes, restoredAtMs }: MasterCo
   };
 }
 
+/** The application's autoscaling rules, by role. */
 export async function scalingOf(db: Queryable, name: string): Promise<Scaling | undefined> {
   const [row] = await db.select({ scaling: applications.scaling }).from(applications).where(eq(applications.name, name));
   return row?.scaling ? scalingSchema.parse(row.scaling) : undefined;

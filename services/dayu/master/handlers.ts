@@ -17,7 +17,10 @@ import { setDomains } from './ops/set-domains.ts';
 import { setScaling } from './ops/set-scaling.ts';
 import { split } from './ops/split.ts';
 
-/** The RPC handlers of Dayu's master. Calls `onRule` when a scaling rule changes, and `onChange` when an application may lack instances. */
+/**
+ * The RPC handlers of Dayu's master. Calls `onRule` when a scaling rule changes, and `onChange` when an application may lack instances. `place`
+ * stores a node's placement, and `split` divides traffic between versions. `guard` reports an outage of Postgres as `Unavailable`.
+ */
 export function masterHandlers(
   context: MasterContext,
   { onRule = () => {}, onChange = () => {} } = {},

@@ -35,6 +35,7 @@ interface ClusterUpdate {
 const REBOOT_BACKOFF = { firstMs: 500, maxMs: 30_000 };
 const STAY_DOWN_MS = 90_000;
 
+/** In its status, `wasCutOff` means that the last run had no clean shutdown; `unbridged` is why the guest is not on the host's bridge. */
 export class Keeper {
   record: Guest;
   run: Run | undefined;

@@ -19,6 +19,7 @@ import { type WholeFile, wholeFiles } from './whole-files.ts';
 const TURN_MS = 50;
 const GROUPS_PER_CLOCK_CHECK = 256;
 
+/** The `cutter` splits the input's bytes into records. A piece with `first` starts a new byte range, so no record continues into it. */
 export async function runMap(
   program: MapProgram,
   pieces: AsyncIterable<InputSlice>,

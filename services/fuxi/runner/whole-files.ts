@@ -7,7 +7,7 @@ export interface WholeFile {
   pieces: AsyncIterable<InputSlice>;
 }
 
-/** Groups the slices (blocks of bytes) of an attempt's input by file, for programs that process one whole file at a time. */
+/** Groups an attempt's input slices (blocks of bytes) by file, for programs that process whole files. A slice with `first` starts a new file. */
 export async function* wholeFiles(all: AsyncIterable<InputSlice>): AsyncGenerator<WholeFile> {
   const source = all[Symbol.asyncIterator]();
   let next = await source.next();

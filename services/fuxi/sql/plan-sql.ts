@@ -15,7 +15,10 @@ import { sqlProblems } from './check-job.ts';
 /** Enough for a DuckDB that only parses queries. */
 const MEMORY_MIB = 64;
 
-/** Creates the SQL analysis for planning jobs. It opens no connection and loads no DuckDB until the first job with SQL. */
+/**
+ * Creates the SQL analysis for planning jobs. It opens no connection and loads no DuckDB until the first job with SQL. `facts` finds the columns that
+ * a query names and whether it works row by row; `read` infers a table's schema and dialect from its files, helped by those (`named`) columns.
+ */
 export function createSqlPlanner(storage: Storage, sharedDirectories: readonly string[]): SqlPlanner {
   let opening: Promise<Database> | undefined;
   const scratch = join(tmpdir(), `feitian-plans-${process.pid}`);

@@ -15,7 +15,10 @@ export interface InboundOptions {
   log: Logger;
 }
 
-/** The incoming half of a host's RPC proxy: for another host's proxy, connects to a local process and relays bytes both ways (a channel). */
+/**
+ * The incoming half of a host's RPC proxy: for another host's proxy, connects to a local process and relays bytes both ways (a channel). The
+ * `injector` lets a proxy that is shutting down insert a go-away frame, which tells the caller to use another connection.
+ */
 export async function openInboundChannel(
   { address }: { address: string },
   context: StreamContext<void, void>,

@@ -54,7 +54,7 @@ export class FrameReader {
     return this.#parser.atBoundary;
   }
 
-  /** The number of the incomplete frame, see FrameParser. */
+  /** The position of the incomplete frame in the stream, counting frames from 1; 0 between frames. */
   get partialFrameNumber(): number {
     return this.#parser.partialFrameNumber;
   }

@@ -35,7 +35,7 @@ export function connectServers(options: {
   const addresses = options.addresses.map((address) => (address.includes('://') ? address : `tcp://${address}`));
   const resolver = { resolve: async () => addresses, suspect: onSuspect };
   const kuafu = createKuafuClient({ resolver, identity: options.identity, log: options.log, silenceMs: SILENCE_MS });
-  // `Unimplemented` also moves on to the next address, because another process may have taken a server's port after the server moved.
+  // Codes in `elsewhere` move on to the next address. `Unimplemented` does, because another process may have taken the port of a server that moved.
   const service = { pick: 'one', tryTimeoutMs: TRY_TIMEOUT_MS, elsewhere: ['Unwritable', 'Unimplemented'] } as const;
   return { rpc: kuafu.service(nuwaService, `nuwa://${options.cluster}/nuwa/`, service), kuafu };
 }

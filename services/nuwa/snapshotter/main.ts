@@ -2,7 +2,7 @@ import { messageOf } from '../../base/errors.ts';
 import { makeSnapshotFile } from './make.ts';
 import type { SnapshotRequest, SnapshotterMessage } from './run.ts';
 
-/** Entry point of the child process that makes a snapshot for a Nuwa server: gets one request and sends one reply. Exits if its server dies. */
+/** The child process that makes a snapshot for a Nuwa server: one request, one reply (`mark`: the last entry covered). Exits if its server dies. */
 process.once('disconnect', () => process.exit(1));
 
 process.once('message', (request: SnapshotRequest) => {

@@ -1,4 +1,7 @@
-/** Parses `create`, `drop`, `alter` and `comment`, after their first keyword. `isLenient` means `if exists` or `if not exists`. */
+/**
+ * Parses `create`, `drop`, `alter` and `comment`, after their first keyword. `isLenient` means `if exists` or `if not exists`. `reader.part(what,
+ * ...ends)` consumes the text up to one of `ends` unparsed; `sees` peeks at the next token.
+ */
 import type { Change, ColumnDefinition } from './change.ts';
 import { readDropFunction, readFunction } from './read-function.ts';
 import { columnOfTable, schemaName, tableName } from './table-name.ts';

@@ -1,4 +1,4 @@
-/** Resolves a path in a statement to files: one file, all files below a directory, or all that match a pattern. */
+/** Resolves a statement's path to one file, all below a directory, or all that match a pattern. `isShared`: in a directory that all nodes mount. */
 import { hasCode } from '../../base/errors.ts';
 import { findFiles as findIn, findObjects, hiddenFileTest, isShared, SharedFiles } from '../../datasets/client.ts';
 import { versionOf } from '../../datasets/files-contract.ts';

@@ -1,6 +1,6 @@
 /**
  * A correlated subquery is evaluated once for each distinct value that it takes from the outer rows. Its result is joined back to those rows, which
- * are therefore read twice. Partitioning the outer rows by those values often keeps all of this in one instance.
+ * are therefore read twice (`makeReusable`). Partitioning the outer rows by those values (`colocate`) often keeps all of this in one instance.
  */
 import { combineFragments, type Fragment } from './fragment.ts';
 import type { Join, Operator } from './plan-format.ts';

@@ -55,7 +55,7 @@ interface JobOptions {
   isReadHere?: true;
 }
 
-/** Instances per stage. A small query runs as a job only if it calls user-defined functions, or else because it needs much memory. */
+/** Instances per stage; 1 for a `middle`-sized query. A small one runs as a job only for user-defined functions, or if it needs much memory. */
 async function partitionsOf(query: OpenQuery): Promise<number> {
   if (query.functions.length > 0) return partitionsFor(await query.bytes());
   return (await query.size()) === 'middle' ? 1 : partitionsFor(await query.bytes(), LARGE_PARTITIONS_MIN);

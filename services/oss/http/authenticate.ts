@@ -12,7 +12,7 @@ export interface AuthenticateOptions {
   readonly nowMs: number;
 }
 
-/** Checks the signature of an S3 request. An unsigned request is anonymous: the result has no `caller`. */
+/** Checks an S3 request's signature; an unsigned one is anonymous and gets no `caller`. `signing` is the state for verifying a chunked body. */
 export async function authenticate(incoming: Incoming, options: AuthenticateOptions): Promise<S3Request> {
   if (isPostForm(incoming)) return readPostForm(incoming, options);
   const expected = { ...options, service: SIGNED_SERVICE, payloadHash: () => payloadHash(incoming) };
@@ -21,7 +21,7 @@ export async function authenticate(incoming: Incoming, options: AuthenticateOpti
   return { ...request, ...(signer ? { caller: signer.holder } : {}), body: await bodyOf(incoming, signer?.signing) };
 }
 
-/** The payload hash that the signature covers. Only presigned URLs may omit it. */
+/** The payload hash that the signature covers: the header `x-amz-content-sha256` (`payloadKind`). Only presigned URLs may omit it. */
 function payloadHash(incoming: Incoming): string {
   const kind = payloadKind(incoming);
   if (kind !== undefined) return kind;

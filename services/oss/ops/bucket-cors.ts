@@ -4,6 +4,7 @@ import { S3Error } from '../error.ts';
 import type { BucketCall, Operation } from './operation.ts';
 import { readDocument } from './read-document.ts';
 
+/** S3's PutBucketCors, and below GetBucketCors and DeleteBucketCors. The rules are one of the bucket's settings; null removes it. */
 export const putBucketCors: Operation<BucketCall> = async ({ request, store, bucket }) => {
   const cors = parseCorsRules(await readDocument(request.body));
   await store.changeBucket(bucket.name, { settings: { cors } });

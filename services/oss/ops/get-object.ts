@@ -11,6 +11,7 @@ export interface ReadCall extends Pick<ObjectCall, 'request' | 'bucket' | 'key'>
   readonly store: Pick<ObjectStore, 'find' | 'readBytes'>;
 }
 
+/** S3's GetObject: a whole version, a byte range, or one part of a multipart upload. `details` is the version's metadata. */
 export const getObject = async (call: ReadCall): Promise<S3Response> => {
   const { version, answer, range } = await prepareRead(call);
   const { store } = call;

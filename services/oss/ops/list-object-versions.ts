@@ -5,6 +5,7 @@ import type { ObjectVersion } from '../store-contract.ts';
 import type { BucketCall, Operation } from './operation.ts';
 import { isoSeconds, keyEncoder, ownerXml, prefixesXml } from './response-xml.ts';
 
+/** S3's ListObjectVersions: one page of a bucket's object versions and delete markers. */
 export const listObjectVersions: Operation<BucketCall> = async ({ request, store, bucket }) => {
   const { query } = request;
   const encode = keyEncoder(query.get('encoding-type'));

@@ -5,6 +5,7 @@ import { checkLockable } from './object-retention.ts';
 import type { ObjectCall, Operation } from './operation.ts';
 import { readDocument } from './read-document.ts';
 
+/** S3's PutObjectLegalHold. A hold protects a version from deletion until it is lifted. `checkLockable` throws unless the bucket has Object Lock. */
 export const putObjectLegalHold: Operation<ObjectCall> = async (call) => {
   const { request, store, bucket, key } = call;
   const status = textOf(await readDocument(request.body), 'Status');

@@ -7,6 +7,7 @@ import { lockSettingsOf } from './object-details.ts';
 import type { ObjectCall, Operation } from './operation.ts';
 import { readDocument } from './read-document.ts';
 
+/** S3's PutObjectRetention: protects a version from deletion until a date (Object Lock). `details` is the version's metadata. */
 export const putObjectRetention: Operation<ObjectCall> = async (call) => {
   const { request, store, bucket, key } = call;
   const nowMs = Date.now();

@@ -4,7 +4,10 @@ import { expiryIndex, expiryIndexOn, visibleIndexes } from '../core/table.ts';
 import { ANY_RIGHT, type Operation, tableFor } from './call.ts';
 import { changeTableAsAdmin } from './tables.ts';
 
-/** DynamoDB's UpdateTimeToLive. A table's TTL setting is a hidden index on the expiry attribute, so this adds or removes that index. */
+/**
+ * DynamoDB's UpdateTimeToLive. A table's TTL setting is a hidden index on the expiry attribute, so this adds or removes that index. `need` records a
+ * missing request field, and `check` throws what was recorded. The index `isFilled` once it covers all existing items.
+ */
 export const updateTimeToLive: Operation = async (call, fields) => {
   const name = tableNameOf(fields);
   const given = fields.need('TimeToLiveSpecification').object('TimeToLiveSpecification')?.need('AttributeName', 'Enabled');

@@ -1,6 +1,7 @@
 /**
  * Fills a new table from OSS objects, in the order of their keys. Each transaction writes some items and advances the import's stored task, so each
- * record (a line or row) counts exactly once. An invalid record is counted and skipped. An unreadable file fails the import and removes the table.
+ * record (a line or row) counts exactly once. An invalid record is counted and skipped. An unreadable file fails the import and removes the table. A
+ * `changeTable` callback that returns undefined deletes the table; `keepsTable` is false if the import had only errors.
  */
 import { inTransaction } from '../../base/database.ts';
 import { ignoreCodes } from '../../base/errors.ts';

@@ -18,6 +18,7 @@ import type { Work } from './work.ts';
 const LEASE_MS = 10_000;
 const WAIT_MS = 100;
 
+/** `abandon` cleans up after a failed or cancelled restore. It deletes the new table, by returning undefined to `changeTable`. */
 export const restoreTable: Work = {
   async step(frontend, work, cursor, pace) {
     const [{ store, replays, nowMs }, id] = [frontend, work.task!];

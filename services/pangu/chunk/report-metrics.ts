@@ -27,6 +27,7 @@ export function registerChunkServerMetrics(store: ChunkStore, random: RandomStor
   };
 }
 
+/** A disk's `busy` is its number of running operations, and `checkMs` the duration of its health check, a small synced write. */
 function reportDisks(metrics: ChunkMetrics, disks: DiskSet): (() => void)[] {
   return [
     collectOnScrape(metrics.chunkFiles, () =>

@@ -1,7 +1,7 @@
 import { type GlobSegment, parseGlob } from './glob-pattern.ts';
 import { parsePath } from './path.ts';
 
-/** Returns a function that tests whether a path, or a directory above it, matches one of the patterns. It reads no directories. Errors: EINVAL. */
+/** Builds a test of whether a path, or a directory above it, matches a pattern (`deep` is `**`). It reads no directories. Errors: EINVAL. */
 export function pathMatcher(patterns: readonly string[], cluster: string): (path: string) => boolean {
   const parsed = patterns.map((pattern) => parseGlob(pattern === '/' ? '/**' : pattern.replace(/\/$/, ''), cluster));
   return (path) => {

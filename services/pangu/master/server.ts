@@ -31,7 +31,7 @@ export interface MasterOptions {
   log?: Logger;
 }
 
-/** Starts a Pangu master. The tables must exist: the database is migrated before roles are started. */
+/** Starts a Pangu master, whose tables must already be migrated. `tickets` signs chunk permissions; `measuring` polls statistics for metrics. */
 export function startMaster(config: RoleConfig, options: MasterOptions = {}): Promise<RunningRole & { address: string }> {
   const log = options.log ?? createLogger({ role: MASTER_SERVICE });
   return runRole(config, { service: MASTER_SERVICE, log }, async ({ instance, nuwa, kuafu, openDatabase, closing }) => {

@@ -6,6 +6,7 @@ export type Duty =
   | { kind: 'run'; version: number; isReplicated: boolean }
   | { kind: 'upgrade'; from: number; to: number };
 
+/** During a major upgrade only the instance on `upgrade.node` runs, and once `begun`, it upgrades the data. `isReplicated`: Patroni runs Postgres. */
 export function dutyOf(database: Database | undefined, node: string): Duty {
   if (!database?.nodes.includes(node)) return { kind: 'rest' };
   const { version, isReplicated, upgrade } = database;

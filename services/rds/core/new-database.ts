@@ -1,4 +1,4 @@
-/** Builds the record (the desired state) of a new RDS database, empty or restored from the backups of a source database. */
+/** Builds the record (desired state) of a new RDS database, empty or restored from a source's backups. `password` and `build` are counters. */
 import { type Database, RdsError, SIZE_DEFAULT, VERSION_DEFAULT } from '../contract.ts';
 import type { Create, Restore } from '../work-contract.ts';
 

@@ -23,6 +23,7 @@ export function maintainAuthority(options: MaintenanceOptions): Promise<void> {
   return startLoop({ name: 'authority.keep', intervalMs: EVERY_MS, firstMs: 0, ...options, round: () => maintainOnce(options) }).ended;
 }
 
+/** `tidy` deletes keys that will not sign again. A join token is the secret with which a new host gets its first certificate. */
 export async function maintainOnce({ authority, store, clock, log }: Omit<MaintenanceOptions, 'signal'>): Promise<void> {
   const nowMs = clock.nowMs();
   await authority.tidy();

@@ -3,7 +3,10 @@ import { missingContainersOf } from '../../core/pool/lines.ts';
 import type { GroupState } from '../../groups-contract.ts';
 import type { FuxiMaster } from '../master.ts';
 
-/** FuxiMaster's method `groups`: lists the quota groups with their usage and demand. Each group comes before its subgroups. */
+/**
+ * FuxiMaster's method `groups`: lists the quota groups with their usage and demand. Each group comes before its subgroups. `share` is the largest
+ * fraction of any resource that a group uses. `stuckSinceMs`: since when a request has been first in its group without fitting.
+ */
 export function createGroups(master: FuxiMaster) {
   return async (): Promise<{ groups: GroupState[] }> => ({ groups: groupStates(master) });
 }

@@ -5,7 +5,10 @@ import { lentDirectory } from '../../core/lent-path.ts';
 import { checkTableRight } from '../check-rights.ts';
 import type { ChangeContext, PreparedChange } from './context.ts';
 
-/** Prepares `create view` (`isLenient`: `if not exists`). A view is stored as the text of its query, which must be valid now, but is not run. */
+/**
+ * Prepares `create view` (`isLenient`: `if not exists`). A view is stored as the text of its query, which must be valid now, but is not run.
+ * `lentDirectory` holds temporary uploads of clients' local files. `first` is the prepared query, and `stored` the tables and views that it reads.
+ */
 export async function prepareView(context: ChangeContext, change: ChangeOf<'create view'>): Promise<PreparedChange> {
   const { services, user } = context;
   const { table: name, replaces, isLenient } = change;

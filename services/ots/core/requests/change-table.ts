@@ -1,4 +1,4 @@
-/** Parses and applies DynamoDB's request `UpdateTable`: changes of settings and of global secondary indexes. */
+/** Parses and applies DynamoDB's `UpdateTable`: settings and global indexes. `need` records a missing field; `check` throws what was recorded. */
 import { invalid, invalidParameter, notFound } from '../errors.ts';
 import type { Fields } from '../fields.ts';
 import { type KeyAttribute, keyAttributes, keyNames, type Table, type Throughput, visibleIndexes } from '../table.ts';

@@ -2,7 +2,10 @@ import { hasCode } from '../../../base/errors.ts';
 import { ChunkError } from '../../chunk-contract.ts';
 import type { ChunkServerContext, Request } from '../context.ts';
 
-/** Seals a chunk, so that it takes no more appends. For a log, also returns each writer's last append; with `forget`, that record is then dropped. */
+/**
+ * Seals a chunk, so that it takes no more appends. For a log, also returns each writer's last append; with `forget`, that record is then dropped.
+ * `certain` in the reply means that this replica still has every byte that it ever acknowledged.
+ */
 export async function seal(context: ChunkServerContext, request: Request<'seal'>) {
   const { node, store, logs, draining } = context;
   try {

@@ -2,7 +2,8 @@
  * Pangu's control loop: the tasks that only one master may run at a time. Nuwa elects this master (`/pangu/control`), and a row in the database
  * fences it (fence.ts). Its tasks: `mark` advances the storage mark; `watch` detects missing chunk servers; `mend` creates missing replicas and
  * removes surplus ones; `check` examines servers that have come back; `sweep` compares the disks with the database. All state is in the database, so
- * another master can continue. Each decision is checked again under the chunk's lock before it is applied.
+ * another master can continue. Each decision is checked again under the chunk's lock before it is applied. `healing` reads the repair settings.
+ * Chunks are `lacking` (too few replicas), `over` (too many) or `crowded` (in too few racks).
  */
 import { sql } from 'drizzle-orm';
 import { systemClock } from '../../../base/clock.ts';

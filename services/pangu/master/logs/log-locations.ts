@@ -36,6 +36,7 @@ export interface OpenLogChunk {
 
 export type EndChunkOutcome = 'ended' | 'moved' | 'underway' | 'missing';
 
+/** How long a master's claim to end a chunk (`recovery_until`) keeps other masters from ending it. */
 const CLAIM_MS = 20_000;
 
 /** The open chunk of a log; undefined if there is none. */

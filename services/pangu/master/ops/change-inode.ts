@@ -4,6 +4,7 @@ import type { MasterContext } from '../context.ts';
 import { sealOpenLogChunks } from '../logs/end-open-logs.ts';
 import { updateInode } from '../tree/inodes.ts';
 
+/** This file has the master's RPC methods that change one attribute of a file or directory (a row of `pangu.inodes`). */
 export async function setTimes({ db }: MasterContext, { path, modifiedAtMs }: { path: string; modifiedAtMs: number }) {
   await updateInode(
     db,

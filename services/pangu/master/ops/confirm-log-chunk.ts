@@ -5,7 +5,7 @@ import { IS_REACHABLE } from '../tree/tree.ts';
 
 /**
  * Tells the primary replica of a log's chunk whether the log continues in it, and records the acknowledged length. This and `endLogChunk` both lock
- * the file's row, so either `endLogChunk` sees the confirmed length, or this call sees that the chunk is being ended.
+ * the file's row, so either `endLogChunk` sees the confirmed length, or this call sees that the chunk is being ended (`recovery_until` is set).
  */
 export async function confirmLogChunk(
   { db }: MasterContext,

@@ -8,7 +8,11 @@ import { findReplicationProblems } from '../control/replication-problems.ts';
 import { readUnderReplication } from '../control/under-replication.ts';
 import { readHealingSettings, setHealing } from '../settings.ts';
 
-/** RPC methods about the elected master's repair loop. Any master can answer, because the loop's state is in Postgres. `lacking`: under-replicated. */
+/**
+ * RPC methods about the elected master's repair loop. Any master can answer, because the loop's state is in Postgres. `lacking` means
+ * under-replicated, and `healing` repair. A `claim` is a repair workflow's lease, during which the loop copies nothing; `repairWanted` asks for such
+ * a workflow when more than `workflowBytesMin` must be copied. `missed` lists the missing chunk servers.
+ */
 export async function lacking(context: MasterContext, { limit }: { limit: number }) {
   const { lacking, lackingChunks: chunks, lackingBytes: bytes } = await findReplicationProblems(context, limit);
   return { lacking, chunks, bytes };

@@ -11,7 +11,7 @@ import { stillDeadNodes } from '../replicas/dead-nodes.ts';
 
 /**
  * Repairs a chunk of an open random-access file by adding a replica. The file's writer calls twice: without `target` to begin the copy, then with it
- * to commit (random/random-copy.ts). The reply's `place` is the chunk's new location.
+ * to commit (random/random-copy.ts). The reply's `place` is the chunk's new location; `row.wanted` is the file's replica count.
  */
 export async function randomMend(context: MasterContext, { target, ...request }: Request<'randomMend'>): Promise<Reply<'randomMend'>> {
   const row = withWriterStamp(await chunkOfFile(context, request), request.stamp);

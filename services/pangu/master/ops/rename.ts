@@ -9,8 +9,8 @@ import { lockQuotasForMove, lockTree } from '../tree/quotas.ts';
 import { detachInode, moveInode, removeEmptyDirectory } from '../tree/tree.ts';
 
 /**
- * Changes the parent and name of one row. Two moves that are each valid, /a into /b and /b into /a, would together create a cycle. So directories
- * are moved one at a time, and each move checks the tree again when it has the lock.
+ * Changes the parent and name of one row. Two moves that are each valid, /a into /b and /b into /a, would together create a cycle. So directories are
+ * moved one at a time, and each move checks the tree again when it has the lock. `transactOnce` skips a request that already ran.
  */
 export async function rename({ db }: MasterContext, request: { requestId: string; from: string; to: string }) {
   const { requestId, from, to } = request;

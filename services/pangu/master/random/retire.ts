@@ -13,9 +13,9 @@ const RETIRE_TIMEOUT_MS = 1_000;
 const WAIT_FACTOR = 1.25;
 
 /**
- * Deletes dropped replicas of a random-access chunk, so that clients with a cached location can't read them. If a server does not answer, this waits
- * until no cached location is valid any more. While a backup suspends deletions, a replica stays on disk with the highest possible version, so that
- * it refuses all readers except the backup. A backup that starts later does not need it.
+ * Deletes the replicas that were dropped from a random-access chunk's replica set, so that clients with a cached location can't read them. If a
+ * server does not answer, this waits until no cached location is valid any more. While a backup suspends deletions (`isHeld`), a replica stays on
+ * disk with the highest possible version, so that it refuses all readers except the backup. A backup that starts later does not need that replica.
  */
 export async function retireReplicas(context: MasterContext, chunk: string, nodes: readonly string[]): Promise<void> {
   if (nodes.length === 0) return;
