@@ -3,6 +3,7 @@ import { ignoreCodes } from '../../services/base/errors.ts';
 import type { Holder } from '../run-lock.ts';
 import type { KeeperServices } from './services.ts';
 
+/** Dayu's record of the service; undefined if there is none. Below, `place` without a version removes the service from a node. */
 export const findApplication = ({ dayuMaster }: KeeperServices, application: string) =>
   dayuMaster.application({ application }).catch(ignoreCodes('UnknownApplication'));
 

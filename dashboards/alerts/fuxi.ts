@@ -2,6 +2,7 @@ import { JOB_METRICS } from '../../services/fuxi/metrics.ts';
 import { increased, sum } from '../promql.ts';
 import type { AlertGroup } from './alert.ts';
 
+/** Prometheus alert rules about jobs. */
 export const fuxiAlerts: AlertGroup = {
   name: 'feitian-fuxi',
   alerts: [

@@ -19,6 +19,7 @@ export function dayuMasterOf({ cluster, kuafu }: ClusterConnection): ServiceClie
   return kuafu.service(dayuMasterService, `nuwa://${cluster.name}/${DAYU_MASTER_SERVICE}/`);
 }
 
+/** For `verb(…).run`: connects to the cluster, and passes the handler a client of Dayu's master. */
 export const onDayu = answerOn<ServiceClient<typeof dayuMasterService>>(({ dir }, use) =>
   withClusterConnection(dir, (connection) => use(dayuMasterOf(connection))),
 );

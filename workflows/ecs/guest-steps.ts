@@ -1,6 +1,8 @@
 /**
  * Steps on one guest that several ECS workflows share. They change its record (its desired state in Nuwa), which its keeper follows. `machine` is the
- * older name for a guest, and an *engine* is what runs it. `step` reports progress, and returns the options for the step's activity.
+ * older name for a guest, and an *engine* is what runs it. `step` reports progress, and returns the options for the step's activity. In the record,
+ * `owner` is the fencing token of the keeper that may write the disk, `moveTo` the target of a live migration, and `stuck` why the last automatic
+ * failover or migration failed. `placed` lists the nodes on which Dayu runs the guest's service.
  */
 import { CancellationScope } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';

@@ -1,4 +1,4 @@
-/** Dayu's agent on one node. It runs the instances of the node's applications, and handles the requests to deploy, remove and observe them. */
+/** Dayu's agent on one node: deploys, removes and observes the instances of its applications. `#hurry` shortens their waits at shutdown. */
 import { mkdir, readdir } from 'node:fs/promises';
 import { hasCode } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';

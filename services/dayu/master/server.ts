@@ -35,7 +35,7 @@ export interface DayuMasterPorts {
 const CONNECTIONS_MAX = 4;
 const AGENT_CALL_MS_MAX = 2_000;
 
-/** Starts the role `dayu-master`. All state is in Postgres, so any number of masters can run. */
+/** Starts the role `dayu-master`. All state is in Postgres, so any number can run. Its loops replace lost instances, and autoscale by rules. */
 export function startDayuMaster(config: RoleConfig, ports: DayuMasterPorts): Promise<RunningRole & { address: string }> {
   const { workflows, log = createLogger({ role: DAYU_MASTER_SERVICE }) } = ports;
   return runRole(config, { service: DAYU_MASTER_SERVICE, log }, async ({ nuwa, kuafu, openDatabase, openPangu, closing }) => {

@@ -1,4 +1,4 @@
-/** The role `ecs-bridge`: runs this host's bridge to the guest network, and keeps it connected to the other bridges. */
+/** The role `ecs-bridge`: connects this host's bridge of the guest network to the others. `over` resolves with why the process must end. */
 import { lookup } from 'node:dns/promises';
 import { systemClock } from '../../base/clock.ts';
 import { ignoreCodes, messageOf } from '../../base/errors.ts';

@@ -1,6 +1,7 @@
 /**
  * Implements the output option `partitions`: n files, with records assigned by key. Any instance may emit any key, so this adds a shuffle and a task
- * `<task>.partitions` with one instance per file. The added name can't collide, because task names in a document have no dot.
+ * `<task>.partitions` with one instance per file. The added name can't collide, because task names in a document have no dot. `asIs`: the program's
+ * `combine` function is not applied to this shuffle.
  */
 import { outputsOf } from '../contract.ts';
 import type { OneDestination, Task } from './job.ts';

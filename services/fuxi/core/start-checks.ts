@@ -1,6 +1,6 @@
 /**
  * The checks of `feitian job` on a job document and its schedule, repeated in the workflow for jobs that a plain Temporal client has started. A job's
- * date fills the placeholders `{date}` and `{hour}` (`mentionsDate`). A timetable is a cron schedule with its time zone.
+ * date fills `{date}` and `{hour}` (`mentionsDate`), but only if the document has a field such as `timezone` or `date` (`isDated`).
  */
 import type { Problem } from '../../base/problems.ts';
 import { localMsOf, timetableOf } from '../../base/timetable.ts';

@@ -1,4 +1,7 @@
-/** Runs an attempt of a task with the operator `copy`, file by file. Identical existing files are skipped, so an interrupted copy resumes. */
+/**
+ * Runs an attempt of the operator `copy`, file by file. Identical existing files are skipped, so an interrupted copy resumes. A path is in Pangu or
+ * in a shared directory (one that all nodes mount; `isShared`). `leftOut` has notes on hidden files that the input patterns skipped.
+ */
 import { createHash } from 'node:crypto';
 import { digestOf } from '../../base/digest.ts';
 import { NO_BYTES } from '../../datasets/core/memory.ts';

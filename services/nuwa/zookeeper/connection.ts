@@ -32,6 +32,8 @@ const IDENTITIES_MAX = 16;
  * Requests are processed and answered in order. Consecutive changes are passed to the Raft group at once. A read is done when all earlier requests
  * are answered and the group has confirmed, after the read arrived, that the local state is current. A change waits for earlier reads. So a client
  * sees all its earlier changes, and never outdated data.
+ *
+ * `Intake` buffers incoming packets. `slicer` gives each connection time slices, in which it calls `work`. `group.touch` renews a session.
  */
 export class Connection implements WatchingConnection, SlicedWorker {
   readonly #socket: Socket;

@@ -13,7 +13,7 @@ import { MalformedPacket, type Reader, type Writer } from './wire.ts';
 /** If the answer to a multi-read exceeds this size, the remaining reads are refused. */
 const READ_MANY_BYTES_MAX = 16 * 1024 * 1024;
 
-/** What a ZooKeeper client's read request can access: Nuwa's tree, and the state of the client's connection. */
+/** What a ZooKeeper client's read can access: Nuwa's tree, without Feitian's internal nodes (`visible…`), and the state of its connection. */
 export interface ReadContext {
   state: TreeState;
   identities: readonly string[];

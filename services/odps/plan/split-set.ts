@@ -7,7 +7,10 @@ import { keepingOnly } from './spread-keys.ts';
 
 type SetOperator = Extract<Operator, { type: 'LOGICAL_UNION' | 'LOGICAL_EXCEPT' | 'LOGICAL_INTERSECT' }>;
 
-/** Plans `union all`, `except` or `intersect` over inputs that are replicated (`whole`) or partitioned (`parts`) across a stage's instances. */
+/**
+ * Plans `union all`, `except` or `intersect` over inputs that are replicated (`whole`) or partitioned (`parts`) across a stage's instances. `once`
+ * marks replicated rows that only one instance may compute. `partitionWhole` gives all replicated rows to the first instance.
+ */
 export function splitSet(
   operator: SetOperator,
   inputs: readonly Fragment[],

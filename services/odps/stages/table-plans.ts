@@ -1,4 +1,4 @@
-/** Decides which files, byte ranges or row groups of each table the instances of a large query's stages read. */
+/** Assigns each table's files, byte ranges or row groups to a query's instances. `uncut` files can't be split; `isStar`: all columns are read. */
 import { compressionOf } from '../../datasets/client.ts';
 import type { QueryTablePlan } from '../../fuxi/query-contract.ts';
 import { assignRanges, type SizedRange } from '../core/assign-ranges.ts';

@@ -4,6 +4,7 @@ import { xmlDocument, xmlGroup, xmlText } from '../core/xml.ts';
 import type { ObjectCall, Operation } from './operation.ts';
 import { isoSeconds, ownerXml } from './response-xml.ts';
 
+/** S3's `ListParts`: one page of the parts that a multipart upload has so far. */
 export const listParts: Operation<ObjectCall> = async ({ request, store, bucket, key }) => {
   const { query } = request;
   const max = parsePageSize('max-parts', query.get('max-parts'));

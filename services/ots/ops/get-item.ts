@@ -7,6 +7,11 @@ import { itemBytes } from '../core/value.ts';
 import { addressOf } from '../store/keys.ts';
 import { type Operation, tableForItemCall } from './call.ts';
 
+/**
+ * DynamoDB's `GetItem`. `fields` reads the request: `need` records a missing field and returns `fields`, and `check` throws what was recorded.
+ * `capacityMode` reads `ReturnConsumedCapacity`, and `onlyProjectionOf` the projection of a request without other expressions. An "item call" is a
+ * call on items rather than tables; `tableForItemCall` checks the caller's right and charges the rate limits.
+ */
 export const getItem: Operation = async (call, fields) => {
   const [name, mode] = [itemCallTableName(fields), capacityMode(fields.need('Key'))];
   fields.check();

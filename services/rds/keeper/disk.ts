@@ -1,4 +1,4 @@
-/** Measures a Postgres instance's disk usage, and probes the disk. `Home` is the instance's directory (`real`); `at(version)` its data directory. */
+/** Measures a Postgres instance's disk usage, and probes the disk. `Home` is its directory, at the path `real`; `at(version)` holds its data. */
 import { constants, lstat, open, readdir, statfs } from 'node:fs/promises';
 import { formatBytes } from '../../base/units.ts';
 import { RdsError } from '../contract.ts';

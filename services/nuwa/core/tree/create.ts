@@ -8,7 +8,7 @@ import { childNameProblem, childPath, joinPath, lastName, parentPath, parsePath 
 import { refused } from './refused.ts';
 import { nodeAt, type Session, type TreeState, walkPath } from './state.ts';
 
-/** Creates a node in Nuwa's tree. All checks come before the first change, so that a refused command creates no parents. */
+/** Creates a node in Nuwa's tree. All checks come first, so that a refused command creates no parents. `rare`: fields that plain nodes lack. */
 export function applyCreate(edit: TreeEdit, session: Session, request: RequestId, command: Create): Done | Refused {
   const { state } = edit;
   const { path, value, noValue, ephemeral = false, sequential = false, replace = false, container = false, ttlMs } = command;

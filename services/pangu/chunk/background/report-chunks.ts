@@ -1,8 +1,8 @@
 /**
- * Compares the replicas that the database records for this chunk server with its disks, and reports missing ones: at startup, after a disk failure,
- * and at intervals. Masters then replace these replicas elsewhere. The server fetches the rows page by page instead of sending a list of its chunks,
- * so nothing is kept in memory: a million chunks cost a million file lookups, spread over 15 minutes. The opposite case, a chunk file without a row,
- * is found by the masters (`list`).
+ * Compares the replicas that the database records for this chunk server (`heldChunks`) with its disks, and reports missing ones: at startup, after a
+ * disk failure, and at intervals. Masters then replace these replicas elsewhere. The server fetches the rows page by page instead of sending a list
+ * of its chunks, so nothing is kept in memory: a million chunks cost a million file lookups, spread over 15 minutes. The opposite case, a chunk file
+ * without a row, is found by the masters (`list`).
  */
 import type { Clock } from '../../../base/clock.ts';
 import type { Logger } from '../../../base/log.ts';

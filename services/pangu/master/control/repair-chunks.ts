@@ -9,8 +9,9 @@ import { repairMetrics } from './repair-metrics.ts';
 import type { ReplicationProblems } from './replication-problems.ts';
 
 /**
- * Re-replicates under-replicated chunks, most urgent first, in parallel, with a limit per node and a total rate limit (`pace`). Chunks that cannot be
- * copied now are left to the next round. Stops when the signal `ending` aborts. `made` counts the new replicas.
+ * Re-replicates under-replicated chunks (`lacking`), most urgent first, in parallel, with a limit per node and a total rate limit (`pace`);
+ * `healing()` reads these settings. Chunks that cannot be copied now are left to the next round. Stops when the signal `ending` aborts. `made` counts
+ * the new replicas.
  */
 export async function repairChunks(
   control: ControlContext,

@@ -14,7 +14,8 @@ const LENGTH_MAX = sql.raw(`
 
 /**
  * Records a random-access file's size and each chunk's stamp (last write sequence number), and optionally closes it. The size only grows here, so a
- * delayed call changes nothing. `grow`: the bytes are not written yet, so a quota may refuse them. LENGTH_MAX is null without a byte quota.
+ * delayed call changes nothing. `grow`: the bytes are not written yet, so a quota may refuse them. LENGTH_MAX is null without a byte quota. `target`
+ * is the path at which a new file appears when it is closed; `reserved` the size up to which its writer may extend it without asking.
  */
 export async function randomCommit(
   { db }: MasterContext,

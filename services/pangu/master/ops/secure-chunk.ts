@@ -10,7 +10,8 @@ const SEAL_TIMEOUT_MS = 10_000;
 /**
  * For `feitian fs adopt`, which recovers files whose chunks the database does not know: seals such a chunk, and verifies its replicas one by one
  * until one is completely valid. The remaining replicas must be long enough, and are verified later by scrubbing. If every replica has a damaged
- * block, all are returned as `damaged`, because the rest of the chunk is still readable.
+ * block, all are returned as `damaged`, because the rest of the chunk is still readable. `forget` lets a server drop its record of a log's last
+ * calls.
  */
 export async function secureChunk(
   context: MasterContext,

@@ -6,6 +6,7 @@
  *    neither the chunk's version nor its writer has changed, the version increases and the new replica becomes valid. No write may happen during this
  *    step: an open file's writer requests the commit itself and suspends its writes; for a closed file, the transaction detects whether it was
  *    opened.
+ * `row.wanted` is the number of replicas that the chunk should have. The ledger is the history of replica losses and repairs.
  */
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
