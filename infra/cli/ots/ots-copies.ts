@@ -31,7 +31,7 @@ const API_NAMES = {
 } as const;
 const NO_WAIT = ['--no-wait', 'print the id of the workflow, and do not wait for its end'] as const;
 
-/** Expected column names */
+/** `feitian ots export` and `import`: copy a table to or from object storage, through DynamoDB's export and import API. */
 export function registerExportImport(ots: Command): void {
   verb(
     ots,
@@ -70,6 +70,7 @@ function parseObjectLocation(path: string): { bucket: string; key: string } {
   return parseObjectPath(path);
 }
 
+/** Uses two Feitian extensions. `WholeNames`: the prefix `a` matches `a` and `a/…`, but not `ab`. `LikeExport`: take the export's keys. */
 function importRequest(source: string, table: string, { format, delimiter, columns, key, sort }: ImportOptions): object {
   if (sort && !key) throw new UsageError('--sort needs --key');
   const location = parseObjectLocation(source);
