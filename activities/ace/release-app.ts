@@ -1,5 +1,5 @@
 /**
- * Runs the `release` command of a Procfile in the files of a new version, before that version is deployed.
+ * Runs the `release` command of a Procfile in the files of a new version, before it is deployed. `push` is the request of `feitian app push`.
  *
  * The command normally runs as a job, like the build. But jobs get no secrets, and the password of a database to migrate is often a secret. So for an
  * app with secrets, the command runs beside an instance of the previous version, which has them.

@@ -7,7 +7,7 @@ import type { NodeServices } from './node-services.ts';
 
 const POLL_MS = 500;
 
-/** Waits, without a time limit, until all services of a node are registered. The node is unusable until then. */
+/** Waits, without a time limit, until all services of a node are registered; it is unusable until then. `check` throws after a cancellation. */
 export function createAwaitNode({ nuwa, panguMaster }: Pick<NodeServices, 'nuwa' | 'panguMaster'>) {
   return async function awaitNode({ id }: { id: string }): Promise<void> {
     await withHeartbeats(async ({ report: reportProgress, check, sleep }) => {

@@ -4,7 +4,7 @@ import { readClusterFacts } from './cluster-facts.ts';
 import { invalidNodeChange } from './node-failures.ts';
 import type { NodeServices } from './node-services.ts';
 
-/** First step of an expansion (adding nodes to the cluster): checks whether the nodes may join. Failures: InvalidExpand. */
+/** First step of adding nodes to the cluster: checks whether they may join the existing ones (`members`). Failures: InvalidExpand. */
 export function createCheckExpand(services: Pick<NodeServices, 'nuwa' | 'panguMaster'>) {
   return async function checkExpand(document: Expand): Promise<{ nodesAfter: number }> {
     const facts = await readClusterFacts(services);

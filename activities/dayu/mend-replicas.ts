@@ -7,7 +7,7 @@ import type { NodeServices } from './node-services.ts';
 const COPIES_AT_ONCE = 4;
 const PAGE = 200;
 
-/** Re-replicates under-replicated Pangu chunks for `stepMs`. Returns how many replicas it `made`, and how many chunks are `left`. */
+/** Re-replicates Pangu chunks for `stepMs`. Returns how many replicas it `made`, and how many chunks are `left`. `gone` means nothing to do. */
 export function createMendReplicas({ panguMaster }: Pick<NodeServices, 'panguMaster'>) {
   return async function mendReplicas({ stepMs }: { stepMs: number }): Promise<RepairStep> {
     const untilMs = Date.now() + stepMs;

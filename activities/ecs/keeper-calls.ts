@@ -1,4 +1,4 @@
-/** Activities that call the keeper of a guest (the process that runs the guest on its node). */
+/** Activities that call the keeper of a guest (the process that runs the guest on its node). In their names and requests, `machine` means guest. */
 
 import { Context } from '@temporalio/activity';
 import { ignoreCodes } from '../../services/base/errors.ts';

@@ -10,7 +10,7 @@ const LIST_LIMIT = 1_000;
 export const CLAIM_MS = 60_000;
 const CLAIM_RENEW_MS = 20_000;
 
-/** One step of re-replicating chunks, those with the fewest replicas first. A retry continues with the replicas still missing. */
+/** One step of re-replicating chunks, fewest replicas first. A retry continues with those still missing. The outcome `gone` means nothing to do. */
 export function createRepairStep({ panguMaster }: PanguServices) {
   return async function repairStep(
     request: Omit<StepRequest, 'bytesPerSecond'> & { holder: string; bytesPerSecond?: number },
@@ -80,6 +80,7 @@ export function createRepairStep({ panguMaster }: PanguServices) {
   };
 }
 
+/** A step that copies nothing and only reports what is left. `why` says what it waits for. */
 async function reportWaiting({ lacking }: PanguServices['panguMaster'], why: string): Promise<WorkStep> {
   const { chunks, bytes } = await lacking({ limit: 1 });
   return { replicas: 0, bytes: 0, replicasLeft: chunks, bytesLeft: bytes, done: chunks === 0, waiting: why };

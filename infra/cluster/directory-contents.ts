@@ -50,7 +50,10 @@ export async function checkUsableForCluster(dir: string): Promise<DirectoryConte
   throw new ClusterError('BadConfig', `${dir} has other files, such as ${other}; choose another directory with --dir`);
 }
 
-/** Whether other commands may have created this entry before the first `up`. If `keys` has an issuer's key, it belongs to another cluster. */
+/**
+ * Whether other commands may create this entry before the first `up`: `copies` (journals of file copies), or `keys`, unless it has an issuer's key
+ * and so belongs to another cluster.
+ */
 const mayPredateCluster = (dir: string, name: string): boolean =>
   name === 'copies' || (name === 'keys' && !existsSync(join(dir, name, 'issuer.pem')));
 

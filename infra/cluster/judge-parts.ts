@@ -1,7 +1,7 @@
 /**
  * Decides whether the four parts of a cluster (database, Nuwa, Temporal, disks) belong together, by comparing the storage mark (an id and a
  * generation number) that each part keeps. A part may have been lost, restored from an older copy, or taken from another cluster, and starting anyway
- * would mix the files, locks or jobs of two histories.
+ * would mix the files, locks or jobs of two histories. A part whose mark matches the database's has the status `fits`.
  */
 import { markStatusOf, type StorageMark } from '../../services/pangu/core/storage-mark.ts';
 

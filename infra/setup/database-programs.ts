@@ -18,7 +18,7 @@ const PGBOUNCER_FOR_POOL = { minorMin: 21, purpose: '--pool' };
 /** PgBouncer 1.23 is the first that proxies replication connections. */
 const PGBOUNCER_FOR_REPLICATION = { minorMin: 23, purpose: '--pool together with a user who has --access replication' };
 
-/** `host` names this host in error messages. */
+/** `host` names this host in error messages. Of the needs, `tools` are those for standbys and upgrades; `newest` checks for a newer minor version. */
 export function databasePrograms(host: string): DatabasePrograms {
   const missing = (what: string, cause: unknown): RdsError =>
     new RdsError('ProgramMissing', `${host} ${what}: ${messageOf(cause)}`, { cause });

@@ -13,8 +13,9 @@ const POLL_MS = 5_000;
 const REPAIR_INTERVAL_MS_MIN = 60_000;
 
 /**
- * Starts repair workflows for Pangu. Its masters have no access to Temporal, so they only report that many replicas are missing. All workers poll for
- * this, and start the workflow with the same id, so that only one runs. While no worker polls, the masters repair by themselves.
+ * Starts repair workflows for Pangu. Its masters have no access to Temporal, so `controlState` only reports that many replicas are missing (`lacking`
+ * has the totals). All workers poll for this, and start the workflow with the same id, so that only one runs. While no worker polls, the masters
+ * repair by themselves.
  */
 export function startWantedRepairs(
   { panguMaster, client, log }: { panguMaster: ServiceClient<MasterContract>; client: Client; log: Logger },

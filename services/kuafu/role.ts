@@ -1,6 +1,9 @@
 import type { Role } from '../roles/contract.ts';
 
-/** Declares the role of the per-host RPC proxy. Its `peer` right lets it open connections through the proxies of other hosts. */
+/**
+ * Declares the role of the per-host RPC proxy. Its `peer` right lets it open connections through the proxies of other hosts. `guards` is the URI
+ * scheme of the resources that it protects, and `at('kuafu')` names all of them.
+ */
 export const kuafuProxyRole = {
   name: 'kuafu-proxy',
   about: 'one connection for all calls of a host, for large clusters',

@@ -32,6 +32,7 @@ const CLOSE_GRACE_MS = 2_000;
 const LIMITS = { callsPerConnectionMax: 16_384, callsMax: 131_072 };
 const SINGLE_SERVER_ID = 'nuwa-1';
 
+/** `ring` limits the events that are kept for watchers that reconnect. */
 export interface NuwaOptions {
   log?: Logger;
   /** Make a snapshot when the log exceeds this size. @default 32 MiB */
@@ -44,7 +45,9 @@ export interface NuwaOptions {
 
 /**
  * Starts a Nuwa server: opens its files, serves clients and peers, joins its Raft group, and opens the ZooKeeper port if configured. An initial
- * member whose files are new first asks the others whether it may vote (`GroupBootstrapper`), because it may have lost earlier files.
+ * member whose files are new first asks the others whether it may vote (`founder`, with a `claim`), because it may have lost earlier files. `consent`
+ * records that a learner may vote. `cutOff`: the server has long had no leader. `over` resolves if the group refuses this server, which ends the
+ * process.
  */
 export async function startNuwa(
   config: Pick<RoleConfig, 'cluster' | 'dataDir' | 'listen' | 'nuwaServer' | 'guard' | 'identity'>,

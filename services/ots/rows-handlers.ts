@@ -49,6 +49,7 @@ export function rowsHandlers(frontend: Pick<Frontend, 'store'>, stallMs = STALL_
   };
 }
 
+/** Sends the tables' summaries, then their items as JSON lines. In a message, `place` is the index of the table that its bytes belong to. */
 async function sendTables(tx: Queryable, names: readonly string[], send: Send): Promise<void> {
   const tables = (await findTables(tx, names)).map((table, i) => {
     if (!table || table.isCreating) throw new OtsRowsError('UnknownTable', `there is no table ${names[i]}`);

@@ -14,7 +14,7 @@ export const resetConnection = (socket: Socket): unknown => socket.resetAndDestr
 
 /**
  * Proxies a client's TCP connection to an instance. `others`: the instances that get copies of a Postgres cancel request. @returns when both
- * connections have ended, or with the failure if the instance could not be reached
+ * connections have ended, or with the failure if the instance could not be reached (`cut`: the connection failed; `sent`: data may have arrived)
  */
 export async function forward(
   client: Socket,

@@ -37,7 +37,11 @@ export interface RouteOptions extends EndpointOptions {
   waitMs?: number;
 }
 
-/** Runs the reverse proxy, which watches services in Nuwa and reports their load there. `http` is its `host:port`. Rejects if the port is in use. */
+/**
+ * Runs the reverse proxy, which watches services in Nuwa and reports their load there. `http` is its `host:port`. Rejects if the port is in use.
+ * Callbacks: `onWait`, a request waits for an instance; `onClosed`, a TCP port can't be opened (until `over` resolves); `onPortTaken`, the HTTP
+ * port's current owner should release it.
+ */
 export async function routeServices(
   nuwa: Pick<NuwaClient, 'follow' | 'set' | 'create' | 'present'>,
   { log, waitMs, ...options }: RouteOptions,

@@ -7,7 +7,7 @@ import { longActivities, shortActivities } from './nodes-run.ts';
 const WAITS_FOR_ROLLOUTS = 'shrink-waits-for-rollouts';
 const ROLLOUT_PAUSE_MS = 5_000;
 
-/** Waits while a running rollout has an application locked. `onWaiting` gets the reason for the wait, and '' when the wait ends. */
+/** Waits while a rollout has an application locked (`untilFree`). `onWaiting` gets the reason for the wait, and '' when the wait ends. */
 export async function removeApplications(node: string, onWaiting: (waiting: string) => void): Promise<void> {
   const { workflowId, runId } = workflowInfo();
   for (;;) {

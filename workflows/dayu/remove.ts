@@ -1,4 +1,4 @@
-/** Stops a service on all nodes and deletes its placements (node assignments). Its releases and configuration stay, for a later deployment. */
+/** Stops a service on all nodes and deletes its placements (node assignments; activity `place`). Its releases and configuration stay for later. */
 import { ApplicationFailure, CancellationScope, proxyActivities, setCurrentDetails, setHandler, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import {

@@ -54,6 +54,7 @@ function deadline(run: JobRun): Promise<never>[] {
   return [late()];
 }
 
+/** Runs all shards of a task. `giveBack` then releases its containers, unless a successor starts at once and can reuse them. */
 async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<void> {
   if (run.state.isFinished(task.name)) return;
   const planned = run.planned!.tasks[task.name]!;

@@ -1,4 +1,4 @@
-/** What all RDS workflows share: activity proxies, the database's lock, and common steps. A document is a workflow's input. */
+/** What all RDS workflows share: activity proxies, the database's lock, and steps. A document is a workflow's input; `record` the desired state. */
 import { ApplicationFailure, CancellationScope, patched } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import type { DocumentSchema, RecordChange } from '../../services/keepers/contract.ts';

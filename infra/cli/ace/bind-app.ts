@@ -32,6 +32,7 @@ async function serviceAddress(member: ClusterConnection, app: string, target: st
   return appUrl(member.cluster, target);
 }
 
+/** Stores the database's URL as a secret, and restarts the app with it. `desired` is the release that the app should run, if any. */
 async function bindDatabase(app: string, name: string, options: Options): Promise<void> {
   const { dir, json, user, variable = 'DATABASE_URL' } = options;
   const oldApp = await withClusterConnection(dir, async (member) => {

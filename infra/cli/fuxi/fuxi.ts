@@ -178,6 +178,7 @@ function assertNoProblems({ problems }: { problems: readonly Problem[] }, docume
   throw new UsageError(document === undefined ? lines.join('\n') : `${document}\n${lines.map((line) => `  ${line}`).join('\n')}`);
 }
 
+/** Adds an estimated wait to each request. `before` lists the requests that are ahead of it, and is absent if it can never start. */
 async function withExpectedWaits(dir: string, explanations: readonly Explanation[]): Promise<(Explanation & { expectedMs?: number })[]> {
   if (explanations.every(({ before }) => before === undefined)) return [...explanations];
   return withTemporal(dir, (client) =>

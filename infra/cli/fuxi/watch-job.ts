@@ -63,6 +63,7 @@ function taskBars({ tasks }: JobProgress): Record<string, Bar> {
   return Object.fromEntries(bars);
 }
 
+/** `backups` counts speculative second attempts of slow instances, and `rerun` the instances whose output was lost. */
 function taskFigures(task: TaskProgress): string {
   const parts = [`${task.done}/${task.instances}`];
   if (task.running > 0) parts.push(`${task.running} running`);

@@ -161,6 +161,7 @@ async function serverDirectories(dir: string): Promise<string[]> {
   return servers.length > 0 ? servers.sort() : [below];
 }
 
+/** Formats the check of one server's files. `holds` describes a file's contents. */
 function filesReport({ dir, files, problems, sound: isIntact, lastIndex, term }: CheckedFiles): string {
   const rows = files.map(({ file, kind, bytes, holds, problem }) => [file, kind, formatBytes(bytes), problem ? pc.red(problem) : holds]);
   const verdict = isIntact ? pc.green('sound') : pc.red('damaged');

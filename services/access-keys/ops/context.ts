@@ -2,7 +2,7 @@ import type { Database } from '../../base/database.ts';
 import type { Logger } from '../../base/log.ts';
 import type { CallContext } from '../../kuafu/contract.ts';
 
-/** Dependencies of the calls that manage access keys. */
+/** Dependencies of the calls that manage access keys. The secrets of all access keys are derived from `clusterKey`. */
 export interface KeysContext {
   readonly cluster: string;
   readonly db: Database;

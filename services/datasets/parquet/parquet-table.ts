@@ -62,6 +62,7 @@ export async function parquetQuery(
   return { columns, query: `select ${select.join(', ')} from ${rows}` };
 }
 
+/** `key` is the column's name in the files, if that differs. */
 function typedColumn(column: TableColumn): string {
   const { name, key = name, type } = column;
   return `${normalizeMixedNumber(`cast(${quotedName(key)} as ${type})`, column)} as ${quotedName(name)}`;

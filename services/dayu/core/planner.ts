@@ -159,6 +159,7 @@ const sorted = (nodes: Node[]): Node[] => nodes.sort((a, b) => compareNames(a.ra
 
 const namesWithVerb = (nodes: string[]): string => `${nodes.join(', ')} ${nodes.length > 1 ? 'are' : 'is'}`;
 
+/** Whether a node already runs the wanted release and configuration. `settled` is false until its instances have been healthy once. */
 function runsDeployment(placement: Placement | undefined, { deployment, stopped }: PlanFacts): boolean {
   if (!placement || stopped || placement.settled === false || (placement.found ?? 'all') !== 'all') return false;
   return placement.version === deployment.release.version && placement.configuration === deployment.configuration.version;

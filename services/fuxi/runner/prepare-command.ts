@@ -1,4 +1,7 @@
-/** Prepares a task's command for one attempt: converts its input to lines, and its output to key-value records or to plain bytes. */
+/**
+ * Prepares a task's command for one attempt: converts its input to lines, and its output to key-value records or to plain bytes. A *verbatim* output
+ * keeps every byte of each line, for the next command. `fence` is the sandbox, and `starter` a fork server that starts commands quickly.
+ */
 import { basename } from 'node:path';
 import type { RecordFormat } from '../../datasets/contract.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';

@@ -27,7 +27,8 @@ interface BufferedMessage {
 
 /**
  * The messages that one side of a stream receives, as an iterator. They are buffered encoded and decoded when they are read, because decoded ones can
- * be many times as large, and credit counts encoded bytes.
+ * be many times as large, and credit counts encoded bytes. By its number, a message is `next`, a duplicate (`again`), after a `gap`, or after the end
+ * (`late`).
  *
  *   open --end--> ended       remaining messages can be read, then the iteration ends
  *        --fail--> failed     the iteration throws, at once or after the remaining messages

@@ -24,8 +24,8 @@ export function campaignWhileLeaderless(group: Group): void {
 }
 
 /**
- * For a server with new files: asks the other initial members whether it may join (core/founding.ts), then calls `joinGroup`. Rejects with FilesLost
- * if a running server refuses. If some are not running yet, this returns early, and the decision follows once they have answered.
+ * For a server with new files: `founder` asks the other initial members whether it may join (core/founding.ts), then `joinGroup` is called. Rejects
+ * with FilesLost if a running server refuses. If some are not running yet, this returns early, and the decision follows once they have answered.
  */
 export async function bootstrapGroup(founder: GroupBootstrapper, group: Group, joinGroup: () => void, signal: AbortSignal): Promise<void> {
   let firstAsked = (): void => {};

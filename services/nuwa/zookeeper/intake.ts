@@ -7,7 +7,10 @@ import type { Reader } from './wire.ts';
 /** Space is reserved only for incomplete requests larger than this. Smaller ones arrive with one or two reads from the socket. */
 const SMALL_BYTES = 64 * 1024;
 
-/** The incoming side of a ZooKeeper client's connection: buffers packets, and pauses the socket at the memory limits of `FlowControl`. */
+/**
+ * The incoming side of a ZooKeeper client's connection: buffers packets, and pauses the socket at the memory limits of `FlowControl`. *Held* bytes
+ * are those of unanswered and incomplete requests. `word` is the next four bytes as text, for admin commands such as `ruok`.
+ */
 export class Intake implements PausedConnection {
   readonly #socket: Socket;
   readonly #flow: FlowControl;

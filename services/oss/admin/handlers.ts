@@ -17,6 +17,7 @@ const STORE_ERRORS: Partial<Record<S3Error['code'], readonly [OssCode, (bucket: 
   BucketNotEmpty: ['BucketNotEmpty', (bucket) => `${bucket} still has objects, or old versions of them; --force removes all`],
 };
 
+/** RPC handlers that manage buckets and access keys. `narrowKey` reduces a key's rights. `guarded` reports a Postgres outage as `Unavailable`. */
 export function adminHandlers(context: AdminContext): ServiceHandlers<typeof ossService> {
   const guarded = unavailableWhile(isDatabaseUnavailable, 'Postgres');
   const handle =

@@ -21,6 +21,7 @@ import { readDocument } from './read-document.ts';
 import { checksumXml } from './response-xml.ts';
 import { readChecksumType } from './start-upload.ts';
 
+/** S3's CompleteMultipartUpload. The object keeps its upload's id in `details.other` (data opaque to the store), to recognise a retry. */
 export const completeUpload: Operation<ObjectCall> = async (call) => {
   const { request, store, bucket, key } = call;
   const id = request.query.get('uploadId')!;

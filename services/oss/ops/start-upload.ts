@@ -7,6 +7,7 @@ import type { Incoming } from '../http/request.ts';
 import { readObjectDetails } from './object-details.ts';
 import type { ObjectCall, Operation } from './operation.ts';
 
+/** S3's CreateMultipartUpload. The requested checksum algorithm is kept in `details.other`, which is opaque to the store. */
 export const startUpload: Operation<ObjectCall> = async (call) => {
   const { request, store, bucket, key } = call;
   const checksum = readChecksum(request);

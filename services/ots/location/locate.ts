@@ -1,4 +1,7 @@
-/** Reads the setting in Nuwa that says which database stores the OTS tables, and resolves it to a URL. Passwords never leave this process. */
+/**
+ * Reads the setting in Nuwa that says which database stores the OTS tables (null: the cluster's own), and resolves it to a URL. Passwords never leave
+ * this process.
+ */
 import { ignoreCodes } from '../../base/errors.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';

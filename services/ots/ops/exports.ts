@@ -1,4 +1,7 @@
-/** The API calls that export tables to OSS. They only store an export task and take a Postgres snapshot for it; a workflow runs work/export.ts. */
+/**
+ * The API calls that export tables to OSS. They only store an export task and take a Postgres snapshot for it; a workflow runs work/export.ts.
+ * `startOnce` starts at most one task per caller and `ClientToken`. A *copy* is an export or import task.
+ */
 import { OtsError } from '../contract.ts';
 import { asDirectory, describeExport, type ExportState, summarizeExport } from '../core/copies/export.ts';
 import { exportedTable } from '../core/copies/exported-table.ts';

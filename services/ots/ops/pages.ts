@@ -1,4 +1,7 @@
-/** DynamoDB's `Query` and `Scan`. Both read one page of items from a range of storage keys (store/keys.ts). */
+/**
+ * DynamoDB's `Query` and `Scan`. Both read one page of items from a range of storage keys (store/keys.ts). `tableForItemCall` finds the table, checks
+ * the caller's right, and charges the request against the rate limits.
+ */
 import type { Item } from '../contract.ts';
 import { consumedCapacity, readUnits } from '../core/capacity.ts';
 import { invalid } from '../core/errors.ts';

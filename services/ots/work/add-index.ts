@@ -2,7 +2,7 @@ import { changeTable } from '../store/catalogue.ts';
 import { fillIndex } from '../store/fill-index.ts';
 import { ITEMS_AT_ONCE, type Work } from './work.ts';
 
-/** A workflow step that backfills a table's new indexes in turn, while `pace` has time. The cursor is `table id/index id/last item key`. */
+/** A workflow step that backfills a table's new indexes in turn, until `pace` (its time and rate limit) ends it. Cursor: `table/index/last key`. */
 export const addIndex: Work = {
   async step({ store }, work, cursor, pace) {
     const table = await store.findTable(work.table!);

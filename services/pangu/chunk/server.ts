@@ -60,7 +60,10 @@ export interface ChunkServerOptions {
   log?: Logger;
 }
 
-/** Starts a node's chunk server: its stores (`random` is for random-access files), RPC methods, registration in Nuwa and background loops. */
+/**
+ * Starts a node's chunk server: its stores (`random` is for random-access files), RPC methods, registration in Nuwa and background loops.
+ * chunk-contract.ts describes the methods; `mark` writes the storage mark to the disks. `closing` registers a cleanup for the shutdown.
+ */
 export async function startChunkServer(config: RoleConfig, options: ChunkServerOptions = {}): Promise<RunningRole> {
   if (!config.node) throw new Error('role pangu-chunk needs a node');
   const { id: node, machine = node } = config.node;

@@ -22,7 +22,10 @@ interface HandlerFactories {
   handleFile<Request extends FileRef, Reply>(operation: string, op: Operation<Request, Reply>): Handler<Request, Reply>;
 }
 
-/** The master's RPC handlers for random-access files. The `with…Ticket` wrappers add the signed permission that chunk servers demand. */
+/**
+ * The master's RPC handlers for random-access files. The `with…Ticket` wrappers add the signed permission that chunk servers demand. `randomCutDone`
+ * confirms a truncation, `bumpVersion` drops failed replicas, `randomShort` lists under-replicated chunks, and `randomMend` adds a replica.
+ */
 export function randomHandlers(context: MasterContext, { handle, handleAs, handleFile }: HandlerFactories) {
   const permissionCheck = (operation: string) => handleFile(operation, async (_context, _request: FileRef) => {});
   return {

@@ -3,6 +3,7 @@ import { type Database, RdsError } from '../contract.ts';
 import type { Change, ProgramNeeds } from '../work-contract.ts';
 import { settingsOf } from './postgres-settings.ts';
 
+/** `pool`: clients connect through PgBouncer. `keepMs`: the retention period for point-in-time restores. */
 export type ChangeableSettings = Pick<Database, 'cpu' | 'memoryMiB' | 'diskBytes' | 'pool' | 'keepMs' | 'parameters' | 'users'>;
 
 /** The settings after `change`; without one, the current settings. Errors: NotPossible. */
@@ -56,6 +57,7 @@ export function startsPoolingReplication(before: ChangeableSettings, after: Chan
   return pooled(after).some((name) => !pooled(before).includes(name));
 }
 
+/** `tools` are Postgres's programs for standbys and upgrades, and `pool` is PgBouncer. */
 export const programsNeededBy = ({ version, isReplicated, pool }: Pick<Database, 'version' | 'isReplicated' | 'pool'>): ProgramNeeds => ({
   version,
   tools: isReplicated,

@@ -43,6 +43,7 @@ function withoutPrimary({ name, nodes }: Database, instances: readonly DatabaseI
   return { problem, advice: `${first}. ${lost}` };
 }
 
+/** A disk's `level` says what its lack of space causes: `readOnly` refuses writes, `closed` connections. `lostSlots` have lost their WAL. */
 function primaryFindings(database: Database, { standbys = [], disk, backups, lostSlots = [] }: DatabaseInstance): Finding[] {
   const { name, instances, diskBytes } = database;
   const found: Finding[] = [];

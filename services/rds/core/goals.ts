@@ -1,4 +1,4 @@
-/** The conditions of a database that workflows wait for, evaluated from its instances' statuses. `resting` means stopped on purpose. */
+/** The conditions of a database that workflows wait for. `resting`: stopped on purpose. `isRouted`: the routers send clients to the instance. */
 import type { Database } from '../contract.ts';
 import type { DatabaseInstance } from '../keeper-contract.ts';
 

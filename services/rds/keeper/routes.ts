@@ -1,4 +1,4 @@
-/** Registers a Postgres instance with the routers, as primary or for reads. Its keeper does this itself, so it works while Tubo is down. */
+/** Registers a Postgres instance with the routers, as primary (`ROUTES.port`) or for reads. Its keeper does this, so it works while Tubo is down. */
 import { ServiceEntry } from '../../dayu/client.ts';
 import { serviceName } from '../../dayu/contract.ts';
 import type { ServiceInfo } from '../../nuwa/contract.ts';

@@ -12,7 +12,7 @@ const REPORT_TTL_MS = 3_000;
 
 /**
  * Publishes in Nuwa the errors and latency ("answers") that this router sees for each instance, while a rollout requests them under
- * ANSWERS_WANTED_PATH. Empty reports are written too, because the rollout waits for one from every router.
+ * ANSWERS_WANTED_PATH. Empty reports are written too, because the rollout waits for one from every router that is registered (`present`).
  */
 export async function reportAnswers(
   nuwa: Pick<NuwaClient, 'follow' | 'set' | 'create' | 'present'>,

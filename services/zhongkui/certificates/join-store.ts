@@ -37,6 +37,7 @@ const tokenSchema = z.object({
   expiresAtMs: z.number(),
 });
 const useSchema = z.object({ key: z.string(), machine: z.string(), atMs: z.number() });
+/** If `barred` is set, the host gets no more certificates, for that reason. */
 const hostSchema = z.object({
   machine: z.string(),
   addresses: z.array(z.string()),

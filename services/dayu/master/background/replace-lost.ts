@@ -62,7 +62,7 @@ export function replaceLost(context: MasterContext, clock = systemClock): Loop {
 
 /**
  * Finds the nodes that have lost an application with their disk. A node that still has the application's logs does not count: it has removed the
- * application, or cannot read its state and may still run processes. Each agent is queried once.
+ * application, or cannot read its state and may still run processes. Each agent is queried once. `held`: not started since a restore of the cluster.
  */
 function wipedNodes(context: MasterContext, up: readonly string[]): (application: Application) => Promise<string[]> {
   const instancesByNode = new Map<string, Promise<Instance[]>>();

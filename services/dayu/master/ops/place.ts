@@ -8,8 +8,8 @@ import { assertApplication, unknownVersion } from '../store.ts';
 import { retryAfterDeadRollout } from './end-dead-rollout.ts';
 
 /**
- * Stores a placement: which version a node should run, and why. Idempotent. While a rollout has locked the application, only that rollout may do
- * this; otherwise any workflow may, such as one that removes nodes. Errors: UnknownApplication, UnknownVersion, RolloutInProgress.
+ * Stores a placement: which version and `configuration` a node should run, and why. Idempotent. While a rollout has locked the application, only that
+ * rollout may do this; otherwise any workflow may, such as one that removes nodes. Errors: UnknownApplication, UnknownVersion, RolloutInProgress.
  */
 export function place(context: MasterContext, request: Request<'place'>): Promise<Reply<'place'>> {
   return retryAfterDeadRollout(context, request.application, () => storePlacement(context, request));

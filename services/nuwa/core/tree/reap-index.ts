@@ -37,6 +37,7 @@ export const CONTAINER_UNUSED_MS = 60_000;
 /** Granularity of the deadlines. Nodes may be deleted up to this much too late, which does not matter. */
 const BUCKET_MS = 1_000;
 
+/** `rare` holds the properties that few nodes have, and is undefined for all others. */
 export function isReapable(node: TreeNode): boolean {
   return node.rare !== undefined && (node.rare.container || node.rare.ttlMs !== undefined);
 }

@@ -1,4 +1,4 @@
-/** Parsers for the fields that several calls of DynamoDB's API share. */
+/** Parsers for the fields that several calls of DynamoDB's API share. `need` and `note` collect violations, and `check` throws them together. */
 import { CAPACITY_MODES, type CapacityMode } from '../capacity.ts';
 import { invalid } from '../errors.ts';
 import { legacyProjection } from '../expressions/legacy-parameters.ts';

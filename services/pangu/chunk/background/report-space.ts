@@ -20,6 +20,7 @@ export async function spaceAttributes({ store: { disks }, random }: Stores) {
   return { ...disks.space, randomFreeBytes, disks: disksToText(disks.measured) } satisfies Attributes;
 }
 
+/** Besides the totals, `chunkRoomBytes` is the largest free space on a single disk, which limits the size of a chunk. */
 type SpaceAttributes = Awaited<ReturnType<typeof spaceAttributes>>;
 
 /** Measures the disks periodically, and calls `announce` after a large change or a disk failure. `announced`: the values reported at startup. */

@@ -30,6 +30,7 @@ export function copy(context: ChunkServerContext, request: Request<'copy'>, call
   return copying;
 }
 
+/** `chunkRoomBytes` is the largest free space on a single disk. `origin` names the chunk's Pangu file, and is written to the header. */
 async function pull(context: ChunkServerContext, request: Request<'copy'>, call: CallContext): Promise<{ copiedBytes: number }> {
   const { node, store, draining } = context;
   const { chunk, capacityBytes, length } = request;

@@ -1,8 +1,8 @@
 /**
  * A loop of every master that closes the files of failed writers. It is woken when Nuwa reports that a writer is gone, and also runs at intervals,
- * for writers that failed while no master was running and for files that a master did not finish closing. A claim in the file's row ensures that only
- * one master closes it (recover-file.ts). The loop also seals open chunks of log files, which an idle log would keep forever: if their server was
- * lost or is draining, if they started with too few replicas, or if the log was moved below a quota (limit-logs.ts).
+ * for writers that failed while no master was running and for files that a master did not finish closing (their writer is `NO_WRITER`). A claim in
+ * the file's row ensures that only one master closes it (recover-file.ts). The loop also seals open chunks of log files, which an idle log would keep
+ * forever: if their server was lost or is draining, if they started with too few replicas, or if the log was moved below a quota (limit-logs.ts).
  */
 import { sql } from 'drizzle-orm';
 import { systemClock } from '../../../base/clock.ts';

@@ -1,6 +1,7 @@
 /**
  * Increases the generation in the database's storage mark (core/storage-mark.ts) and sends the mark to Nuwa and all disks, the "parts". If a part
- * belongs to another cluster or point in time, an alert fires, and no chunks are deleted on the affected nodes, not even as leftovers.
+ * belongs to another cluster or point in time, an alert fires, and no chunks are deleted on the affected nodes, not even as leftovers. A part `fits`
+ * if its mark matches. To claim a part is to overwrite its mark anyway; a `claimed` part is one that an operator has declared to belong here.
  */
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';

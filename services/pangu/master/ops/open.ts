@@ -12,6 +12,7 @@ export interface WithChunks {
   chunks: FoundChunk[];
 }
 
+/** Opens a file for reading: returns its chunks, with each replica's distance from the node `near`. `batched` combines concurrent calls. */
 export async function open(context: MasterContext, { path, near }: { path: string; near?: string | undefined }) {
   const parsed = parsePath(path);
   const { names } = parsed;
