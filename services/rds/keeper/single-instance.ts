@@ -5,7 +5,7 @@ import { type Engine, type KeeperContext, SETTINGS_FILE } from './engine.ts';
 import { removeFromHome, writePrivateFile } from './home.ts';
 import { HBA_FILE } from './private-postgres.ts';
 
-/** Runs a single-instance database: starts Postgres directly, without Patroni. `home` is the instance's directory, with one subdirectory per version. */
+/** Starts a single-instance database's Postgres directly, without Patroni. `home` is the instance's directory, with a subdirectory per version. */
 export async function startPlain(context: KeeperContext, { name, version }: Database, bin: string): Promise<Engine> {
   const { home, host, ports } = context;
   const endpoints = {

@@ -13,7 +13,7 @@ export function createLogs(servicesDirectory: string): ServiceHandlers<typeof da
   };
 }
 
-/** Returns an instance's log since its last rotation; empty for an unknown instance. `marks` say when, and by which release, its parts were written. */
+/** An instance's log since its last rotation; empty for an unknown instance. `marks` say when, and by which release, its parts were written. */
 export function createLog(servicesDirectory: string, agent: Pick<Agent, 'marksOf'>): ServiceHandlers<typeof dayuAgentService>['log'] {
   return async ({ application, role, offset, length, withMarks }) => {
     // `role` names the instance. Encode it, so that it cannot be a path.
