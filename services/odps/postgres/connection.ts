@@ -51,7 +51,7 @@ export interface ConnectionOptions {
   readonly messageBytesMax: number;
 }
 
-/** Handles a Postgres client's messages after startup, in the simple and the extended protocol. Transaction status `I` means none is open. */
+/** Handles a Postgres client's messages after startup, in the simple and the extended protocol. Status `I`: outside an explicit transaction. */
 export class Connection {
   readonly #options: ConnectionOptions;
   readonly #session: ClientSession;

@@ -4,7 +4,7 @@ import { DISK_LEVELS } from '../keeper-contract.ts';
 import { KEEPER_METRICS } from '../metrics.ts';
 import type { Keeper } from './keeper.ts';
 
-/** Registers the metrics of a keeper's Postgres; `baseAtMs` is its last base backup. @returns a function that counts events from its log */
+/** Registers a keeper's Postgres metrics (`baseAtMs`: when the last base backup ended). @returns a function that counts events from the log */
 export function reportMetrics(keeper: Keeper): (event: LogEvent) => void {
   const metrics = createMetrics(KEEPER_METRICS);
   const database = keeper.database.name;
