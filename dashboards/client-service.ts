@@ -12,8 +12,8 @@ const SELECTED = { action: like('$action') };
 const capitalize = (text: string): string => text[0]!.toUpperCase() + text.slice(1);
 
 /**
- * The dashboard that OSS and OTS share: requests and stored data. `thing` is `bucket` or `table`, `contents` is `objects` or `items`, and `choices`
- * are Grafana variables. The panels in `extras` can use them as `$action` and `$bucket` or `$table`.
+ * The dashboard that OSS and OTS share: requests and stored data. `thing` is `bucket` or `table`, `contents` is `objects` or `items`, `counted` is a
+ * note such as "all versions count", and `choices` are Grafana variables. The panels in `extras` can use them as `$action` and `$bucket` or `$table`.
  */
 export function clientServiceDashboard(
   service: ClientService,

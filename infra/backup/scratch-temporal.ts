@@ -1,4 +1,4 @@
-/** Starts a Temporal server on restored files, for as long as this process needs it. No worker knows its port, so no workflow makes progress. */
+/** Starts a temporary Temporal server on restored files, which ends with this process. No worker knows its port, so no workflow makes progress. */
 import { join } from 'node:path';
 import type { Client } from '@temporalio/client';
 import { freePort } from '../cluster/ports.ts';
@@ -9,7 +9,7 @@ import { startGuarded } from './guarded-process.ts';
 
 const START_MS_MAX = 120_000;
 
-/** Runs `work` with a client of that server, whose database is in the directory `home`. Errors: NoTemporal, StartFailed. */
+/** Runs `work` with a client of the cluster's namespace (`markedNamespace`). The database is in `home`. Errors: NoTemporal, StartFailed. */
 export async function withScratchTemporal<T>(home: string, logFile: string, work: (client: Client) => Promise<T>): Promise<T> {
   const [{ path: cli }, { connectClient }] = await Promise.all([ensureTemporalCli(), import('../temporal/connect.ts')]);
   const ports = { grpc: await freePort(), ui: await freePort(), http: await freePort(), metrics: await freePort() };

@@ -1,6 +1,9 @@
 import type { Role } from '../roles/contract.ts';
 
-/** The role of a Nuwa server. `stops`: its group in the shutdown order. The `peer` right lets it send Raft messages to the other servers. */
+/**
+ * The role of a Nuwa server. `stops`: its group in the shutdown order. `guards`: the URI scheme of the resources that it protects. `at` builds such a
+ * URI, and the `peer` right on it lets the server send Raft messages to the others.
+ */
 export const nuwaRole = {
   name: 'nuwa',
   about: 'coordination: small values, sessions, locks, and the addresses of all other services',

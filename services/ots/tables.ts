@@ -80,6 +80,7 @@ export const records = ots.table(
   (table) => [primaryKey({ columns: [table.streamId, table.sequence] })],
 );
 
+/** Rate limits of tables and access keys: reads and writes per second, on each frontend. Null means unlimited. */
 export const limits = ots.table(
   'limits',
   {

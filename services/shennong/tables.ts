@@ -37,7 +37,7 @@ export const anomalies = shennong.table(
   ],
 );
 
-/** A row for each run of a job that has ended, and another one if it was late. Rows never change. */
+/** A row for each ended run of a job, and another if it was late. Rows never change. `isStep`: a pipeline's step, a child workflow without a date. */
 export const jobs = shennong.table(
   'jobs',
   {

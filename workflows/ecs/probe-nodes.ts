@@ -4,7 +4,7 @@ import type { Candidate, ProbedNode } from '../../services/ecs/core/placement.ts
 import { tuboQueue } from '../../services/fuxi/contract.ts';
 import { rootCauseOf } from '../root-cause.ts';
 
-/** Asks each node which engines (ways to run a guest: KVM, container, emulation) it supports. A node that does not answer supports none. */
+/** Asks each node what it `lacks` for each engine (way to run a guest: KVM, container, emulation). A node that does not answer supports none. */
 export function probeNodes(nodes: readonly Candidate[]): Promise<ProbedNode[]> {
   const probe = async (node: Candidate): Promise<ProbedNode> => {
     const { probeMachineNode } = proxyActivities<Pick<NodeActivities, 'probeMachineNode'>>({

@@ -12,7 +12,8 @@ export interface StoredPiece extends StoredFile, Pick<ParquetPiece, 'footer' | '
 
 /**
  * Builds a query over *pieces*: sparse local copies of a few row groups of a Parquet file, in which unfetched columns are holes. Reading such a
- * column raises an error, so holes are never mistaken for data. `fetched` has column names as in the files; undefined means all.
+ * column raises an error, so holes are never mistaken for data. `fetched` has column names as in the files; undefined means all. `isOfPath`: the
+ * column's value is in the file's path, as in `year=2026`. `isMixed`: some files store its integers as doubles.
  */
 export function queryOfPieces(pieces: readonly StoredPiece[], columns: readonly TableColumn[], fetched: TableReads['columns']): string {
   if (pieces.length === 0) return `select ${columns.map(nullColumnSql).join(', ')} where false`;

@@ -12,7 +12,7 @@ const URL_START = /^[a-z][a-z0-9+.:-]*:\/\//i;
 const isSecretOrUrl = ({ values, secrets = {} }: Variables, name: string): boolean =>
   Object.hasOwn(secrets, name) || URL_START.test(values[name] ?? '');
 
-/** Names of the secrets and URLs: variables that may lead to a database or another service. */
+/** Names of the secrets and URLs ("bindings"): variables that may point to a database or another service. */
 export const bindingsIn = (variables: Variables): string[] =>
   Object.keys({ ...variables.values, ...variables.secrets }).filter((name) => isSecretOrUrl(variables, name));
 
@@ -51,7 +51,7 @@ export function describeVariables({ running, earlier, next }: Record<'running' |
   return [...changed.map(describe), ...kept.map((name) => `${name} stays as it is now`)];
 }
 
-/** One line for each role that starts, ends, or gets another number of instances. */
+/** One line for each role that starts, ends, or gets another number of instances. A descriptor is a release's `dayu.json`; `scale` has counts. */
 export function describeRoles(from: Descriptor, to: Descriptor, scale: Instances | undefined): string[] {
   const [before, after] = [from, to].map((descriptor) => wantedInstances(descriptor, scale));
   return Object.keys({ ...from.roles, ...to.roles }).flatMap((role) => {

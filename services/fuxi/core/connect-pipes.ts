@@ -1,6 +1,7 @@
 /**
  * Turns the pipes of a job document into the inputs and outputs of its tasks, and reports pipes that can't work. Each end of a pipe is a file pattern
- * or an access point: `<task>:input`, `<task>:output`, or `<task>:<name>` for a side input, which each instance reads in full.
+ * or an access point: `<task>:input`, `<task>:output`, or `<task>:<name>` for a side input, which each instance reads in full. Besides Pangu, a
+ * pattern can name OSS (`isObject`) or a directory that all nodes mount (`file://`; `isShared`).
  */
 
 import type { ReportProblem } from '../../base/problems.ts';

@@ -13,7 +13,10 @@ interface ContainerEntry {
   batch?: { abort: (reason: FuxiError) => void; ended: Promise<unknown> };
 }
 
-/** Tubo's table of this node's containers. Each runs at most one batch (a list of attempts) at a time, in its runner process. */
+/**
+ * Tubo's table of this node's containers. Each runs at most one batch (a list of attempts) at a time, in its runner process. After a batch, `rest`
+ * ends the container unless another batch comes soon. `limited` is a container's view for the monitor that enforces its limits.
+ */
 export class Containers {
   readonly #create: (id: string) => Container;
   readonly #services: BatchServices;

@@ -36,7 +36,7 @@ const UNROUTED = meterOf('server', '', '');
  *
  *   greeting --hello--> open --drain--> draining --last reply, peer closes--> closed
  *
- * A protocol violation (`violated`) closes the connection in any state, and affects no other connection.
+ * A protocol violation (`violated`) closes the connection in any state, and affects no other connection. `withdraw` drops what is queued for a call.
  */
 export class ServerConnection implements ChannelEvents {
   readonly #channel: Channel;

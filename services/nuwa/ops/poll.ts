@@ -10,6 +10,7 @@ const MARGIN_MS = 200;
 /**
  * The long poll behind watches, answered from this server's state, which may lag behind others. If a watcher has seen a later revision elsewhere, the
  * poll waits until this server has reached it. A server that is cut off from its group returns an error, so that the watcher moves to another.
+ * `events.reaches` tells whether all changes after a revision are still buffered.
  */
 export function pollHandler(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService>['poll'] {
   const { group, watchers } = nuwa;

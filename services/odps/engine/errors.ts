@@ -39,7 +39,7 @@ export async function binderError(connection: DuckDBConnection, sql: string, pro
   return convertDuckDbError(sql, found.error ? found : { error: true, error_message: withoutType(problem) });
 }
 
-/** Adds to a type error why a column was inferred as text (`cause`). That comes first, since it explains more than DuckDB's list of overloads. */
+/** Adds why a column was inferred as text (`cause`) to a type error, before DuckDB's less useful list of overloads. `reasons` go into the hint. */
 export function withCauses(error: SqlError, { cause, reasons }: QueryMismatch, notes: readonly string[]): SqlError {
   const { hint: duckDbHint, ...details } = error.details;
   const hint = [...[...reasons, ...notes].map((note) => `${note}.`), cause ? '' : duckDbHint].filter(Boolean).join(' ');

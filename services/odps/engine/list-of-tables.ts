@@ -22,7 +22,7 @@ const SHOW_TABLES: ListingColumns = {
   type: ({ isView, isOfOts }) => quoted(isOfOts ? 'ots' : isView ? 'view' : 'table'),
   comment: ({ comment }) => textSql(comment),
 };
-/** `column_names` and `column_types` are named as in DuckDB. */
+/** The columns of `show all tables`. `column_names` and `column_types` are named as in DuckDB. */
 const SHOW_ALL_TABLES: ListingColumns = {
   ...SHOW_TABLES,
   is_view: ({ isView }) => String(isView),

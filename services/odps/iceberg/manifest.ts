@@ -1,4 +1,4 @@
-/** Writes Iceberg's manifest list and manifest (format version 2) for the files of one table version. */
+/** Writes Iceberg's manifest list and manifest (format version 2) for the files of one table version. A file's `ranges` are its column statistics. */
 import type { TableFile } from '../store/stored-table.ts';
 import { type AvroRecord, type AvroSchema, type AvroValue, avroFile } from './avro.ts';
 import { boundOf } from './bound.ts';

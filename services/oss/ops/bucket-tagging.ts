@@ -4,6 +4,7 @@ import { S3Error } from '../error.ts';
 import type { BucketCall, Operation } from './operation.ts';
 import { readDocument } from './read-document.ts';
 
+/** S3's PutBucketTagging. The tags are stored in the bucket's settings; null removes a setting. */
 export const putBucketTagging: Operation<BucketCall> = async ({ request, store, bucket }) => {
   const tagging = parseBucketTags(await readDocument(request.body));
   await store.changeBucket(bucket.name, { settings: { tagging } });

@@ -6,6 +6,7 @@ import { readDocument } from './read-document.ts';
 
 const DOCUMENT_BYTES_MAX = 128 * 1024;
 
+/** S3's PutBucketWebsite. The configuration for static website hosting is stored in the bucket's settings. */
 export const putBucketWebsite: Operation<BucketCall> = async ({ request, store, bucket }) => {
   const website = parseWebsite(await readDocument(request.body, DOCUMENT_BYTES_MAX));
   await store.changeBucket(bucket.name, { settings: { website } });

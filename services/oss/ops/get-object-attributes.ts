@@ -16,6 +16,7 @@ const ATTRIBUTES: Readonly<Record<string, Attribute>> = {
   ObjectSize: ({ content }) => xmlText('ObjectSize', content.size),
 };
 
+/** S3's GetObjectAttributes. A version's `details` are its metadata, such as its checksum and the parts of its multipart upload. */
 export const getObjectAttributes: Operation<ObjectCall> = async (call) => {
   const { request, store, bucket, key } = call;
   const wanted = String(request.headers['x-amz-object-attributes'] ?? '')

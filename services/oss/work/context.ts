@@ -6,6 +6,7 @@ import type { credentialsSchema, OssStep, OssWork } from '../work-contract.ts';
 
 export type Credentials = z.output<typeof credentialsSchema>;
 
+/** What the steps of OSS's long-running workflows use. `sealCredentials` encrypts S3 credentials, and `openCredentials` decrypts them. */
 export interface WorkContext {
   store: OpenStore;
   log: Logger;

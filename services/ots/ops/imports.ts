@@ -35,7 +35,7 @@ const importTable: Operation = async (call, fields) => {
   const creation = fields.object('TableCreationParameters')!;
   const given = fields.raw('TableCreationParameters');
   const define = (parameters: Fields) => defineTable(parameters, { uuid: randomUUID(), nowMs: call.nowMs() });
-  // With `LikeExport`, a Feitian extension, the keys and indexes come from the export's manifest instead of the request.
+  // With `LikeExport`, a Feitian extension, the keys and indexes come from the export's manifest instead of the request's `own` definition.
   const own = creation.boolean('LikeExport') ? undefined : define(creation);
   const name = own?.name ?? creation.need('TableName').name('TableName')!;
   creation.check();

@@ -1,4 +1,7 @@
-/** The calls of DynamoDB Streams. A stream has one shard. An iterator is the stream's ARN and the last sequence number read, so it never expires. */
+/**
+ * The calls of DynamoDB Streams. A stream has one shard. An iterator is the stream's ARN and the last sequence number read, so it never expires. A
+ * stream has the records after the sequence number `trimmed`, up to `last`. `fields` reads the request, and `check` throws its violations.
+ */
 import { and, eq } from 'drizzle-orm';
 import { OtsError } from '../contract.ts';
 import { describeKeys, streamArn } from '../core/describe.ts';

@@ -1,4 +1,7 @@
-/** DynamoDB's calls `PutItem`, `UpdateItem` and `DeleteItem`. */
+/**
+ * DynamoDB's calls `PutItem`, `UpdateItem` and `DeleteItem`. `fields.note` records a violation in the request, and `fields.check` throws those
+ * recorded. `mode` is `ReturnConsumedCapacity`. `tableForItemCall` finds the table, checks the caller's right and applies the rate limits.
+ */
 import type { Item } from '../contract.ts';
 import { consumedCapacity, writeCharges } from '../core/capacity.ts';
 import { withViolationPrefix } from '../core/errors.ts';

@@ -27,7 +27,7 @@ export class ImportReader {
     this.#objects = objects;
   }
 
-  /** The next file to import, after `file`. */
+  /** The next file to import, after `file`. Objects written after the request (newer than `found.newestMs`) are ignored. */
   async nextFile({ source, found, file }: ImportState): Promise<SourceFile | undefined> {
     if (!this.#listing || this.#listing.after !== file?.key)
       this.#listing = { after: file?.key, files: listObjects(this.#objects, source, file?.key) };
@@ -39,7 +39,7 @@ export class ImportReader {
     }
   }
 
-  /** The next records of the current file. Errors: WorkFailed. */
+  /** The next records of the current file, of which `state.records` are already imported. Errors: WorkFailed. */
   async read(table: Definition, state: ImportState, limit: number): Promise<{ records: FileRecord[]; isEnd: boolean }> {
     const { source } = state;
     const [file, start] = [state.file!, state.records!];

@@ -5,7 +5,7 @@ import type { Logger } from '../../base/log.ts';
 import type { NuwaClient, Presence } from '../../nuwa/contract.ts';
 import { WRITERS_PATH } from '../write-contract.ts';
 
-/** If a client cannot reach Nuwa, or may not write there, it writes without a lease, and tries again after a while. */
+/** Timeout for creating the lease. A client that cannot reach Nuwa, or may not write there, writes without one, and tries again after a while. */
 const PRESENT_TIMEOUT_MS = 5_000;
 const RETRY_MS = 30_000;
 

@@ -1,10 +1,10 @@
-/** Reports mismatches between a node's Postgres build (its binaries) and the inventory of its data: collation versions and extensions. */
+/** Reports mismatches between a node's Postgres build (binaries) and its data's collation versions and extensions, and settings that were reverted. */
 import { quantity } from '../../base/units.ts';
 import type { Database } from '../contract.ts';
 import type { DatabaseInstance, Inventory } from '../keeper-contract.ts';
 import type { Finding } from './findings.ts';
 
-/** The collations whose version in the build differs from the version that sorted the indexes. */
+/** The collations whose version in the build (`actual`) differs from the version that sorted the indexes (`recorded`). */
 export const changedCollations = (inventory: Inventory | undefined): string[] => [
   ...new Set(inventory?.collations.filter(({ recorded, actual }) => recorded !== actual).map(({ name }) => name)),
 ];

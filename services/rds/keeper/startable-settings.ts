@@ -15,7 +15,7 @@ import { readSystemSettings, readText, writeSystemSettings } from './system-sett
 const TESTED_FILE = 'tried-settings.conf';
 const PROBE = 'settings-trial';
 
-/** The `ssl` settings are not tested, because they name files that the empty data directory lacks. */
+/** Not tested: settings that Feitian manages (not `isTransferable`), and the `ssl` settings, which name files that the empty data directory lacks. */
 const isTested = (setting: SystemSetting): boolean => isTransferable(setting) && !setting.name.startsWith('ssl');
 
 /** Reverts the new settings with which Postgres would not start. @returns a note for each */

@@ -1,8 +1,8 @@
 /**
  * Decides when a database instance is killed and restarted. Postgres is healthy only while a new connection answers a query.
  *
- * A component is *silent* after SILENT_MS_MAX without a sign of life. The instance is then killed at once if there are others, so that one of them
- * can take over. A single instance must also be *stalled*: silent and not busy, for STALLED_MS_MAX. Restarting it while it is overloaded or waits for
+ * A component is *silent* after HANG_MS_MAX without a sign of life. The instance is then killed at once if there are others, so that one of them can
+ * take over. A single instance must also be *stalled*: silent and not busy, for IDLE_HANG_MS_MAX. Restarting it while it is overloaded or waits for
  * its disk would lose its connections and caches, and it would face the same load during crash recovery.
  *
  * The watchdog counts ticks instead of clock time, so a pause of the whole host is not taken for a hang.

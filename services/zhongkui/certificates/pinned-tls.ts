@@ -6,8 +6,8 @@ import { fingerprintOf } from './encodings.ts';
 
 /**
  * TLS for a host that is joining. It has no certificate yet, and knows the authority only by the fingerprints in its join token. The server's
- * certificate chain must end at one of these roots. Any host of the cluster may answer, because the answer itself is signed by the authority (see
- * answer.ts). So TLS only hides who is joining, and allows calls to a cluster that accepts nothing but TLS.
+ * certificate chain must end at one of these roots, which `problemOf` verifies. Any host of the cluster may answer, because the answer itself is
+ * signed by the authority (see answer.ts). So TLS only hides who is joining, and allows calls to a cluster that accepts nothing but TLS.
  */
 export function pinnedTls({ cluster, roots }: Pick<JoinToken, 'cluster' | 'roots'>, nowMs: () => number): TlsMaterial {
   return {

@@ -1,4 +1,7 @@
-/** Answers "why does my job wait?" and "what would I get if I submitted this?" from the pool (FuxiMaster's scheduling state). */
+/**
+ * Answers "why does my job wait?" and "what would I get if I submitted this?" from the pool (FuxiMaster's scheduling state). In the answers, `place`
+ * is the position in the queue, `before` lists the requests that are ahead or hold the containers, and "taken back" means preempted.
+ */
 import type { Explanation, Forecast } from '../../groups-contract.ts';
 import { applyPoolEvent, type FullExchange } from './events.ts';
 import { constraintsOf, missingContainersOf, waitingRequesters } from './lines.ts';

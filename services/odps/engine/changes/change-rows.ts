@@ -1,6 +1,6 @@
 /**
  * `update` and `delete`, by copy-on-write: files are immutable, so those with matching rows are rewritten and the others stay. A generated query
- * first selects the matching rows, and then `rewriteFiles` applies its result.
+ * first selects the matching rows, and then `rewriteFiles` applies its result. `prepared.first` describes that query as it was at prepare time.
  */
 import { hasCode } from '../../../base/errors.ts';
 import { quotedName } from '../../../datasets/client.ts';

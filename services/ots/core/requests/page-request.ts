@@ -1,4 +1,7 @@
-/** Parses and checks the parameters that DynamoDB's `Query` and `Scan` share. Each call reads one page of items. */
+/**
+ * Parses and checks the parameters that DynamoDB's `Query` and `Scan` share. Each call reads one page of items. `fields.note` records a violation,
+ * and `fields.check` throws those recorded. `capacity` is the parameter `ReturnConsumedCapacity`.
+ */
 import type { Item } from '../../contract.ts';
 import type { CapacityMode } from '../capacity.ts';
 import { hasTypes } from '../check-keys.ts';

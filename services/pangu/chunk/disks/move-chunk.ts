@@ -12,7 +12,7 @@ const PIECE_BYTES = 1024 * 1024;
 
 /** A rate limiter that several moves can share. */
 export interface Pace {
-  /** Resolves when this many more bytes may be copied; rejects when the loop is stopped. */
+  /** Resolves when this many more bytes may be copied; rejects when the signal given to `createPace` aborts. */
   take(bytes: number): Promise<void>;
 }
 
@@ -31,7 +31,8 @@ export function createPace(bytesPerSecond: number, clock: Clock, signal: AbortSi
 export type MoveOutcome = 'moved' | 'notNow' | 'tooLarge';
 
 /**
- * Moves one chunk to another disk of the same server. A crash is safe at any point:
+ * Moves one chunk to another disk of the same server. `useToMove` supplies the chunk's disk, its length, and `switchTo` for step 3. A crash is safe
+ * at any point:
  *
  * 1. Copy to `moving/<chunk>`, verify and sync. After a crash, `recoverMoves` deletes this file.
  * 2. Hard-link it as `chunks/<chunk>` and sync. From here on both files are valid; `recoverMoves` keeps the new one.

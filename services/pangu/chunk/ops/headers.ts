@@ -16,7 +16,7 @@ import { LogRegion } from '../log/log-region.ts';
 /** The size of Node's thread pool for file operations. Other reads and writes queue behind at most this many header reads. */
 const AT_ONCE = 4;
 
-/** Reads the headers of chunk files, from which files that the database has lost can be recovered. Random-access chunks are not supported. */
+/** Reads the headers of chunk files, to recover files that the database has lost. Random-access chunks (the store `random`) are not supported. */
 export async function headers(
   context: ChunkServerContext,
   request: Request<'headers'>,

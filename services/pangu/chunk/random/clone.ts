@@ -6,7 +6,7 @@ import type { ChunkServerContext, Request } from '../context.ts';
 /** Chunks are cloned concurrently, so that they share the fsyncs of their directories. */
 const AT_ONCE = 32;
 
-/** Clones chunks of a random-access file on this server, copy-on-write. A chunk that cannot be cloned does not stop the others. */
+/** Clones chunks of a random-access file, copy-on-write; one failure does not stop the others. `version` and `stampMin` rule out a stale source. */
 export async function clone({ node, random: store, draining, log }: ChunkServerContext, { chunks }: Request<'randomClone'>) {
   if (draining.on) throw new ChunkError('Draining', `${node} is being drained and takes no new chunks`);
   await store.prepareClones(chunks.map(({ from }) => from));

@@ -45,7 +45,7 @@ export async function removeSurplusReplicas(control: ControlContext, chunk: stri
   return removed ? surplus.length : 0;
 }
 
-/** Trims a chunk of a random-access file. Only replicas with the chunk's current version count when the surplus is determined. */
+/** Trims a chunk of a random-access file. `alignReplicas` first brings reachable replicas to the current version; only those count as present. */
 async function trimRandomChunk(control: ControlContext, chunk: string): Promise<number> {
   const { row, current } = await alignReplicas(control, chunk);
   const { version, nodes, epoch, open, wanted } = row;

@@ -1,6 +1,7 @@
 /**
  * Clones a random-access file. The clone's chunks have their own ids, on the same nodes as the source's. Only chunk servers know what is shared.
  * 1. Prepare: insert the rows, clone the replicas, then check that the source's lease epoch is unchanged, so that it was not written meanwhile.
+ *    Replicas that could not be cloned (`lacking`) are left to repair.
  * 2. Publish: one transaction gives the file its path. Until then, the clone is a removed file whose `deleted_at` is in the future, so garbage
  *    collection deletes it after any failure. The steps are separate calls because the source's writer resumes writing when `prepare` fails. A
  *    `prepare` that is still running then may copy those writes, but no caller learns that clone's id, so it is never published.
