@@ -11,7 +11,7 @@ const PUBLISH_MS_MAX = 600_000;
 
 /**
  * The activity that makes a job's output visible, by moving the files of each instance's winning attempt to their destination: one commit for all
- * Pangu directories, and one per OSS destination. Idempotent. Failures: OutputExists, StorageFailed.
+ * Pangu directories, and one per OSS destination (`isObject`). Idempotent. Failures: OutputExists, StorageFailed.
  */
 export function createPublishJob({ pangu, ossFiles }: FuxiServices) {
   return async function publishJob({ runId, publications }: { runId: string; publications: TaskPublication[] }): Promise<void> {

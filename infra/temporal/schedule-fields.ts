@@ -12,7 +12,7 @@ type Ranges = temporal.api.schedule.v1.IRange[] | null | undefined;
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 
-/** Undefined if there is no such schedule. */
+/** Reads a schedule from Temporal and converts it. Undefined if there is no such schedule. */
 export async function readScheduleFields(
   client: Client,
   scheduleId: string,

@@ -1,5 +1,9 @@
 import type { Role } from '../roles/contract.ts';
 
+/**
+ * The role `dayu-master`, which records what each node should run. `stops` is its shutdown group (`work` stops first), and `guards` the URI scheme
+ * that it protects. `rights` are its own permissions, where `at` builds a resource URI.
+ */
 export const dayuMasterRole = {
   name: 'dayu-master',
   about: 'which services run where, in which version',

@@ -1,4 +1,7 @@
-/** Automatic maintenance of a guest: failover, evacuation of a drained node, or cleanup. The need is checked again under the guest's lock. */
+/**
+ * Automatic maintenance of a guest: failover, evacuation of a drained node, or cleanup. The need is checked again under the guest's lock. `release`
+ * frees the node of a guest that was shut down from inside. `settle` cleans up after a terminated migration, or a problem that is over.
+ */
 import { isCancellation, patched } from '@temporalio/workflow';
 import { reasonOf } from '../../services/base/errors.ts';
 import { FAILOVER_FAILED, maintenanceFor } from '../../services/ecs/core/maintenance.ts';

@@ -1,4 +1,7 @@
-/** Migrates a guest to another node: live, or with a restart if the workflow's input (`document`) asks for that. */
+/**
+ * Migrates a guest to another node: live, or with a restart if the workflow's input (`document`) asks for that. In the guest's record, `wanted` is
+ * its desired state, `moveTo` the target of a running migration, and `stuck` a lasting problem. `boot` and `shutDown` return a message suffix.
+ */
 import { CancellationScope } from '@temporalio/workflow';
 import { EcsError } from '../../services/ecs/contract.ts';
 import { type GuestResult, migrateSchema } from '../../services/ecs/work-contract.ts';

@@ -1,4 +1,4 @@
-/** Resizes a guest. The disk grows online; a change of CPU or memory needs a restart. */
+/** Resizes a guest. The disk grows online; a change of CPU or memory needs a restart. `steps.enlarge` updates its record and checks the quota. */
 import { formatBytes } from '../../services/base/units.ts';
 import { EcsError, MIB } from '../../services/ecs/contract.ts';
 import { type GuestResult, resizeSchema } from '../../services/ecs/work-contract.ts';

@@ -26,7 +26,10 @@ export function correctedDocument(run: JobRun, error: unknown): unknown {
   return task === undefined ? undefined : withTypesOf(run.document, task, rootCauseOf(error).message);
 }
 
-/** Records the outcome and deletes the job's private files. With `willRestart`, the job restarts itself, so it does not count as failed. */
+/**
+ * Records the outcome and deletes the job's private files. With `willRestart`, the job restarts itself, so it does not count as failed. `copies` are
+ * destinations outside Pangu, which have private files too. `isUnrecorded`: Shennong did not get the record, so a workflow retries.
+ */
 export async function cleanUp(run: JobRun, masters: TaskMasters, failure: unknown, willRestart: boolean): Promise<void> {
   const outcome = failure === undefined ? 'done' : isCancellation(failure) ? 'cancelled' : 'failed';
   if (!willRestart) countMetric('jobs', 1, { outcome });

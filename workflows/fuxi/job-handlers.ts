@@ -20,7 +20,11 @@ import {
 } from './messages.ts';
 import type { TaskMasters } from './task-masters.ts';
 
-/** Sets the handlers of a job's queries, signals and updates. `masters.inJob` are the TaskMasters that run in the job's own workflow. */
+/**
+ * Sets the handlers of a job's queries, signals and updates. `masters.inJob` are the TaskMasters that run in the job's own workflow. Signals:
+ * `giveBack` asks them to return containers, `resync` to report all containers to FuxiMaster again, and `partial` has the early results of a running
+ * batch. `setBackup` switches backup (speculative) attempts on or off. `run.show()` updates the Temporal Web UI.
+ */
 export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
   setHandler(progressQuery, () => run.state.progress(), { description: DESCRIPTIONS.progress });
   setHandler(planQuery, () => run.state.plan ?? null, { description: DESCRIPTIONS.plan });

@@ -1,6 +1,7 @@
 /**
  * Runs a Postgres that replays the WAL of `span` over its unpacked base backup, up to the target time `moment`, and then stops. It listens only on a
  * socket in a private directory. So connecting needs no password, which allows setting the cluster's password.
+ * `adoptCollations` rebuilds the indexes for the collation versions of this Postgres build.
  */
 import { chown, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

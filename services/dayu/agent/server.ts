@@ -1,6 +1,7 @@
 /**
  * Starts Dayu's agent, which runs a node's service instances and serves `dayu-agent`. It starts in Tubo's process, before Tubo, but joins the cluster
- * separately.
+ * separately. `onUse` is called when the instances' reserved resources change. A *detached* entry in Nuwa outlives this process, so that callers see
+ * no gap during a restart; `reclaimEntry` makes it ephemeral again.
  */
 import { createLogger, type Logger } from '../../base/log.ts';
 import { TUBO_SERVICE } from '../../fuxi/contract.ts';

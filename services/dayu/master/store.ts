@@ -1,4 +1,7 @@
-/** Reads applications, releases and placements (which version each node should run) from Postgres, for the operations of Dayu's master. */
+/**
+ * Reads applications, releases and placements (which version each node should run) from Postgres, for the operations of Dayu's master. A placement is
+ * `settled` once its instances have been healthy.
+ */
 import { and, desc, eq, inArray, sql } from 'drizzle-orm';
 import type { Queryable } from '../../base/database.ts';
 import {

@@ -24,6 +24,7 @@ export type ConnectToEndpoint = (endpoint: Endpoint, signal: AbortSignal) => Pro
  *   opening --first frame--> connecting to the target --connected--> relaying
  *
  * The process can disconnect in any state. While the target is being connected, nothing more is read from the process.
+ * A go-away is a frame that tells the process to finish its calls and reconnect; `GoAwayInjector` inserts one when the proxy drains.
  */
 export class LocalChannel implements OpenChannel {
   goAway: GoAwayInjector | undefined;

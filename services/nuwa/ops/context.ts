@@ -12,7 +12,10 @@ import type { Watchers } from '../watchers.ts';
 import type { RetryingListener } from '../zookeeper/retrying-listener.ts';
 import type { AnswerThrottle } from './answer-throttle.ts';
 
-/** The state of a Nuwa server that its RPC handlers share. The functions below are their common steps: submitting changes and reading the tree. */
+/**
+ * The state of a Nuwa server that its RPC handlers share. The functions below are their common steps: submitting changes and reading the tree.
+ * `answers` spreads replies over turns of the event loop, so that a burst of them does not delay Raft's heartbeats.
+ */
 export interface NuwaContext {
   readonly group: Group;
   readonly watchers: Watchers;

@@ -1,4 +1,7 @@
-/** Answers `explain`. Its lines show what a query reads, whether it runs in this service or as a job, and DuckDB's plan. */
+/**
+ * Answers `explain`. Its lines show what a query reads, whether it runs in this service or as a job, and DuckDB's plan. `query.fill()` fetches the
+ * rows of its tables, while `query.plan()` only creates them empty. `takeTurn` waits for a free thread.
+ */
 import type { DuckDBValue } from '@duckdb/node-api';
 import { formatBytes, quantity } from '../../base/units.ts';
 import type { QueryPlan } from '../../fuxi/query-contract.ts';

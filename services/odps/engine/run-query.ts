@@ -10,7 +10,10 @@ import { typesOfValues } from './types-of-values.ts';
 /** The temporary table that holds a query's result. Its name is unlikely to clash with a user's table. */
 export const RESULT_TABLE = quotedName('result of the query');
 
-/** Runs a query to completion into RESULT_TABLE. Streaming it would be unsafe: if a query fails midway, DuckDB's stream ends without an error. */
+/**
+ * Runs a query to completion into RESULT_TABLE. Streaming it would be unsafe: if a query fails midway, DuckDB's stream ends without an error.
+ * `query.fill()` fetches the rows of its input tables, and `takeTurn` waits for a free thread.
+ */
 export async function runQuery(query: OpenQuery, values: readonly DuckDBValue[], signal: AbortSignal): Promise<void> {
   await interruptibly(query, signal, async () => {
     await query.fill();

@@ -129,7 +129,10 @@ class Client {
     this.#socket.destroy();
   }
 
-  /** Handles encryption requests until the startup message arrives. @returns undefined after a cancel request or a disconnect */
+  /**
+   * Handles encryption requests until the startup message arrives; none of these has a type byte (`next(false, …)`). @returns undefined after a
+   * cancel request or a disconnect
+   */
   async #start(): Promise<Extract<StartMessage, { kind: 'start' }> | undefined> {
     for (;;) {
       const frame = await this.#inbox.next(false, STARTUP_BYTES_MAX);

@@ -16,6 +16,7 @@ interface ObjectToDelete {
   readonly modifiedAt: string | undefined;
 }
 
+/** S3's DeleteObjects. Each key is authorized (`call.allow`) and deleted separately, and has its own result or error in the response. */
 export const deleteObjects: Operation<BucketCall> = async (call) => {
   const document = await readDocument(call.request.body);
   const wanted = childrenOf(document, 'Object').map((object): ObjectToDelete => {

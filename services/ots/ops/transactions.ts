@@ -1,4 +1,8 @@
-/** `TransactGetItems` and `TransactWriteItems`. Conflicting transactions wait for each other's locks, so none is cancelled by a conflict. */
+/**
+ * `TransactGetItems` and `TransactWriteItems`. Conflicting transactions wait for each other's locks, so none is cancelled by a conflict. `fields`
+ * reads the request: `need` notes missing fields, and `check` throws the violations found. `capacityMode` is `ReturnConsumedCapacity`.
+ * `tablesForItemCall` finds the tables, and checks rights and rate limits. `runAllOrCancel` cancels the transaction if any action fails.
+ */
 import { hash } from 'node:crypto';
 import { type Item, OtsError } from '../contract.ts';
 import { type Charge, consumedCapacity, readUnits, TRANSACTION_FACTOR, writeCharges } from '../core/capacity.ts';

@@ -104,7 +104,7 @@ export async function createDataDirectory(
   await commitDataDirectory(newDirectory, version);
 }
 
-/** Adapts restored data to this node's Postgres binaries and to the new database. @returns notes for the user */
+/** Adapts restored data to this node's Postgres (`adoptCollations` rebuilds indexes) and to the new database. @returns notes for the user */
 async function adaptRestoredData(
   socket: PostgresSocket,
   database: Database,

@@ -4,7 +4,10 @@ import { REQUESTS_PATH, requestsPrefixOf } from '../../dayu/requests-contract.ts
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { Instance } from '../core/services.ts';
 
-/** Tells Dayu's agent, through Nuwa, not to stop a deregistered instance yet: this router has requests in flight there until `answered`. */
+/**
+ * Tells Dayu's agent not to stop a deregistered instance yet, because this router has requests in flight there. The sign is an ephemeral Nuwa node
+ * (`present`), which lasts until `answered` resolves.
+ */
 export async function reportRequests(
   nuwa: Pick<NuwaClient, 'present'>,
   instance: Instance,

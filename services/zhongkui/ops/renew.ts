@@ -9,7 +9,10 @@ import { renewalProblem } from '../core/admission.ts';
 import type { CertificateAnswer, RenewRequest } from '../join-contract.ts';
 import { issueCertificate, type JoinContext } from './join-context.ts';
 
-/** RPC method: renews a host's certificate, for a new key. The request must be signed with the key of its current, unexpired certificate. */
+/**
+ * RPC method: renews a host's certificate, for a new key. The request must be signed with the key of its current, unexpired certificate. `machine` is
+ * the host's name, and `inTurn` serializes the operations that read and then change host records.
+ */
 export function renew(context: JoinContext) {
   return async (request: RenewRequest): Promise<CertificateAnswer> => {
     const { authority, store, clock, log } = context;

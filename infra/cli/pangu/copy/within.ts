@@ -8,7 +8,10 @@ import { type CopyOptions, type CopyResult, copyAll, prepareTargets } from './co
 import { panguFingerprint, statFingerprint } from './fingerprints.ts';
 import { emptyPlan, type Plan } from './plan.ts';
 
-/** `feitian fs cp`: copies within Pangu, through this host, and keeps chunk size and replica count. `into`: the destination is a directory. */
+/**
+ * `feitian fs cp`: copies within Pangu, through this host, and keeps chunk size and replica count. `into`: the destination is a directory. The
+ * `journal` records the progress, so that an interrupted copy can resume; it also keeps that copy's `into`.
+ */
 export async function copyWithin(
   pangu: PanguClient,
   sources: readonly string[],

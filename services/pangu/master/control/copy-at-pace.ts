@@ -4,7 +4,10 @@ import type { CopyOutcome } from '../../master-contract.ts';
 import { type CopyRequest, copyReplica } from '../replicas/copy-replica.ts';
 import type { ControlContext } from './context.ts';
 
-/** Copies a replica once the rate limiter `pace` permits its `length` bytes. The rate is divided among `atOnce` parallel copies. */
+/**
+ * Copies a replica once the rate limiter `pace` permits its `length` bytes. The rate is divided among `atOnce` parallel copies. `control.ending` is
+ * the signal that stops the master's control loop. `seal: false` leaves a chunk open if it is being written.
+ */
 export async function copyAtPace(
   control: ControlContext,
   { pace, atOnce, length }: { pace: RateLimiter; atOnce: number; length: number },

@@ -7,7 +7,10 @@ import { copyAtPace } from './copy-at-pace.ts';
 
 const MOVES_AT_ONCE = 2;
 
-/** Moves replicas that share a rack, as after a repair during a rack outage, to other racks that have space. @returns how many were moved */
+/**
+ * Moves replicas that share a rack, as after a repair during a rack outage, to other racks that have space. `pace` limits the bytes per second, and
+ * `ending` is the signal to stop. @returns how many were moved
+ */
 export async function spreadOverRacks(
   control: ControlContext,
   badlySpread: readonly UnderReplicatedChunk[],

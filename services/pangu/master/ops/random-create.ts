@@ -8,7 +8,10 @@ import type { MasterContext, Request } from '../context.ts';
 import { inheritedChunkBytes, inodeAtPath, parentOf, walkPaths } from '../tree/inodes.ts';
 import { makeDirectories } from '../tree/tree.ts';
 
-/** Creates a random-access file, like `create` but without a chunk: chunks are created by the first write to them. */
+/**
+ * Creates a random-access file, like `create` but without a chunk: chunks are created by the first write to them. With mode `wx` it appears at once.
+ * With `w` it may replace another file, so it stays hidden, without a parent, until it moves to its `target` path.
+ */
 export async function randomCreate({ db }: MasterContext, request: Request<'randomCreate'>, owner = ''): Promise<RandomOpened> {
   const { file, path, mode, replicas, minReplicas, writer = null } = request;
   const parsed = parsePath(path);

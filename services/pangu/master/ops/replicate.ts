@@ -5,7 +5,7 @@ import type { MasterContext, Request } from '../context.ts';
 import { repairMetrics } from '../control/repair-metrics.ts';
 import { copyReplica } from '../replicas/copy-replica.ts';
 
-/** Adds a replica to an under-replicated chunk, for the repair workflow. `moveReplica` below serves drain and balance. */
+/** Adds a replica to an under-replicated chunk, for the repair workflow, but never seals an open one. `moveReplica` serves drain and balance. */
 export async function replicate(context: MasterContext, request: Request<'replicate'>): Promise<CopyOutcome> {
   const result = await copyReplica(context, { ...request, seal: false });
   if (result.outcome === 'done') {

@@ -47,7 +47,10 @@ async function withoutRow({ db }: MasterContext, chunks: readonly string[]): Pro
   return found.map(({ chunk }) => chunk);
 }
 
-/** Chunks that are not needed, because another chunk of the same file has replaced them, or the file was removed. */
+/**
+ * Chunks that are not needed, because another chunk of the same file has replaced them, or the file was removed. A header's `origin` is the chunk's
+ * file and offset, and `adoptedIds` are the ids that this file can have after `feitian fs adopt` recovered it.
+ */
 async function leftoversAmong({ db }: MasterContext, headers: readonly ChunkHeader[]): Promise<ReadonlySet<string>> {
   const candidates = headers.flatMap(({ chunk, origin }) =>
     origin ? adoptedIds(origin.file).map((file) => ({ chunk, file, offset: origin.offset })) : [],
