@@ -17,8 +17,9 @@ interface BalanceRequest extends Omit<StepRequest, 'bytesPerSecond'> {
 }
 
 /**
- * One step of rebalancing, which makes all nodes equally full. Lists the replicas of overfull nodes page by page, and plans moves for a page until
- * none of its replicas can move. The balance is done after the last page. Under-replicated (`lacking`) chunks are left to the repair.
+ * One step of rebalancing, which makes all nodes equally full. Lists the replicas of overfull nodes (`heldReplicas`) page by page, and plans moves
+ * for a page until none of its replicas can move. The balance is done after the last page. Under-replicated (`lacking`) chunks are left to the
+ * repair.
  */
 export function createBalanceStep({ panguMaster }: PanguServices) {
   return async function balanceStep(request: BalanceRequest): Promise<WorkStep> {

@@ -108,7 +108,7 @@ export function sparseTable(
   };
 }
 
-/** Whether the file can contain matching rows, judging by its partition and known value ranges. */
+/** Whether the file can contain matching rows, judging by its value ranges and its partition (`inPartition` leaves no filters if none reads it). */
 function isNeeded({ partition, ranges }: ParquetFile, reads: TableReads): boolean {
   const ofFile = inPartition(reads, partition);
   return ranges ? canHaveRows(ranges, ofFile) : ofFile.filters.length > 0;

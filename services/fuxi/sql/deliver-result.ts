@@ -22,7 +22,10 @@ const HAS_NEWLINE = 'a value in the result has a newline, which a file of lines 
 const OTHER_FORMAT = 'add "format": "csv" or "json" to the destination';
 const RESULT = 'result_of_the_query';
 
-/** Runs a task's query into the temporary file `path`, and copies that file to `output`. `outputs` describes the destination of each of its parts. */
+/**
+ * Runs a task's query into the temporary file `path`, and copies that file to `output`. `outputs` describes the destination of each of its parts. For
+ * a shuffle, `asIs` means that its records become lines of files, and `verbatim` that a command reads them, so a line keeps a tab at its end.
+ */
 export async function deliverResult(
   connection: DuckDBConnection,
   sql: string,

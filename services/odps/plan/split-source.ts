@@ -13,6 +13,7 @@ import { typeSql } from './type-sql.ts';
 
 const SERIES = new Set(['generate_series', 'range']);
 
+/** Every instance reads an `isSmall` table whole. `isQuickScan`: scanning again is cheaper than storing the rows. `needed`: the columns used. */
 export function splitScan(scan: Scan, needed: ReadonlySet<number>, { tableOf }: SplitContext): Fragment {
   const ids = scan.projection_ids.length > 0 ? scan.projection_ids : [...scan.column_indexes.keys()];
   const columnOf = (position: number): number => {

@@ -5,7 +5,7 @@ import { isoSeconds, ownerXml } from './response-xml.ts';
 
 const PAGE_MAX = 10_000;
 
-/** S3's ListBuckets: the buckets that the caller may see. */
+/** S3's ListBuckets: the buckets that the caller owns or may list. `allow` throws if the caller lacks the right. */
 export const listBuckets: Operation<ServiceCall> = async ({ request, store, region, allow }) => {
   const { query, caller } = request;
   const max = readMax(query.get('max-buckets'));

@@ -85,7 +85,10 @@ export class FileReader implements PanguFile {
     if (this.#chunks.at(-1)?.open) await this.#refreshOpenChunk();
   }
 
-  /** Updates the length of the last, open chunk. @returns whether to ask a master for newer chunks. Errors: EIO (a log's servers are down). */
+  /**
+   * Updates the length of the last, open chunk. @returns whether to ask a master for newer chunks. Errors: EIO (a log's servers are down). `unsure`:
+   * a log's primary gave no length, so a master is asked to `settle` it; `settled`: its answer includes everything acknowledged.
+   */
   async #refreshOpenChunk(): Promise<boolean> {
     const { clock } = this.#context;
     const giveUpAtMs = clock.monotonicMs() + this.#patienceMs;

@@ -20,7 +20,7 @@ import type { RaftEffects, RaftEvent, RaftMessage, RaftRole, RaftStatus, ServerI
 /**
  * One server's part of the Raft protocol, as a pure state machine: `step` takes an event and returns what to send, write and apply. This file only
  * dispatches. The protocol has one file per idea: `election`, `leading`, `sending` and `replication` (the leader's side), `following`, `reads`,
- * `membership` and `transfer`. They work on the state in `server`.
+ * `membership` and `transfer`. They work on the state in `server`; `server.leading` is the leader's state, and undefined in the other roles.
  */
 export class Raft {
   readonly #server: Server;
