@@ -16,6 +16,7 @@ import type { AceServices } from './services.ts';
 
 const builtFile = (push: Push): string => `${builtDirectory(push)}/part-00000`;
 
+/** Returns the SHA-256 and size of the built package. `check` throws if the activity was cancelled. */
 export function createMeasureBuild({ pangu }: Pick<AceServices, 'pangu'>) {
   return async function measureBuild(push: Push): Promise<BuiltPackage> {
     return await withHeartbeats(async ({ check }) => {

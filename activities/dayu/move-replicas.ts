@@ -4,7 +4,7 @@ import { createBalanceStep } from '../pangu/balance-step.ts';
 import { createDrainStep } from '../pangu/drain-step.ts';
 import type { PanguServices } from '../pangu/services.ts';
 
-/** One time-limited step of moving all chunk replicas off a node that is leaving the cluster. */
+/** One time-limited step of moving all chunk replicas off a node that is leaving the cluster. `waiting` says what holds it up, if anything. */
 export function createDrainNode(services: PanguServices) {
   const drainStep = createDrainStep(services);
   return async function drainNode(request: Parameters<typeof drainStep>[0]): Promise<MoveStep> {

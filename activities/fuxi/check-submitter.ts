@@ -38,6 +38,7 @@ export async function checkSubmitter({ guard, cluster }: Submitters, job: Job, w
   assertPermitted(guard, signer, METHOD, wanted);
 }
 
+/** The resource name of a path: in a directory that all nodes mount (`isShared`), in OSS (`isObject`), or in Pangu. */
 function resourceAt(path: string, cluster: string): string {
   try {
     if (isShared(path)) return resourceOf('fuxi', cluster, 'files', ...pathOnNode(path).split('/').filter(Boolean));

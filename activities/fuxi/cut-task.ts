@@ -14,7 +14,8 @@ import type { FuxiServices } from './services.ts';
 const LINES_TABLE = { columns: [{ name: 'line', type: 'VARCHAR' }] };
 
 /**
- * Part of planning a job: asks ODPS to split an SQL task into one task per stage of its query, if one instance would get a large input.
+ * Part of planning a job: asks ODPS to split an SQL task into one task per stage of its query, if one instance would get a large input. A table's
+ * `reading` has its columns and file layouts, and `leftOut` has notes about hidden files that were skipped.
  * @param planned the plan of the task as a single instance. @returns no `stages` if the task is not split
  */
 export async function cutTask(

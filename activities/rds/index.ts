@@ -8,7 +8,7 @@ import { createPlanRestore } from './plan-restore.ts';
 import { createRecordActivities } from './record.ts';
 import type { RdsServices } from './services.ts';
 
-/** The RDS activities on the task queue `feitian`. */
+/** The RDS activities on the task queue `feitian`. `withRefusals` makes errors of the listed classes non-retryable. */
 export function createRdsActivities(services: RdsServices) {
   return withRefusals([RdsError, DayuError], {
     ...createRecordActivities(services),

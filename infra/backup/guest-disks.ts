@@ -15,7 +15,10 @@ import { findInode } from '../../services/pangu/master/tree/inodes.ts';
 const cloneName = (backupId: string): string => `backup-${backupId}`;
 const PARALLEL_MAX = 8;
 
-/** Runs `readTables` while the clones exist. Pangu's chunk deletion must be suspended. A failed clone is logged; the restore reports it. */
+/**
+ * Runs `readTables` while the clones exist; chunk deletion must be suspended. Skips guests with a `phase` (being created or removed). A failed clone
+ * is logged, and the restore reports it.
+ */
 export async function withClonedDisks<T>(
   services: DiskServices & { log: Logger },
   backupId: string,

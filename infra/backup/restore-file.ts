@@ -58,7 +58,7 @@ export async function restoreFile(store: BackupStore, manifest: Manifest, path: 
 const COLUMNS = ['id', 'parent', 'name', 'type', 'state', 'size', 'target', 'deleted_at'] as const;
 type Inode = SavedRow<(typeof COLUMNS)[number]>;
 
-/** Reads the table once and collects all inodes whose name occurs in the path. Then follows the path among them. */
+/** Reads the table once, collects the inodes named in the path, and follows it. An inode with a `target` is an unfinished, still hidden file. */
 async function findInode(store: BackupStore, table: TableDump, path: string): Promise<Inode | undefined> {
   const names = path.split('/').filter((name) => name !== '');
   const found: Inode[] = [];

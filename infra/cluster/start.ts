@@ -95,6 +95,7 @@ export interface StartedCluster {
 
 type ClusterNode = ClusterShape['nodes'][number];
 
+/** `isRunning`: the cluster is already up. `upgrades`: its processes are being replaced, one at a time. `step` runs and reports one named step. */
 export async function startEverything(context: StartContext): Promise<StartedCluster> {
   const { layout, shape, step, tls, upgrades, isRunning } = context;
   const forEach = upgrades ? oneByOne : allAtOnce;

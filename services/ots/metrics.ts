@@ -2,6 +2,7 @@ import { type ClientService, clientServiceMetrics } from '../base/client-service
 import { counter, gauge } from '../base/declare-metric.ts';
 import type { MetricSpecs } from '../base/metrics.ts';
 
+/** The words from which OTS's metrics, dashboard and alerts are generated. `counted` is a note on which items the gauges count. */
 export const OTS = {
   name: 'ots',
   title: 'OTS',
@@ -13,7 +14,7 @@ export const OTS = {
   failingAlert: 'TablesFailing',
 } as const satisfies ClientService;
 
-/** OTS's metrics. Failed conditions, invalid requests and throttled requests all count as status 4xx. Every frontend reports the same gauges. */
+/** OTS's metrics. Failed conditions, invalid requests and throttled requests all count as status 4xx. Every OTS server reports the same gauges. */
 export const OTS_METRICS = {
   ...clientServiceMetrics(OTS),
   limited: counter(

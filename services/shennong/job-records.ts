@@ -88,6 +88,7 @@ export function usage(
   );
 }
 
+/** Lists failed or late jobs, and undelivered messages. `isMended`: the same job has succeeded since, for the same period and parameters. */
 export async function failedOrLateJobs(db: Database, { sinceMs, limit }: { sinceMs: number; limit: number }) {
   const failedOrLate = await rows<JobTrouble>(
     db,

@@ -35,7 +35,7 @@ export interface ShennongPorts {
   countMs?: number;
 }
 
-/** Starts the role `shennong`. The database tables must exist. */
+/** Starts the role `shennong`: scrape targets for Prometheus, and records of alerts and jobs. The database tables must exist. */
 export async function startShennong(config: RoleConfig, ports: ShennongPorts): Promise<RunningRole & { http: string }> {
   const log = ports.log ?? createLogger({ role: SHENNONG_SERVICE });
   const fixed = parseFixedTargets(ports.scrape ?? '');
@@ -101,6 +101,7 @@ function targetsIn(processes: ReadonlyMap<string, unknown>): TargetProcess[] {
   return [...processes.values()].flatMap((value) => serviceInfoSchema.safeParse(value).data ?? []);
 }
 
+/** 1 for each node of the cluster whose Tubo is registered in Nuwa, otherwise 0. */
 function nodesUp(nodes: ReadonlyMap<string, unknown>, tubos: ReadonlyMap<string, unknown>): Sample<'node' | 'rack'>[] {
   return [...nodes].flatMap(([node, value]) => {
     const { rack, leaving } = (value ?? {}) as { rack?: unknown; leaving?: unknown };

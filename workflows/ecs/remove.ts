@@ -1,4 +1,4 @@
-/** Shuts a guest down, and moves its disk and its snapshots to Pangu's trash. */
+/** Shuts a guest down, and moves its disk and snapshots to Pangu's trash. A guest has a `phase` only while it is being created or removed. */
 import { CancellationScope } from '@temporalio/workflow';
 import { shellWords } from '../../services/base/shell-words.ts';
 import { type GuestResult, stopSchema } from '../../services/ecs/work-contract.ts';

@@ -64,7 +64,7 @@ class OtsState extends SteppedState {
   }
 }
 
-/** Drives the work: asks an OTS server for one step after another, at a rate that users can change or pause. */
+/** Asks an OTS server for one step after another, at a rate that users can change or pause. `carried` is the progress across continue-as-new. */
 async function run(kind: OtsWorkKind, document: unknown): Promise<OtsWorkProgress> {
   const parsed = parseOtsWork(kind, document);
   if (!parsed.ok) throw invalidDocument('InvalidWork', parsed.problems);

@@ -1,4 +1,8 @@
-/** Workflows that change a database's size, settings, users or nodes, or switch its primary. They validate as much as possible first. */
+/**
+ * Workflows that change a database's size, settings, users or nodes, or switch its primary. They validate as much as possible first. `run.change`
+ * updates the database's record, `run.prepare` installs programs on nodes, and `run.release` stops instances and deletes their files. `facts` is the
+ * observed state of the instances, and `change.leave` lists the nodes to move away from.
+ */
 import { patched } from '@temporalio/workflow';
 import {
   type ChangeableSettings,

@@ -25,6 +25,7 @@ export interface RunRolesOptions<Name extends string> {
   log: Logger;
 }
 
+/** `startsFirst`: the process must serve before Nuwa can tell it about revocations, as Nuwa's own servers and the certificate authority do. */
 export async function runRoles<Name extends string>({ roles, configs, start, stopMsMax, log }: RunRolesOptions<Name>): Promise<void> {
   const names: readonly string[] = roles;
   const { cluster, nuwa: nuwaServers, security: securityConfig, proxy } = configs[0]!;

@@ -100,7 +100,7 @@ function instanceTable(instances: readonly Instance[], nowMs: number): string {
   );
 }
 
-/** Runs a command in the environment of the first instance that matches, connected to this process's stdio. @returns its exit code */
+/** Runs a command in the first matching instance, on this process's stdio; an ACE app's gets its installed dependencies. @returns its exit code */
 async function execInInstance(member: ClusterConnection, filter: InstanceFilter, command: string[], signal: AbortSignal): Promise<number> {
   const { cluster, kuafu } = member;
   const [instance] = await matchingInstances(member, filter);

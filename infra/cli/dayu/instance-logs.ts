@@ -23,7 +23,7 @@ interface LogSource {
   instance: string;
 }
 
-/** The log of one instance, with the offset up to which it was printed. */
+/** The log of one instance, printed up to the offset `at`. Each of the `marks` says when, and by which releases, a byte range was written. */
 interface FollowedLog {
   read(offset: number, length: number): Promise<{ bytes: Buffer; totalBytes: number; marks?: LogMark[] | undefined }>;
   at: number;
@@ -116,8 +116,8 @@ async function newLines(followed: FollowedLog, isLast: boolean): Promise<string[
 }
 
 /**
- * Splits `bytes` into lines. With `marks` (the time and versions up to each log offset), each line starts with its time and versions, or `?`. Two
- * versions share a log while the old one drains.
+ * Splits `bytes` into lines. With `marks`, each line starts with the time and the release versions that wrote it, or `?`. Two versions share a log
+ * while the old one drains.
  */
 function linesOf(bytes: Buffer, offset: number, marks: readonly LogMark[] | undefined): string[] {
   const lines: string[] = [];

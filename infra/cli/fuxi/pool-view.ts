@@ -52,6 +52,7 @@ export function groupTable(groups: readonly GroupState[]): string {
   );
 }
 
+/** Says why each request waits. `takenBackMs`: the time until preemption frees a container. `expectedMs`: the estimated wait in the queue. */
 export function describeRequests(requests: readonly (Explanation & { expectedMs?: number })[]): string {
   return requests
     .map(({ taskWorkflowId, task, want, held, why, holders = [], expectedMs, takenBackMs }) => {

@@ -11,7 +11,7 @@ import { registerTrash } from './fs-trash.ts';
 import { registerUndrain } from './fs-undrain.ts';
 import { registerWork } from './fs-work.ts';
 
-/** `feitian fs …`: files in Pangu. */
+/** `feitian fs …`: files in Pangu. `registerNames` adds mkdir, mv, clone and rm; `registerWork` adds balance, drain and repair. */
 export function register(program: Command): void {
   const fs = program.command('fs').description('files in Pangu; paths are /a/b or pangu://<cluster>/a/b');
   registerCopy(fs);

@@ -28,7 +28,7 @@ export interface QueryMismatch {
   reasons: string[];
 }
 
-/** Sets the column types in place, by trying the query on a one-row stub of each table. @returns the query's error, if any */
+/** Sets the column types in place, by trying the query on one-row stubs. `feedsTask`: its rows go to another task. @returns the query's error */
 export async function chooseColumnTypes(
   connection: DuckDBConnection,
   sql: string,

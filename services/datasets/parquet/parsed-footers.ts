@@ -11,7 +11,7 @@ const BYTES_MAX = 8 << 20;
 const cache = new Map<string, ParsedFooter>();
 let cachedBytes = 0;
 
-/** Parses a Parquet footer, with a cache. `path`, the cache key, is an immutable local file. Errors: RangeError if the footer can't be parsed. */
+/** Parses and caches a Parquet footer (`description`: its Thrift bytes). `path` is the key: an immutable local file. Errors: RangeError if invalid. */
 export async function parsedFooter(path: string, read: () => Promise<Buffer>): Promise<ParsedFooter> {
   const known = cache.get(path);
   if (known) {

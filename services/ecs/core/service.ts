@@ -9,6 +9,7 @@ export const SHUTDOWN_MS_MAX = 120_000;
 /** A keeper that fails its health check this long is killed. A hung one stalls the guest's disk, but killing it kills the guest too. */
 const UNHEALTHY_MS_MAX = 60_000;
 
+/** The keeper's `dayu.json`. `builtIn`: `command` has arguments for the node's own `feitian`, instead of naming a program in a package. */
 export function descriptorOf({ name, id, cpu, memoryMiB }: Guest) {
   return {
     name: applicationOf(name),

@@ -1,4 +1,7 @@
-/** Entry point of a keeper, the process that Dayu starts to run one guest. Passes changes of guests, hosts and the host's bridge to it. */
+/**
+ * Entry point of a keeper, the process that Dayu starts to run one guest. Passes it changes of guests, hosts and the host's network bridge. A
+ * bridge's `computer` identifies its host, and its `sandbox` is the pid of the init process of its namespaces. Resolving `over` ends this process.
+ */
 import { systemClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { startLoop } from '../../base/loop.ts';

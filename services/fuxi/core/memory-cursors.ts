@@ -1,4 +1,4 @@
-/** Cursors over the records that a map program emitted and that are still in memory, in key order, one shuffle partition at a time. */
+/** Cursors over a map program's records that are still in memory (in the buffer `arena`), in key order, one shuffle partition at a time. */
 import { DECIMAL_BYTES_MAX, writeDecimal } from '../../datasets/core/bytes.ts';
 import { BaseCursor, type Cursor } from '../../datasets/core/cursor.ts';
 import { allocate } from '../../datasets/core/memory.ts';

@@ -37,7 +37,7 @@ export interface FuxiMasterPorts {
 
 export const start: StartRole = async (config) => startFuxiMaster(config, { workflows: await config.workflows!() });
 
-/** Starts the role `fuxi-master`. Resolves when this process is the leader, or a standby for another leader (leadership.ts). */
+/** Starts the role `fuxi-master`. Resolves once this process is the leader or a standby (leadership.ts). `over` ends the process if elections fail. */
 export function startFuxiMaster(config: RoleConfig, ports: FuxiMasterPorts): Promise<RunningRole & { address: string }> {
   const { log = createLogger({ role: 'fuxi-master' }) } = ports;
   return runRole(config, { service: FUXI_MASTER_SERVICE, log }, async ({ nuwa, kuafu, closing }) => {

@@ -12,6 +12,7 @@ import { connectChannel, startListening } from './sockets.ts';
 /** The kernel's limit (108 bytes on Linux, 104 elsewhere) minus the final NUL. A longer path would be truncated, not refused. */
 const PATH_BYTES_MAX = process.platform === 'linux' ? 107 : 103;
 
+/** With `pauses`, a server stops reading from a peer that does not read its replies; a client never does. */
 export const unixTransport: Transport = {
   async connect(address, signal) {
     const path = pathOf(address);

@@ -49,7 +49,7 @@ export interface ZookeeperListener {
 
 const CONNECTIONS_MAX = 20_000;
 const TTL_MS = { min: 1_000, max: 120_000 };
-/** A client must send its first packet within this time. */
+/** A client must send its first packet within this time; until then its connection is in the state `greeting`. */
 const GREETING_MS_MAX = 10_000;
 const CHECK_INTERVAL_MS = 500;
 /** A server without a leader for this long cannot renew sessions, so it disconnects its clients, which then move to other servers. */

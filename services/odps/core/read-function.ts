@@ -1,3 +1,4 @@
+/** Parses CREATE and DROP FUNCTION. `reader.sees` peeks, `accept` consumes if it matches, and `part` consumes up to one of the given words. */
 import type { Change, FunctionDefinition } from './change.ts';
 import type { TokenReader } from './token-reader.ts';
 

@@ -1,3 +1,4 @@
+/** Parses DML statements. `reader.sees` peeks, `accept` consumes if it matches, and `part` consumes up to one of the given words. */
 import type { Change, PartitionChoice, SqlSpan } from './change.ts';
 import { closingParenthesis } from './rename-tables.ts';
 import type { Token } from './sql-tokens.ts';

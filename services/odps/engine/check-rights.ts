@@ -87,7 +87,7 @@ type TableOperation = 'read' | 'write';
 const may = (user: SqlUser, operation: TableOperation | 'run', resource: string): boolean =>
   user.may?.(operation, resource) ?? coveringCapability(user.capabilities, operation, resource) !== undefined;
 
-/** The resource to check for a path. For a pattern, that is the directory before the first wildcard. */
+/** The resource to check for a path: in Pangu, OSS, or a directory on all nodes (`isShared`). A pattern counts as the directory before its wildcard. */
 function resourceAt(path: string, position: number, cluster: string): string {
   const wildcardAt = path.search(WILDCARD);
   return resourceOfPath(wildcardAt < 0 ? path : path.slice(0, path.lastIndexOf('/', wildcardAt) + 1), cluster, { position });

@@ -19,6 +19,7 @@ export function parameterText(bytes: Buffer, type: PostgresType, binary: boolean
   return text;
 }
 
+/** `category` is `typcategory` of `pg_type`, where `D` means date and time. A type with an `item` is an array of that type. */
 function parseScalar(text: string, type: PostgresType): string {
   if (type.name === 'interval') return withoutPlus(text);
   if (type.category === 'D') return parseTime(text);

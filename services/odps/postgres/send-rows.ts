@@ -7,7 +7,7 @@ import { formatOf, writeComplete, writeCopyDone, writeCopyOut, writeMessage, wri
 
 const BATCH_ROWS = 2_048;
 
-/** Sends at most `rowsMax` rows of a statement's result to a Postgres client. @returns false if rows may remain */
+/** Sends at most `rowsMax` rows of a result (`answer`) to a Postgres client. Format 1 is binary. @returns false if rows may remain */
 export async function sendRows(outbox: Outbox, answer: Answer, formats: Formats, rowsMax: number): Promise<boolean> {
   const { columns, rows } = answer;
   const writers = columns.map(({ text, binary }, i) =>

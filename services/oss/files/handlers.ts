@@ -43,6 +43,7 @@ export const filesHandlers = ({ store }: { store: OpenStore }) => ({
     }),
 });
 
+/** Converts the S3 errors in `CODES` to errors of this RPC service. */
 async function withFileErrors<T>(work: () => Promise<T>): Promise<T> {
   try {
     return await work();

@@ -9,6 +9,7 @@ import { readText } from './read-document.ts';
 /** Policy size limit, as in S3. */
 const POLICY_BYTES_MAX = 20 * 1024;
 
+/** S3's PutBucketPolicy. Each principal must be `*` or the id of an existing access key (`hasKey`). */
 export const putBucketPolicy: Operation<BucketCall> = async ({ request, store, bucket, hasKey }) => {
   const text = await readText(request.body, POLICY_BYTES_MAX);
   const policy = parsePolicy(text);

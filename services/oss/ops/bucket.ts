@@ -8,6 +8,7 @@ import { readXml } from '../http/read-xml.ts';
 import type { BucketCall, Operation, ServiceCall } from './operation.ts';
 import { readText } from './read-document.ts';
 
+/** S3's CreateBucket. The setting `ownership` decides whether ACLs apply, and `lock` enables Object Lock. */
 export const createBucket: Operation<ServiceCall> = async ({ request, store, region }) => {
   const { headers, caller } = request;
   const name = request.bucket!;

@@ -5,6 +5,7 @@ import type { Upload } from '../store-contract.ts';
 import type { BucketCall, Operation } from './operation.ts';
 import { isoSeconds, keyEncoder, ownerXml, prefixesXml } from './response-xml.ts';
 
+/** S3's ListMultipartUploads: one page of a bucket's unfinished uploads. `encode` escapes keys as `encoding-type` requests. */
 export const listUploads: Operation<BucketCall> = async ({ request, store, bucket }) => {
   const { query } = request;
   const encode = keyEncoder(query.get('encoding-type'));

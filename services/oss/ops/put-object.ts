@@ -3,6 +3,7 @@ import { readObjectDetails } from './object-details.ts';
 import { checksumHeaders, newVersionId } from './object-headers.ts';
 import type { ObjectCall, Operation } from './operation.ts';
 
+/** S3's PutObject. `details` is the object's metadata. `body.calculate` sets the checksum algorithm for a client that sends no checksum. */
 export const putObject: Operation<ObjectCall> = async (call) => {
   const { request, store, bucket, key } = call;
   const details = readObjectDetails(call, Date.now());

@@ -6,7 +6,7 @@ import type { OtsWorkDocument, OtsWorkKind, OtsWorkPort } from '../work-contract
 
 /**
  * Starts workflows for unfinished exports, imports and restores ("tasks"), index backfills and TTL expiry. All OTS servers repeat this, in case one
- * dies or Temporal is down.
+ * dies or Temporal is down. `isCreating`: a task is still filling the table. `isFilled`: the index's backfill is complete.
  */
 export async function startPendingWork({ store: { db }, nowMs }: Frontend, workflows: () => Promise<OtsWorkPort>): Promise<void> {
   const start = async (kind: OtsWorkKind, subject: OtsWorkDocument): Promise<void> =>

@@ -60,7 +60,7 @@ export function checkItem(table: Definition, item: Item): void {
   checkIndexKeys(table, item);
 }
 
-/** Pass `before` for an update. Unchanged attributes are not checked, because they may predate the index. */
+/** Pass `before` for an update: unchanged attributes may predate the index, so they are not checked. `visibleIndexes` omits the internal TTL index. */
 export function checkIndexKeys(table: Definition, item: Item, before?: Item): void {
   for (const index of visibleIndexes(table).sort((a, b) => (a.name < b.name ? -1 : 1))) {
     const isChanged = ({ name }: KeyAttribute): boolean => Object.hasOwn(item, name) && !isEqual(item[name], attribute(before, name));

@@ -1,4 +1,4 @@
-/** Builds the `TableDescription` of DynamoDB's API from a table's stored definition. */
+/** Builds DynamoDB's `TableDescription`. `isCreating`: an import or a restore is filling the table. `isFilled`: an index's backfill is complete. */
 import type { Index, KeyAttribute, KeySchema, Table, Throughput } from './table.ts';
 
 /** Item count and size of a table or an index. */

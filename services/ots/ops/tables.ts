@@ -1,4 +1,4 @@
-/** DynamoDB's calls that create, describe, list, update and delete tables. */
+/** DynamoDB's calls that manage tables. `isCreating`: an import or a restore is still filling the table. `fields.check` throws validation errors. */
 import { randomUUID } from 'node:crypto';
 import { inTransaction } from '../../base/database.ts';
 import { OtsError } from '../contract.ts';
@@ -36,7 +36,7 @@ export const listTables: Operation = async (call, fields) => {
   return { TableNames: names.slice(0, limit), LastEvaluatedTableName: names.length > limit ? names[limit - 1] : undefined };
 };
 
-/** Changes a table's definition, which needs `admin`, and wakes the background work. */
+/** Changes a table's definition, which needs `admin`, and wakes the background work. If `change` returns undefined, the table is deleted. */
 export async function changeTableAsAdmin<Changed extends Table | undefined>(
   call: Call,
   name: string,

@@ -1,4 +1,7 @@
-/** OTS's garbage collection: idempotency tokens, old tasks and stream records, deleted tables and indexes. Servers may run it concurrently. */
+/**
+ * OTS's garbage collection: idempotency tokens, old tasks and stream records, and the rows of deleted tables and indexes (listed in `leftovers`). A
+ * stream's records are numbered up to `last`, and deleted up to `trimmed`. Servers may run this concurrently.
+ */
 import { and, eq, gt, isNotNull, lt, or, sql } from 'drizzle-orm';
 import { type Database, rows } from '../../base/database.ts';
 import { RECORDS_KEPT_MS } from '../core/stream-record.ts';

@@ -10,7 +10,8 @@ import { findTask } from '../store/tasks.ts';
 export const IDLE_MS_MAX = 10 * 60_000;
 
 /**
- * Holds a Postgres snapshot until the export `id` has read all items, has ended or is idle. `store` records the snapshot in the export's task.
+ * Holds a Postgres snapshot until the export `id` has read all items (it then has `manifests`), has ended or is idle. `store` records the snapshot in
+ * the export's task.
  * @returns false if this server holds too many snapshots. Errors: TableNotFoundException.
  */
 export async function holdExportSnapshot(

@@ -82,7 +82,7 @@ export class InstanceBackups {
     return this.#archiver && { ...this.#status, ...(this.#check ? { check: this.#check } : {}) };
   }
 
-  /** Call this after each poll of Postgres. Starts or stops the archiver, and starts a test restore if one is due. */
+  /** Call this after each poll of Postgres. Starts or stops the archiver, and starts a due test restore once there are `moments` (restorable times). */
   follow(isStandby: boolean): void {
     if (isStandby) return void this.#stopArchiver();
     // Flush once, because `archive_timeout` restarts at promotion. With back-to-back failovers, Postgres would never switch a segment.
@@ -144,7 +144,7 @@ export class InstanceBackups {
       while (!finished.signal.aborted) {
         await pause(1_000, finished.signal);
         const { problem } = this.#status;
-        // An earlier problem may be over, so give Postgres some seconds to retry.
+        // An earlier problem may be over, so give Postgres some seconds to retry. `isBase`: only base backups fail, and WAL is still stored.
         if (problem && !problem.isBase && performance.now() - startedMs > 10_000) throw new Error(problem.message);
       }
     };

@@ -1,4 +1,4 @@
-/** Child processes of an RDS keeper, such as Postgres. Their output passes through the keeper, which redacts it and watches it for events. */
+/** Child processes of an RDS keeper, such as Postgres. The keeper redacts their output and watches it for events. `home`: the instance's directory. */
 import { spawn } from 'node:child_process';
 import { basename } from 'node:path';
 import { createInterface } from 'node:readline';

@@ -17,7 +17,7 @@ export async function readTextRules(socket: PostgresSocket): Promise<TextRules> 
   return { collations, unicode };
 }
 
-/** Run after pg_upgrade: rebuilds the indexes whose collation or Unicode version differs from `before`. @returns the number of rebuilt indexes */
+/** After pg_upgrade: rebuilds indexes whose collation's `actual` version, or Unicode's, is not the one `recorded` in `before`. @returns their number */
 export async function adoptTextRules(socket: PostgresSocket, before: TextRules): Promise<number> {
   const now = await readTextRules(socket);
   const counts = await inEachDatabase(socket, async (sql, database) => {

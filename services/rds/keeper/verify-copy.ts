@@ -4,7 +4,7 @@ import { messageOf } from '../../base/errors.ts';
 import { RdsError } from '../contract.ts';
 import { inEachDatabase, type PostgresSocket, type Sql, withSql } from './connect.ts';
 
-/** Checks the restored Postgres at `socket`: no invalid database, intact pages, sorted text indexes. Errors: BackupFailed, those of Postgres. */
+/** Checks the restored Postgres: no half-dropped database (`datconnlimit` -2), intact pages, sorted text indexes. Errors: BackupFailed, Postgres's. */
 export async function verifyCopy(socket: PostgresSocket): Promise<void> {
   const [invalid] = await withSql(socket, (sql) => sql`select datname from pg_database where datconnlimit = -2`);
   if (invalid)

@@ -51,7 +51,7 @@ function applyEntry(services: Services, path: string, value?: Uint8Array): boole
   return false;
 }
 
-/** Parses a registration: a Dayu instance, which names its application, or a process with an OTS frontend. */
+/** Parses a registration: a Dayu instance, which names its application, or a process that announces an OTS server (`frontendIn`). */
 function registeredIn(value: Uint8Array): InstanceRegistration | undefined {
   try {
     const { address, pid, attributes } = parseServiceInfo(value);

@@ -1,6 +1,7 @@
 /**
- * Sends notifications of failed or late jobs from the outbox table to their teams, at least once. A message's row stays locked while it is sent, so
- * no other process sends it too. If this process dies after the receiver has accepted it, it is sent again with the same id.
+ * Sends notifications of failed or late jobs from the outbox table to their teams (the recipients of a quota group), at least once. A message's row
+ * stays locked while it is sent, so no other process sends it too. If this process dies after the receiver has accepted it, it is sent again with the
+ * same id. `isPassing` recognizes transient errors.
  */
 import { sql } from 'drizzle-orm';
 import type { Clock } from '../../base/clock.ts';

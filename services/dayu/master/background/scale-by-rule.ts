@@ -137,7 +137,7 @@ class ApplicationScaler {
   }
 }
 
-/** The current release and its wanted instance counts; undefined if nothing should run. */
+/** The current release and its wanted instance counts; undefined if it is removed, stopped, or `held` (not started since a restore from backup). */
 function runningRelease({ releases, placements, scale, desired, stopped, held }: Application) {
   if (!desired || stopped || held) return undefined;
   const { version, configuration } = placements[0] ?? desired;
@@ -146,7 +146,7 @@ function runningRelease({ releases, placements, scale, desired, stopped, held }:
   return counts && { version, configuration, counts };
 }
 
-/** The rollout for a change of scale. Running instances are not touched, so all nodes can change at once. */
+/** The rollout for a change of scale. Running instances are untouched, so all nodes change at once. `partly`: start as many as fit now. */
 function scaledTo(application: string, release: { version: string; configuration: number }, instances: Instances): RolloutDocument {
   const all = { canary: 0, waveSize: '100%', maxUnavailable: '100%', gate: { bakeMs: 0 } };
   return { application, ...release, user: AUTOMATIC_USER, instances, partly: true, ...all };

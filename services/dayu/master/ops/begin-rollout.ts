@@ -45,6 +45,7 @@ export async function beginRollout(context: MasterContext, request: Request<'beg
 
 type Holder = RolloutRun & { version: string };
 
+/** Takes the lock, or returns its holder. An automatic rollout is refused if it is outdated, or if nobody has started the service since a restore. */
 async function begin(
   context: MasterContext,
   tx: Queryable,
@@ -81,6 +82,7 @@ async function begin(
   return { facts };
 }
 
+/** Reads the planner's input. `wanted`: instance counts by role, absent if each node runs one. `earlier`: the placed deployments, for a rollback. */
 async function gatherFacts(tx: Queryable, rollout: Rollout, nodes: PlanFacts['nodes']): Promise<PlanFacts> {
   const { application, version, instances } = rollout;
   const releases = await releasesOf(tx, application);

@@ -3,7 +3,8 @@
  * and of their `Line`, a queue (lines.ts). A request that fits on no node is skipped, so that small requests can backfill the gaps. Against
  * starvation, once `PASSED_OVER_MAX` containers have gone to requests behind it, a node is *kept* (reserved) for it until it fits there; other nodes
  * are *open*. Likewise, a group *saves* for a request that needs most of the group's maximum, by granting nothing to others. A *gang* is a task that
- * needs all its containers at once. A *shape* indexes the nodes that fit requests with equal resources and constraints.
+ * needs all its containers at once. A *shape* indexes the nodes that fit requests with equal resources and constraints. A container's `load` is its
+ * resources, and its `age` its preemption order (highest first); `killed` counts preempted containers not yet replaced.
  */
 import type { Container } from '../../contract.ts';
 import { containerId } from './container-id.ts';

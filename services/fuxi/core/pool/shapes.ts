@@ -109,7 +109,7 @@ export function hasLabels(labels: Labels, wanted: Labels): boolean {
   return true;
 }
 
-/** Whether the node's labels and reservations allow the request. */
+/** Whether the node's labels and reservations allow the request. `owners` are the quota groups for which the node is reserved. */
 export function nodeAllows({ labels = {}, owners }: NodeAllocations, access: NodeConstraints): boolean {
   return hasLabels(labels, access.labels) && (owners.length === 0 || owners.some((owner) => access.reserving.includes(owner)));
 }

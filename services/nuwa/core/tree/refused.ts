@@ -3,6 +3,7 @@ import type { Refused } from './command.ts';
 import { parsePath } from './path.ts';
 import type { TreeState } from './state.ts';
 
+/** The reply that rejects a command to Nuwa's tree. */
 export function refused(state: TreeState, code: NuwaCode, reason: string): Refused {
   return { kind: 'refused', code, reason, revision: state.revision };
 }

@@ -1,4 +1,4 @@
-/** Parses the requests `ExportTableToPointInTime` and `ImportTable`. Their S3 buckets are buckets of OSS. */
+/** Parses `ExportTableToPointInTime` and `ImportTable`, whose buckets are in OSS. `need` marks fields as required; `check` throws the violations. */
 import { invalid } from '../errors.ts';
 import type { Fields } from '../fields.ts';
 import { asNumber, asText } from '../json.ts';

@@ -19,6 +19,7 @@ export const INDEXES_MAX = { global: 20, local: 5 } as const;
 const ATTRIBUTES_MAX = 4;
 const ATTRIBUTE_NAME = { min: 1, max: 255 };
 
+/** `fields` reads a request: `need` marks fields as required, and `violate` records an error, which is thrown later with all the others. */
 export function readAttributes(fields: Fields): KeyAttribute[] {
   return (fields.objects('AttributeDefinitions') ?? []).map((each) => ({
     name: each.need('AttributeName', 'AttributeType').text('AttributeName', ATTRIBUTE_NAME)!,

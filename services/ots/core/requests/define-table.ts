@@ -1,4 +1,4 @@
-/** Parses and validates DynamoDB's request `CreateTable`, and builds the table's definition. */
+/** Parses DynamoDB's `CreateTable` into a table's definition. `fields` is the request: `need` marks a field as required, `check` throws violations. */
 import { invalid, invalidParameter } from '../errors.ts';
 import type { Fields } from '../fields.ts';
 import { type Definition, type Index, type KeyAttribute, type KeySchema, keyNames } from '../table.ts';

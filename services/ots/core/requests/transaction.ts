@@ -9,6 +9,7 @@ import { type ItemWrite, parseWrite, validateWriteFields, WRITE_KINDS } from './
 const ACTIONS_MAX = 100;
 const BYTES_MAX = 4 * 2 ** 20;
 
+/** `fields` reads a request: `need` marks a field as required, and `check` throws the violations found so far. */
 export function readActions(fields: Fields): Fields[] {
   const actions = fields.need('TransactItems').objects('TransactItems', { min: 1, max: ACTIONS_MAX });
   fields.check();

@@ -8,7 +8,7 @@ import type { ChunkServerContext, Request } from '../context.ts';
 /** Fraction of the remaining timeout that is passed down the chain, so that the direct neighbour of a hanging server times out first and reports it. */
 const REMAINING_SHARE = 0.8;
 
-/** Chain replication: writes the bytes locally and forwards them to the next server at the same time. */
+/** Chain replication: writes the bytes locally while forwarding them to the servers in `next`. `finish`: whether to sync or seal afterwards. */
 export async function append(context: ChunkServerContext, request: Request<'append'>, call: CallContext): Promise<{ length: number }> {
   const { chunk, capacityBytes, offset, crcs, finish, durable } = request;
   // Read the flag before any wait, so that a draining server cannot report a chunk as missing and then create it.

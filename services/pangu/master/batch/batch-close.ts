@@ -24,9 +24,10 @@ export function toCloseRequest({ file, chunks, close, epoch }: Request): CloseRe
 
 /**
  * Closes a batch of small files, each with one chunk and written by its creator. One statement instead of five does all checks and changes for files
- * that are already at their path; hidden files, which appear only when closed, are handled afterwards. A result is undefined if a condition is not
- * met; the unbatched transaction then reports which. A chunk that is added while the statement waits for a row lock belongs to a writer with another
- * epoch, since this writer created all its chunks before closing. A locked row keeps its `ctid`, which finds it again.
+ * that are already at their path; hidden files, which appear at their `target` only when closed, are handled afterwards. A result is undefined if a
+ * condition is not met; the unbatched transaction then reports which. A chunk that is added while the statement waits for a row lock belongs to a
+ * writer with another epoch, since this writer created all its chunks before closing. A locked row keeps its `ctid`, which finds it again.
+ * `singleRowHint` makes Postgres's planner look rows up by key.
  */
 export async function closeInBatch(db: Database, requests: CloseRequest[]): Promise<(Inode | undefined)[]> {
   const closed = await closeAtPaths(db, requests);

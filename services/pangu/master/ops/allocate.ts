@@ -8,7 +8,7 @@ import { assertEpoch, removedError } from '../files/lease.ts';
 import { assertWithinQuota } from '../tree/quotas.ts';
 import { quotaPositionOf } from '../tree/reserve.ts';
 
-/** Adds a chunk to an open file and chooses its nodes. A repeated call with the same `index` returns the same chunk. */
+/** Adds a chunk to an open file and chooses its nodes; idempotent by `index`. `written`, the file's size so far, is checked against quotas. */
 export async function allocate(context: MasterContext, request: Request<'allocate'>): Promise<Allocation> {
   const { file, index, preferNode, exclude, epoch, offset = 0 } = request;
   const [inode] = await rows<{
@@ -32,7 +32,7 @@ export async function allocate(context: MasterContext, request: Request<'allocat
     if (location) await assertWithinQuota(context.db, { ...location, written: request.written });
   }
   const { chunk, nodes } = placeChunk(context, { ...inode, preferNode, exclude });
-  // Lock the inode in share mode, so that no chunk is added to a file that is being closed.
+  // Lock the inode in share mode, so that no chunk is added to a file that is being closed. `epoch` fences a former writer.
   const inserted = await rows(
     context.db,
     sql`

@@ -57,7 +57,7 @@ async function updateSize(tx: Queryable, file: string): Promise<Inode> {
   return inode!;
 }
 
-/** Removes an open file whose writer gave up. There is no grace time as for other removed files, because only the writer used it. */
+/** Removes an open file whose writer gave up. Only the writer used it, so `deleted_at` is backdated to skip the grace time of removed files. */
 export async function abandon({ db }: MasterContext, { file }: { file: string }) {
   await db.execute(sql`
     update pangu.inodes set parent = null, target = null, deleted_at = to_timestamp(0), writer = null where id = ${file} and type = 'file' and state = 'open'`);

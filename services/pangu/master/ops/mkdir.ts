@@ -6,6 +6,7 @@ import { REQUEST_KEEP_MS, transactOnce } from '../once.ts';
 import { inodeAtPath, parentOf, walkPaths } from '../tree/inodes.ts';
 import { insertDirectory, makeDirectories } from '../tree/tree.ts';
 
+/** Creates a directory. `walkPaths` returns the inodes along a path, and `transactOnce` skips a retry with the same `requestId`. */
 export async function mkdir({ db }: MasterContext, { requestId, path, recursive }: Request<'mkdir'>, owner = '') {
   const parsed = parsePath(path);
   if (recursive) {

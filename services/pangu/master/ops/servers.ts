@@ -80,7 +80,7 @@ export async function retireDisk(context: MasterContext, request: { node: string
     });
 }
 
-/** Removes a node from the database, with the list of chunk files that were still to be deleted from its disks. */
+/** Removes a node from the database, with its unfinished replicas (`copies`) and the chunk files still to be deleted from its disks (`garbage`). */
 export async function forgetNode({ db, chunkServers }: MasterContext, { node }: { node: string }) {
   if (chunkServers.get(node)) throw new PanguError('EINVAL', `the chunk server of ${node} is still up`);
   await inTransaction(db, async (tx) => {

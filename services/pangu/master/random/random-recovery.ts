@@ -48,6 +48,7 @@ interface RecoveredChunk {
   stamp: number;
 }
 
+/** @returns `moved` if the file's lease or state has changed meanwhile, and `missing` if too few chunk servers answered */
 export async function recoverRandomFile(
   context: MasterContext,
   file: string,
