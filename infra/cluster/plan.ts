@@ -144,10 +144,10 @@ function commonSpec({ entry }: PlanInput, name: string, roles: readonly RoleName
     command: entry.command,
     args: [...entry.args, 'run', ...roles],
     ready: 'message' as const,
-    // At SIGTERM, Tubo leaves the deployed services running, so a full stop needs SIGINT. `startsBeside`: a replacement starts before the old process
-    // stops.
+    // At SIGTERM, Tubo leaves the deployed services running, so a full stop needs SIGINT.
     stopSignal: roles.includes('tubo') ? ('SIGINT' as const) : ('SIGTERM' as const),
     restartSignal: 'SIGTERM' as const,
+    // On replacement, the new process starts before the old one stops, and waits for its port.
     startsBeside: roles.length === 1 && roleOf(roles[0]!).endpoint?.tls === true,
     // A shared process stops in the latest tier of its roles. Within it, roles stop in reverse list order: users first, then what they use.
     stopTier: Math.max(...roles.map((role) => STOP_TIERS[roleOf(role).stops])),

@@ -12,8 +12,8 @@ import { applyTransaction } from './transaction.ts';
 /**
  * The only function that changes Nuwa's tree of nodes. It applies the commands of one Raft log entry, which share its index and time. An entry may
  * have no commands. Deterministic: the same entries produce the same state, replies and events on every server. So anything that differs between
- * servers is kept elsewhere: watchers, session deadlines, and the current time. `reap` deletes an expired or empty container node. Replies are stored
- * for retries, by a write's `request` number (0: never retried), until the client has them (`settled`).
+ * servers is kept elsewhere: watchers, session deadlines, and the current time. `reap` deletes an empty container or expired TTL node. Replies are
+ * stored for retries, by a write's `request` number (0: never retried), until the client has them (`settled`).
  */
 export function applyBatch(state: TreeState, commands: readonly Command[], entry: EntryPosition): Applied[] {
   assertInvariant(entry.index === state.index + 1, `entry ${entry.index} after ${state.index}`);
