@@ -30,7 +30,8 @@ export function createSaveParts(services: BackupServices) {
         const save = (): Promise<Partial<Parts>> => services.backupSources.save[step](target);
         const referencesChunks = step === 'databases' && files;
         if (referencesChunks) await services.flushDatabaseLogs();
-        // Suspend the deletion of chunks from before Pangu's tables are read until the chunks that they name are copied.
+        // Suspend the deletion of chunks from before Pangu's tables are read until the chunks that they name are copied. `withClonedDisks` gives the
+        // disks of ECS guests point-in-time clones while the tables are read.
         const saved = await (referencesChunks ? withDeletionsHeld(services, set, () => services.withClonedDisks(set, save)) : save());
         for (const [part, each] of Object.entries(saved)) await writeJson(store, partFile(set, part), each);
         return summaries(saved);

@@ -11,6 +11,7 @@ import type { SupervisedProcess } from './supervised-process.ts';
 
 const signal = z.enum(['SIGTERM', 'SIGINT']);
 
+/** A running process. `stopTier`: its group in the stop order. `startsBeside`: its replacement starts before it stops. */
 const processSchema = z.object({
   pid: z.int(),
   startTime: z.string(),

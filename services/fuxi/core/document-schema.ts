@@ -51,6 +51,7 @@ const runSchema = z
   )
   .refine((run) => PROGRAMS.filter((program) => run[program] !== undefined).length === 1, `must have exactly one of ${PROGRAM_MISSING}`);
 
+/** `gang`: all instances start at once. `backup`: speculative attempts for slow instances. `virtual`: custom resources, such as GPUs. */
 export const taskSchema = z.strictObject({
   run: runSchema,
   package: panguPath.optional(),
