@@ -129,10 +129,7 @@ class Client {
     this.#socket.destroy();
   }
 
-  /**
-   * Handles encryption requests until the startup message arrives; none of these has a type byte (`next(false, …)`). @returns undefined after a
-   * cancel request or a disconnect
-   */
+  /** Reads messages without a type byte (`false`): encryption requests, then the startup. @returns undefined after a cancel or disconnect */
   async #start(): Promise<Extract<StartMessage, { kind: 'start' }> | undefined> {
     for (;;) {
       const frame = await this.#inbox.next(false, STARTUP_BYTES_MAX);
