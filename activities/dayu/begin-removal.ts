@@ -5,7 +5,8 @@ import type { DayuServices } from './services.ts';
 
 /**
  * First step of removing an application: takes its rollout lock, so that no rollout can start meanwhile. Idempotent for the same run. Returns its
- * placements (which version each node runs); if there are none, it is not locked. Failures: UnknownApplication, UnknownNode, RolloutInProgress.
+ * placements (which version each node runs); if there are none, it is not locked. `desired` is the release that Dayu should keep running, and `facts`
+ * the application's state under the lock. Failures: UnknownApplication, UnknownNode, RolloutInProgress.
  */
 export function createBeginRemoval({ dayuMaster }: Pick<DayuServices, 'dayuMaster'>) {
   return async function beginRemoval({ removal, ...self }: { workflowId: string; runId: string; removal: Removal }): Promise<Placement[]> {

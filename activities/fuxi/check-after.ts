@@ -13,8 +13,8 @@ import type { FuxiServices } from './services.ts';
 
 /**
  * Creates the activity that checks once for a job's dependencies (`after`): successful earlier jobs, and files. If one is missing, it fails with the
- * type Waiting and Temporal retries it, so a wait of any length adds nothing to the workflow history. It returns the earlier jobs' runs. Other
- * failures: SubmitterUnknown, PermissionDenied, InvalidJob.
+ * type Waiting and Temporal retries it, so a wait of any length adds nothing to the workflow history. It returns the earlier jobs' runs. `submitters`
+ * is set if the cluster requires signed jobs. Other failures: SubmitterUnknown, PermissionDenied, InvalidJob.
  */
 export function createCheckAfter(services: FuxiServices) {
   return async function checkAfter(job: Job): Promise<EarlierRun[]> {
@@ -29,6 +29,7 @@ export function createCheckAfter(services: FuxiServices) {
   };
 }
 
+/** Looks in OSS (`isObject`), in a directory that all nodes mount (`isShared`), or else in Pangu. Hidden files do not count. */
 async function hasMatchingFile({ pangu, sharedFiles, ossFiles }: FuxiServices, pattern: string): Promise<boolean> {
   try {
     const isHidden = hiddenFileTest(pattern);

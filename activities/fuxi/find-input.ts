@@ -60,6 +60,7 @@ export async function findInput(services: InputServices, task: string, sources: 
   return files;
 }
 
+/** A pattern names objects in OSS (`isObject`), files in a directory that all nodes mount (`isShared`), or else files in Pangu. */
 function find({ pangu, sharedFiles, ossFiles }: InputServices, pattern: string): Promise<PlannedFile[]> {
   if (isObject(pattern)) return findInBucket(ossFiles, pattern);
   return isShared(pattern) ? findShared(sharedFiles, pattern) : findInPangu(pangu, pattern);

@@ -1,4 +1,4 @@
-/** Grafana's default admin password. An older database still has it: Grafana applies the configured one only to a new database. */
+/** Grafana's default admin password. An older database still has it, because Grafana applies the configured password only to a new database. */
 const DEFAULT_PASSWORD = 'admin';
 
 /** Replaces the default admin password with `password`. Keeps a password that a user has set in Grafana. @returns a note for the user, if any */

@@ -65,7 +65,7 @@ export async function temporalCommand(
 
 const CLI_TYPE = { KEYWORD: 'Keyword', INT: 'Int' } as const;
 
-/** Returns the namespace of the first start, kept in `file`. That one has the jobs; a later TEMPORAL_NAMESPACE may be meant for another server. */
+/** Returns the first start's namespace, kept in `file`, because it has the jobs. A later TEMPORAL_NAMESPACE may be meant for another server. */
 export function pinNamespace(file: string, wanted: string | undefined): string {
   if (existsSync(file)) return readFileSync(file, 'utf8').trim();
   const namespace = wanted || 'default';

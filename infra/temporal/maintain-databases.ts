@@ -25,7 +25,7 @@ export function startDatabaseMaintenance(services: Services): Loop {
   return startLoop({ name: 'rds.care', intervalMs: POLL_MS, clock: systemClock, log: services.log, round: () => round(Date.now()) });
 }
 
-/** One round of RDS maintenance, run by every worker: reports metrics, moves standbys off lost nodes, and purges long-removed databases. */
+/** One round of RDS maintenance, run by every worker: reports metrics, makes standbys `leave` lost nodes, and purges long-removed databases. */
 export function createMaintenanceRound(services: Services): (nowMs: number) => Promise<void> {
   const { nuwa, client, log } = services;
   const records = new DatabaseRecords(nuwa);

@@ -115,6 +115,7 @@ export async function removeSet(store: BackupStore, set: string): Promise<void> 
   for (const name of names) await store.remove(name);
 }
 
+/** `whole`: the set is finished, and has the contents of all of Pangu's files. */
 const stateOf = ({ set, manifest }: FoundSet): SetState => {
   const files = manifest?.parts.files;
   return { set, finished: manifest !== undefined, whole: files !== undefined && !isLeftOut(files) && files.missing === 0 };

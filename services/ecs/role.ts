@@ -1,5 +1,6 @@
 import type { Role } from '../roles/contract.ts';
 
+/** Declares the role `ecs-bridge`. `stops` is its tier in the shutdown order; `isOptional`: a cluster runs it only on request. */
 export const ecsBridgeRole = {
   name: 'ecs-bridge',
   about: 'lets programs on a host reach VMs and containers at their addresses; needs root',

@@ -6,7 +6,7 @@ import type { Watchers } from './watchers.ts';
 
 type Name = keyof typeof NUWA_METRICS;
 
-/** Adds the metrics of a Nuwa server to those of its process. */
+/** Adds the metrics of a Nuwa server to those of its process. `counts.led` is how often the server became the leader. */
 export function reportNuwa({ group, watchers, storage }: { group: Group; watchers: Watchers; storage: Storage }): { stop(): void } {
   const metrics = createMetrics(NUWA_METRICS);
   const { counts } = group;

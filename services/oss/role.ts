@@ -30,6 +30,11 @@ const settings = {
 } as const;
 export type OssSettings = SettingsOf<typeof settings>;
 
+/**
+ * Declares the role `oss`. `stops` is its tier in the shutdown order, and `guards` the URI scheme of the resources that it protects. `at` builds the
+ * URI of a resource in this cluster. `shown` says how `feitian status` prints the address (`label`, `text`) and how cluster.json stores it (`key`,
+ * `entry`).
+ */
 export const ossRole = {
   name: 'oss',
   about: 'object storage for S3 clients',

@@ -1,6 +1,8 @@
 /**
- * The reverse proxy. Sends each request to an instance of the service that its host names. If the instance is unreachable, dies or hangs ("is
- * frozen") before it responds, a repeatable request is retried on another one. Without any instance, the request waits briefly for one.
+ * The reverse proxy. Sends each request to an instance of the service that its Host header names. If the instance is unreachable, dies or hangs ("is
+ * frozen") before it responds, a repeatable request is retried on another one. Without any instance, the request waits briefly for one. `underWay`
+ * counts an instance's requests in flight, and `open` a service's, including waiting ones. `answers` records response times and errors for rollouts.
+ * `isMeant` tests for the version that the traffic split chose. `isScaled`: the service is autoscaled, perhaps down to zero.
  */
 import { EventEmitter, once } from 'node:events';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';

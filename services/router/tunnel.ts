@@ -15,7 +15,7 @@ export interface Upgrade {
   readonly head: Buffer;
 }
 
-/** Forwards an upgrade request and joins both sockets. Resolves when the connection ends, or with the failure if there was no response. */
+/** Forwards an upgrade request and joins both sockets. Resolves when the connection ends, or with the failure (`cut`) if no response came. */
 export function tunnel(
   { request, socket, head }: Upgrade,
   { host, port }: Instance,

@@ -1,4 +1,4 @@
-/** A job that is terminated, times out or has an invalid document can't report its end to Shennong. So Shennong polls Temporal for those. */
+/** A job that is terminated, times out or has an invalid document can't report its end, so Shennong polls Temporal for these (`abruptEnds`). */
 import type { Database } from '../base/database.ts';
 import { hasEndRecord } from './job-records.ts';
 import type { JobRecord, JobRunsPort } from './jobs-contract.ts';

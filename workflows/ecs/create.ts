@@ -15,6 +15,7 @@ import { longActivity, quickActivity, withLocks } from './run.ts';
 
 type Origin = Awaited<ReturnType<Activities['findMachineOrigin']>>;
 
+/** `found` is an existing guest of this name. A guest's `phase` is `creating` or `removing` while that is unfinished, and unset otherwise. */
 export function ecsCreate(document: unknown): Promise<GuestResult> {
   return withLocks(createSchema, document, async (run, create, [found]) => {
     if (found?.phase) throw new EcsError('MachineExists', unfinishedMessage(found));
@@ -79,6 +80,7 @@ async function cloneAndBoot(steps: GuestSteps, { name, source }: Origin): Promis
   return syncProblem ? [`${name} could not sync first (${syncProblem}), so the clone is as after a power cut`] : [];
 }
 
+/** Stops the guest's keepers and deletes it. `wanted` is its desired state, and `owner` the fencing token of the keeper that may write its disk. */
 async function undo(steps: GuestSteps): Promise<void> {
   await steps.change({ phase: 'creating', wanted: 'stopped', node: null, owner: null });
   await steps.releaseOthers(await steps.inspect());

@@ -9,6 +9,7 @@ export const quickActivity = quickActivities({ cancellationType: 'WAIT_CANCELLAT
 /** Activities whose duration depends on the guest or its data: a timeout of one day, and 20 attempts. */
 export const longActivity = longActivities('1 day', 20);
 
+/** Describes guests to the code shared with RDS. `endsBeforeUnlock`: whether the final phase is recorded before the lock is released. */
 const GUEST: ResourceKind = { title: 'Guest', field: 'machine', applicationOf, error: EcsError, endsBeforeUnlock: false };
 
 export type Outcome = string | Omit<GuestResult, 'machine'>;

@@ -1,4 +1,8 @@
-/** A child workflow that runs the TaskMaster of a large task, or of one shard (part) of it, to keep the job's history short. */
+/**
+ * A child workflow that runs the TaskMaster of a large task, or of one shard (part) of it, to keep the job's history short. `facts` is the Pangu path
+ * of a file with the instances' input sizes and locations. The signal `giveBack` preempts containers, `partial` has the results so far of a running
+ * batch, and `resync` asks for a full exchange with FuxiMaster. `turns` runs local activities one at a time.
+ */
 
 import { getExternalWorkflowHandle, setCurrentDetails, setHandler, workflowInfo } from '@temporalio/workflow';
 import { quantity } from '../../services/base/units.ts';

@@ -2,11 +2,13 @@
  * Upgrades a database. A minor upgrade is a rolling restart with the newer binaries. A major upgrade has these steps:
  *
  * 1. pg_upgrade checks the database while it runs.
- * 2. Clients are shut out, subscriptions are paused, and the standbys stop.
- * 3. The primary stops, and creates the new version's data directory next to the old one.
+ * 2. Clients are shut out, subscriptions are paused, and the standbys stop (`resting`).
+ * 3. The primary stops (`begun`), and creates the new version's data directory next to the old one.
  * 4. The new version starts, and the standbys copy it.
  * 5. Clients are let in. Up to here, a failure rolls back to the old version, and no commit is lost.
  * 6. The old data directory is deleted once a backup of the new one has passed a test restore.
+ *
+ * `run.change` edits the database's record, and `run.until` waits for its keepers. `checksBeforeMoves` is false only when older runs are replayed.
  */
 import { isCancellation } from '@temporalio/workflow';
 import { servesReads } from '../../services/rds/core/build-mismatch.ts';

@@ -77,6 +77,7 @@ function parseName(name: string): string {
   return name;
 }
 
+/** An image can run as a container if it has a root file system (`root`). */
 const kindsOf = ({ isBootable, root }: Image): string => [...(isBootable ? ['vm'] : []), ...(root ? ['container'] : [])].join(', ');
 
 const addedText = (image: Image): string => `added the image ${image.name}: ${formatBytes(image.bytes)}, runs as ${kindsOf(image)}`;

@@ -17,7 +17,7 @@ import { allStatuses, databaseStatus, databaseTable, removedText, statusText } f
 
 type LoginOptions = VerbOptions & { user?: string; read?: boolean };
 
-/** `feitian rds …`: Postgres databases. */
+/** `feitian rds …`: Postgres databases. `registerKeep` adds the internal `rds keep`, with which Dayu's agent runs a keeper. */
 export function register(program: Command): void {
   const rds = program.command('rds').description('Postgres databases with standbys, one address and backups');
   registerCreate(rds);

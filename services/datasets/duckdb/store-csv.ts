@@ -21,7 +21,9 @@ export const storedName = (columnIndex: number): string => `c${columnIndex}`;
 
 /**
  * Parses slices of CSV files (`pieces`) in each file's dialect (`formOf`), and writes them to a local Parquet file at `path` for DuckDB. Each value
- * is checked against its column's type, since the type may have been inferred from samples. `input` is the table's name, for messages.
+ * is checked against its column's type, since the type may have been inferred from samples. `input` is the table's name, for messages. In a column,
+ * `written` is a locale's number or date format, `isNeeded` means that it was switched to its alternative type for the query, `isOfPath` that its
+ * value comes from the file's path, and `isMixed` that integers appear both as 5 and as 5.0.
  */
 export async function storeCsv(
   pieces: AsyncIterable<InputSlice>,

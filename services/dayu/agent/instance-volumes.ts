@@ -1,6 +1,8 @@
 /**
  * The volumes (persistent directories) of one instance, which form a numbered *volume set*. Acquires a set before the process starts, restores its
- * last copy if it was used on another node, copies it to Pangu periodically and when the instance stops, and then releases it.
+ * last copy if it was used on another node, copies it to Pangu periodically and when the instance stops, and then releases it. A `mark` is the local
+ * record of a directory's generation and whether an instance was using it. `isHere`: this node has the set's newest directory. `leave` keeps the set
+ * for this node, while `release` frees it.
  */
 
 import { setTimeout as delay } from 'node:timers/promises';

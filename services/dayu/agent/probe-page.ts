@@ -20,7 +20,10 @@ interface ProbeOptions {
   signal: AbortSignal;
 }
 
-/** Probes all instances with an `http` port. One with its own HTTP health check is probed only if `path` is given. Errors: Unhealthy. */
+/**
+ * Probes all instances with an `http` port. One with its own HTTP health check, or with `ignoreAnswers` (it opts out of the rollout's HTTP checks),
+ * is probed only if `path` is given. Errors: Unhealthy.
+ */
 export async function probePages(instances: readonly RoleInstance[], options: ProbeOptions): Promise<void> {
   const probe = async (instance: RoleInstance): Promise<void> => {
     const path = rolesWithHealthPath(instance.deployment.release.descriptor).includes(instance.role) ? options.path : undefined;

@@ -6,7 +6,7 @@ import type { Keeper, KeeperServices } from './keeper.ts';
 export function reportMetrics(machine: string, keeper: () => Keeper): Pick<KeeperServices, 'onBoot' | 'onRequest'> {
   const metrics = createMetrics(GUEST_METRICS);
   const sampleOf = (value: number | undefined): Sample<'machine'>[] => (value === undefined ? [] : [{ labels: { machine }, value }]);
-  // Both readings fail for a guest that has just ended.
+  // `run.parts` is set once the guest has started; `use` reads its CPU and memory usage. Both readings fail for a guest that has just ended.
   const readUsage = async () =>
     await keeper()
       .run?.parts?.guest.use()

@@ -58,6 +58,7 @@ function dagLines(plan: JobPlan): string[] {
   });
 }
 
+/** `backups` are speculative attempts. `rerun` counts the instances that ran again because their output was lost. */
 export function taskTable(tasks: [string, TaskProgress][]): string[] {
   const rows = [['task', 'done', 'running', 'failed', 'backups', 'rerun', 'in', 'out']];
   for (const [name, task] of tasks) {

@@ -45,6 +45,7 @@ export interface AttemptIdentitiesOptions {
   log: Logger;
 }
 
+/** Input in OSS (`isObject`) needs capabilities of its own. Files in a directory that all nodes mount (`isShared`) need none. */
 export class AttemptIdentities {
   readonly #options: AttemptIdentitiesOptions;
   /** The last splits file or query plan that was read, cached because all batches of a task need the same one. */
@@ -154,7 +155,7 @@ export class AttemptIdentities {
   }
 }
 
-/** The paths that an attempt of a `copy` task writes in Pangu: its staging file and the destination. */
+/** The paths that an attempt of a `copy` task writes in Pangu: its staging file and the destination. None if that is a shared directory. */
 function copyPaths(program: Program, part: string): string[] {
   return 'operator' in program && program.operator === 'copy' && !isShared(program.to) ? [part, program.to] : [];
 }

@@ -12,7 +12,7 @@ import { FLAGS } from './frame.ts';
  *   |-- all -----|-- normal and high ---|-high-|
  */
 const LOW_SHARE = 1 / 2;
-/** The share of a limit that only `high` calls may use: 512 of 8,192 calls. Each client runs only a few of them at a time. */
+/** The share of a limit that only `high` calls may use: 512 of 8,192 calls. Each client runs only a few `high` calls at a time. */
 const HIGH_RESERVE = 1 / 16;
 
 /** The part of the limit `bound` that may be in use when a call of this priority is admitted. Small limits are not reduced to zero. */

@@ -5,8 +5,8 @@ import type { Side, SideEvents } from './side.ts';
 
 /**
  * Wraps the byte stream (`Side`) from a host's RPC proxy back to the calling process, and can inject a go-away frame into it. A proxy that is
- * shutting down sends its callers a go-away, as a server would. They finish running calls and use another connection for new ones, so that a restart
- * of the proxy fails no calls.
+ * shutting down (`leave`) sends its callers a go-away, as a server would. They finish running calls and use another connection for new ones, so that
+ * a restart of the proxy fails no calls.
  *
  * The go-away can only be inserted between two frames of the server. With TLS that is impossible, and the connection is closed after a grace period.
  */

@@ -36,7 +36,7 @@ export class Admission {
     return binding ? { ...challenge, binding } : challenge;
   }
 
-  /** Checks, before the request is parsed, whether this caller may call the method at all. */
+  /** Checks, before parsing, whether this caller may call the method at all. `undecided`: its token can't be verified now, so it may retry. */
   refuseCaller(called: CalledMethod, caller: Caller, failure?: KuafuError): KuafuError | undefined {
     const refusal = refuseCaller(called.method.access, caller, failure?.reason);
     return refusal && this.#refuse(called, caller, refusal, failure?.details ?? (caller.undecided?.() ? { notRun: true } : undefined));

@@ -14,6 +14,7 @@ export function callOverload(shared: ServerShared, inFlight: number, requestByte
   return undefined;
 }
 
+/** `unread`: stream messages that this server's handlers have not read yet. `unsent`: queued data that its peers have not read. */
 export function streamOverload({ unread, unsent }: ServerShared): string | undefined {
   if (unread.bytes >= unread.bytesMax) return `${unread.bytes} bytes of messages are unread`;
   if (unsent.full) return `${unsent.bytes} bytes of replies and messages are not taken`;

@@ -6,7 +6,8 @@ import { ServiceDirectory } from './service-directory.ts';
 
 /**
  * Resolves `nuwa://cluster/service/[instance]` to the addresses of the registered instances. A service is watched from its first lookup on, so
- * further lookups are local. If no instance is registered, waits briefly, because it may be restarting.
+ * further lookups are local. If no instance is registered, waits briefly, because it may be restarting. Kuafu calls `suspect` after a failed call,
+ * and the service is then listed again.
  */
 export function nuwaResolver(nuwa: NuwaClient, options: { cluster?: string; log?: Logger } = {}): Resolver {
   const { cluster, log = silentLogger } = options;

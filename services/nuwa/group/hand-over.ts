@@ -7,7 +7,7 @@ import type { Group } from './group.ts';
 /** How long to wait for the transfer: more than a follower needs to catch up. After that, the other servers elect a leader by themselves. */
 const HAND_OVER_MS_MAX = 1_000;
 
-/** A leader that is stopping transfers leadership to the follower with the most entries, so that the group need not wait for an election. */
+/** A stopping leader transfers leadership to the reachable follower with the most entries, so that the group need not wait for an election. */
 export async function handOverLeadership(group: Group, clock: Clock, log: Logger): Promise<void> {
   const { role, progress, config } = group.status();
   if (role !== 'leader') return;

@@ -1,3 +1,4 @@
+/** S3's PutBucketVersioning and GetBucketVersioning. A bucket that never had versioning reports no status. */
 import { textOf, xmlDocument, xmlText } from '../core/xml.ts';
 import { S3Error } from '../error.ts';
 import type { Versioning } from '../store-contract.ts';

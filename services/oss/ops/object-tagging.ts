@@ -1,3 +1,4 @@
+/** S3's calls on an object's tags (`?tagging`). The tags are part of the `details` (metadata) of one object version. */
 import { parseObjectTags, type Tags, tagSetXml } from '../core/tags.ts';
 import { xmlDocument } from '../core/xml.ts';
 import type { ObjectVersion } from '../store-contract.ts';

@@ -63,7 +63,7 @@ export async function startOnce<State extends CopyState>(
   }
 }
 
-/** Finds the task named in `DescribeExport` or `DescribeImport`. */
+/** Finds the task named in `DescribeExport` or `DescribeImport`. `fields.need` records a missing field; `fields.check` throws what was recorded. */
 export async function findCopy<State extends CopyState>(call: Call, kind: CopyKind, fields: Fields): Promise<Task<State>> {
   const field = `${NAMES[kind]}Arn`;
   const arn = fields.need(field).text(field);

@@ -7,6 +7,7 @@ import { type Call, may, requireRight, tableFor } from './call.ts';
 /** Limiting an access key needs `admin` on all tables, which the empty name stands for. */
 const tableOf = ({ kind, name }: Limit): string => (kind === 'table' ? name : '');
 
+/** `reads` and `writes` are per second, and null for no limit. `tableFor` checks that the table exists; `forget` clears the cache of limits. */
 export async function setLimit(call: Call, limit: Limit): Promise<void> {
   const { kind, name, reads, writes } = limit;
   requireRight(call, ['admin'], tableOf(limit));

@@ -45,7 +45,15 @@ import { usage } from './ops/usage.ts';
 import { randomHandlers } from './random-handlers.ts';
 import { quotaRefusal } from './tree/quotas.ts';
 
-/** Maps each RPC method of a master to its operation, with permission checks, chunk tickets and translation of Postgres errors. */
+/**
+ * Maps each RPC method of a master to its operation, with permission checks and chunk tickets. The local `guard` translates Postgres errors. The less
+ * obvious methods:
+ * - `heldChunks`, `heldReplicas`: list what one node stores. `holdDeletions` is unrelated: it keeps the chunks of removed files on disk for a while.
+ * - `underReplicated` lists all chunks with too few replicas, and `lacking` those that can be repaired now, the most urgent first.
+ * - `controlState`, `healingSettings`: the state and settings of automatic repair. `claimRepair` leases that work to a workflow.
+ * - `ledger`: the log of replica losses and repairs.
+ * - `secureChunk` seals and verifies a chunk that the database does not know, and `adoptFile` recovers a lost file from such chunks.
+ */
 export function masterHandlers(context: MasterContext): ServiceHandlers<MasterContract> {
   const mapPostgresOutage = unavailableWhile(isDatabaseUnavailable, 'Postgres');
   const guard = <Request, Reply>(work: (request: Request) => Promise<Reply>) =>

@@ -11,7 +11,7 @@ export interface PostgresSocket {
   password?: string;
 }
 
-/** Settings of the keeper's sessions, which override users' defaults. Commits wait for no standby: the next primary's keeper repeats them. */
+/** Session settings that override users' defaults. The keeper's commits wait for no standby: after a failover, the new keeper repeats lost ones. */
 const SESSION = {
   application_name: 'feitian',
   synchronous_commit: 'local',

@@ -12,6 +12,7 @@ export function killPostgres(home: Pick<Home, 'real' | 'sockets'>): void {
   for (const pid of postgresProcesses(home)) sendSignal(pid, 'SIGKILL');
 }
 
+/** `real` is the actual path of the instance's directory, and `sockets` the directory of Postgres's socket. */
 export const postgresProcesses = ({ real, sockets }: Pick<Home, 'real' | 'sockets'>): number[] =>
   process.platform === 'linux' ? workingIn([real, sockets]) : fromPidFiles(real);
 

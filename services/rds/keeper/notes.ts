@@ -1,4 +1,4 @@
-/** Notes for the user on what a restore or an upgrade changed, kept in the instance's directory. The workflow adds them to its result. */
+/** Notes for the user on what a restore or upgrade changed, kept in the instance's directory (`home`). The workflow adds them to its result. */
 import { readFile } from 'node:fs/promises';
 import { type Home, writePrivateFile } from './home.ts';
 

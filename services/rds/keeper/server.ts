@@ -1,4 +1,8 @@
-/** Entry point of a keeper, the process that runs one Postgres instance. Dayu starts it, and gives it a volume and ports. */
+/**
+ * Entry point of a keeper, the process that runs one Postgres instance. Dayu starts it, and gives it a volume and ports. `home` is the instance's
+ * directory in that volume, and its guard is the process that kills Postgres if the keeper exits. The event `logIsGone` means that a standby needs
+ * WAL which the primary has removed. `closing` registers a shutdown step, and `over` resolves with the reason when this process must end.
+ */
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -7,7 +7,7 @@ import type { FollowOptions } from './follow-services.ts';
 
 const namesSchema = z.array(z.string());
 
-/** Mirrors Dayu's routing settings (traffic shares, ports, domains) from Nuwa until the signal aborts. Resolves after the first snapshot. */
+/** Mirrors Dayu's routes (traffic shares, ports, domains, autoscaled roles) from Nuwa until `signal` aborts. Resolves after the first snapshot. */
 export async function followRoutes(
   nuwa: Pick<NuwaClient, 'follow'>,
   { services, onChange, signal, log }: FollowOptions,

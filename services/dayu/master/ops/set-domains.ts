@@ -5,6 +5,7 @@ import { applications } from '../../tables.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { assertApplication } from '../store.ts';
 
+/** Sets an application's custom host names in the routers' settings (`routes`). Errors: DomainTaken, if another application has one of them. */
 export async function setDomains(
   { db, routes, log }: MasterContext,
   { application, domains }: Request<'setDomains'>,

@@ -1,6 +1,7 @@
 /**
  * FuxiMaster's priority queues ("lines") of requesters: TaskMasters that wait for containers. Each quota group has one line per shape (container size
- * and allowed nodes), so that only the head of each line must be checked: if it doesn't fit, no request in that line does.
+ * and allowed nodes), so that only the head of each line must be checked: if it doesn't fit, no request in that line does. A `load` is the resources
+ * of one container. `turn` is a counter that records when a requester or group last got a container.
  */
 import { compareGroups, type Group, type Load } from './groups.ts';
 import type { NodeConstraints, Shape } from './shapes.ts';

@@ -1,6 +1,6 @@
 /**
  * Chooses nodes for the instances of a service that Dayu deploys, spreading them over racks first and then over nodes. Running instances stay where
- * they are, even on a drained node, unless the node leaves the cluster.
+ * they are, even on a drained node, unless the node leaves the cluster. Nodes reserved for quota groups (`owners`) get no new instances.
  *
  * Jobs are ignored: if an instance needs their resources, their containers are preempted (take-back.ts).
  */

@@ -70,6 +70,7 @@ function readHead(reader: BytesReader): BatchHead {
 
 const WITH_PASSWORD = 1;
 const ON_CONNECTION = 2;
+/** The flag for `again`: only reconnect to an existing session, and do not create one. */
 const AGAIN = 4;
 
 function writeCommand(command: Command): void {
@@ -134,6 +135,7 @@ const WITH_IDENTITIES = 1;
 const WITH_STAT = 2;
 const WITH_CONNECTION = 4;
 
+/** `request` numbers a session's requests, and the client has the replies to all below `settled`. */
 function writeChangeRequest(write: Write): void {
   writer.byte(KIND[write.kind]);
   writer.byte(

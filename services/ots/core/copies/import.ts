@@ -65,7 +65,7 @@ function linesOf({ count, first }: Tally, title: string): string[] {
   return count === 0 ? [] : [`${title}:`, ...[...first, ...more].map((line) => `  ${line}`)];
 }
 
-/** Human-readable summary, once all files have been read. */
+/** Human-readable summary, once all files have been read (`isRead`). */
 export function importMessage(state: ImportState): string {
   const { table, files, errors, duplicates, notes, lacks } = state;
   const read = quantity(files, 'file');

@@ -1,6 +1,6 @@
 import type { ChunkServerContext, Request } from '../context.ts';
 
-/** Reads a replica and verifies its checksums. A replica of a random-access file must also have all writes up to the stamp `stampMin`. */
+/** Verifies a replica's checksums; `useRechecked` reopens its file first. A random-access replica must also have all writes up to `stampMin`. */
 export async function verify(context: ChunkServerContext, request: Request<'verify'>) {
   if (await context.random.has(request.chunk)) {
     await context.random.assertComplete(request.chunk, request.stampMin);

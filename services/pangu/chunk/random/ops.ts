@@ -17,7 +17,10 @@ const BOOT = readBootId();
 /** How long a write waits for the copy-on-write of a shared chunk: far less than the time after which its writer gives up on this server. */
 const COPY_WAIT_MS = 1_000;
 
-/** The chunk server's RPC methods for random-access files (random-chunk-contract.ts). Each checks the caller's permission, then calls the store. */
+/**
+ * The chunk server's RPC methods for random-access files (random-chunk-contract.ts). Each checks the caller's permission, then calls the store.
+ * `randomCut` zeroes a chunk from an offset on, `randomSums` returns its block checksums, and `randomPull` updates a replica from another one.
+ */
 export function randomHandlers(context: ChunkServerContext): Handlers {
   const { random: store } = context;
   const check = (request: { node: string }) => checkNode(context, request);

@@ -42,7 +42,8 @@ export interface StoredChunk {
  * 1. A file that two chunks use has no name in `chunks/`. Checkpoints write only there, in every version of Feitian, so it never changes.
  * 2. A stub has its link: the link is on disk before the stub, and is removed after it. A link without a stub is garbage (`removeGarbage`).
  *
- * Each method first checks what is on disk, so it can be retried after a failure. Callers must serialise the calls for one chunk.
+ * Each method first checks what is on disk, so it can be retried after a failure. Callers must serialise the calls for one chunk. A chunk's `table`
+ * holds its block checksums. `faultPoint` names a step at which tests can inject a fault.
  */
 export class SharedFiles {
   readonly #chunks: string;

@@ -20,7 +20,7 @@ const MEASURE_MS = 5_000;
 /** The pause is at least this many times the duration of the queries, so on a large cluster they use at most a twentieth of one core. */
 const PAUSE_FACTOR = 19;
 
-/** Queries the statistics periodically, so that scrapes do not wait for the database. @returns the last values; none while Postgres is down */
+/** Queries the statistics periodically, so that scrapes need not wait for Postgres. `figures` has the last values, unless Postgres is down. */
 export function startMeasuring(
   context: MasterContext,
   { pauseMs = MEASURE_MS }: { pauseMs?: number } = {},

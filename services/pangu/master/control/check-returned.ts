@@ -56,7 +56,7 @@ export class ReturnedServerChecker {
   }
 }
 
-/** @returns whether a replica had a problem */
+/** `silent`: servers that did not answer. `ending` aborts when this master loses control or stops. @returns whether a replica had a problem */
 async function checkServer(control: ControlContext, node: string, chunks: ChunkKind): Promise<boolean> {
   let hasProblems = false;
   for (let after = ''; ; ) {

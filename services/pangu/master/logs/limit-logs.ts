@@ -3,8 +3,8 @@ import type { MasterContext } from '../context.ts';
 import { sealOpenLogChunks } from './end-open-logs.ts';
 
 /**
- * Seals the open chunks of logs that came under a quota while they were being written. Masters do not know the length of an open chunk, so its
- * writers could fill it completely. Sealing determines its length, and the next chunk is limited by the quota.
+ * Seals the open chunks of logs that came under a quota while they were being written, and so have no quota reservation (`reserved`) yet. Masters do
+ * not know the length of an open chunk, so its writers could fill it completely. Sealing determines the length, and the quota limits the next chunk.
  */
 export function sealLogsUnderNewQuota(context: MasterContext): Promise<void> {
   const limited = sql`

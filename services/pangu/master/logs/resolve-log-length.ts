@@ -4,8 +4,9 @@ import { endLogChunk, openChunkOf } from './log-locations.ts';
 const ASK_TIMEOUT_MS = 2_000;
 
 /**
- * Determines how much of a log's open chunk was acknowledged, when its primary replica does not answer a reader. If the primary answers this master,
- * it gives `length`. Otherwise the chunk is sealed, so that records that readers have seen cannot disappear. `settled`: the length is known now.
+ * Determines how much of a log's open chunk was acknowledged, when its primary replica does not answer a reader. If the primary answers this master
+ * (`leads`: it is still the primary), it gives `length`. Otherwise the chunk is sealed, so that records that readers have seen cannot disappear.
+ * `settled`: the length is known now, also if the chunk is no longer the open one (`moved`).
  */
 export async function resolveLogLength(
   context: MasterContext,

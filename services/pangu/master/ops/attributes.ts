@@ -1,3 +1,4 @@
+/** A master's RPC methods for the extended attributes of files and directories. `transactOnce` makes a retried request take effect only once. */
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';

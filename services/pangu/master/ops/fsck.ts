@@ -22,6 +22,7 @@ import { findInode } from '../tree/inodes.ts';
 const VERIFY_BYTES_MAX = 256 * 1024 * 1024;
 const VERIFY_AT_ONCE = 4;
 
+/** Checks each file's size against its chunks (`tiles`). `whole`: all chunks are sealed and cover the file without gaps or overlaps. */
 export async function fsckFiles(context: MasterContext, request: { path: string; after?: string; limit: number }): Promise<FsckPage> {
   const { after = '', limit } = request;
   const found = await rows<FsckFile & { id: string }>(

@@ -32,6 +32,7 @@ export async function heldChunks({ db }: MasterContext, { node, after = '', limi
   return { chunks: found.slice(0, limit).map(({ chunk }) => chunk), more: found.length > limit };
 }
 
+/** Lists the chunks with too few replicas. `MANAGED_BY_MASTERS` leaves out chunks that are being written, whose writers manage the replicas. */
 export async function underReplicated(
   context: MasterContext,
   { after = '', limit }: Request<'underReplicated'>,

@@ -31,6 +31,7 @@ export async function randomAllocate(
   return lengthMax === undefined ? location : { ...location, lengthMax };
 }
 
+/** Reserves quota up to the file offset `end`. @returns the size up to which the file may grow without another call; undefined without a quota */
 async function reserveQuota({ db }: MasterContext, request: Request<'randomAllocate'>, end: number): Promise<number | undefined> {
   if (!(await hasByteQuotas(db))) return undefined;
   return inTransaction(db, async (tx) => {
@@ -67,6 +68,7 @@ async function lockFile(tx: Queryable, { file, epoch }: Request<'randomAllocate'
   return inode;
 }
 
+/** Finds the chunk's row, or chooses its nodes and inserts it. `quorum`: the writer wants a refusal while only one chunk server is up. */
 function findOrPlace(context: MasterContext, request: Request<'randomAllocate'>, exclude: readonly string[]): Promise<RandomChunkRow> {
   const { file, index, preferNode } = request;
   return inTransaction(context.db, async (tx) => {

@@ -6,7 +6,7 @@ import { assertEpoch } from '../files/lease.ts';
 import { retireReplicas } from '../random/retire.ts';
 import { lockOpenRandomFile } from './random-truncate.ts';
 
-/** Deletes chunks of a random-access file. They are gone from their servers when this returns, so clients with cached locations cannot read them. */
+/** Deletes chunks of a random-access file. Clients with cached locations can't read them afterwards: `retireReplicas` ensures that on the servers. */
 export async function randomDiscard(
   context: MasterContext,
   { file, epoch, chunks }: Request<'randomDiscard'>,

@@ -4,7 +4,7 @@ import type { MasterContext } from '../context.ts';
 import { reopenForWrite } from '../files/reopen.ts';
 import { recoverRandomFile } from '../random/random-recovery.ts';
 
-/** Opens an existing random-access file for a new writer. If the last writer has failed, `recoverRandomFile` closes the file first. */
+/** Opens an existing random-access file for a new writer, after recovering it from a failed one. `missing` is the error text if recovery fails. */
 export function randomOpen(context: MasterContext, request: { requestId: string; path: string; writer?: string }): Promise<RandomOpened> {
   return reopenForWrite(context, request, {
     check: ({ kind }) => {

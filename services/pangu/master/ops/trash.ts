@@ -1,3 +1,4 @@
+/** A master's RPC methods for the trash, where removed files stay for `retentionMs` before they are deleted. */
 import { systemClock } from '../../../base/clock.ts';
 import { trashUser } from '../../core/trash.ts';
 import type { MasterContext } from '../context.ts';

@@ -4,8 +4,8 @@ import { findRandomAccessChunk } from './random-rows.ts';
 import { probeReplicas } from './replica-calls.ts';
 
 /**
- * For fsck: compares the readable replicas of a chunk of a closed random-access file. Returns, for each node, the nodes whose replicas differ from
- * its own. Both sides of a difference are reported, because it is unknown which is right.
+ * For fsck: compares the readable, complete replicas with the highest version (`sources`) of a chunk of a closed random-access file. Returns, for
+ * each node, the nodes whose replicas differ from its own. Both sides of a difference are reported, because it is unknown which is right.
  */
 export async function findDivergent(context: MasterContext, chunk: string): Promise<Map<string, string[]>> {
   const row = await findRandomAccessChunk(context.db, chunk);

@@ -19,8 +19,9 @@ export async function quotaPositionOf(
 }
 
 /**
- * Reserves quota for a log or random-access file that will grow to `wanted` bytes. Call it in a transaction that has locked its row. Returns the size
- * up to which it may grow without another call; undefined if no quota limits its bytes. Errors: EDQUOT.
+ * Reserves quota for a log or random-access file that will grow to `wanted` bytes, but never beyond `lengthMax`, the end of its current chunk. Call
+ * it in a transaction that has locked the file's row. Returns the size up to which the file may grow without another call (`reserved`); undefined if
+ * no quota limits its bytes. Errors: EDQUOT.
  */
 export async function reserveQuotaBytes(
   tx: Queryable,
