@@ -6,7 +6,8 @@ import type { ClusterStatus, ProcessStatus } from './events.ts';
 import { clusterLayoutOf } from './layout.ts';
 
 /**
- * Lets remedies (workflows that alerts start) find and kill a local cluster's processes. The launcher does the killing: it knows if a pid was reused.
+ * Lets remedies (workflows that alerts start) find and kill a local cluster's processes. The launcher does the killing, because it knows if a pid was
+ * reused. `of` selects one of a role's processes, by its node or its instance name.
  */
 export function launcherProcesses(dir: string | undefined): RemedyServices['supervised'] {
   const find = async (pid: number): Promise<ProcessStatus | undefined> => {

@@ -1,7 +1,8 @@
 /**
  * A rollout moves the nodes of an application to one release, wave by wave, following a plan (services/dayu/core/planner.ts). Each wave must pass its
  * gate: every node becomes healthy in time, and all nodes stay healthy for the bake time. If a gate fails, the changed nodes are rolled back, or the
- * rollout waits for a person. At the end, the application is unlocked and the outcome is recorded.
+ * rollout waits for a person. At the end, the application is unlocked and the outcome is recorded. The plan's `lost` nodes are down, and their
+ * instances start elsewhere.
  *
  * `run.stop` and `state.stopped` are about interrupting the rollout; `rollout.stop` and `facts.stopped` are about stopping the application.
  */

@@ -43,7 +43,7 @@ export async function restartWithVariables(app: Application, { dir, user }: Opti
   if (!isRemoved(app)) await withTemporal(dir, (client) => rollOutApp(client, app.application, currentVersion(app), { user }));
 }
 
-/** Empty `placements` alone don't prove a removal: they are also empty after a failed first start, and for an app that is scaled to zero. */
+/** `desired` is the release that Dayu should keep running. `placements` are also empty after a failed first start, and when scaled to zero. */
 function isRemoved({ placements, desired, rollout }: Application): boolean {
   return !desired && placements.length === 0 && rollout?.state !== 'rolledBack' && rollout?.state !== 'failed';
 }

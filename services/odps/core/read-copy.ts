@@ -46,6 +46,7 @@ function withOriginalCase(table: string, last: Token): string {
   return `${OTS_SCHEMA}.${(last.kind === 'word' ? last.text : last.value).slice(-splitTableName(table).table.length)}`;
 }
 
+/** Parses the path and options of `copy … to`. `reader.accept` consumes a token if it comes next, and `reader.refuse` throws a syntax error. */
 function readTarget(reader: TokenReader): CopyTarget {
   const path = readPath(reader);
   if (/\.bz2$/i.test(path)) reader.refuse('a result can be compressed as .gz or .zst, but not as .bz2');

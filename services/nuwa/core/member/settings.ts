@@ -27,6 +27,7 @@ export const RESTED_TICKS_MAX = 10;
 export const MEMBER_TIMING: RaftTiming = { electionTicks: 40, heartbeatTicks: 4 };
 /** Duration of a leader's lease, if leases are on: the shortest election timeout, minus a generous allowance for clock drift. */
 export const LEASE_MS = 600;
+/** `keptBytesMax`: bytes of compacted log entries that are kept for followers that lag behind. */
 export const MEMBER_LIMITS: RaftLimits = { appendBytesMax: 1024 * 1024, inflightMax: 64, keptBytesMax: 16 * 1024 * 1024 };
 /** Size of the buffer of recent events: a few minutes of heavy writing. */
 export const MEMBER_RING: RingBounds = { eventsMax: 65_536, bytesMax: 64 * 1024 * 1024 };

@@ -33,6 +33,7 @@ export function validateWriteFields(kind: WriteKind, fields: Fields): void {
   fields.need(kind === 'Put' ? 'Item' : 'Key').oneOf('ReturnValuesOnConditionCheckFailure', ['ALL_OLD', 'NONE']);
 }
 
+/** `wording` selects the error texts, because DynamoDB words a few errors differently in a batch or a transaction. */
 export function parseWrite(kind: WriteKind, fields: Fields, wording: ErrorWording): ItemWrite {
   const item = kind === 'Put' ? parseWholeItem(fields.raw('Item'), wording) : parseItem(fields.raw('Key'), wording);
   const isUpdate = kind === 'Update';

@@ -30,6 +30,7 @@ interface Check {
 /** Which chunks a checker covers. There can be millions of sealed chunks, so they are checked separately from those of random-access files. */
 type ChunkKind = 'random' | 'sealed';
 
+/** Skips nodes in `mismatches`: their storage mark does not match the database. With `mismatches.all`, that affects every node. */
 export class ReturnedServerChecker {
   readonly #chunks: ChunkKind;
   readonly #checks = new Map<string, Check>();
