@@ -37,7 +37,7 @@ export interface PlanInput {
 /** The key in `PlanInput.ports` of the port at which a role serves external clients. */
 export const endpointPortKey = (role: RoleName): string => `${role}-endpoint`;
 
-/** Stop order, lowest first, so that each process stops before those that it uses. `watching` is monitoring, `engines` Postgres and Temporal. */
+/** Stop order by a role's `stops`, lowest first: a process stops before those that it uses. `watching`: monitoring; `engines`: Postgres, Temporal. */
 export const STOP_TIERS = { watching: -1, work: 0, storage: 1, coordination: 2, engines: 3 } as const;
 
 /** One process of a cluster and its roles. */
@@ -147,6 +147,7 @@ function commonSpec({ entry }: PlanInput, name: string, roles: readonly RoleName
     // At SIGTERM, Tubo leaves the deployed services running, so a full stop needs SIGINT.
     stopSignal: roles.includes('tubo') ? ('SIGINT' as const) : ('SIGTERM' as const),
     restartSignal: 'SIGTERM' as const,
+    // On replacement, the new process starts before the old one stops, and waits for its port.
     startsBeside: roles.length === 1 && roleOf(roles[0]!).endpoint?.tls === true,
     // A shared process stops in the latest tier of its roles. Within it, roles stop in reverse list order: users first, then what they use.
     stopTier: Math.max(...roles.map((role) => STOP_TIERS[roleOf(role).stops])),

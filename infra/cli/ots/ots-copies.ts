@@ -70,6 +70,7 @@ function parseObjectLocation(path: string): { bucket: string; key: string } {
   return parseObjectPath(path);
 }
 
+/** Uses two Feitian extensions. `WholeNames`: the prefix `a` matches `a` and `a/…`, but not `ab`. `LikeExport`: take the export's keys. */
 function importRequest(source: string, table: string, { format, delimiter, columns, key, sort }: ImportOptions): object {
   if (sort && !key) throw new UsageError('--sort needs --key');
   const location = parseObjectLocation(source);

@@ -43,6 +43,7 @@ const IDLE = {
   inside: { setting: 'idle_in_transaction_session_timeout', state: 'idleInTransaction' },
 } as const;
 
+/** `inbox` reads the client's messages and `outbox` buffers the replies. `measure` records the metrics of a query. */
 export interface ConnectionOptions {
   readonly inbox: Inbox;
   readonly outbox: Outbox;
@@ -50,7 +51,7 @@ export interface ConnectionOptions {
   readonly messageBytesMax: number;
 }
 
-/** Handles a Postgres client's messages after startup, in both the simple and the extended query protocol. */
+/** Handles a Postgres client's messages after startup, in the simple and the extended protocol. Status `I`: outside an explicit transaction. */
 export class Connection {
   readonly #options: ConnectionOptions;
   readonly #session: ClientSession;

@@ -1,4 +1,7 @@
-/** The calls that import tables from OSS. They check the source, and create the empty table and a task; a workflow then runs work/import.ts. */
+/**
+ * The calls that import tables from OSS. They check the source, and create the empty table and a task; a workflow then runs work/import.ts.
+ * `startOnce` makes a call idempotent by its `ClientToken`. `lacks`: features of the exported table, such as a stream, that the new one lacks.
+ */
 import { randomUUID } from 'node:crypto';
 import { json } from 'node:stream/consumers';
 import { z } from 'zod';
@@ -35,7 +38,7 @@ const importTable: Operation = async (call, fields) => {
   const creation = fields.object('TableCreationParameters')!;
   const given = fields.raw('TableCreationParameters');
   const define = (parameters: Fields) => defineTable(parameters, { uuid: randomUUID(), nowMs: call.nowMs() });
-  // With `LikeExport`, a Feitian extension, the keys and indexes come from the export's manifest instead of the request.
+  // With `LikeExport`, a Feitian extension, the keys and indexes come from the export's manifest instead of the request's `own` definition.
   const own = creation.boolean('LikeExport') ? undefined : define(creation);
   const name = own?.name ?? creation.need('TableName').name('TableName')!;
   creation.check();

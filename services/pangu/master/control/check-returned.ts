@@ -30,6 +30,7 @@ interface Check {
 /** Which chunks a checker covers. There can be millions of sealed chunks, so they are checked separately from those of random-access files. */
 type ChunkKind = 'random' | 'sealed';
 
+/** Skips nodes in `mismatches`: their storage mark does not match the database. With `mismatches.all`, that affects every node. */
 export class ReturnedServerChecker {
   readonly #chunks: ChunkKind;
   readonly #checks = new Map<string, Check>();
@@ -56,7 +57,7 @@ export class ReturnedServerChecker {
   }
 }
 
-/** @returns whether a replica had a problem */
+/** `silent`: servers that did not answer. `ending` aborts when this master loses control or stops. @returns whether a replica had a problem */
 async function checkServer(control: ControlContext, node: string, chunks: ChunkKind): Promise<boolean> {
   let hasProblems = false;
   for (let after = ''; ; ) {
