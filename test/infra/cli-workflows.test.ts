@@ -130,9 +130,10 @@ test.each([
     async () => {
       await stage.environment.client.workflow.start(type, { taskQueue: FEITIAN_QUEUE, workflowId: id, args: [document] });
       const listed = async (): Promise<unknown> => JSON.parse((await feitian('work', 'list', '--json')).stdout);
-      await expect.poll(listed).toContainEqual({ id, type, startedAtMs: expect.any(Number) });
+      await expect.poll(listed).toContainEqual({ id, type, phase: expect.any(String), startedAtMs: expect.any(Number) });
       expect((await feitian('work', 'list')).stdout).toMatch(new RegExp(`^${id} +${type} `, 'm'));
       expect(await feitian('work', 'pause', id)).toMatchObject({ code: 0, stdout: expect.stringContaining('paused') });
+      expect((await feitian('work', 'list')).stdout).toMatch(new RegExp(`^${id} +${type} +paused `, 'm'));
       expect(await feitian('work', 'rate', id, rate)).toMatchObject({ code: 0, stdout: expect.stringContaining(shownRate) });
       expect(await feitian('work', 'resume', id)).toMatchObject({ code: 0, stdout: expect.not.stringContaining('paused') });
       expect(await feitian('work', 'cancel', id)).toMatchObject({ code: 0, stdout: `${id} is being cancelled\n` });

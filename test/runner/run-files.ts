@@ -89,5 +89,10 @@ class FailuresReporter extends MinimalReporter {
     if (++this.#done % step === 0 && this.#done < this.#total) console.log(`  ${this.#done} of ${this.#total} ${this.#label}`);
   }
 
+  /** The base class would write a failed test's console output to the streams that `onInit` has redirected. */
+  override onUserConsoleLog(...args: Parameters<MinimalReporter['onUserConsoleLog']>): void {
+    if (this.shouldLog(...args)) console.log(args[0].content.trimEnd());
+  }
+
   override reportTestSummary(): void {}
 }

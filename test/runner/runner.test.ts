@@ -29,10 +29,11 @@ function run(tests: Record<string, string>, env: Record<string, string>) {
 
 test('in CI, a test that fails for one seed fails again when retried, and the summary says how to repeat it', () => {
   const tests = {
-    seeded: `test('a', () => expect(RUN_SEED).not.toBe(7));`,
+    seeded: `test('a', () => { console.log('seed', RUN_SEED); expect(RUN_SEED).not.toBe(7); });`,
     flaky: `test('a', () => { const ran = existsSync('ran'); writeFileSync('ran', ''); expect(ran).toBe(true); });`,
   };
   const { status, stdout, last } = run(tests, { CI: 'true', FEITIAN_SEED: '7' });
+  expect(stdout).toContain('\nseed 7\n');
   expect(stdout).toContain('Failed. To repeat:\n  FEITIAN_SEED=7 npm run test:all -- test/seeded.test.ts\n');
   expect(stdout).toContain('Failed, then passed when retried:\n  FEITIAN_SEED=7 npm run test:all -- test/flaky.test.ts\n');
   expect({ status, last }).toEqual({ status: 1, last: '1 passed, 1 failed' });

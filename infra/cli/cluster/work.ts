@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { NODES_WORKFLOWS, type NodesProgress } from '../../../services/dayu/nodes-contract.ts';
 import { PANGU_WORKFLOWS } from '../../../services/pangu/work-contract.ts';
 import { onTemporal } from '../../connect/temporal.ts';
-import { sendUpdate } from '../../temporal/follow-workflow.ts';
+import { queryProgress, sendUpdate } from '../../temporal/follow-workflow.ts';
 import { hasEnded, OPEN_WORKFLOWS_QUERY, quotedForQuery } from '../../temporal/running-workflows.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { formatTime } from '../../terminal/units.ts';
@@ -18,7 +18,7 @@ export function register(program: Command): void {
     .description('long-running work: a balance, drain, repair, expand, shrink or backup, or work on a bucket or table');
   verb(work, 'list', 'list the work that is running or paused', 'feitian work list').run(
     onTemporal,
-    ({ client }) => listWork(client),
+    ({ client }) => listWithPhases(client),
     workTable,
   );
   registerWorkControl(work);
@@ -105,9 +105,15 @@ async function listWork(client: Client): Promise<ListedWork[]> {
   return all;
 }
 
-function workTable(all: ListedWork[]): string {
-  const rows = all.map(({ id, type, startedAtMs }) => [id, type, formatTime(startedAtMs)]);
-  return rows.length > 0 ? renderTable(['id', 'type', 'started'], rows) : 'no work is running';
+/** Adds each workflow's phase, such as `paused`. It is `unknown` if no worker answers the query. */
+async function listWithPhases(client: Client): Promise<(ListedWork & { phase: string })[]> {
+  const phaseOf = async (id: string) => (await queryProgress<{ phase: string }>(client.workflow.getHandle(id)))?.phase ?? 'unknown';
+  return Promise.all((await listWork(client)).map(async (work) => ({ ...work, phase: await phaseOf(work.id) })));
+}
+
+function workTable(all: (ListedWork & { phase: string })[]): string {
+  const rows = all.map(({ id, type, phase, startedAtMs }) => [id, type, phase, formatTime(startedAtMs)]);
+  return rows.length > 0 ? renderTable(['id', 'type', 'phase', 'started'], rows) : 'no work is running';
 }
 
 const describeRunning = (all: ListedWork[]): string =>

@@ -60,7 +60,7 @@ export async function createEmptyTables(
   directory: string,
 ): Promise<void> {
   for (const [i, table] of tables.entries())
-    await ('choose' in table ? needed.get(table.name)!.plan() : createStub(connection, table, join(directory, `stand-in-${i}`)));
+    await ('choose' in table ? needed.get(table.name)!.plan() : createStub(connection, table, join(directory, `stub-${i}`)));
   await makeViews(connection, views);
 }
 
