@@ -42,6 +42,9 @@ start seaweedfs-filer "$WEED" filer "${LOOPBACK[@]}" -port=$FILER -master=127.0.
   -s3.localSocket="$DATA/s3.sock"
 await_port $S3
 
+# In 4.18 a multipart upload sometimes fails with "the client connection is closing". Such a round is run once more.
+load() { timeout 300 "$BIN/s3bench" 127.0.0.1:$S3 $KEY "$SECRET" "$@" >results; }
 # The same warm-up as Feitian gets. It also creates the bucket's volumes.
-timeout 120 "$BIN/s3bench" 127.0.0.1:$S3 $KEY "$SECRET" 64 1 >/dev/null
-timeout 300 "$BIN/s3bench" 127.0.0.1:$S3 $KEY "$SECRET" "$MIB" "$SECS"
+load 64 1 || load 64 1
+load "$MIB" "$SECS" || load "$MIB" "$SECS"
+cat results
