@@ -7,7 +7,10 @@ import type { NodeServices } from './node-services.ts';
 const COPIES_AT_ONCE = 4;
 const PAGE = 200;
 
-/** Re-replicates Pangu chunks for `stepMs`. Returns how many replicas it `made`, and how many chunks are `left`. `gone` means nothing to do. */
+/**
+ * Re-replicates under-replicated Pangu chunks for `stepMs`. Returns how many replicas it `made`, and how many chunks are `left` to repair. A chunk
+ * for which the master answers `gone` needs no copy any more.
+ */
 export function createMendReplicas({ panguMaster }: Pick<NodeServices, 'panguMaster'>) {
   return async function mendReplicas({ stepMs }: { stepMs: number }): Promise<RepairStep> {
     const untilMs = Date.now() + stepMs;

@@ -15,9 +15,10 @@ const POLL_MS = 50;
 const APPLY_MS_MAX = 10_000;
 
 /**
- * Adds or removes a firewall rule, and waits for the keepers to apply it. As a source, `NODES` means jobs and services, and `OUTSIDE` the router's
- * clients. `guests.admit` stores changed records within their quotas; a keeper's `links` are the ports of other guests that its guest can reach.
- * @returns the updated record, the rules that overlap this one (`beside`), and the guests that have not confirmed it (`silent`). Failures:
+ * Adds or removes a firewall rule in a guest's record, within its quotas, and waits for the keepers of the guest and of the rule's sources to apply
+ * it. The source `NODES` means jobs and services, and `OUTSIDE` means the router's clients. A source's keeper has applied the rule once its `links`,
+ * the ports of other guests that it can reach, agree with the rule.
+ * @returns the updated record, the overlapping rules (`beside`), and the guests that have not confirmed the rule in time (`silent`). Failures:
  * UnknownMachine, NoRoom, NotPossible.
  */
 export function createChangeGuestRule(services: EcsServices) {

@@ -1,8 +1,7 @@
 /**
- * Steps on one guest that several ECS workflows share. They change its record (its desired state in Nuwa), which its keeper follows. `machine` is the
- * older name for a guest, and an *engine* is what runs it. `step` reports progress, and returns the options for the step's activity. In the record,
- * `owner` is the fencing token of the keeper that may write the disk, `moveTo` the target of a live migration, and `stuck` why the last automatic
- * failover or migration failed. `placed` lists the nodes on which Dayu runs the guest's service.
+ * Steps on one guest that several ECS workflows share. They change the guest's record (its desired state in Nuwa), and its keeper makes the guest
+ * match. Dayu runs the keeper as a service on the guest's node. `machine` is the older name for a guest, and an *engine* is what runs it: KVM, a
+ * container or emulation. `step` reports progress, and returns the options for the step's activity.
  */
 import { CancellationScope } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
@@ -105,7 +104,10 @@ export class GuestSteps {
     });
   }
 
-  /** Stops the guest's keepers on all nodes except the one in its record. A node that is down stops its keeper when it comes back. */
+  /**
+   * Stops the guest's keepers on all nodes except the one in its record, both where one runs and where Dayu has `placed` the guest's service. A node
+   * that is down stops its keeper when it comes back.
+   */
   async releaseOthers({ placed, keepers, up }: ObservedGuest): Promise<void> {
     const release = async (node: string): Promise<void> => {
       const options = this.step(`end the keeper of ${this.name} on ${node}`);
@@ -121,7 +123,11 @@ export class GuestSteps {
     return (await longActivity.awaitMachine.executeWithOptions(this.step(summary), [{ machine: this.guest, goal: 'running' }]))!;
   }
 
-  /** Boots the guest. An earlier run on any node is fenced off the disk, and killed. @returns a suffix for the summary */
+  /**
+   * Boots the guest. Only the keeper whose fencing token is the record's `owner` may write the disk, so clearing it fences off an earlier run on any
+   * node, which is then killed. The target of a live migration (`moveTo`) and the reason why the last automatic failover or migration failed
+   * (`stuck`) are cleared too. @returns a suffix for the summary
+   */
   async boot({ engine, node }: Placement, { waits = true } = {}): Promise<string> {
     await CancellationScope.nonCancellable(async () => {
       await this.change({ wanted: 'running', engine, node, owner: null, moveTo: null, stuck: null });

@@ -1,7 +1,7 @@
 /**
- * Adds or removes a firewall rule of a guest. Traffic can come from another guest, a group, NODES (the cluster's hosts) or OUTSIDE (the router).
- * `unbridged` says why the hosts cannot reach the guest through their bridge, and `closedPorts` why routers cannot open its port. `SLIRP.node` is the
- * address at which a guest reaches its node's 127.0.0.1.
+ * Adds or removes a firewall rule of a guest. Traffic can come from another guest, a group, NODES (the cluster's hosts) or OUTSIDE (the router). The
+ * result names the address to connect to; a guest reaches its node's 127.0.0.1 at `SLIRP.node`. It also warns if the rule cannot take effect, because
+ * the hosts cannot reach the guest through their bridge (`unbridged`) or routers cannot open its port (`closedPorts`).
  */
 import { EcsError, NODES, OUTSIDE } from '../../services/ecs/contract.ts';
 import { isLoopback, SLIRP } from '../../services/ecs/core/addresses.ts';

@@ -175,7 +175,7 @@ export class JobState {
     return this.#generations.get(task)?.last ?? 0;
   }
 
-  /** `instances` were reported lost by a reader that knew the repairs up to `generation`. Returns those that were not repaired since. */
+  /** A reader may report a lost output that a repair has replaced meanwhile. Returns the `instances` not repaired since the reader's `generation`. */
   stillLost(task: string, instances: readonly number[], generation: number): number[] {
     const { madeIn } = this.#generations.get(task) ?? { madeIn: new Map<number, number>() };
     return instances.filter((instance) => (madeIn.get(instance) ?? 0) <= generation);

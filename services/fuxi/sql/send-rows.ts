@@ -38,7 +38,10 @@ interface StoredPartition {
   rows: number;
 }
 
-/** Writes the stage's rows to local files. `sends` has the columns to hash by (`path` is then a directory), or `own`: this instance's partition. */
+/**
+ * Writes the stage's rows to local Parquet files, one per partition. If the stage `sends` by a list of columns, their hash chooses a row's partition,
+ * and `path` is a directory. Otherwise all rows go to one partition: that with this instance's number (`own`), or partition 0.
+ */
 export async function storePartitions(
   connection: DuckDBConnection,
   { sql, sends }: QueryStage,

@@ -8,8 +8,9 @@ import type { Reader } from './wire.ts';
 const SMALL_BYTES = 64 * 1024;
 
 /**
- * The incoming side of a ZooKeeper client's connection: buffers packets, and pauses the socket at the memory limits of `FlowControl`. *Held* bytes
- * are those of unanswered and incomplete requests. `word` is the next four bytes as text, for admin commands such as `ruok`.
+ * The incoming side of a ZooKeeper client's connection: buffers packets, and applies backpressure. Unanswered and incomplete requests occupy memory
+ * (their bytes are *held*), so the socket is paused at the limits of `FlowControl`. An admin command such as `ruok` is not a packet but four letters,
+ * so `word` offers the next four bytes as text.
  */
 export class Intake implements PausedConnection {
   readonly #socket: Socket;

@@ -14,10 +14,12 @@ export interface VisibleLength {
 }
 
 /**
- * Returns how much of an open chunk readers may see: the shortest length among the replicas that answer, because this stays valid however the writer
- * ends (core/recovery.ts). A replica with less than the length reported to a master has been dropped by the writer. A restarted one may have lost
- * unsynced bytes. For a log, the primary replica (`leads`) knows what is acknowledged, unless it was restarted or is down. The first records of a
- * log's chunk are reported to a master before they are acknowledged.
+ * Returns how much of an open chunk readers may see. That is the shortest length among the replicas that answer, because those bytes survive however
+ * the writer ends (core/recovery.ts). A replica that is shorter than the length reported to a master is ignored: the writer has dropped it. A
+ * restarted replica may have lost unsynced bytes.
+ *
+ * In a `log` file, readers see what is acknowledged. Only the chunk's primary replica knows that length, and only while it `leads`, which a restart
+ * ends. A chunk's first records are reported to a master before they are acknowledged, so a length of 0 there needs no further check.
  */
 export async function visibleLength(context: ClientContext, chunk: LocatedChunk): Promise<VisibleLength> {
   const { replicas, primary } = chunk;

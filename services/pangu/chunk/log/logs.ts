@@ -14,7 +14,8 @@ interface OpenLogChunk {
 }
 
 /**
- * Part of the reply to `seal`. `marks`: each writer's last call. Records before `settledLength` were acknowledged. `certain`: this replica lost none.
+ * Part of the reply to `seal`: the last append call of each writer (`marks`), the length up to which records are known to be acknowledged, and
+ * whether this replica is `certain` to have lost none of them.
  */
 export interface LogRecords {
   readonly marks: LogMark[];
@@ -62,7 +63,7 @@ export class OpenLogChunks {
     return open.primary;
   }
 
-  /** The number of acknowledged bytes; undefined unless this server is the chunk's primary, because only that knows it. */
+  /** The number of acknowledged bytes. Only the chunk's primary knows it, so any other server returns undefined. */
   async acknowledgedLength(chunk: string): Promise<number | undefined> {
     return (await this.#open.get(chunk)?.catch(() => undefined))?.primary?.acknowledgedLength;
   }

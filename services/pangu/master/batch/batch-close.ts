@@ -23,11 +23,13 @@ export function toCloseRequest({ file, chunks, close, epoch }: Request): CloseRe
 }
 
 /**
- * Closes a batch of small files, each with one chunk and written by its creator. One statement instead of five does all checks and changes for files
- * that are already at their path; hidden files, which appear at their `target` only when closed, are handled afterwards. A result is undefined if a
- * condition is not met; the unbatched transaction then reports which. A chunk that is added while the statement waits for a row lock belongs to a
- * writer with another epoch, since this writer created all its chunks before closing. A locked row keeps its `ctid`, which finds it again.
- * `singleRowHint` makes Postgres's planner look rows up by key.
+ * Closes a batch of small files, each with one chunk and written by its creator. For files that are already at their path, one statement instead of
+ * five does all checks and changes. Hidden files, which appear at their `target` only when closed, are handled afterwards.
+ *
+ * The statement does not see a chunk that is added while it waits for a row lock. That is safe: this writer created all its chunks before closing, so
+ * such a chunk belongs to a writer with another epoch, and the epoch is checked. A locked row keeps its `ctid` (physical address), so the update
+ * finds it by that. `singleRowHint` makes Postgres's planner look rows up by key.
+ * @returns each file's inode, or undefined if a condition is not met; the unbatched transaction then reports which
  */
 export async function closeInBatch(db: Database, requests: CloseRequest[]): Promise<(Inode | undefined)[]> {
   const closed = await closeAtPaths(db, requests);
