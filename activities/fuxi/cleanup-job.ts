@@ -17,8 +17,8 @@ interface Cleanup {
 }
 
 /**
- * The last activity of a job: deletes its private files and sends its record to Shennong. A failed run keeps its `finished` tasks for a retry.
- * Idempotent. `copies`: the directories outside Pangu that its copy tasks wrote to, whose staging files must be removed.
+ * The last activity of a job: deletes its private files and sends its record to Shennong. Idempotent. If the run has failed, the output of its
+ * `finished` tasks is kept for a retry. Copy tasks leave staging files in directories outside Pangu (`copies`), which are removed too.
  */
 export function createCleanupJob({ pangu, sharedFiles, shennong }: Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'shennong'>) {
   return async function cleanupJob({ runId, copies = [], failed, finished, record }: Cleanup): Promise<{ isUnrecorded: true } | undefined> {

@@ -13,7 +13,7 @@ export interface Workspace {
   signal: AbortSignal;
 }
 
-/** Runs work on a disk image with a temporary directory below `parent` (default: TMPDIR), and removes that afterwards, even after Ctrl-C. */
+/** Runs `use` with a temporary directory for building disk images, below `parent` (default: TMPDIR). Removes it afterwards, even after Ctrl-C. */
 export function inWorkspace<T>(use: (workspace: Workspace) => Promise<T>, parent?: string): Promise<T> {
   return untilInterrupted(async (signal) => {
     const parentDirectory = resolve(parent ?? tmpdir());

@@ -1,6 +1,7 @@
 /**
  * Finds the job runs that Shennong's job history lacks, because only Temporal knows them: open runs, and runs that Temporal ended before they could
- * report to Shennong. A `RunIdentity` includes the job's name, date and parameters; a `LedgerRun` adds the run's workflow and outcome.
+ * report to Shennong. A recurring job runs once per *date*: the period whose data it processes, not the time at which it runs. Its name, date and
+ * parameters identify a run (`RunIdentity`); an entry of the history (`LedgerRun`) adds the workflow and outcome.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Client, WorkflowExecutionInfo } from '@temporalio/client';

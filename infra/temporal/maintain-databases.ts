@@ -25,7 +25,10 @@ export function startDatabaseMaintenance(services: Services): Loop {
   return startLoop({ name: 'rds.care', intervalMs: POLL_MS, clock: systemClock, log: services.log, round: () => round(Date.now()) });
 }
 
-/** One round of RDS maintenance, run by every worker: reports metrics, makes standbys `leave` lost nodes, and purges long-removed databases. */
+/**
+ * Creates the periodic RDS maintenance that every worker runs. Each round reports metrics, starts an `rdsChange` workflow to move each standby off a
+ * lost node, and purges databases that were removed more than REMOVED_KEEP_MS ago.
+ */
 export function createMaintenanceRound(services: Services): (nowMs: number) => Promise<void> {
   const { nuwa, client, log } = services;
   const records = new DatabaseRecords(nuwa);
@@ -69,7 +72,7 @@ export function createMaintenanceRound(services: Services): (nowMs: number) => P
   };
 }
 
-/** If a database record came from a restore of the cluster, drops its backup location, so that a purge spares the original cluster's backups. */
+/** A database that predates a restore of the cluster points to the original cluster's backups. Drop that location, so a purge spares them. */
 function withoutInheritedBackups(database: Database, restoredAt: string | undefined): Database {
   const isOriginals = restoredAt !== undefined && database.createdAtMs < Date.parse(restoredAt);
   return isOriginals ? { ...database, backups: undefined } : database;

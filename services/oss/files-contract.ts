@@ -25,8 +25,8 @@ export const LIST_MAX = 1_000;
 export const keyResource = (cluster: string, bucket: string, key: string): string => resourceOf('oss', cluster, bucket, ...segmentsOf(key));
 
 /**
- * Like `keyResource`, for calls between Feitian's processes, which are checked against their rights in Pangu: it holds all object data anyway. So
- * their tokens need no new resource kind, which processes of an earlier version would refuse during an upgrade.
+ * Like `keyResource`, for calls between Feitian's own processes. These calls are checked against rights in Pangu, which holds all object data anyway.
+ * An `oss` resource in their tokens would be refused during an upgrade, by processes of an earlier version that lack that resource kind.
  */
 export const storedResource = (cluster: string, bucket: string, key: string): string =>
   resourceOf('pangu', cluster, '.oss', 'buckets', bucket, ...segmentsOf(key));

@@ -24,7 +24,7 @@ import { stampSchema } from './random-chunk-contract.ts';
 import { leaseFields } from './write-contract.ts';
 
 export const RANDOM_LOCATION_MS = 2_000;
-/** After an outage, servers return one by one. Once the first is back, the others get this long before work continues without them. */
+/** After an outage, chunk servers return one by one. Once the first is back, the others get this long before work continues without them. */
 export const RANDOM_RETURN_MS = 5_000;
 export const RANDOM_INDEXES_MAX = 1_024;
 

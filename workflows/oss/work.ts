@@ -16,7 +16,7 @@ import { runSteps, STEP_OPTIONS } from '../run-steps.ts';
 
 const { ossStep } = proxyActivities<Activities>(STEP_OPTIONS);
 
-/** Patch id: runs that began before it apply a pause or a new rate only at the end of a step. `carried` is the state across continue-as-new. */
+/** Temporal patch id. Runs started with it end the current step early on a pause or a new rate; older runs apply those after the step. */
 const STEPS_END_EARLY = 'oss-steps-end-early';
 
 const TITLES: Readonly<Record<OssWorkKind, string>> = {

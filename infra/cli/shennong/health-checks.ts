@@ -126,7 +126,7 @@ async function checkReplicas(member: ClusterConnection): Promise<HealthProblem[]
   const master = panguMasterOf(member);
   const kinds = ['chunkUnavailable', 'chunkDamaged', 'chunkAvailable'] as const;
   const { entries } = await master.ledger({ kinds: [...kinds], sinceMs: Date.now() - DAY_MS, limit: LEDGER_LIMIT_MAX }, CALL_OPTIONS);
-  // The ledger is Pangu's history of replicas; only each chunk's newest entry counts. `lacking` counts under-replicated chunks.
+  // The ledger is Pangu's log of replica events. A chunk is lost if its newest entry says so. `lacking` counts under-replicated chunks.
   const lost = [...new Map(entries.toReversed().map(({ chunk, kind }) => [chunk, kind])).values()].filter(
     (kind) => kind !== 'chunkAvailable',
   );

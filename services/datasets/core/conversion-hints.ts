@@ -1,6 +1,6 @@
 /**
- * Hints for columns of dates or numbers that were inferred as text because of a non-SQL format or a stray word. Comparing them as text would silently
- * give wrong answers, so the user is told how to convert them. `because` says why a column is text, as in `"1,5" in /a.csv, row 2`.
+ * A column of dates or numbers is inferred as text if it has a non-SQL format or a stray word. Comparing it as text would silently give wrong
+ * answers, so these hints tell the user how to convert it. The argument `because` names the value that made it text: `"1,5" in /a.csv, row 2`.
  */
 import type { TableColumn } from '../contract.ts';
 import { sqlName } from './sql-name.ts';

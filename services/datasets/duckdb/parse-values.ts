@@ -17,13 +17,13 @@ export function parseFormatted(text: string, column: TableColumn, spelling: Spel
   return `case when ${text} is not null then coalesce(${read}, ${failure}) end`;
 }
 
-/** `isNeeded`: the column was text, and got this type because the query needs it. `isGiven`: the user set the type. */
+/** Describes the expected value, for an error message. `isNeeded`: a text column that the query converts. `isGiven`: the user set the type. */
 function describeExpected({ type, isGiven, isNeeded }: TableColumn): string {
   if (isNeeded) return `${type} like the values in the samples; set the type of the column, and its decimal and thousands separators`;
   return `${type} in the given spelling${isGiven ? '' : `, with at most ${DOUBLE_DIGITS} digits`}`;
 }
 
-/** SQL that normalizes a formatted number; null if it is invalid, or if a type that the user has not chosen (`isGiven`) would round it. */
+/** SQL that normalizes a formatted number. It yields null if the number is invalid, or if an inferred type (not `isGiven`) would round it. */
 function parseNumberSql(value: string, { type, isGiven }: TableColumn, spelling: NumberSpelling): string {
   const plain = `replace(replace(${value}, ${quoted(spelling.thousands)}, ''), ${quoted(spelling.decimal)}, '.')`;
   const scale = isGiven ? undefined : /^DECIMAL\(\d+,(\d+)\)$/.exec(type)?.[1];

@@ -1,7 +1,9 @@
 /**
- * Starts Dayu's agent, which runs a node's service instances and serves `dayu-agent`. It starts in Tubo's process, before Tubo, but joins the cluster
- * separately. `onUse` is called when the instances' reserved resources change. A *detached* entry in Nuwa outlives this process, so that callers see
- * no gap during a restart; `reclaimEntry` makes it ephemeral again.
+ * Starts Dayu's agent, which runs a node's service instances and serves the RPC service `dayu-agent`. The agent starts in Tubo's process, before
+ * Tubo, but joins the cluster separately. `onUse` is called when the resources reserved for the instances change.
+ *
+ * Registry entries in Nuwa normally vanish with their process. So that callers see no gap during a restart, `detach` gives the entries a TTL instead,
+ * and the next agent makes them ephemeral again with `reclaimEntry`.
  */
 import { createLogger, type Logger } from '../../base/log.ts';
 import { TUBO_SERVICE } from '../../fuxi/contract.ts';

@@ -1,10 +1,10 @@
 /**
- * Live migration of a VM. QEMU sends the memory through the two keepers, so the transfer uses the cluster's keys and TLS. `run` is the guest's
- * current run on this node.
+ * Live migration of a VM. QEMU sends the memory through the keepers of the source and target nodes, so the transfer uses the cluster's keys and TLS.
+ * `run` is the guest's current run on this node.
  *
- * The target stays paused, with read-only access to the disk. When it has all the memory, the source closes the disk and, in one write, makes the
- * target the `node` and `owner` (fencing token) of the guest's record in Nuwa. Only then does the target open the disk and resume. If the record is
- * not changed, the source resumes. So the two never run at the same time.
+ * The guest's record in Nuwa names its `node` and its `owner`, a fencing token. The target VM stays paused, with read-only access to the disk. When
+ * the target has all the memory, the source closes the disk and sets both fields to the target in one write. Only then does the target open the disk
+ * and resume. If the record is not changed, the source resumes. So the two never run at the same time.
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';

@@ -9,7 +9,10 @@ import { IncomingMessages, type StreamFault } from '../streams/incoming.ts';
 import { type FrameSink, OutgoingMessages } from '../streams/outgoing.ts';
 import { ServerCall, type ServerCallInit } from './call.ts';
 
-/** A running streaming RPC on the server, and its handler's context. The handler reads `incoming` and calls `send`, with credit-based flow control. */
+/**
+ * The server's side of one streaming RPC, also passed to the handler as its context. The handler reads the caller's messages from `incoming` and
+ * writes with `send`. Flow control is by credit: each side may send only as many bytes as the other side has granted.
+ */
 export class ServerStream extends ServerCall implements StreamContext<unknown, unknown> {
   readonly incoming: IncomingMessages<unknown>;
   /** The stream's failure has been sent to the caller, but its handler has not ended yet. */
@@ -24,7 +27,7 @@ export class ServerStream extends ServerCall implements StreamContext<unknown, u
       method: StreamMethod;
       unread: UnreadBudget;
       wire: FrameSink;
-      /** Initial flow-control window, from the caller's hello. */
+      /** Bytes that may be sent before the caller grants more credit. The caller announced this in its connection handshake (hello). */
       windowBytes: number;
       failed: (error: KuafuError) => void;
     },
@@ -48,7 +51,7 @@ export class ServerStream extends ServerCall implements StreamContext<unknown, u
       },
       left: () => {},
     });
-    // Reading `signal` starts the deadline's timer (see ServerCall), so that the deadline also reaches a handler that waits for a message or credit.
+    // The getter `signal` starts the deadline's timer lazily (see ServerCall). Start it now, for handlers that only wait for a message or credit.
     void this.signal;
   }
 

@@ -50,7 +50,7 @@ export class ClientSession implements NuwaSession {
   }
 
   get state(): NuwaSession['state'] {
-    // After the process was suspended, the state must not be `live` before the loop has run again.
+    // A suspended process could not run the keep-alive loop, so `#state` may still say `live`. Check the clock too.
     const silentMs = this.#clock.monotonicMs() - this.#renewedAtMs;
     return this.#state === 'live' && silentMs > this.ttlMs ? 'jeopardy' : this.#state;
   }
@@ -101,7 +101,7 @@ export class ClientSession implements NuwaSession {
     this.#ended.abort(new NuwaError('NoSession', `session ${this.id} was closed`));
     if (this.#state === 'expired') return;
     await this.#rpc.closeSession({ session: this.id }, { timeoutMs }).catch((error: unknown) => {
-      this.#log.warn({ err: error, session: this.id }, 'nuwa.session.close-failed'); // it will expire by itself
+      this.#log.warn({ err: error, session: this.id }, 'nuwa.session.close-failed'); // the server will expire the session
     });
   }
 
@@ -109,7 +109,7 @@ export class ClientSession implements NuwaSession {
     const { signal } = this.#stopping;
     const thirdMs = Math.floor(this.ttlMs / 3);
     const tryTimeoutMs = Math.min(TRY_TIMEOUT_MS, Math.ceil(thirdMs / 3));
-    // With so short a timeout, the call detects a hung server sooner than Kuafu's pings would. The option `patient` then makes those pings rare.
+    // Kuafu pings a server to detect that it hangs. With so short a timeout the keep-alive detects that sooner, so `patient` makes pings rare.
     const patient = tryTimeoutMs <= SILENCE_MS;
     let unansweredSinceMs: number | undefined;
     for (;;) {

@@ -7,7 +7,10 @@ import { endUpload } from './end-upload.ts';
 
 const PAGE = 200;
 
-/** One step of `ossEmpty`: removes a bucket's versions and uploads, except those under Object Lock. `pace` limits the step's time and rate. */
+/**
+ * One step of the workflow `ossEmpty`: removes a bucket's object versions, except those under Object Lock, then its unfinished multipart uploads.
+ * `pace` limits the step's time and rate. The cursor holds the last version handled, and the number of locked versions so far (`left`).
+ */
 export const empty: WorkStepRunner = async ({ store, nowMs }, { bucket, removeBucket }, pace, cursor) => {
   let after = cursor === undefined ? undefined : (JSON.parse(cursor) as { key: string; versionId?: string; left: number });
   let lockedCount = after?.left ?? 0;

@@ -1,6 +1,7 @@
 /**
- * The workflow step that exports and imports (*copies*) share. Progress is in Postgres, so any OTS server can retry a step. The cursor holds only the
- * items and bytes that the workflow has counted. An obstacle is a message that says why the task has to wait.
+ * The workflow step shared by table exports and imports, both called *copies*. A copy's progress is stored in Postgres as a *task*, so any OTS server
+ * can retry a step. The workflow adds up what each step reports, so the cursor holds only the totals of items and bytes reported so far. After a
+ * transient error, the step returns an `obstacle`: a message that tells the user why the copy is waiting.
  */
 import { hasCode } from '../../base/errors.ts';
 import type { StepPacer } from '../../base/pace.ts';
@@ -37,7 +38,7 @@ export const copyStep =
     const task = await read();
     const { items, bytes } = task.state;
     const [countedItems = 0, countedBytes = 0] = cursor?.split(' ').map(Number) ?? [];
-    // The items and bytes of this step, which are negative when an export has restarted.
+    // Report what was done since the last step. The numbers are negative if an export has restarted.
     [pace.objects, pace.bytes] = [items - countedItems, bytes - countedBytes];
     const step = { done: false, cursor: `${items} ${bytes}`, obstacle };
     // A failing step cannot report its counts, so report them first and fail in the next step.

@@ -159,7 +159,7 @@ export class ChunkSource {
     if (address === undefined) return undefined;
     const { chunkServerAt, signal } = this.#context;
     try {
-      // No valid replica has version 0, so the server refuses and tells its version.
+      // To learn the replica's version, request version 0, which no valid replica has: the server's error names its version.
       await chunkServerAt(address).randomSums({ node, chunk: this.#chunk, version: 0, ticket: this.#ticket }, { ...OPTIONS, signal });
       return 0;
     } catch (error) {

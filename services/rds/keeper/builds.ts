@@ -1,6 +1,6 @@
 /**
- * Keeps an instance on the same build (installation) of Postgres until an upgrade, or until that build is gone, because another build may lack
- * extensions or sort text differently.
+ * Chooses the build (installation) of Postgres that an instance runs. Another build may lack extensions or sort text differently, so the choice is
+ * stored in the instance's directory, and kept until an upgrade or until that build is gone.
  */
 import { readFile } from 'node:fs/promises';
 import { hasCode } from '../../base/errors.ts';
@@ -40,8 +40,8 @@ export class Builds {
   }
 
   /**
-   * `tools`: the tools for standbys and upgrades are needed. `source`: for an instance without data, the build of the server that its data will come
-   * from. Errors: ProgramMissing.
+   * Returns the build to run, and stores the choice. With `tools`, it must include the tools for standbys and upgrades. An instance without data
+   * prefers `source`, the build of the server that its data will come from. Errors: ProgramMissing.
    */
   async choose(version: number, tools: boolean, source?: BuildRecord): Promise<PostgresBuild> {
     const { home, programs } = this.#context;

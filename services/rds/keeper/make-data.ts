@@ -1,4 +1,7 @@
-/** Creates a database's first data directory, empty or from a backup, with a "private" Postgres that is closed to clients. It is renamed when done. */
+/**
+ * Creates a database's first data directory, empty or from a backup. A "private" Postgres, which is closed to clients, prepares the data in
+ * `<version>.new`. That directory is renamed to `<version>` only when it is complete.
+ */
 import { rename } from 'node:fs/promises';
 import { adoptCollations, replayLog, type Span, unpackBase } from '../../archive/client.ts';
 import type { BackupStore } from '../../backup/contract.ts';
@@ -65,7 +68,7 @@ export async function restoreInto<T>(
   return await replayLog({ ...source, dataDir, runAs }, (recovery) => {
     const replay = (more: Settings): Promise<T> =>
       withPrivatePostgres(files, { ...settings, ...more, ...recovery }, (socket) => use(socket, baseSettings));
-    // Retry without the libraries, which the source may never have loaded. If the WAL does need one, the replay fails.
+    // The settings may name libraries that the source never loaded and this node lacks, so retry without. If the WAL needs one, replay fails.
     return replay(Object.fromEntries(libraries)).catch((error) => {
       if (libraries.length === 0 || !hasCode(error, 'PostgresFailed') || !NO_LIBRARY.test(error.reason)) throw error;
       return replay({});
@@ -90,7 +93,7 @@ export async function createDataDirectory(
       return notes;
     });
     await writeNotes(newDirectory.home, version, [...notes, ...(await revertUnstartable(newDirectory, settings))]);
-    // Start once more, or Patroni would keep the recovery's high limits, which stay in the control file until the next start.
+    // The recovery's high limits stay in Postgres's control file until the next start, and Patroni would adopt them. So start once more.
     if (database.isReplicated) await withPrivatePostgres(newDirectory, settings, async () => {});
   } else {
     await runInitdb(newDirectory, version);

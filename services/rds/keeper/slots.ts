@@ -1,4 +1,7 @@
-/** Logical replication slots in a major upgrade. The old WAL is unreadable afterwards, so a slot survives only if its client has read it all. */
+/**
+ * Checks logical replication slots before a major upgrade. A slot marks how far its client has read the WAL. The new version cannot read the old WAL,
+ * so a slot survives the upgrade only if its client has read all changes.
+ */
 import { RdsError } from '../contract.ts';
 import { type PostgresSocket, type Sql, withSql } from './connect.ts';
 
@@ -39,7 +42,7 @@ export async function prepareSlots(socket: PostgresSocket, version: number, isSt
   }
 }
 
-/** Checks a temporary copy of the slot for changes, with a plugin that needs no publication. */
+/** Whether the slot has changes left to read. Peeks at a temporary copy of the slot, whose plugin (`test_decoding`) needs no publication. */
 async function hasUnreadChanges(sql: Sql, slot: string): Promise<boolean> {
   await sql`select pg_copy_logical_replication_slot(${slot}, 'feitian_unread', true, 'test_decoding')`;
   try {

@@ -22,7 +22,7 @@ import {
 } from '../store.ts';
 import { endIfDead, type RolloutRun } from './end-dead-rollout.ts';
 
-/** Maximum number of attempts to take the application's lock. Each attempt removes one dead lock holder, and there are never many. */
+/** The lock is the application's row in `rollouts` with state `running`. Each attempt to take it removes one dead holder; there are never many. */
 const HOLDERS_MAX = 8;
 
 /**

@@ -9,7 +9,7 @@ import type { Line } from './lines.ts';
 import { hasLabels, type Labels, type Shape } from './shapes.ts';
 import type { Requester } from './state.ts';
 
-/** Resource amounts as integer thousandths, so that sums are exact. */
+/** An amount of each resource (CPU, memory, virtual ones), such as one container's. Stored as integer thousandths, so that sums are exact. */
 export type Load = ReadonlyMap<string, number>;
 
 const THOUSANDTHS = 1_000;
@@ -27,7 +27,7 @@ export class Group {
   /** The groups from the top of the tree down to this group. */
   readonly path: readonly Group[];
   readonly settings: GroupSettings;
-  /** The names of the groups in `path` that have reserved nodes. */
+  /** Names of the groups in `path` for which nodes are reserved. This is unrelated to the quota reservation in `savesFor`. */
   readonly reserving: readonly string[];
   readonly used = new Map<string, number>();
   /** The group's queues of waiting requests, one per shape (container size and allowed nodes). Only leaf groups have any. */
@@ -41,7 +41,7 @@ export class Group {
   rank = 0;
   /** When the group last received a container. Among groups of equal rank, the one with the smallest value is served next. */
   turn = 0;
-  /** A waiting request for which the group reserves the rest of its maximum, until enough containers end. Later requests get nothing meanwhile. */
+  /** A request that waits because the group is near its maximum. Freed quota is reserved for it, so later requests get nothing meanwhile. */
   savesFor: Requester | undefined;
   readonly #min: Load;
   readonly #max: Load;

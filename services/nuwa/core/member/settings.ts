@@ -20,7 +20,7 @@ export interface MemberOptions {
 }
 
 export const TICK_MS = 25;
-/** While a group is idle ("rests"), ticks are batched: the leader gets REST_TICKS at once, and a follower at most RESTED_TICKS_MAX. */
+/** While a Raft group is idle ("rests"), a server handles ticks in batches: the leader REST_TICKS at once, a follower at most RESTED_TICKS_MAX. */
 export const REST_TICKS = 8;
 export const RESTED_TICKS_MAX = 10;
 /** An election starts after 1 to 1.5 s without a heartbeat, several times a busy host's delay. A broken connection is noticed at once. */
@@ -32,11 +32,17 @@ export const MEMBER_LIMITS: RaftLimits = { appendBytesMax: 1024 * 1024, inflight
 /** Size of the buffer of recent events: a few minutes of heavy writing. */
 export const MEMBER_RING: RingBounds = { eventsMax: 65_536, bytesMax: 64 * 1024 * 1024 };
 
-/** How often followers report live sessions and the leader expires others. A session can outlive its TTL by this much (REST_TICKS if idle). */
+/**
+ * Ticks between followers' reports of live sessions, and between the leader's checks for expired ones. A session can outlive its TTL by this
+ * interval, or by REST_TICKS while the group is idle.
+ */
 export const SESSION_TICKS = 4;
 /** How often the leader looks for tree nodes to delete: expired TTL nodes and container nodes, as in ZooKeeper. */
 export const REAP_TICKS = 40;
-/** In election timeouts. HELD: for a request that waits for a leader, or a read for its answer. SENT: for a change sent to the leader. */
+/**
+ * Request timeouts, as multiples of the election timeout. HELD applies to a request that waits for a leader to be known, and to a read that waits for
+ * its answer. SENT applies to a change that was sent to the leader.
+ */
 export const HELD_TIMEOUTS = 2;
 export const SENT_TIMEOUTS = 4;
 /** Ids of ReadIndex requests ("asks") start at `boot` times this factor, so that late answers to an earlier start match no request of this one. */
