@@ -22,9 +22,9 @@ const LOCK_PATH = '/pangu/backup/running';
 const LOCK_RETRY_MS = 1_000;
 
 /**
- * Opens the store and starts a backup set (one backup of the whole cluster). Only one backup runs at a time: the chunks of an unfinished set are not
- * referenced yet, so another run that removes old sets would delete them as garbage. Unfinished sets of earlier runs are removed here. `takeRunLock`
- * returns the lock's other holder, if any. `takeOver`: use the store even if it belongs to another cluster.
+ * Opens the store and starts a backup set (one backup of the whole cluster). A run that removes old sets would delete the chunks of another run's
+ * unfinished set, as nothing references them yet. So this polls a lock until no other run holds it, then removes the unfinished sets of earlier runs.
+ * A store that belongs to another cluster is refused, unless `takeOver` is set.
  */
 export function createBeginBackup({ backupSources, isRunning, nuwa }: BackupServices) {
   return async function beginBackup({ to, set, takeOver }: { to: string; set: string; takeOver?: boolean }): Promise<void> {

@@ -1,9 +1,9 @@
 /**
- * Chunk server methods for chunks of random-access files, which are never sealed. Part of `chunkServerService`.
- * Every request has the version of the chunk that its caller knows. A server with another version refuses with `StaleVersion`: the server or the
- * caller missed that a replica was dropped. So a late write, or a replica that returns, can neither change data nor return old data. A server whose
- * replica has a lower stamp (write sequence number) than the request's `stampMin` refuses in the same way (core/random-replicas.ts). All stamps are
- * optional, because released clients and servers have none.
+ * Chunk server methods for random-access files, whose chunks are never sealed. Part of `chunkServerService`. A master raises a chunk's version when
+ * it drops a replica, and each request has the version that its caller knows. If the server has another, one of the two is outdated, and the server
+ * refuses with `StaleVersion`. So a late write can't change data, and a returning replica can't serve old data. A replica whose stamp (write sequence
+ * number) is below the request's `stampMin` has missed writes, and is refused in the same way (core/random-replicas.ts). All stamps are optional,
+ * because released clients and servers have none.
  */
 import { z } from 'zod';
 import { idempotentMethod, method } from '../kuafu/contract.ts';
@@ -31,8 +31,8 @@ export const randomChunkMethods = {
   /** Creates a chunk of zeros on disk. An existing chunk with this version is not changed. */
   randomMake: idempotentMethod({ request: z.object({ ...replicaFields, capacityBytes: chunkBytesSchema }), access: PEER }),
   /**
-   * Creates each `chunk` with the first version and the bytes of `from`, on disk. The two share a file until one is changed. An existing chunk is not
-   * changed. `from` must have `version` or a later one, and the caller ensures that it is not written meanwhile. Errors: Draining.
+   * Clones each chunk `from` as a new `chunk` with the first version, durably. The two share a file until one changes (copy-on-write). An existing
+   * chunk is left alone. `from` must have `version` or a later one, and the caller must prevent writes to it meanwhile. Errors: Draining.
    */
   randomClone: idempotentMethod({
     request: z.object({

@@ -1,6 +1,6 @@
 /**
- * For OTS's restores: opens a temporary copy of a database as it was at the point in time `moment`, while the original keeps running. `span` has the
- * base backup and the WAL to replay. The copy's Postgres has only a socket in a private directory, and exits with this process.
+ * Opens a temporary copy of a database as it was at the time `moment`, so that OTS can restore a table while the original keeps running. Unpacks the
+ * base backup of `span` and replays its WAL. The copy's Postgres listens only on a private socket, and exits with this process.
  */
 import { mkdir, statfs } from 'node:fs/promises';
 import { hostname } from 'node:os';

@@ -13,7 +13,7 @@ const FILES_AT_ONCE = 8;
 /** Less than for CSV, because parsing JSON takes three times as long. */
 const SAMPLED_BYTES = 24 << 20;
 
-/** Infers from samples how to read JSON files as one table. `uncut` has the indexes of the files that can't be split between instances. */
+/** Infers from samples how to read JSON files as one table. Files without one object per line can't be split, and are listed in `uncut`. */
 export async function inferJson(files: readonly TableFile[], options: TableOptions): Promise<TableReading> {
   const samples = samplesOf(files, SAMPLED_BYTES);
   const shapes: JsonShape[] = [];

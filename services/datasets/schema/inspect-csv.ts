@@ -13,8 +13,9 @@ import type { Sample, TableFile } from './samples.ts';
 const EXAMPLE_LENGTH_MAX = 40;
 
 /**
- * Reads a sample of a CSV file, and infers its dialect (`start`) and the types that each column's values fit (`kinds`; `firstKinds` for the first
- * row, which may be a header; `spellings` for locale formats). `queriedColumns` help to detect a header. @returns undefined if the file has no rows
+ * Reads a sample of a CSV file, and infers its dialect (`start`) and the types that each column's values fit (`kinds`). The first row may be a
+ * header, so its types are kept apart (`firstKinds`); the column names that the query uses help to detect a header. Each column's `spellings` track
+ * locale formats. @returns undefined if the file has no rows
  */
 export async function inspectCsv(
   file: TableFile,

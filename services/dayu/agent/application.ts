@@ -57,7 +57,7 @@ export interface ApplicationOptions {
 /** After an agent restart, stopped instances get this long to start again before `observe` evaluates them. */
 const RESUME_GRACE_MS = 30_000;
 
-/** `page` asks for an HTTP probe of new instances. An instance that `canOverlap` keeps draining while its successor starts. */
+/** A replaced instance normally stops before its successor starts. If it `canOverlap`, it drains its requests while the successor starts. */
 export class Application {
   readonly paths: ApplicationPaths;
   readonly #options: ApplicationOptions;

@@ -37,7 +37,10 @@ export interface FuxiMasterPorts {
 
 export const start: StartRole = async (config) => startFuxiMaster(config, { workflows: await config.workflows!() });
 
-/** Starts the role `fuxi-master`. Resolves once this process is the leader or a standby (leadership.ts). `over` ends the process if elections fail. */
+/**
+ * Starts the role `fuxi-master`, and resolves once this process is the leader or a standby (leadership.ts). If a later election throws, the returned
+ * promise `over` resolves with the reason, which ends the process.
+ */
 export function startFuxiMaster(config: RoleConfig, ports: FuxiMasterPorts): Promise<RunningRole & { address: string }> {
   const { log = createLogger({ role: 'fuxi-master' }) } = ports;
   return runRole(config, { service: FUXI_MASTER_SERVICE, log }, async ({ nuwa, kuafu, closing }) => {

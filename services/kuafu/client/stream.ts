@@ -11,8 +11,9 @@ import { CallAttempt } from './call.ts';
 import type { ClientConnection } from './connection.ts';
 
 /**
- * The caller's side of a streaming RPC: the messages between request and reply. client.ts handles the call itself (retries of its opening, its
- * deadline, its result) like a unary call. `what` names the call in errors; `grant` gives the sender flow-control credit.
+ * The caller's side of a streaming RPC: the messages between its request and its reply. client.ts runs the call like a unary one, and retries it
+ * until the server accepts it. Sent messages are kept until then, so that a retry can resend them. A sender may only send as many bytes as its
+ * receiver has granted (credit-based flow control). `what` names the call in errors.
  */
 export class ClientStream implements StreamCall<unknown, unknown, unknown> {
   readonly reply: Promise<unknown>;
@@ -81,7 +82,7 @@ export class ClientStream implements StreamCall<unknown, unknown, unknown> {
     return this.incoming;
   }
 
-  /** Called when an attempt has sent the stream's request over `connection`. */
+  /** Called when an attempt has sent the stream's request. Outgoing messages then use that attempt's connection. */
   opened(attempt: StreamAttempt, connection: ClientConnection, flags: number): void {
     this.#attempt = attempt;
     this.outgoing.open(connection, attempt.id, connection.windowBytes, flags);
@@ -106,7 +107,7 @@ export class ClientStream implements StreamCall<unknown, unknown, unknown> {
   }
 }
 
-/** One attempt to open a stream over one connection. Once the stream is open, it receives the stream's frames. */
+/** One attempt to open a stream. `streamed` handles its data and credit frames, and returns any protocol violation, which closes the connection. */
 export class StreamAttempt extends CallAttempt {
   readonly #stream: ClientStream;
   readonly #connection: ClientConnection;

@@ -201,7 +201,7 @@ export class Watches {
     for (let tries = 1; !until.aborted && !this.closing.aborted; tries++) {
       try {
         const snapshot = await this.snapshot(path, depth);
-        // Retry if a shared snapshot predates `position`, unless this Nuwa group never reached `position`, so that every snapshot does.
+        // A snapshot that another watcher requested may predate `position`, so read a new one, unless this Nuwa group never reached `position`.
         if (snapshot.revision < position && !notOfThisGroup) continue;
         const reason = notOfThisGroup
           ? `revision ${position} does not belong to this group`

@@ -1,7 +1,7 @@
 /**
- * Exports a Postgres snapshot of a table to OSS. Each step of the workflow adds a file to a private directory in Pangu, and the last publishes all
- * files as objects in one transaction. If the snapshot is lost, the files are dropped and the export restarts with a new one. In the task's state,
- * `after` is the last exported key, and `isLate` says that the snapshot was taken later than the request.
+ * Exports a table to OSS in steps, which all read the same Postgres snapshot. Each step continues after the last exported key (`after`) and stages a
+ * file in a private Pangu directory; the last step publishes all files as objects in one transaction. If the snapshot is lost, the files are dropped
+ * and the export restarts with a new snapshot, which is later than the request (`isLate`).
  */
 import { hash } from 'node:crypto';
 import { promisify } from 'node:util';
@@ -24,7 +24,7 @@ import type { Work } from './work.ts';
 
 type Export = Task<ExportState>;
 
-/** Bounds of a file's uncompressed size. A smaller file is rewritten with the next items, so a low rate adds no files. The maximum limits memory. */
+/** Bounds of a file's uncompressed size. A smaller file is merged with the next step's items, to avoid tiny files. The maximum limits memory. */
 const [FILE_BYTES_MIN, FILE_BYTES_MAX] = [2 ** 20, 32 * 2 ** 20];
 const PUBLISH_MS = 600_000;
 

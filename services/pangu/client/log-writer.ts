@@ -21,9 +21,10 @@ interface PendingRecord {
 }
 
 /**
- * One of the writers of a log file. Records appended during a call to the chunk's primary replica are batched into the next call. Calls are numbered
- * and sent one at a time. After a lost reply or a failure, the master returns the writer's `mark` (the number and offset of its last executed call),
- * which shows whether the records are in the log (master/logs/log-locations.ts).
+ * One of the writers of a log file. It numbers its calls to the chunk's primary replica and sends one at a time; records that arrive meanwhile are
+ * batched into the next call. A call that fails or loses its reply may still have appended its records. So the writer then asks a master for the next
+ * chunk. The reply's `mark` has the number and offset of this writer's last executed call, and the records are resent only if that is an earlier call
+ * (master/logs/log-locations.ts).
  */
 export class LogWriter implements PanguLog {
   readonly path: string;
@@ -160,7 +161,7 @@ export class LogWriter implements PanguLog {
     }
   }
 
-  /** The first writer of a chunk tells its servers to which file it belongs. No writer knows if it is first, so each sends this once per chunk. */
+  /** Chunk servers learn a chunk's file from its first writer. No writer knows whether it is first, so each sends this once per chunk. */
   #originOfChunk() {
     const { file, index, offset } = this.#location;
     return { file, kind: 'log' as const, path: this.path, index, offset, madeAtMs: this.#context.clock.nowMs() };
@@ -186,7 +187,7 @@ function markIn(error: unknown): LogLocation['mark'] {
   return error instanceof FeitianError ? (error.details.mark as LogLocation['mark']) : undefined;
 }
 
-/** Nodes to avoid. No node is at fault if the chunk is full or its server was restarted. */
+/** The nodes to exclude from the next chunk after a failed append. None is at fault if the chunk is full or its server was restarted. */
 function culpritsOf(error: unknown, primary: string): string[] {
   if (!(error instanceof FeitianError)) return [primary];
   if (error.code === 'ChainBroken') return BLAMELESS_CODES.includes(String(error.details.cause)) ? [] : [String(error.details.node)];

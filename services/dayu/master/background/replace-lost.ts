@@ -17,8 +17,8 @@ const IDLE_MS = 60_000;
 const FIRST_SEEN_MS = 30_000;
 
 /**
- * A loop of Dayu's master: starts a rollout for each application that lacks instances, for example after the loss of a node. If several masters do
- * so, the first one wins. Wake the loop when a node joins or leaves, and when a rollout ends.
+ * A loop of Dayu's master that starts a rollout for each application that lacks instances, for example after the loss of a node. If several masters
+ * start the same rollout, the first one wins. The caller should wake the loop when a node joins or leaves, and when a rollout ends.
  */
 export function replaceLost(context: MasterContext, clock = systemClock): Loop {
   const everUp = new Set<string>();
@@ -61,8 +61,9 @@ export function replaceLost(context: MasterContext, clock = systemClock): Loop {
 }
 
 /**
- * Finds the nodes that have lost an application with their disk. A node that still has the application's logs does not count: it has removed the
- * application, or cannot read its state and may still run processes. Each agent is queried once. `held`: not started since a restore of the cluster.
+ * Finds the nodes that should run an application, but have neither its instances nor its logs, and so have lost their disk. (With logs, the node has
+ * removed the application, or cannot read its state and may still run processes.) Each node's agent is asked for its instances once. An application
+ * is skipped if it is stopped, or `held`: not started since the cluster was restored from a backup.
  */
 function wipedNodes(context: MasterContext, up: readonly string[]): (application: Application) => Promise<string[]> {
   const instancesByNode = new Map<string, Promise<Instance[]>>();

@@ -9,7 +9,7 @@ import type { MasterContext, Reply, Request } from '../context.ts';
 import { scalingOf } from '../describe-application.ts';
 import { assertApplication, releasesOf } from '../store.ts';
 
-/** Only stores the scaling rules; background/scale-by-rule.ts applies them. `by` is a rule's metric; `setScaled` tells routers to report load. */
+/** Stores the autoscaling rules, and tells routers which load to report. background/scale-by-rule.ts applies them; a rule's `by` is its metric. */
 export async function setScaling(context: MasterContext, request: Request<'setScaling'>): Promise<Reply<'setScaling'>> {
   const { application, rules } = request;
   const scaling = await inTransaction(context.db, async (tx) => {

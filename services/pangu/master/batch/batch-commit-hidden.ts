@@ -19,10 +19,10 @@ interface ResolvedFile extends HiddenFile {
 }
 
 /**
- * Closes a batch of small hidden files (written in mode `w`, invisible so far) and moves them to their paths (`target`), replacing existing files. It
- * does each step of `commit` for all files, in one transaction, and locks rows in a fixed order. The result is undefined for a file that is no longer
- * its writer's, or whose target is a directory, lacks a parent, or is taken by another file of the batch. If something changes meanwhile, the batch
- * fails, and each file is then committed separately. `singleRowHint` makes Postgres's planner look rows up by key.
+ * A file written in mode `w` is hidden until it is committed. This commits a batch of small hidden files in one transaction: closes them and moves
+ * them to their paths (`target`), replacing existing files. Rows are locked in a fixed order, and `singleRowHint` makes Postgres look them up by key.
+ * A file's result is undefined if its writer has lost the lease, or if its target is a directory, lacks a parent, or is taken by another file of the
+ * batch. A concurrent change fails the whole batch, and each file is then committed separately.
  */
 export function commitHiddenInBatch(db: Database, requests: readonly CloseRequest[]): Promise<(Inode | undefined)[]> {
   return db.transaction(async (tx) => {

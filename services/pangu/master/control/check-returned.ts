@@ -19,8 +19,8 @@ const PAGE_PAUSE_MS = 1_000;
 const PARALLEL_MAX = 4;
 
 /**
- * The last check of a server. `registration` identifies the server's registration in Nuwa at that time. `servers`: those of all servers, set if the
- * check found problems. A repair may need a server that was down, so the check is then repeated whenever a server comes or goes.
+ * The last check of a chunk server, with the server's Nuwa `registration` at that time. A repair may need another server that was down. So a check
+ * that finds problems also stores the registrations of all `servers`, and is repeated whenever a server joins or leaves.
  */
 interface Check {
   registration: number | undefined;
@@ -30,7 +30,7 @@ interface Check {
 /** Which chunks a checker covers. There can be millions of sealed chunks, so they are checked separately from those of random-access files. */
 type ChunkKind = 'random' | 'sealed';
 
-/** Skips nodes in `mismatches`: their storage mark does not match the database. With `mismatches.all`, that affects every node. */
+/** Checks each server once per registration. Skips servers whose storage mark does not match the database (`mismatches`, which may cover all). */
 export class ReturnedServerChecker {
   readonly #chunks: ChunkKind;
   readonly #checks = new Map<string, Check>();
@@ -57,7 +57,10 @@ export class ReturnedServerChecker {
   }
 }
 
-/** `silent`: servers that did not answer. `ending` aborts when this master loses control or stops. @returns whether a replica had a problem */
+/**
+ * Checks a server's replicas page by page, and drops or reports the bad ones. Throws if the server is unresponsive (`silent`), or if this master
+ * stops or loses the control loop (`ending`). @returns whether a replica had a problem
+ */
 async function checkServer(control: ControlContext, node: string, chunks: ChunkKind): Promise<boolean> {
   let hasProblems = false;
   for (let after = ''; ; ) {

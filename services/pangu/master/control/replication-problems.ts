@@ -24,7 +24,7 @@ const CROWDED_MAX = 200;
 /** A server with less free space accepts no chunks of random-access files. */
 const RANDOM_FREE_BYTES_MIN = SPARE_SEGMENTS * SEGMENT_BYTES_DEFAULT;
 
-/** Skips chunks that a writer still manages (MANAGED_BY_MASTERS). `held` is the size of one replica; `roomBytes` the space that a copy needs. */
+/** Skips chunks that a writer still manages (MANAGED_BY_MASTERS). In the SQL, `held` is one replica's size, `roomBytes` the space a copy needs. */
 export async function findReplicationProblems({ db, chunkServers }: MasterContext, limit: number): Promise<ReplicationProblems> {
   const servers = chunkServers.list().map(({ id, rack, draining = false }) => ({ node: id, rack, draining }));
   const staying = servers.filter(({ draining }) => !draining);

@@ -8,7 +8,7 @@ import { findInode, INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
 import { busyError, NO_WRITER, takeLease } from './lease.ts';
 import { type ExpectedLease, isAbandoned, type RecoveryOptions, type RecoveryOutcome } from './recovery-claim.ts';
 
-/** While another master recovers the file, which is normally brief, this one polls. After many attempts it assumes a failure and takes over. */
+/** While another master recovers the file, which is normally brief, this master polls. Late in its attempts it assumes a crash and takes over. */
 const ATTEMPTS_MAX = 20;
 const PAUSE_MS = 100;
 const TAKE_OVER_AT_ATTEMPT = 15;
@@ -25,8 +25,9 @@ interface ReopenSteps<T> {
 }
 
 /**
- * Takes a file's lease for a new writer, after closing the file if its last writer failed (`isAbandoned`). Recovery is `missing` if it must wait for
- * chunk servers, and `underway` if another master is at it. Errors: EISDIR, EBUSY, EIO, those of `findInode` and `check`.
+ * Gives an existing file's lease to a new writer. If the last writer failed and left the file open, the file is first recovered, which closes it. If
+ * recovery needs chunk servers that are down (`missing`), the call fails; if another master is recovering the file (`underway`), the call waits.
+ * Errors: EISDIR, EBUSY, EIO, those of `findInode` and `check`.
  */
 export async function reopenForWrite<T>(
   context: MasterContext,

@@ -19,8 +19,9 @@ const MAKE_TIMEOUT_MS = 10_000;
 const TRIES = 3;
 
 /**
- * Returns a chunk of a random-access file, and creates it if needed: inserts the rows with length 0 (invisible to readers), creates the chunk on its
- * servers, drops those that fail, and activates it. If the master fails in between, the next call continues, or recovery deletes the rows.
+ * Returns a chunk of a random-access file. A missing chunk is first inserted with length 0, which hides it from readers. It is then created on its
+ * servers, and activated: it gets its full length, and loses the replicas that could not be created. If the master fails in between, the next call
+ * continues, or the file's recovery deletes the rows.
  */
 export async function randomAllocate(
   context: MasterContext,
@@ -68,7 +69,7 @@ async function lockFile(tx: Queryable, { file, epoch }: Request<'randomAllocate'
   return inode;
 }
 
-/** Finds the chunk's row, or chooses its nodes and inserts it. `quorum`: the writer wants a refusal while only one chunk server is up. */
+/** Finds the chunk's row, or chooses its nodes and inserts it. With `quorum`, refuses to create a chunk while only one chunk server is up. */
 function findOrPlace(context: MasterContext, request: Request<'randomAllocate'>, exclude: readonly string[]): Promise<RandomChunkRow> {
   const { file, index, preferNode } = request;
   return inTransaction(context.db, async (tx) => {

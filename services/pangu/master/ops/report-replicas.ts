@@ -14,9 +14,9 @@ import { reportBadReplica } from './report-bad-replica.ts';
 const AT_ONCE = 8;
 
 /**
- * Handles a chunk server's report about its own disks. A `bad` replica is verified, as if a reader had reported it. For a `lost` one, the server is
- * asked once more, because its report may be outdated. The replica's row is then deleted if another replica has a file. Otherwise the row is kept, so
- * that the chunk is known to be unreadable; the disk may come back.
+ * Handles a chunk server's report about its own disks. A `bad` (damaged) replica is verified, as if a reader had reported it. The report of a `lost`
+ * replica may be outdated, so the server is asked again. The replica's row is then deleted if another server has the chunk. Otherwise the row is
+ * kept, so that the chunk is known to be unreadable; the disk may come back.
  */
 export async function reportReplicas(context: MasterContext, { node, lost, bad }: { node: string; lost: string[]; bad: string[] }) {
   await inParallel(
@@ -35,8 +35,9 @@ export async function reportReplicas(context: MasterContext, { node, lost, bad }
 }
 
 /**
- * Drops a replica whose file is `missing` or whose disk has failed (`out`), unless it is the last one. Verifying 0 bytes only checks the file. For a
- * random-access file, the other replicas are brought up to date first. The loss goes to the ledger. @returns whether a row was deleted
+ * Drops a replica whose file is `missing` or whose disk has failed (`out`), unless it is the last one, and records the loss in the ledger (the log of
+ * replica losses and repairs). Verifying 0 bytes only checks that the file exists. For a random-access file, the other replicas are brought up to
+ * date first. @returns whether a row was deleted
  */
 export async function dropLostReplica(context: MasterContext, chunk: string, node: string): Promise<boolean> {
   if (!['missing', 'out'].includes((await verifyReplica(context, chunk, node, 0)).kind)) return false;
