@@ -1,7 +1,10 @@
 /**
- * Workflows that change a database's size, settings, users or nodes, or switch its primary. They validate as much as possible first. `run.change`
- * updates the database's record, `run.prepare` installs programs on nodes, and `run.release` stops instances and deletes their files. `facts` is the
- * observed state of the instances, and `change.leave` lists the nodes to move away from.
+ * Workflows that change a database's size, settings, users or nodes, or switch its primary. A workflow writes the desired state into the database's
+ * record (`run.change`), and waits until the keepers have applied it. It decides from the observed state of the instances (`facts`).
+ *
+ * A change validates as much as possible first: it finds capacity for new instances, installs the programs that they need (`run.prepare`), and checks
+ * new Postgres parameters. Then it adds and removes instances, for example to vacate the nodes in `change.leave`, and applies the settings. A
+ * requested backup comes last. Once that has passed a test restore, the data directory of the previous major version (`oldVersion`) is given up.
  */
 import { patched } from '@temporalio/workflow';
 import {
@@ -55,7 +58,7 @@ export function rdsChange(document: unknown): Promise<DatabaseResult> {
         poolsReplication,
       });
     const changed = changedParameterNames(before, after);
-    // Without a primary, skip the check and restart: the new settings may be what lets Postgres start.
+    // Without a primary, the parameters can't be checked, so always restart: the new settings may be what lets Postgres start.
     const needsRestart =
       changed.length > 0 &&
       (facts.primary === undefined ||
@@ -73,7 +76,10 @@ export function rdsChange(document: unknown): Promise<DatabaseResult> {
   });
 }
 
-/** Moves the database to other nodes. Adds the new instances first, and deletes the old instances' files only once a primary runs without them. */
+/**
+ * Moves the database to other nodes. Adds the new instances first. Only once a primary runs without the old instances does `run.release` stop those
+ * and delete their files, on every other node that the record listed or on which Dayu still runs a keeper (`placed`).
+ */
 async function moveInstances(
   run: DatabaseRun,
   facts: ObservedDatabase,
@@ -113,7 +119,10 @@ async function moveInstances(
   );
 }
 
-/** Puts a single instance under Patroni, which manages replication and failover. This can be undone while the instance has no standbys. */
+/**
+ * Puts a single instance under Patroni, which manages replication and failover. This can be undone while the instance has no standbys. If the
+ * instance has rebuilt indexes, `noteRebuild` tells the user.
+ */
 async function handToPatroni(run: DatabaseRun): Promise<void> {
   const { nodes } = run.database;
   await run.change({ isReplicated: true });
@@ -127,7 +136,10 @@ async function handToPatroni(run: DatabaseRun): Promise<void> {
   noteRebuild(run, await run.inspect());
 }
 
-/** Applies new settings, and rolls them back if Postgres does not start with them. */
+/**
+ * Applies new settings, and rolls them back if Postgres does not start with them. The goal `ready` always waits until the primary has applied the
+ * record; its empty list of `nodes` means that no standby is awaited.
+ */
 async function apply(
   run: DatabaseRun,
   { before, after, restarts }: { before: ChangeableSettings; after: ChangeableSettings; restarts: boolean },

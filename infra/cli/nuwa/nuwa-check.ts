@@ -1,6 +1,7 @@
 /**
  * For `feitian nuwa check`: reads the snapshots and log segments of one Nuwa server as the server does at its start, but changes nothing, so it works
- * while the server runs. It also reads older snapshots, and reports all problems. `sound`: intact; `reached`: the highest segment number.
+ * while the server runs. It also reads older snapshots, and reports all problems; the files are `sound` if there are none. A lost last segment would
+ * leave no gap, so the server records its highest segment number in a marker file (`reached`), which is compared with the segments found.
  */
 
 import { readFile, stat } from 'node:fs/promises';

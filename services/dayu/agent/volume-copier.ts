@@ -22,7 +22,10 @@ export interface CopierOptions {
   log: Logger;
 }
 
-/** Copies one volume (an instance's persistent directory) to Pangu periodically, while the instance holds the volume's record in Nuwa (`held`). */
+/**
+ * Copies one volume (an instance's persistent directory) to Pangu periodically. A record in Nuwa names the latest copy of each of the instance's
+ * volumes, and any problem with copying. The instance must hold that record (`held`) to update it, so copying stops when the hold is lost.
+ */
 export class VolumeCopier {
   readonly #options: CopierOptions;
   readonly #loop: Loop;

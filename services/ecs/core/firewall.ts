@@ -1,8 +1,8 @@
 /**
- * The nftables rules in one guest's network namespace. The guest may connect to public addresses, and to what its rules allow. Every packet is
- * checked, so removing a rule also ends its connections. The guest is behind the device `guest`, and the internet behind `world` (slirp4netns). The
- * device `nodes` leads to the host's bridge; its rules are stateless, so that its connections survive a migration. `ports` are the guest's inbound
- * rules and `reaches` its outbound ones. `SLIRP.node` stands for the node's 127.0.0.1.
+ * The nftables rules in one guest's network namespace. The guest may connect to public addresses, and to what its outbound rules (`reaches`) allow;
+ * its inbound rules are `ports`. Every packet is checked, so removing a rule also ends its connections. The guest is behind the device `guest`, and
+ * the internet behind `world` (slirp4netns), through which the address `SLIRP.node` leads to the node's 127.0.0.1. The device `nodes` leads to the
+ * host's bridge. Its rules are stateless, so that connections through the bridge survive a migration.
  */
 import type { Guest } from '../contract.ts';
 import { BRIDGE_NETWORK, GUEST_NETWORK, isLoopback, SLIRP } from './addresses.ts';

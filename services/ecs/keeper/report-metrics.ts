@@ -6,7 +6,7 @@ import type { Keeper, KeeperServices } from './keeper.ts';
 export function reportMetrics(machine: string, keeper: () => Keeper): Pick<KeeperServices, 'onBoot' | 'onRequest'> {
   const metrics = createMetrics(GUEST_METRICS);
   const sampleOf = (value: number | undefined): Sample<'machine'>[] => (value === undefined ? [] : [{ labels: { machine }, value }]);
-  // `run.parts` is set once the guest has started; `use` reads its CPU and memory usage. Both readings fail for a guest that has just ended.
+  // The guest's process and network (`run.parts`) exist only once it has started. Reading their usage fails if the guest has just ended.
   const readUsage = async () =>
     await keeper()
       .run?.parts?.guest.use()

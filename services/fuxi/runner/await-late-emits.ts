@@ -19,7 +19,10 @@ const PAUSE_MS_MAX = 1_000;
 
 let collectGarbage: (() => void) | undefined;
 
-/** Call when the module's last function has returned. `lease` is a weak reference to `emit`. Errors: ProgramFailed, those of `assertNoLateEmit`. */
+/**
+ * Call when the module's last function has returned. Revokes `emit`, and keeps only a weak reference (`lease`), which stays alive as long as any code
+ * can still call it. Errors: ProgramFailed, those of `assertNoLateEmit`.
+ */
 export async function awaitLateEmits(waitMsMax = WAIT_MS_MAX): Promise<void> {
   const lease = revokeEmit();
   const waitMs = waitMsMax + Math.min(longestTimerMs(), TIMER_MS_MAX);

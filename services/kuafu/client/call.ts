@@ -15,8 +15,9 @@ export class ConnectionBroken extends Error {}
 export class PeerSilent extends Error {}
 
 /**
- * One attempt of an RPC over one connection. It ends with the first of: reply, error, broken connection, deadline (`due`, at `atMs`), abort. `slot`
- * names the caller's credentials on the connection. A `patient` call makes the connection's liveness pings rare.
+ * One attempt of an RPC over one connection. It ends with the first of: a reply, an error, a broken connection, an abort, or the deadline `atMs`, at
+ * which a shared timer (`Alarm`) calls `due`. The call refers to the caller's credentials on the connection by a number, `slot`. A long poll is
+ * marked `patient`, which makes the connection's liveness pings rare.
  */
 export class CallAttempt implements PendingCall, AlarmItem {
   readonly atMs: number;

@@ -7,9 +7,9 @@ export type OnReadable = (ok: boolean) => void;
 export type OnAlive = (lives: boolean | undefined) => void;
 
 /**
- * The callbacks of a Nuwa server's pending client requests, by the ids under which its state machine reports their results. Each is called once: with
- * the result, or with `undefined` or `false` if the request is "lost" (its result is unknown). `changes`, `reads`, `keepAlive` and `adminRequest`
- * register callbacks; `answered`, `readable`, `alive` and `done`, respectively, call them.
+ * A Nuwa server passes each client request to its state machine under an id, and the state machine later reports the result under that id. This class
+ * keeps each request's callback in between, for changes, reads, session keepalives and admin requests. Each callback is called once: with the result,
+ * or with `undefined` or `false` if the request is "lost", which means that its result is unknown.
  */
 export class PendingRequests {
   #nextId: WaitId = 1;

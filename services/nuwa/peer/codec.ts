@@ -6,10 +6,10 @@ import type { PeerMessage } from '../core/member/types.ts';
 import type { Entry, GroupConfig, RaftMessage } from '../core/raft/types.ts';
 
 /**
- * Encodes messages between Nuwa servers: Raft's own, changes that a follower forwards to the leader, ReadIndex requests (`ask`), and session renewals
- * (`touched`). A CRC32C follows the fields, because TCP's checksum is weak, and one wrong byte would end up in every server's log. During an upgrade,
- * servers run different versions, so a changed format needs a new FORMAT, which must not be sent before all can read it. In a vote, `pre` marks a
- * pre-vote.
+ * Encodes messages between Nuwa servers. Besides Raft's own, a follower forwards its clients' changes to the leader, asks it for the index at which a
+ * read is linearizable (ReadIndex, `ask`), and has it renew sessions (`touched`). A CRC32C follows the fields, because TCP's checksum is weak, and
+ * one wrong byte would end up in every server's log. During an upgrade, servers run different versions, so a changed format needs a new FORMAT, which
+ * must not be sent before all can read it. In a vote, `pre` marks a pre-vote.
  */
 const FORMAT = 1;
 const CRC_BYTES = 4;

@@ -1,4 +1,4 @@
-/** Plans the leaves of DuckDB's plan: scans, series and constant rows. Their rows are replicated (`whole`) or partitioned (`parts`) across instances. */
+/** Plans the leaves of DuckDB's plan: scans, series and constant rows. Either every instance gets all their rows (`whole`), or a partition (`parts`). */
 import { quotedName } from '../../datasets/client.ts';
 import { CannotSplit } from './cannot-split.ts';
 import { constantSql } from './constant-sql.ts';
@@ -13,7 +13,10 @@ import { typeSql } from './type-sql.ts';
 
 const SERIES = new Set(['generate_series', 'range']);
 
-/** Every instance reads an `isSmall` table whole. `isQuickScan`: scanning again is cheaper than storing the rows. `needed`: the columns used. */
+/**
+ * Plans a scan of the `needed` columns. Every instance reads a small table whole. A scan of few rows is marked `isQuickScan`, because repeating it is
+ * cheaper than storing the rows.
+ */
 export function splitScan(scan: Scan, needed: ReadonlySet<number>, { tableOf }: SplitContext): Fragment {
   const ids = scan.projection_ids.length > 0 ? scan.projection_ids : [...scan.column_indexes.keys()];
   const columnOf = (position: number): number => {

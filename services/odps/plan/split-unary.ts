@@ -1,6 +1,7 @@
 /**
- * Plans operators with one input, whose rows are replicated (`whole`) or partitioned (`parts`) across the instances of a stage. `stages.colocate`
- * brings rows with equal keys into one instance. `isQuickScan`: the fragment only scans a table, so it is cheaper to rerun than to store.
+ * Plans the operators that have one input. The input's rows are either replicated, so that every instance of a stage has all of them (`whole`), or
+ * partitioned across the instances (`parts`). An operator that needs equal keys in one instance first shuffles the rows by key (`stages.colocate`). A
+ * fragment that only scans a table is marked `isQuickScan`, because running it again is cheaper than storing its rows.
  */
 import { withKeyColumns } from './computed-columns.ts';
 import { combineFragments, type Fragment, SINGLE_INSTANCE } from './fragment.ts';

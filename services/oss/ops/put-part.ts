@@ -7,7 +7,7 @@ import type { Checksum, ChecksumAlgorithm } from '../store-contract.ts';
 import { checksumHeaders } from './object-headers.ts';
 import type { ObjectCall, Operation } from './operation.ts';
 
-/** S3's UploadPart. `store.upload` finds the multipart upload, and `body.calculate` selects a checksum to compute while the body is read. */
+/** S3's UploadPart: stores one part of a multipart upload. The part's checksum, in the upload's algorithm, is computed while the body is read. */
 export const putPart: Operation<ObjectCall> = async ({ request, store, bucket, key }) => {
   const { query, body } = request;
   const number = parsePartNumber(query.get('partNumber') ?? '');

@@ -1,8 +1,8 @@
 /**
- * Recovers ("adopts") lost files, whose chunks are on disk but have no rows in the database, without copying data. Chunk servers list their chunks
- * page by page. The chunks are sorted by file and combined into files, which are then sorted by path. Only one file's chunks are in memory at a time.
- * A restored file has rows and is not found again, so an interrupted run can simply be repeated. "Stray" also means lost. `secureChunk` seals a chunk
- * and verifies its replicas; `isEnded` says that a chunk's length is final.
+ * Recovers ("adopts") lost files, also called stray files: their chunks are on disk, but have no rows in the database. No data is copied. Chunk
+ * servers list such chunks page by page. The chunks are sorted by file and combined into files, which are then sorted by path, so only one file's
+ * chunks are in memory at a time. To restore a file, a master seals each chunk and verifies its replicas (`secureChunk`), at the known length if that
+ * is final (`isEnded`), and then creates the rows. A restored file is not found again, so an interrupted run can simply be repeated.
  */
 import { hasCode, messageOf } from '../../base/errors.ts';
 import { inParallel } from '../../base/in-parallel.ts';

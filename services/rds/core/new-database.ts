@@ -1,4 +1,7 @@
-/** Builds the record (desired state) of a new RDS database, empty or restored from a source's backups. `password` and `build` are counters. */
+/**
+ * Builds the record (desired state) of a new RDS database, empty or restored from another database's backups. The record holds no secrets: a user's
+ * `password` is the revision that set it. `build` is a counter whose increase lets the keepers choose other Postgres binaries.
+ */
 import { type Database, RdsError, SIZE_DEFAULT, VERSION_DEFAULT } from '../contract.ts';
 import type { Create, Restore } from '../work-contract.ts';
 

@@ -9,8 +9,9 @@ import { desiredReleaseOf, hasDeployed } from '../desired-state.ts';
 import { assertApplication, configurationOf, deploymentsOf, readApplication, unknownVersion } from '../store.ts';
 
 /**
- * Returns the version of the configuration (variables) for a rollback, and a description of what will change. If no stored configuration fits, it
- * stores one, and then a copy of the newest one after that, so that the next deploy still uses the newest variables.
+ * Chooses the variables for a rollback: those that the version last ran with, but with current secrets and URLs. Returns the version of that
+ * configuration, and a description of what will change. If no stored configuration has these variables, one is stored. A deploy always takes the
+ * newest configuration, so a copy of the previously newest one is stored after it.
  */
 export async function prepareRollback({ db }: MasterContext, request: Request<'prepareRollback'>): Promise<Reply<'prepareRollback'>> {
   const { application, version, user } = request;

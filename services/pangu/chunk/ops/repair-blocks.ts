@@ -8,8 +8,8 @@ import type { ChunkServerContext, Request } from '../context.ts';
 const READ_TIMEOUT_MS = 10_000;
 
 /**
- * Replaces each damaged block with a valid copy from another replica. Even if all replicas are damaged, each may have blocks that others lack. This
- * is the RPC `mend`. `useRechecked` first reopens the chunk's file, and checks its header.
+ * The RPC `mend`: replaces each damaged block with a valid copy from another replica. Even if all replicas are damaged, each may have blocks that
+ * others lack. The chunk's file is first reopened, and its header checked.
  */
 export async function repairBlocks(context: ChunkServerContext, request: Request<'mend'>): Promise<{ mendedBlocks: number }> {
   return context.store.useRechecked(request.chunk, async (file) => {

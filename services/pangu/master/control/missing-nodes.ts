@@ -7,9 +7,9 @@ import { assertControl } from './fence.ts';
 
 /**
  * Tracks missing chunk servers: those that have replicas but are not registered in Nuwa. The table `nodes` stores since when each is missing, so that
- * a new master does not restart the wait. After `deadAfterMs` the server is dead: its replicas no longer count and are created again elsewhere. Their
- * rows are kept, because its disk may have the last copy of a chunk. If it comes back after that, surplus replicas are removed (trim.ts).
- * `healing()` returns the repair settings. `assertControl` throws unless this master (`control.holder`) still runs the control loop.
+ * a new master does not restart the wait. After the repair setting `deadAfterMs` the server is dead: its replicas no longer count and are created
+ * again elsewhere. Their rows are kept, because its disk may have the last copy of a chunk. If it comes back after that, surplus replicas are removed
+ * (trim.ts). Only one master runs the control loop, so the transaction first asserts that this master (`control.holder`) still does.
  */
 export async function watchNodes(control: ControlContext): Promise<{ changed: boolean }> {
   const { db, chunkServers, log, holder } = control;

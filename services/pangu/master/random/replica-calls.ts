@@ -12,7 +12,7 @@ export interface ProbeResults {
   states: ReplicaState[];
   /** Nodes whose server says that the replica is missing or cannot be opened. */
   broken: string[];
-  /** Nodes whose server does not answer, or whose replica has a newer version than the row. The version rises whenever the replicas change. */
+  /** Nodes whose server is unresponsive, or whose replica has a newer version than the row. The version rises whenever the replicas change. */
   silent: string[];
 }
 
@@ -32,7 +32,7 @@ export async function probeReplicas(
 async function probe(context: MasterContext, node: string, chunk: string, latest: number): Promise<ReplicaState | 'broken' | 'silent'> {
   const server = context.chunkServers.get(node);
   if (!server) return 'silent';
-  // A server with another version refuses and names its own; ask again with that. The replica's version only increases, so the loop ends.
+  // A server refuses a request for any version but its replica's, and names that version, so ask again with it. Versions only rise, so the loop ends.
   for (let version = latest; version <= latest; ) {
     try {
       const { body } = await context.chunkServerAt(server.address).randomSums({ node, chunk, version }, { timeoutMs: ASK_TIMEOUT_MS });
