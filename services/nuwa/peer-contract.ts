@@ -48,7 +48,7 @@ export const nuwaPeerService = defineService('nuwaPeer', {
     }),
     /** Sent by the leader to a learner before promoting it. The learner records on disk that it may vote, so that this survives a restart. */
     consent: idempotentMethod({ request: z.object(endpoints), access: PEER }),
-    /** Liveness watch: answers only when this server stops, so the caller notices a stop or a crash at once. */
+    /** A long poll that returns only when this server stops, so the caller notices a shutdown or a crash at once. */
     attend: method({ request: z.object(endpoints), access: PEER }),
   },
 });

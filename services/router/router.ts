@@ -1,8 +1,8 @@
 /**
- * The reverse proxy. Sends each request to an instance of the service that its Host header names. If the instance is unreachable, dies or hangs ("is
- * frozen") before it responds, a repeatable request is retried on another one. Without any instance, the request waits briefly for one. `underWay`
- * counts an instance's requests in flight, and `open` a service's, including waiting ones. `answers` records response times and errors for rollouts.
- * `isMeant` tests for the version that the traffic split chose. `isScaled`: the service is autoscaled, perhaps down to zero.
+ * The reverse proxy. Sends each request to an instance of the service that its Host header names, preferring the version that the traffic split chose
+ * for it. If the instance is unreachable, dies or hangs ("is frozen") before it responds, a repeatable request is retried on another one. Without any
+ * instance, the request waits briefly for one, and longer if the service is autoscaled down to zero. The router counts requests in flight per
+ * instance (`underWay`) and per service (`open`, with waiting ones), and records response times and errors for rollouts (`answers`).
  */
 import { EventEmitter, once } from 'node:events';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';

@@ -1,4 +1,10 @@
-/** The records of ended and late jobs in Postgres, and the notifications that they trigger for the team (recipients) of the job's quota group. */
+/**
+ * Stores a record in Postgres for each job that ends, and notifies the team (recipients) of its quota group of failures. A job that has not ended by
+ * its `due` time gets an additional record, with the outcome `late`.
+ *
+ * A record's `date` is the local time that the job ran for, as text; without dates or a schedule, it is the job's start in UTC. Its `period` is the
+ * prefix of that date that the run covers, such as `2026-03-14` for a daily job. So one run covers another if its period starts the other's date.
+ */
 import { createHash } from 'node:crypto';
 import { inArray, sql } from 'drizzle-orm';
 import { type Database, inTransaction, rows } from '../base/database.ts';
@@ -12,7 +18,10 @@ const NAME_LENGTH_MAX = 200;
 /** Removes NUL and replaces unpaired surrogates, which Postgres cannot store. */
 const storable = (text: string): string => String(Buffer.from(text.replaceAll('\0', '')));
 
-/** Stores the record. A failed or late job queues messages to its team, unless it is a step of other work. @returns whether it did */
+/**
+ * Stores the record. If the job failed or is late, also queues messages to the team of its quota group, or of the nearest ancestor with a team. A job
+ * that is part of a larger workflow (`isStep`), such as a query, queues none, because that workflow reports it. @returns whether a team is notified
+ */
 export function recordJob(db: Database, given: JobRecord): Promise<boolean> {
   const record = {
     ...given,
@@ -88,7 +97,7 @@ export function usage(
   );
 }
 
-/** Lists failed or late jobs, and undelivered messages. `isMended`: the same job has succeeded since, for the same period and parameters. */
+/** Lists failed or late jobs, and undelivered messages. A job `isMended` if it has succeeded since, for the same period and parameters. */
 export async function failedOrLateJobs(db: Database, { sinceMs, limit }: { sinceMs: number; limit: number }) {
   const failedOrLate = await rows<JobTrouble>(
     db,

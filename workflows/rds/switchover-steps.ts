@@ -1,6 +1,6 @@
 /**
- * RDS workflow steps for switchovers and rolling restarts. An *inspection* lists what an instance's data uses, such as extensions and slots. `facts`
- * is the observed state of the database; `run.upOf(facts)` lists those of its nodes that are up.
+ * RDS workflow steps for switchovers and rolling restarts. Before another node or other Postgres binaries take over the data, the steps inspect what
+ * it uses, such as extensions and replication slots. They refuse a node that lacks something, and warn of what will be lost.
  */
 import { changedCollations, notesOnRebuild } from '../../services/rds/core/build-mismatch.ts';
 import { orUndo } from '../keepers/steps.ts';
@@ -128,7 +128,7 @@ export async function restartAll(run: DatabaseRun): Promise<void> {
   if (primary !== undefined) {
     if (standbys.length > 0) await switchTo(run, (await run.readFacts()).synchronous ?? standbys[0]!, nodes);
     else if (run.database.isReplicated) warnOfUnlogged(run, facts.unloggedTables ?? []);
-    // Collects the old primary's notices for the user, which its restart would lose. `checksBeforeMoves` is a workflow version check.
+    // A keeper forgets its notes for the user when it restarts, so read the old primary's state first. Replays of older runs skip this read.
     if (standbys.length > 0 && checksBeforeMoves()) await run.readFacts();
     await run.deploy([primary], { restart: true });
   }

@@ -11,10 +11,10 @@ const emptyReply = (): Record<string, never> => ({});
 const problemOf = (work: Promise<void>): Promise<{ problem?: string }> => work.then(emptyReply, (error) => ({ problem: reasonOf(error) }));
 
 /**
- * The RPC handlers of a guest's keeper. `machine` is the guest's name, and a run is one boot of the guest. `keeper.running()` returns the current
- * run, and `run.running()` that run's sandbox, network and guest. Both throw if the guest is not running.
- * `rest` shuts the guest down before its cluster stops, and `link` connects another guest to one of its ports. `move` and `receive` are the two sides
- * of a live migration; `owner` is the fencing token for the guest's record.
+ * The RPC handlers of a guest's keeper. Requests name the guest as `machine`. Most need a running guest, so they ask the keeper for the current run
+ * (one boot of the guest), and that run for its sandbox, network and guest; both `running()` calls throw otherwise. `rest` shuts the guest down
+ * before its cluster stops, and `link` connects another guest to one of its ports. A live migration calls `move` on the source's keeper and `receive`
+ * on the target's, which answers with the fencing token (`owner`) for the guest's record.
  */
 export function createKeeperHandlers(keeper: Keeper, console: GuestConsole) {
   /** A caller is authorized for the guest named in the request, so that must be this keeper's guest. */

@@ -1,6 +1,6 @@
 /**
- * The checks of `feitian job` on a job document and its schedule, repeated in the workflow for jobs that a plain Temporal client has started. A job's
- * date fills `{date}` and `{hour}` (`mentionsDate`), but only if the document has a field such as `timezone` or `date` (`isDated`).
+ * The checks of `feitian job` on a job document and its schedule, repeated in the workflow for jobs that a plain Temporal client has started. The
+ * placeholders `{date}` and `{hour}` are replaced by the job's date only if the document is *dated*: it has a field such as `timezone` or `date`.
  */
 import type { Problem } from '../../base/problems.ts';
 import { localMsOf, timetableOf } from '../../base/timetable.ts';

@@ -1,6 +1,6 @@
 /**
- * Runs an attempt of the operator `copy`, file by file. Identical existing files are skipped, so an interrupted copy resumes. A path is in Pangu or
- * in a shared directory (one that all nodes mount; `isShared`). `leftOut` has notes on hidden files that the input patterns skipped.
+ * Runs an attempt of the operator `copy`, file by file, in Pangu or a shared directory. Identical existing files are skipped, so an interrupted copy
+ * resumes. Input patterns skip hidden files; if the plan notes any (`leftOut`), the attempt fails, because the copy would be incomplete.
  */
 import { createHash } from 'node:crypto';
 import { digestOf } from '../../base/digest.ts';

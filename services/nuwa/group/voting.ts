@@ -30,7 +30,7 @@ export class VoteGate {
     return messages.filter((message) => !isElectionMessage(message));
   }
 
-  /** Why this server must stop taking part, if so: its own log (`config`) calls it a voter, but its birth record does not. */
+  /** Why this server must stop acting as a member, if so: its Raft log (`config`) lists it as a voter, but its birth record does not. */
   refusal(config: GroupConfig): string | undefined {
     return !this.#birth.mayVote && memberOf(config, this.#id)?.role === 'voter' ? this.#describeMistake('the log of its group') : undefined;
   }

@@ -10,8 +10,9 @@ import type { SplitContext } from './split-context.ts';
 import { type Keys, partitionKeysOf } from './spread-keys.ts';
 
 /**
- * Plans an aggregation with as little shuffling as possible. Its input is replicated (`whole`) or partitioned (`parts`) across the instances of a
- * stage; `once` means that only one instance may compute it. @param needed the result columns that are used
+ * Plans an aggregation with as little shuffling as possible. If each instance already has complete groups, it aggregates them locally. Otherwise the
+ * plan aggregates in two phases if it can, or else first brings each group's rows to one instance. Replicated rows (`whole`) are aggregated by a
+ * single instance if they may be computed only `once`, or if an aggregate depends on their order. @param needed the result columns that are used
  */
 export function splitGrouping(operator: Grouping, input: Fragment, needed: ReadonlySet<number>, { stages, notes }: SplitContext): Fragment {
   const { groups, grouping_sets: sets } = operator;

@@ -8,8 +8,9 @@ import { keepingOnly } from './spread-keys.ts';
 type SetOperator = Extract<Operator, { type: 'LOGICAL_UNION' | 'LOGICAL_EXCEPT' | 'LOGICAL_INTERSECT' }>;
 
 /**
- * Plans `union all`, `except` or `intersect` over inputs that are replicated (`whole`) or partitioned (`parts`) across a stage's instances. `once`
- * marks replicated rows that only one instance may compute. `partitionWhole` gives all replicated rows to the first instance.
+ * Plans `union all`, `except` or `intersect`. If all inputs are replicated (`whole`), they are combined locally, by a single instance if one may be
+ * computed only `once`. Otherwise a union gives each replicated input to the first instance alone, so that its rows are not duplicated. `except` and
+ * `intersect` need equal rows in the same instance, so large inputs are shuffled by all columns if possible, and others are broadcast.
  */
 export function splitSet(
   operator: SetOperator,

@@ -14,7 +14,7 @@ interface Cursor {
   readonly key?: string;
 }
 
-/** One step of `ossLifecycle`, limited in time and rate by `pace`: applies the buckets' lifecycle rules to each key with all its versions. */
+/** One step of the workflow `ossLifecycle`, limited in time and rate: applies the buckets' lifecycle rules to each key with all its versions. */
 export const lifecycle: WorkStepRunner = async (context, { bucket: onlyBucket }, pace, cursor) => {
   const { store } = context;
   const position = cursor === undefined ? undefined : (JSON.parse(cursor) as Cursor);
@@ -91,7 +91,8 @@ async function removeExpired(
   for (const { version, rule, how } of all) {
     const { key, versionId, content, details } = version;
     if (how === 'remove' && isLocked(details, nowMs())) continue;
-    // The object may have been overwritten since it was listed.
+    // `remove` deletes this version for good; otherwise the key is deleted, which under versioning adds a delete marker.
+    // The delete is conditional, because the object may have been overwritten since it was listed.
     let isSame = true;
     const condition = (current: ObjectVersion | undefined): void => {
       isSame = current?.versionId === versionId && current.modifiedAtMs === version.modifiedAtMs;

@@ -1,7 +1,7 @@
 /**
- * `TransactGetItems` and `TransactWriteItems`. Conflicting transactions wait for each other's locks, so none is cancelled by a conflict. `fields`
- * reads the request: `need` notes missing fields, and `check` throws the violations found. `capacityMode` is `ReturnConsumedCapacity`.
- * `tablesForItemCall` finds the tables, and checks rights and rate limits. `runAllOrCancel` cancels the transaction if any action fails.
+ * `TransactGetItems` and `TransactWriteItems`. Conflicting transactions wait for each other's locks, so none is cancelled by a conflict. Each
+ * operation first validates the request and throws all violations together. Then it finds the tables, which checks rights and rate limits. If any
+ * action fails, the whole transaction is cancelled. The reply reports capacity as `ReturnConsumedCapacity` asks.
  */
 import { hash } from 'node:crypto';
 import { type Item, OtsError } from '../contract.ts';

@@ -17,9 +17,9 @@ export interface RecoverOptions {
   signal: AbortSignal;
 }
 
-/** TaskMasters with a running worker answer within tens of milliseconds. Those that stay silent must not delay the rest for long. */
+/** TaskMasters with a running worker answer within tens of milliseconds. Unresponsive ones must not delay the rest for long. */
 export const RECOVERY_MS_MAX = 3_000;
-/** The wait if no TaskMaster answers: their worker is then starting too, as after a reboot. Granting early would grant containers twice. */
+/** The wait if no TaskMaster answers: the worker may be starting too, as after a reboot. Granting early would grant containers twice. */
 const WORKER_START_MS_MAX = 20_000;
 
 /**

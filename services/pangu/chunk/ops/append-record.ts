@@ -4,8 +4,8 @@ import { crc } from '../../crc.ts';
 import type { ChunkServerContext, Request } from '../context.ts';
 
 /**
- * Handles a writer's append to a log on the chunk's primary, which batches it and sends it to the secondaries (`others`). `logs.lead` makes this
- * server the primary. `origin` names the chunk's file, for its header on disk. `lengthMax` caps the chunk's length for a quota.
+ * Appends a writer's records to a log chunk. This server becomes the chunk's primary, which batches appends and sends them to the secondaries
+ * (`others`). The chunk's header on disk names its file (`origin`), and a quota may cap the chunk's length (`lengthMax`).
  */
 export async function appendRecords(
   context: ChunkServerContext,

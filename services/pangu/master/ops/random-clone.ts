@@ -1,10 +1,13 @@
 /**
- * Clones a random-access file. The clone's chunks have their own ids, on the same nodes as the source's. Only chunk servers know what is shared.
+ * Clones a random-access file by copy-on-write. The clone's chunks have their own ids, on the same nodes as the source's. Chunk servers share the
+ * data by hard links until the first write; the masters' tables do not record that sharing.
  * 1. Prepare: insert the rows, clone the replicas, then check that the source's lease epoch is unchanged, so that it was not written meanwhile.
  *    Replicas that could not be cloned (`lacking`) are left to repair.
  * 2. Publish: one transaction gives the file its path. Until then, the clone is a removed file whose `deleted_at` is in the future, so garbage
- *    collection deletes it after any failure. The steps are separate calls because the source's writer resumes writing when `prepare` fails. A
- *    `prepare` that is still running then may copy those writes, but no caller learns that clone's id, so it is never published.
+ *    collection deletes it after any failure. Progress in step 1 postpones that time.
+ *
+ * A writer that clones its own file pauses during `prepare`, and resumes if the call fails or times out. The master may then still be preparing, and
+ * copy the new writes. That is why publishing is a second call: no caller learns such a clone's id, so it is never published.
  */
 import { sql } from 'drizzle-orm';
 import { inTransaction, type Queryable, rows } from '../../../base/database.ts';

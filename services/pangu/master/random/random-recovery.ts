@@ -134,7 +134,7 @@ async function recoverChunk(context: MasterContext, found: RandomChunkRow, dead:
     const end = Math.min(kept.end, length);
     const chunkEnd = { chunk, end: end > 0 ? index * chunkBytes + end : 0 };
     if (length < chunkBytes) return { ...chunkEnd, stamp: await completeTruncation(context, row, current) };
-    // A silent replica has all acknowledged writes, but perhaps not the latest one.
+    // A replica on an unresponsive server has all acknowledged writes, but perhaps not the latest write, so keep the recorded stamp.
     return { ...chunkEnd, stamp: silent.length > 0 ? row.stamp : (kept.stamp ?? 0) };
   } catch (error) {
     context.log.warn({ file, chunk, error: messageOf(error) }, 'random.not-recovered');
