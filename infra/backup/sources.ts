@@ -59,7 +59,7 @@ async function storageId(url: string): Promise<string> {
   }
 }
 
-/** Saves Postgres first: it is dumped from a snapshot taken during the copy of Temporal, and that snapshot is only kept briefly. */
+/** Temporal is copied first, and a short-lived Postgres snapshot is taken meanwhile. So Postgres is dumped before Temporal's copy is stored. */
 async function saveDatabases(
   layout: ClusterLayout | undefined,
   url: string,

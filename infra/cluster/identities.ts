@@ -26,7 +26,7 @@ export class Identities {
     this.#onReplaced = onReplaced;
   }
 
-  /** In an upgrade, the administrator's token stays unchanged until `ensureAdmin`, because the previous version may not know new rights. */
+  /** An upgrade may add rights that the previous version does not know. So with `upgrades`, the admin's token is kept until `ensureAdmin`. */
   static async open(directory: string, cluster: string, onReplaced: OnReplaced, { upgrades = false } = {}): Promise<Identities> {
     const keys = keyDirectory(directory);
     const issuer = await withKeysLock(directory, () => ensureIssuer(keys, cluster));

@@ -44,10 +44,11 @@ export interface NuwaOptions {
 }
 
 /**
- * Starts a Nuwa server: opens its files, serves clients and peers, joins its Raft group, and opens the ZooKeeper port if configured. An initial
- * member whose files are new first asks the others whether it may vote (`founder`, with a `claim`), because it may have lost earlier files. `consent`
- * records that a learner may vote. `cutOff`: the server has long had no leader. `over` resolves if the group refuses this server, which ends the
- * process.
+ * Starts a Nuwa server: opens its files, serves clients and peers, joins its Raft group, and opens the ZooKeeper port if configured.
+ * A server that lost its files has forgotten its votes and must not vote, but it looks like a new one. So an initial member whose files are new first
+ * sends the others a `claim` that asks whether it may vote. The `founder` sends and answers these. A learner records its right to vote when the
+ * leader calls `consent`. Watchers are woken when the server has long had no leader (`cutOff`). The returned `over` resolves if the group refuses
+ * this server, which ends the process.
  */
 export async function startNuwa(
   config: Pick<RoleConfig, 'cluster' | 'dataDir' | 'listen' | 'nuwaServer' | 'guard' | 'identity'>,

@@ -6,7 +6,7 @@
 import { request } from 'node:http';
 import type { Instance } from './core/services.ts';
 
-/** A server that is unresponsive for this long would also fail its health checks. */
+/** Timeout of the probe. A server that is unresponsive for this long would also fail its health checks. */
 const PROBE_MS_MAX = 3_000;
 
 /** A request whose response has not begun. */

@@ -30,7 +30,7 @@ const KINDS: Record<FuxiCode, FailureKind> = {
 
 export const ATTEMPTS_DEFAULT = 4;
 
-/** Whether the program exited with an error message. The same message twice indicates a bug; a signal or bare exit code has many causes. */
+/** Whether the program exited with an error message. Only a repeated message indicates a bug: a signal or bare exit code has many causes. */
 export const hasErrorMessage = (code: FuxiCode, message: string): boolean =>
   code === 'ProgramFailed' && !/^(killed by|exit code \d+$)/.test(message);
 

@@ -40,7 +40,7 @@ export class PrintedPipe {
   }
 }
 
-/** Appends output that the runner did not read from its pipe to the attempt's log. */
+/** Appends output that the runner did not read from its pipe to the attempt's log, or to the last part if the log continues in parts. */
 export async function addToLog(logFile: string, bytes: Uint8Array): Promise<void> {
   if (bytes.length === 0) return;
   const parts = (await readdir(endPartsDirectory(logFile)).catch(() => [])).map(Number);

@@ -20,8 +20,8 @@ export interface PendingCall {
   /** The number (slot) under which the server knows the caller's credentials on this connection; see `slotOf`. */
   readonly slot: number;
   /**
-   * Called when the peer has been silent for a while, so that the call is repeated elsewhere or over another connection. The peer may still answer,
-   * so calls that must not run twice do not have this method.
+   * Called when the peer has been unresponsive for a while, to retry the call elsewhere or over another connection. The peer may still answer, so
+   * calls that must not run twice do not have this method.
    */
   silent?(reason: string): void;
   /** Another instance of the service could answer the call. */
@@ -48,10 +48,10 @@ const FAILOVER_AFTER_MS = 3_000;
 const NOTHING = Buffer.alloc(0);
 
 /**
- * The client side of one connection, which all calls to an address share. Its states:
- *   greeting --hello--> open --go-away--> leaving --last reply--> closed
- * `leaving` accepts no new calls. If the channel breaks in any state, the connection is closed and all pending calls fail.
- * The channel calls `frame`, `violated` (a protocol error), `drained` and `closed`; the alarm, a shared timer, calls `due` at `atMs`.
+ * The client side of one connection, which all calls to an address share. It is `greeting` until the server's hello, then `open`. After a go-away
+ * frame it is `leaving`: it accepts no new calls, and closes after the last reply. If the channel breaks in any state, the connection is closed and
+ * all pending calls fail. The channel calls `frame`, `violated` (a protocol error), `drained` and `closed`; the alarm, a shared timer, calls `due` at
+ * `atMs`.
  */
 export class ClientConnection implements ChannelEvents, AlarmItem {
   readonly #channel: Channel;

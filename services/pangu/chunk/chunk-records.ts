@@ -12,7 +12,7 @@ import type { ChunkOrigin } from '../core/chunk-origin.ts';
 import { crc } from '../crc.ts';
 import type { DiskCalls } from './disk.ts';
 
-/** Writes a chunk file's header records (length, sealed flag) to two alternating slots, so one is always valid (core/chunk-format.ts). */
+/** Writes the records (length, sealed flag) in a chunk file's header. Two slots alternate, so one survives a torn write (core/chunk-format.ts). */
 export class ChunkRecords {
   readonly #disk: DiskCalls;
   readonly #fd: number;

@@ -1,7 +1,8 @@
 /**
- * Entry point of a keeper, the process that runs one Postgres instance. Dayu starts it, and gives it a volume and ports. `home` is the instance's
- * directory in that volume, and its guard is the process that kills Postgres if the keeper exits. The event `logIsGone` means that a standby needs
- * WAL which the primary has removed. `closing` registers a shutdown step, and `over` resolves with the reason when this process must end.
+ * Entry point of a keeper, the process that runs one Postgres instance. Dayu starts it, and gives it ports and a volume, which holds the instance's
+ * directory (`home`). The keeper follows the database's record in Nuwa. A standby that needs WAL which the primary has removed (the event
+ * `logIsGone`) is copied again. The process ends (`over`) if the record cannot be read, or if the guard dies: the watchdog process that kills
+ * Postgres when the keeper exits. Steps registered with `closing` run at shutdown.
  */
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';

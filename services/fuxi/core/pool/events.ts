@@ -4,7 +4,8 @@
  * the effects wanted and do no I/O: the same events in the same order give the same effects.
  *
  * The pool is only in memory. Each exchange (a TaskMaster's message) lists all that it wants and holds (`holding`), and the last grant that it has
- * seen (`grantSeen`). So a restarted FuxiMaster, which has a new epoch, rebuilds the pool from exchanges. The two can differ for a container:
+ * seen (`grantSeen`). So a restarted FuxiMaster, which has a new epoch, rebuilds the pool from exchanges. Pool and exchange can disagree on a
+ * container:
  * - In the pool but not in `holding`, with a grant newer than `grantSeen`: the grant is in transit, and the container counts as held.
  * - In the pool but not in `holding`, and the TaskMaster has seen its grant: the container was released.
  * - In `holding` but not in the pool: an earlier epoch granted it, and it is adopted if the Tubo of its node has not restarted.

@@ -14,7 +14,7 @@ type Handlers = Pick<ServiceHandlers<ChunkServerContract>, keyof typeof randomCh
 
 /** The host's boot id, sent with replies so that writers detect a reboot: unsynced data survives the end of this process, but not a reboot. */
 const BOOT = readBootId();
-/** How long a write waits for the copy-on-write of a shared chunk: far less than the time after which its writer gives up on this server. */
+/** Clones share chunks until a write copies one. A write waits this long for that copy: far less than its writer waits for this server. */
 const COPY_WAIT_MS = 1_000;
 
 /**
