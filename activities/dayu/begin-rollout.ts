@@ -58,7 +58,7 @@ async function assign(
 /** A node that does not answer in this time is assumed to run what is assigned to it. */
 const AGENT_TIMEOUT_MS = 2_000;
 
-/** Sets each placement's `found`: how much of it runs, as a disk may be lost or a process gone. `earlier`: the placed versions' deployments. */
+/** A disk may be lost or a process gone, so this asks each node's agent how much of its placement really runs, and stores that in `found`. */
 async function findInstances({ placements, earlier, nodes }: PlanFacts, dayuAgent: DayuServices['dayuAgent']): Promise<Placement[]> {
   return await Promise.all(
     placements.map(async (placement) => {

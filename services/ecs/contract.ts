@@ -53,7 +53,7 @@ export const applicationOf = (name: string): string => `ecs-${name}`;
 
 export const MIB = 1024 ** 2;
 export const GIB = 1024 * MIB;
-/** A trade-off: the first write to a shared chunk copies all of it, and a snapshot takes time per chunk. */
+/** Disks share chunks with their snapshots, copy-on-write. Large chunks make a first write copy more; small ones make snapshots slower. */
 export const DISK_CHUNK_BYTES = 16 * MIB;
 export const DISK_BYTES_MAX = 1024 * GIB;
 

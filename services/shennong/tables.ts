@@ -37,7 +37,10 @@ export const anomalies = shennong.table(
   ],
 );
 
-/** A row for each ended run of a job, and another if it was late. Rows never change. `isStep`: a pipeline's step, a child workflow without a date. */
+/**
+ * A row for each ended run of a job, and one more if it was reported as late before it ended. Rows never change. `date` is the local time that the
+ * job ran for, and `period` the date prefix that it covers. `isStep` marks a pipeline's step: a child workflow without a date.
+ */
 export const jobs = shennong.table(
   'jobs',
   {

@@ -1,6 +1,6 @@
 /**
- * Migrates a guest to another node: live, or with a restart if the workflow's input (`document`) asks for that. In the guest's record, `wanted` is
- * its desired state, `moveTo` the target of a running migration, and `stuck` a lasting problem. `boot` and `shutDown` return a message suffix.
+ * Migrates a guest to another node: live, or with a restart if the workflow's input (`document`) asks for that. A live migration writes its target
+ * into the guest's record (`moveTo`), has Dayu start a keeper there, and sends the VM's memory to it. Each path returns a summary for the user.
  */
 import { CancellationScope } from '@temporalio/workflow';
 import { EcsError } from '../../services/ecs/contract.ts';
@@ -59,7 +59,7 @@ export async function migrateLive(steps: GuestSteps, { status }: ObservedGuest, 
   return `${name} has moved to ${node} while it ran${after.problem ? `, but ${after.problem}` : ''}`;
 }
 
-/** Finalizes a migration, and stops the guest's other keepers. Once `moveTo` is cleared, the record's `node` can't change any more. */
+/** Clears the migration's target and last failure from the record, after which its `node` is final. Then stops the keepers on other nodes. */
 export function finishMigration(steps: GuestSteps): Promise<void> {
   return CancellationScope.nonCancellable(async () => {
     await steps.change({ moveTo: null, stuck: null });

@@ -27,8 +27,8 @@ export function correctedDocument(run: JobRun, error: unknown): unknown {
 }
 
 /**
- * Records the outcome and deletes the job's private files. With `willRestart`, the job restarts itself, so it does not count as failed. `copies` are
- * destinations outside Pangu, which have private files too. `isUnrecorded`: Shennong did not get the record, so a workflow retries.
+ * Records the outcome and deletes the job's private files, also those at destinations outside Pangu (`copies`). A job that is about to restart itself
+ * does not count as failed. If the activity cannot deliver the job's record to Shennong, a separate workflow keeps retrying.
  */
 export async function cleanUp(run: JobRun, masters: TaskMasters, failure: unknown, willRestart: boolean): Promise<void> {
   const outcome = failure === undefined ? 'done' : isCancellation(failure) ? 'cancelled' : 'failed';

@@ -21,9 +21,9 @@ import {
 import type { TaskMasters } from './task-masters.ts';
 
 /**
- * Sets the handlers of a job's queries, signals and updates. `masters.inJob` are the TaskMasters that run in the job's own workflow. Signals:
- * `giveBack` asks them to return containers, `resync` to report all containers to FuxiMaster again, and `partial` has the early results of a running
- * batch. `setBackup` switches backup (speculative) attempts on or off. `run.show()` updates the Temporal Web UI.
+ * Sets the handlers of a job's queries, signals and updates. A TaskMaster can run inside the job's own workflow (`masters.inJob`), so the job passes
+ * on the signals meant for it: FuxiMaster grants containers, asks for their return, or asks for a full report of them (resync), and Tubo sends the
+ * early results of a running batch. Reported progress is shown in the Temporal Web UI. A backup is a speculative attempt.
  */
 export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
   setHandler(progressQuery, () => run.state.progress(), { description: DESCRIPTIONS.progress });

@@ -125,7 +125,7 @@ function howToStart(service: Application, command: (words: string) => string): s
   if (program !== undefined) return 'it is a database, and its files are not there; see "When all instances are lost" in docs/databases.md';
   const isMixed = placements.some(({ version }) => version !== placements[0]!.version);
   const bindings = service.held ? bindingsIn(service.configuration).join(', ') : '';
-  // Bindings are variables that point to other services. If there are any, suggest `deploy`, as `start` would reuse the original's values.
+  // A restored service's variables may still point to the original's services. `start` would reuse these bindings, so suggest `deploy`.
   const version = (!isMixed && service.desired?.version) || 'VERSION';
   const caution =
     bindings &&

@@ -40,7 +40,7 @@ function fieldsOf(flags: RolloutFlags): object {
   };
 }
 
-/** Reads a rollout document from a file, or from standard input for `-`, and validates it. A document without `user` gets that of the options. */
+/** Reads and validates a rollout document from a file, or from standard input for `-`. If it names no user, the option `--user` applies. */
 export async function readRolloutDocument(file: string, { user, ...flags }: RolloutFlags): Promise<RolloutDocument> {
   const fields = Object.keys(fieldsOf(flags));
   if (fields.length > 0) throw new UsageError(`${file} is a document, so these options have no effect; set there: ${fields.join(', ')}`);

@@ -1,7 +1,7 @@
 /**
- * Decides the type of each column of a CSV table from statistics of its values (`kinds`), with notices for the user. A *spelling* is a locale's
- * number or date format; a column's `written` is the spelling in which it is read. A text column can have `also` (its alternative type),
- * `alsoWritten` (the spelling of that type) and `because` (the value that made it text).
+ * Decides the type of each column of a CSV table from statistics of its values (`kinds`), with notices for the user. Numbers and dates may be in a
+ * locale's format (a *spelling*); a column that is parsed in one records it as `written`. A column that stays text records the value that made it
+ * text (`because`). It may also record the type that it gets if a query calculates with it (`also`), and that type's spelling (`alsoWritten`).
  */
 import type { TableColumn, TableOptions } from '../contract.ts';
 import type { ColumnKinds } from './column-kinds.ts';

@@ -1,4 +1,4 @@
-/** The state of a workflow that adds nodes (expand) or removes them (shrink). A node's state is `kept` if the workflow ended before it was done. */
+/** The state of a workflow that adds nodes (expand) or removes them (shrink). Nodes that are unfinished when it ends early are marked `kept`. */
 import { LongWorkState } from '../../base/long-state.ts';
 import { DayuError } from '../contract.ts';
 import type { MoveStep, NodeProgress, NodesPhase, NodesPlan, NodesProgress, NodesResult } from '../nodes-contract.ts';

@@ -9,7 +9,8 @@ const QUICK_MS = 200;
 
 /**
  * Kills the processes that a task's command left in the background: members of this runner's process group, other than the runner and its helpers.
- * Without /proc, they end with the container. Reading /proc never waits for a disk, and synchronous reads take a tenth of the CPU time.
+ * They are found in /proc; on a system without it, they live until the container ends. The reads are synchronous, because /proc never waits for a
+ * disk and asynchronous reads take ten times the CPU time.
  */
 export function killLeftoverProcesses(commandPid: number, ranMs: number): void {
   for (let round = 0; round < ROUNDS_MAX; round++) {

@@ -28,7 +28,10 @@ interface Endpoint {
   lastError?: KuafuError;
 }
 
-/** A client's connection pool: one connection per address, created when it is first needed and again after it broke. */
+/**
+ * A client's connection pool: one connection per address, created when it is first needed and again after it broke. A connection may go through the
+ * host's RPC proxy. If it becomes unresponsive ("silent"), the proxy may be what hangs, so the pool tries a direct route (`detour`).
+ */
 export class Connections {
   readonly #endpoints = new Map<string, Endpoint>();
   readonly #live = new Set<ClientConnection>();
@@ -47,7 +50,7 @@ export class Connections {
     return connection?.open && !this.#shouldBypassProxy(address, connection) ? connection : undefined;
   }
 
-  /** False during the backoff after a failed connection attempt, or while the peer is silent. */
+  /** False during the backoff after a failed connection attempt, or while the peer is unresponsive. */
   isUsable(address: string): boolean {
     const endpoint = this.#endpoints.get(address);
     if (!endpoint) return true;
@@ -79,7 +82,7 @@ export class Connections {
     return this.#endpoints.get(address)!.backoffUntilMs <= this.#options.clock.monotonicMs();
   }
 
-  /** Tries a direct connection (`detour`), because the proxy that carries `old` may hang. On failure, keeps `old`, which may recover. */
+  /** Replaces the proxied connection `old` by a direct one. On failure, keeps `old`, which may recover. */
   #bypassProxy(address: string, endpoint: Endpoint, old: ClientConnection): Promise<ClientConnection> {
     const { detour } = old;
     if (!detour) return Promise.resolve(old);
@@ -155,7 +158,7 @@ export class Connections {
     endpoint.lastError = new KuafuError('Unavailable', `no connection to ${address}: it fell silent a moment ago`);
   }
 
-  /** Processes can come back with other ports, so forget old addresses. */
+  /** A restarted process can have another port, so addresses accumulate. Once there are many, drop those without a connection. */
   #forgetOld(): void {
     if (this.#endpoints.size < 1_000) return;
     for (const [address, endpoint] of this.#endpoints) if (!endpoint.connection && !endpoint.connecting) this.#endpoints.delete(address);

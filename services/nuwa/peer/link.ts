@@ -35,18 +35,18 @@ const DELIVER_TIMEOUT_MS = 3_000;
 const ATTEND_TIMEOUT_MS = 600_000;
 /** Delay between attempts to reach a peer that is down. This is also the maximum delay until a restarted one is noticed. */
 const ATTEND_PAUSE_MS = 200;
-/** Delay until a pipe is tried again. An older peer may have been upgraded by then. */
+/** Delay until another stream is opened. A peer of an older version may have been upgraded by then. */
 const PIPE_PAUSE_MS = 5_000;
 
 /**
- * The connection from one Nuwa server to a peer. The messages of one event-loop turn are sent in one call (a delivery). Messages arrive in order, so
- * that requests of a client are processed in order. So when a call fails, the messages after it are dropped, and calls are sent one at a time until
- * one succeeds.
+ * The connection from one Nuwa server to a peer. The messages of one event-loop turn are sent in one call (a delivery). Messages must arrive in
+ * order, so that a client's requests are processed in order. So when a call fails, the messages after it are dropped, and calls are sent one at a
+ * time until one succeeds.
  *
- * Once a call has succeeded, a stream (the "pipe") replaces the calls. If it ends, calls are used again.
+ * Once a call has succeeded, one long-lived RPC stream (`Pipe`) carries the deliveries instead. If the stream ends, calls are used again.
  *
- * There is always a pending call (`attend`) that the peer answers only when it stops. When this call ends, the peer is lost. Without it, this would
- * only be noticed after an election timeout.
+ * To detect a lost peer at once, the link keeps a long poll open (`attend`), which the peer answers only when it stops. When the poll is answered or
+ * breaks, the peer counts as lost. Without the poll, the loss would only be noticed after an election timeout.
  */
 export class Link {
   readonly to: ServerId;
@@ -132,7 +132,7 @@ export class Link {
     this.#pipeAtMs = clock.monotonicMs() + PIPE_PAUSE_MS;
   }
 
-  /** Falls back from the pipe to calls. A pipe also ends when its token expires, so this does not mean that the peer is lost. */
+  /** Falls back from the stream to calls. A stream also ends when its token expires, so this does not mean that the peer is lost. */
   #closePipe(pipe: Pipe): void {
     if (this.#pipe !== pipe) return;
     this.#pipe = undefined;

@@ -19,7 +19,7 @@ const canBroadcastLeft = ({ type, join_type: kind = 'INNER' }: Join): boolean =>
 export function splitJoin(join: Join, left: Fragment, right: Fragment, needed: ReadonlySet<number>, context: SplitContext): Fragment {
   const [l, r] = distributeSides(join, left, right, context);
   const { kind } = l.spread;
-  // A replicated side that only one instance may compute (`once`) must be broadcast before it joins a partitioned side.
+  // Each instance normally computes a replicated side itself. If only one may (`once`), the side is broadcast before it joins a partitioned one.
   const sides: [Fragment, Fragment] =
     kind === r.spread.kind ? [l, r] : kind === 'whole' ? [context.stages.broadcast(l), r] : [l, context.stages.broadcast(r)];
   const spread = keepingOnly(spreadOf(join, sides[0].spread, sides[1].spread), needed);

@@ -55,7 +55,7 @@ interface JobOptions {
   isReadHere?: true;
 }
 
-/** Instances per stage; 1 for a `middle`-sized query. A small one runs as a job only for user-defined functions, or if it needs much memory. */
+/** Instances per stage. A `middle`-sized query gets one, to avoid a shuffle. A small one gets here only for user-defined functions or memory. */
 async function partitionsOf(query: OpenQuery): Promise<number> {
   if (query.functions.length > 0) return partitionsFor(await query.bytes());
   return (await query.size()) === 'middle' ? 1 : partitionsFor(await query.bytes(), LARGE_PARTITIONS_MIN);
@@ -125,7 +125,7 @@ export function createStageRunner({ cluster, pangu, workflows, identity }: Stage
     async run(query, request, signal) {
       const partitions = await partitionsOf(query);
       await runJob(query, request, partitions, signal).catch(async (error) => {
-        // Retry with several instances, each of which needs only part of the memory.
+        // A single instance ran out of memory: retry with several, each of which holds only part of the data.
         if (partitions > 1 || !messageOf(error).includes('Out of Memory')) throw error;
         await runJob(query, request, partitionsFor(await query.bytes(), LARGE_PARTITIONS_MIN), signal);
       });

@@ -24,8 +24,8 @@ const STEP_RUNNERS: Readonly<Record<OssWorkKind, () => Promise<WorkStepRunner>>>
 };
 
 /**
- * RPC handlers for OSS's long-running workflows. They call `step` repeatedly; an `obstacle` in its reply makes them wait and retry. `seal` encrypts
- * another service's access key for an import, and `wanted` lists the maintenance that is due.
+ * RPC handlers for OSS's long-running workflows, which do their work by calling `step` repeatedly. If the source of an import fails temporarily, the
+ * reply names that `obstacle`, and the workflow waits and retries. `seal` encrypts the source's access key; `wanted` lists due maintenance.
  */
 export const workHandlers = (context: WorkContext) => ({
   step: async ({ kind, work, cursor, ...limits }: StepRequest): Promise<OssStep> => {

@@ -1,6 +1,6 @@
 /**
- * The calls that import tables from OSS. They check the source, and create the empty table and a task; a workflow then runs work/import.ts.
- * `startOnce` makes a call idempotent by its `ClientToken`. `lacks`: features of the exported table, such as a stream, that the new one lacks.
+ * The calls that import tables from OSS. They check the source, and create the empty table and a task; a workflow then runs work/import.ts. A call
+ * that repeats a `ClientToken` gets the same task. The task records which features of the exported table, such as a stream, the new one lacks.
  */
 import { randomUUID } from 'node:crypto';
 import { json } from 'node:stream/consumers';

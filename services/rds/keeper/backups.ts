@@ -1,7 +1,6 @@
 /**
- * The backups of a running instance. The primary archives its WAL, makes a base backup daily, and test-restores the newest one weekly.
- *
- * A standby keeps each WAL file until the primary has archived it. If it is promoted, it archives the rest, so a failover leaves no gap.
+ * The backups of a running instance. The primary archives its WAL and makes a base backup daily. Once a week it *checks* the newest backup with a
+ * test restore. A standby keeps each WAL file until the primary has archived it. If promoted, it archives the rest, so a failover leaves no gap.
  */
 import { existsSync } from 'node:fs';
 import type { z } from 'zod';
@@ -30,7 +29,7 @@ export const ARCHIVE_REQUESTS_DIRECTORY = '../log-requests';
 const CHECK_FILE = 'check.json';
 const buildFile = (version: number): string => `build-${version}.json`;
 const CHECK_EVERY_MS = { passed: 7 * 86_400_000, failed: 3_600_000 };
-/** How long a standby waits for the primary to archive a WAL file: less than Postgres's `archive_command` waits for an answer. */
+/** How long a standby waits for the primary to archive a WAL file. It is shorter than the timeout of Postgres's `archive_command`. */
 const STANDBY_WAIT = { ms: 55_000, everyMs: 500 };
 
 export interface BackupsOptions {
@@ -82,10 +81,10 @@ export class InstanceBackups {
     return this.#archiver && { ...this.#status, ...(this.#check ? { check: this.#check } : {}) };
   }
 
-  /** Call this after each poll of Postgres. Starts or stops the archiver, and starts a due test restore once there are `moments` (restorable times). */
+  /** Call this after each poll of Postgres. Only a primary runs the archiver. A due test restore starts once the archive can be restored. */
   follow(isStandby: boolean): void {
     if (isStandby) return void this.#stopArchiver();
-    // Flush once, because `archive_timeout` restarts at promotion. With back-to-back failovers, Postgres would never switch a segment.
+    // Promotion restarts the timer of `archive_timeout`, so back-to-back failovers would never switch the WAL segment. Hence flush once.
     this.#firstFlush ??= this.#ensureArchiver()
       .flush()
       .catch((error) => this.#options.context.log.info({ error: messageOf(error) }, 'archive.not_flushed'));
@@ -144,7 +143,7 @@ export class InstanceBackups {
       while (!finished.signal.aborted) {
         await pause(1_000, finished.signal);
         const { problem } = this.#status;
-        // An earlier problem may be over, so give Postgres some seconds to retry. `isBase`: only base backups fail, and WAL is still stored.
+        // An earlier problem may be over, so give Postgres some seconds to retry. A problem of base backups alone is ignored: WAL is still stored.
         if (problem && !problem.isBase && performance.now() - startedMs > 10_000) throw new Error(problem.message);
       }
     };
@@ -231,7 +230,7 @@ export class InstanceBackups {
   }
 }
 
-/** Writes the archive's marker file. Without it the archiver writes nothing, because the directory may be an unmounted disk. */
+/** The archive's directory may be the empty mount point of a missing disk, so the archiver writes only where it finds this marker file. */
 export const writeArchiveMarker = (store: BackupStore, { id }: Database): Promise<void> => writeJson(store, MARKER, { clusterDir: id });
 
 export const storedBuild = (store: BackupStore, version: number): Promise<BuildRecord | undefined> =>

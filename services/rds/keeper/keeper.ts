@@ -1,6 +1,6 @@
 /**
  * The keeper of one Postgres instance. From the database's record (its desired state) it derives a duty: run Postgres, keep it stopped (`rest`), or
- * upgrade it. It carries that out, and starts over if the duty fails or changes; a change aborts `over`. A build is an installation of Postgres.
+ * upgrade it. If the duty fails or the record asks for another, the keeper aborts it and starts over. A build is an installation of Postgres.
  */
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
@@ -211,7 +211,7 @@ export class Keeper {
     return build;
   }
 
-  /** Prepares existing data. Pauses subscriptions, which would write before the indexes are checked against the build; they resume after that. */
+  /** Prepares existing data. Indexes must be checked against the build before any write, so logical subscriptions are paused until then. */
   async #prepareStart(signal: AbortSignal): Promise<PostgresBuild> {
     const { context } = this.#options;
     const { version, nodes, isReplicated } = this.#database;
@@ -233,7 +233,7 @@ export class Keeper {
     }
   }
 
-  /** Prepares Patroni's copy: waits for a primary, which Patroni polls for only every 10 s, and removes an interrupted copy, which would stall it. */
+  /** Patroni copies the data from the primary, but polls for one only every 10 s and stalls on an interrupted copy. So wait and clean up here. */
   async #prepareCopy(signal: AbortSignal): Promise<PostgresBuild> {
     const { version } = this.#database;
     const { home, output } = this.#options.context;

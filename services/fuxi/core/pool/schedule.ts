@@ -1,10 +1,12 @@
 /**
  * FuxiMaster's scheduler: grants free resources to requesters (TaskMasters that wait for containers), in the order of their quota groups (groups.ts)
- * and of their `Line`, a queue (lines.ts). A request that fits on no node is skipped, so that small requests can backfill the gaps. Against
- * starvation, once `PASSED_OVER_MAX` containers have gone to requests behind it, a node is *kept* (reserved) for it until it fits there; other nodes
- * are *open*. Likewise, a group *saves* for a request that needs most of the group's maximum, by granting nothing to others. A *gang* is a task that
- * needs all its containers at once. A *shape* indexes the nodes that fit requests with equal resources and constraints. A container's `load` is its
- * resources, and its `age` its preemption order (highest first); `killed` counts preempted containers not yet replaced.
+ * and of their queue (`Line`, lines.ts). Each queue has a *shape*: an index of the nodes that fit its resources and constraints. A request that fits
+ * on no node is skipped, so that small requests can backfill the gaps. That could starve a large request. So once `PASSED_OVER_MAX` containers have
+ * gone to requests behind it, a node is reserved (*kept*) for it until it fits there; other nodes are *open*. A request that needs most of its
+ * group's maximum quota could starve too, so the group reserves (*saves*) quota for it, by granting nothing to others. A *gang* is a task that needs
+ * all its containers at once. Quotas count a container's resources as its `load`.
+ *
+ * Containers with the highest `age` are preempted first. One that replaces a preempted container (counted in `killed`) gets a negative age.
  */
 import type { Container } from '../../contract.ts';
 import { containerId } from './container-id.ts';
@@ -84,7 +86,7 @@ function countPassedOver(requester: Requester, granted: Granted, within?: Group)
       requester.passedOver += containers.length;
 }
 
-// ---- nodes that are kept for a request ----
+// ---- nodes that are reserved for a request ----
 
 function useKeptNodes(pool: Pool, granted: Granted): void {
   for (const requester of pool.keeping) {
@@ -100,7 +102,7 @@ function useKeptNodes(pool: Pool, granted: Granted): void {
 
 const keptNode = ({ kept, resources }: Requester): NodeAllocations | undefined => kept.find(({ free }) => fits(resources, free));
 
-/** Releases kept nodes on which a stuck request fits, if it is within its group's guaranteed minimum. @returns whether there were any */
+/** Cancels the reservation of nodes that fit a stuck request within its group's guaranteed minimum. @returns whether there were any */
 function releaseKeptNodesFor(pool: Pool, stuck: Iterable<Requester>): boolean {
   let opened = false;
   if (pool.keeping.size === 0) return opened;
@@ -116,13 +118,13 @@ function releaseKeptNodesFor(pool: Pool, stuck: Iterable<Requester>): boolean {
   return opened;
 }
 
-/** Whether a starved request may keep another node. A gang may keep several, but only one gang at a time, because two could deadlock. */
+/** Whether a starved request may reserve another node. A gang may reserve several, but only one gang at a time: two could deadlock. */
 function mayKeepNode(pool: Pool, requester: Requester): boolean {
   if (requester.passedOver < PASSED_OVER_MAX * (requester.kept.length + 1)) return false;
   return requester.gang ? [...pool.keeping].every((other) => other === requester || !other.gang) : requester.kept.length === 0;
 }
 
-/** Keeps the node with the most free cpu, among those that are large enough. */
+/** Reserves the node with the most free cpu, among those that are large enough. */
 function maybeKeepNode(pool: Pool, requester: Requester): void {
   const { largeNodes } = requester.line!.shape;
   const hasMoreCpu = (a: NodeAllocations, b: NodeAllocations) => a.free.cpu > b.free.cpu || (a.free.cpu === b.free.cpu && a.id < b.id);
@@ -130,7 +132,7 @@ function maybeKeepNode(pool: Pool, requester: Requester): void {
   if (best) keepFor(pool, best, requester);
 }
 
-// ---- groups that save for a request ----
+// ---- groups that reserve quota for a request ----
 
 /** If the head of a queue is blocked by a group's maximum and was passed over too often, that group stops granting to later requests. */
 function maybeSave({ group, load, requesters }: Line, granted: Granted): void {
@@ -142,7 +144,7 @@ function maybeSave({ group, load, requesters }: Line, granted: Granted): void {
   if (requester.passedOver >= PASSED_OVER_MAX) groupAtMaximum.savesFor = requester;
 }
 
-/** Groups stop saving once their request has its containers or has been withdrawn. */
+/** A group stops reserving quota once the request has its containers or has been withdrawn. */
 function stopSaving({ groups }: Pool): void {
   for (const group of groups.groups)
     if (group.savesFor && (!group.savesFor.line || group.savesFor.passedOver < PASSED_OVER_MAX)) group.savesFor = undefined;

@@ -33,8 +33,9 @@ export { MEMBER_TIMING, type MemberOptions, TICK_MS } from './settings.ts';
 const NO_COMMANDS: readonly Command[] = [];
 
 /**
- * One Nuwa server as a pure state machine. `step` combines Raft, the tree, session expiry, and pending changes and reads, and returns the effects. An
- * "ask" is a ReadIndex request to the leader. A request is "held" until a leader is known, and "lost" if its result is unknown.
+ * One Nuwa server as a pure state machine. `step` combines Raft, the tree, session expiry, and pending changes and reads, and returns the effects.
+ * Changes and reads both need the leader, so they are *held* until one is known. A follower then forwards its changes, and *asks* the leader for the
+ * log index that it must have applied before it may read (Raft's ReadIndex). A request whose result is unknown is reported as *lost*.
  */
 export class Member {
   readonly id: ServerId;
@@ -268,7 +269,7 @@ export class Member {
   #release({ ask, endedSessions: gone }: ConfirmedRead): void {
     for (const id of ask.reads) this.#effects.readable.push(id);
     for (const { id, session } of ask.keepAlives) {
-      // This server may no longer be the leader. But it renewed the session while it certainly was; see `#requestReadIndex`.
+      // This server may no longer be the leader. That is safe, because `#requestReadIndex` renewed the session while it certainly was.
       const lives = gone
         ? !gone.includes(session)
         : (this.#duties?.renew(this.state, session, this.#now) ?? this.state.sessions.has(session));

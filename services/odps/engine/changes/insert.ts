@@ -18,7 +18,7 @@ import { type ChangeContext, countRows, findWritableTable, type PreparedChange }
 
 type Insert = ChangeOf<'insert'>;
 
-/** Prepares `insert into` and `insert overwrite`. Each execution uploads new files (`store.store`) and publishes them as the table's next version. */
+/** Prepares `insert into` and `insert overwrite`. Each execution uploads new files, and then publishes them as the table's next version. */
 export async function prepareInsert(context: ChangeContext, change: Insert): Promise<PreparedChange> {
   const { sql, services } = context;
   const { rows } = change;
@@ -75,9 +75,7 @@ export async function insertRows(
   };
 }
 
-/**
- * Refuses to cast text to a number if it has locale-formatted numbers (`alsoWritten`) that the query has not parsed (`isNeeded`): `1.000` would be 1.
- */
+/** Casting the locale-formatted text `1.000` would give 1. So a text column with such numbers is refused unless the query has parsed them. */
 function refuseRegionalText({ columns, tables }: OpenQuery, targets: readonly TableColumn[]): void {
   const texts = tables.flatMap((table) => table.columns).filter(({ alsoWritten, isNeeded }) => alsoWritten && !isNeeded);
   for (const [i, { name }] of columns.entries()) {

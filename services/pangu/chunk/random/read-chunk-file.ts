@@ -30,10 +30,10 @@ export interface OpenedFile extends Region {
 }
 
 /**
- * Opens the file of a random-access chunk, and reads the newer of its two regions: headers with the state and the checksum `table`, written
- * alternately. If the chunk is shared with clones, the file has only a small stub; checksums and data are then at `linkPath`. `base`: the checkpoint
- * since which the journal has all changes, so that a newer region may be torn. Without `base`, both regions must be valid (`whole`). Errors: NoChunk,
- * BadChecksum, DiskFailed.
+ * Opens the file of a random-access chunk. It has two headers (*regions*), written alternately, each with the chunk's state and checksum table; the
+ * newer one is read. Clones share a chunk's data copy-on-write: the file is then a small stub, and checksums and data are at `linkPath`. A crash can
+ * tear a region. That is tolerated only if the journal has all changes since the checkpoint `base`, and the valid region is no older than that.
+ * Without `base`, both regions must be valid (`whole`). Errors: NoChunk, BadChecksum, DiskFailed.
  */
 export async function readChunkFile(paths: { path: string; linkPath: string }, chunk: string, base?: number): Promise<OpenedFile> {
   const fd = await openFile(paths.path, constants.O_RDWR);

@@ -8,10 +8,10 @@ import { DEAD_NODES } from '../replicas/dead-nodes.ts';
 import { isUnusable, type Verdict, verifyReplica } from '../replicas/verify-replica.ts';
 
 /**
- * A spare is a replica that a writer dropped because its server did not answer; it is a row of `pangu.garbage` with the flag `spare`. It stays on its
- * disk until one of the remaining replicas is found valid; then it is *released* for deletion. If none is, a valid spare is reinstated as a replica.
- * If all others are damaged, any spare is reinstated, and they are repaired from it. A spare that missed no write is also reinstated while the chunk
- * is under-replicated. `nodes`: those with the remaining replicas.
+ * When a chunk server does not answer, a writer continues without its replica. The remaining replicas may turn out to be damaged, so the dropped one
+ * stays on its disk as a *spare*: a row of `pangu.garbage` with that flag. Once a remaining replica is found valid, the spare is released for
+ * deletion. If none is, a valid spare is reinstated as a replica. If all are damaged, even a damaged spare is reinstated, to repair them from. A
+ * spare that missed no write is also reinstated while the chunk is under-replicated. `nodes` hold the remaining replicas.
  */
 interface Spare {
   chunk: string;
@@ -80,7 +80,7 @@ async function canDelete(context: MasterContext, spare: Spare): Promise<boolean>
     if (verdict.kind === 'good') return true;
     verdicts.push(verdict);
   }
-  // Replicas on servers that are down may be valid.
+  // A replica whose server is down may be valid, so a damaged spare stays undecided until that server answers.
   if (!verdicts.every(isUnusable) && (await verifyReplica(context, chunk, spare.node, length)).kind !== 'good') return false;
   if (!(await reinstate(context, spare, 'none of the remaining replicas was found valid'))) return true;
   for (const [i, node] of nodes.entries()) {

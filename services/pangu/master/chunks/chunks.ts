@@ -96,8 +96,8 @@ function distanceFrom({ chunkServers }: MasterContext, near: string | undefined,
 }
 
 /**
- * Queues replicas for deletion from their disks. One that a writer continued without (`replicaMissed`) is kept for now, as a `spare`. `why`: the
- * entry for the ledger (the log of replica losses and repairs), if one is due.
+ * Queues replicas for deletion from their disks. If a writer continued without a replica, no other is known to be complete yet, so its file is kept
+ * for now as a *spare* (background/spares.ts). With `why`, the loss is recorded in the ledger, the log of replica losses and repairs.
  */
 export async function discardReplicas(
   tx: Queryable,

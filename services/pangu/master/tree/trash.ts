@@ -9,8 +9,8 @@ import { lockQuotasForMove, lockTree } from './quotas.ts';
 import { detachInode, makeDirectories, moveInode } from './tree.ts';
 
 /**
- * Moves an inode to `/.trash/<user>/<time>/…`; for a directory, call `lockTree` first. Files in the trash count only for the quotas of the root and
- * of the trash. A file that occupies the name of a trash directory is renamed. A "bucket" here is one `<time>` directory.
+ * Moves an inode to `/.trash/<user>/<time>/…`; for a directory, call `lockTree` first. Each `<time>` directory is called a bucket. Files in the trash
+ * count only for the quotas of the root and of the trash. If a file has the name that a directory of the trash needs, the file is renamed.
  */
 export async function moveToTrash(tx: Queryable, inode: Inode, names: readonly string[], owner: string, nowMs: number): Promise<void> {
   const paths = trashPaths(owner, nowMs, names, newId());
@@ -21,7 +21,7 @@ export async function moveToTrash(tx: Queryable, inode: Inode, names: readonly s
     return moveToTrash(tx, inode, names, owner, nowMs);
   }
   const free = paths.findIndex((path, i) => found[i]!.length <= path.length && found[i]!.at(-1)!.type === 'directory');
-  // The last path has a new id, so it can only exist if a user created it on purpose.
+  // The inode takes the first candidate path that is free. The last candidate has a new id, so it exists only if a user made it on purpose.
   const chosen = free === -1 ? paths.length - 1 : free;
   const path = paths[chosen]!;
   // A bucket covers ten minutes, so the parent often exists already, from another file of the same directory.
