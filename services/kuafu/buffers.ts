@@ -4,7 +4,6 @@
  * return a buffer to the pool when they are done with it. Not returning it only costs speed.
  */
 const CAPACITY_STEP_BYTES = 64 * 1024;
-/** Maximum size of unused buffers that are kept. */
 const KEPT_BYTES_MAX = 64 * 1024 * 1024;
 
 export class BufferPool {

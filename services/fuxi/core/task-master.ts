@@ -1,9 +1,11 @@
 /**
  * The logic of a TaskMaster: which attempt runs in which container, what is retried, when a backup (a second attempt for a slow instance) starts, how
  * many containers are needed. It is pure: events come in with the current time (`grant`, `lose`, `partial`, …), and `decide(nowMs)` returns what the
- * workflow should do now. A batch is a list of attempts that run in turn in one container; its `open` ones have no result yet, and it is `alone` if
- * only one is left. An instance's `live` attempts are its running ones. A repair reruns upstream instances whose output was lost; `generation` counts
- * the repairs. An exchange tells FuxiMaster what the task wants and holds. Only `counted` failures use up `maxAttempts`. Invariants:
+ * workflow should do now, such as sending an exchange, which tells FuxiMaster what the task wants and holds.
+ *
+ * Attempts are sent to a container in batches, and run there in turn. An attempt is `open` in its batch until it has a result, and `live` in its
+ * instance while it runs. Only the last open attempt of a batch (`alone`) can get a backup. If upstream output was lost, a repair reruns the
+ * instances that produced it; `generation` counts the repairs. Only `counted` failures use up `maxAttempts`. Invariants:
  * - an instance is `waiting`, `running` (at least one attempt is running), `awaiting-repair` or `done` (exactly one winner, which never changes);
  * - a container runs at most one batch;
  * - attempt numbers of an instance are never reused, so no two attempts share an output path;
@@ -200,7 +202,6 @@ export class TaskMaster {
     this.#note(nowMs, 'asked', `instance ${index} on ${nodes.join(' and ')} is killed and starts again, as a user asked for it`);
   }
 
-  /** Returns the decisions made since the last call. */
   takeNewDecisions(): Decision[] {
     return this.#newDecisions.splice(0);
   }

@@ -14,8 +14,8 @@ interface ContainerEntry {
 }
 
 /**
- * Tubo's table of this node's containers. Each runs at most one batch (a list of attempts) at a time, in its runner process. After a batch, `rest`
- * ends the container unless another batch comes soon. `limited` is a container's view for the monitor that enforces its limits.
+ * Tubo's table of this node's containers. Each runs at most one batch (a list of attempts) at a time, in its runner process. After a batch,
+ * `container.rest` ends the container unless another batch comes soon. `limited()` lists the containers for the monitor that enforces limits.
  */
 export class Containers {
   readonly #create: (id: string) => Container;

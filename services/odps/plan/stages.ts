@@ -5,10 +5,12 @@ import { column, type SelectItem, selectFrom, selectRows } from './rows.ts';
 import { FEW_ROWS } from './sizes.ts';
 
 /**
- * Collects a query's stages. Each method that moves rows ends a fragment (the SQL built so far) as a stage, and returns a fragment that reads that
- * stage's output, and names that stage in `sentBy`. Rows are replicated (`whole`; with `once`, only one instance may compute them) or partitioned
- * (`parts`). A stage's `sends` is either the columns by which it hashes its rows, or `own`: each instance sends its rows to the reader's instance
- * with the same number.
+ * Collects a query's stages. A fragment is the SQL built so far. Its rows are either replicated to all instances (`whole`; with `once`, only one
+ * instance may compute them) or partitioned among them (`parts`).
+ *
+ * Each method that moves rows between instances turns the fragment into a stage, and returns a new fragment that reads the output of that stage
+ * (`sentBy`). A stage hash-partitions its output by the columns in `sends`. If `sends` is `own`, instance n sends all its rows to instance n of the
+ * reading stage.
  */
 export class Stages {
   readonly drafts: StageDraft[] = [];

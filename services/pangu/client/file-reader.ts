@@ -86,8 +86,8 @@ export class FileReader implements PanguFile {
   }
 
   /**
-   * Updates the length of the last, open chunk. @returns whether to ask a master for newer chunks. Errors: EIO (a log's servers are down). `unsure`:
-   * a log's primary gave no length, so a master is asked to `settle` it; `settled`: its answer includes everything acknowledged.
+   * Updates the length of the last, open chunk. If a log's primary replica gives no length (`unsure`), a master is asked to determine it, until its
+   * answer covers all acknowledged records (`settled`). @returns whether to ask for newer chunks. Errors: EIO (a log's servers are down).
    */
   async #refreshOpenChunk(): Promise<boolean> {
     const { clock } = this.#context;

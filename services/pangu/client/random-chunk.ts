@@ -157,7 +157,7 @@ export class RandomChunkWriter {
   async #change(durable: boolean, send: Send): Promise<void> {
     let accepted = await this.#onAll(send);
     const stampsBefore = accepted.replies.flatMap(({ stampBefore }) => stampBefore ?? []);
-    // A replica that had no stamp yet could be rolled back by a disk snapshot unnoticed, unless its version differs. So raise the version.
+    // Stamps reveal a replica that a disk snapshot has rolled back. If it had no stamp yet, only a new version can reveal that, so raise it.
     if (stampsBefore.includes(0) && this.#location === accepted.location) await this.#startRecovery(accepted.location, undefined);
     // A later write has overtaken this one, so the stamp does not prove that a replica has both. Send an empty write with a new stamp.
     if (stampsBefore.some((before) => before >= accepted.stamp)) {

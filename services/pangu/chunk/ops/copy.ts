@@ -30,7 +30,7 @@ export function copy(context: ChunkServerContext, request: Request<'copy'>, call
   return copying;
 }
 
-/** `chunkRoomBytes` is the largest free space on a single disk. `origin` names the chunk's Pangu file, and is written to the header. */
+/** Does the copy. A chunk must fit on one disk, so `chunkRoomBytes` is the most free space on any. The header stores its Pangu file (`origin`). */
 async function pull(context: ChunkServerContext, request: Request<'copy'>, call: CallContext): Promise<{ copiedBytes: number }> {
   const { node, store, draining } = context;
   const { chunk, capacityBytes, length } = request;

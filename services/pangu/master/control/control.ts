@@ -1,9 +1,11 @@
 /**
  * Pangu's control loop: the tasks that only one master may run at a time. Nuwa elects this master (`/pangu/control`), and a row in the database
- * fences it (fence.ts). Its tasks: `mark` advances the storage mark; `watch` detects missing chunk servers; `mend` creates missing replicas and
- * removes surplus ones; `check` examines servers that have come back; `sweep` compares the disks with the database. All state is in the database, so
- * another master can continue. Each decision is checked again under the chunk's lock before it is applied. `healing` reads the repair settings.
- * Chunks are `lacking` (too few replicas), `over` (too many) or `crowded` (in too few racks).
+ * fences it (fence.ts). All state is in the database, so another master can continue. Each decision is checked again under the chunk's lock before it
+ * is applied. The tasks, which read the cluster's repair settings through `healing`:
+ * - `mark` advances the storage mark, by which a database that was restored from an older copy is detected.
+ * - `watch` detects missing chunk servers, and `check` examines those that have come back.
+ * - `mend` repairs chunks with too few replicas (`lacking`), too many (`over`), or replicas in too few racks (`crowded`).
+ * - `sweep` compares the disks with the database.
  */
 import { sql } from 'drizzle-orm';
 import { systemClock } from '../../../base/clock.ts';

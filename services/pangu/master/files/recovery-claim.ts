@@ -8,8 +8,8 @@ import { NO_WRITER } from './lease.ts';
 
 /**
  * Coordinates masters that recover a file after its writer has failed. One master claims the file by raising its epoch (the lease's fencing number),
- * does the work, and records the result if the epoch is unchanged. Outcomes without a recovery: `moved`: the file's lease or state has changed
- * meanwhile; `underway`: another master has the claim; `missing`: too few chunk servers answered.
+ * does the work, and records the result if the epoch is unchanged. Nothing is recovered if the file's lease or state has changed meanwhile (`moved`),
+ * if another master has the claim (`underway`), or if too few chunk servers answered (`missing`).
  */
 export type RecoveryOutcome = 'closed' | 'removed' | 'moved' | 'underway' | 'missing';
 

@@ -10,7 +10,7 @@ const PROBE_TIMEOUT_MS = 2_000;
 /** Enough for a checkpoint of the whole journal, and some syncs for each chunk. */
 const CLONE_TIMEOUT_MS = 30_000;
 
-/** A chunk of a clone, and the chunk of the source (`from`) with its nodes, and the version and stamp that identify its up-to-date replicas. */
+/** A new chunk of the clone, which shares the data of source chunk `from` (copy-on-write). `version` and `stamp` identify current replicas. */
 export interface ClonedChunk {
   chunk: string;
   from: string;
@@ -24,7 +24,7 @@ interface CloneRequest {
   path: string;
   chunks: readonly ClonedChunk[];
   minReplicas: number;
-  /** Called after each request to a server. */
+  /** Keep-alive callback, called after each request to a server. */
   progressed(): Promise<void>;
 }
 
