@@ -15,8 +15,8 @@ const settings = {
 export type OdpsSettings = SettingsOf<typeof settings>;
 
 /**
- * The role `odps`, the SQL server. `stops` is its shutdown group, and `guards` the URI scheme that it protects. In `rights`, its own permissions,
- * `at` builds a resource URI. `shown` says how its address is stored in cluster.json (`key`, `entry`) and printed (`label`, `text`).
+ * The role `odps`, the SQL server. At shutdown it stops with the group `work`, and it authorizes access to `odps://` resources. Its own permissions
+ * are `rights`, where `at` builds a resource URI. `endpoint.shown` says how its address is stored in cluster.json and printed.
  */
 export const odpsRole = {
   name: 'odps',
@@ -29,7 +29,7 @@ export const odpsRole = {
     { resource: at('pangu'), operations: ['read', 'write'] },
     // Large queries run as jobs.
     { resource: at('fuxi', 'quota'), operations: ['run'] },
-    // The cluster's key, from which the secrets of access keys (users' passwords) are derived.
+    // Users' passwords are the secrets of their access keys, which are derived from this key of the cluster.
     { resource: at('zhongkui', 's3-key'), operations: ['read', 'write'] },
   ],
   endpoint: {

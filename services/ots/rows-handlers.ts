@@ -11,7 +11,7 @@ import { intArray } from './store/columns.ts';
 import { FULL_RANGE } from './store/keys.ts';
 import { readAll } from './store/read.ts';
 
-/** Further readers wait, which leaves most connections and CPU time for calls on items. */
+/** Limit on concurrent reads. Further readers wait, which leaves most connections and CPU time for calls on items. */
 const READERS_MAX = 2;
 /** A caller that reads no message for this long is cut off, so that another can read. */
 const STALL_MS = 30_000;
@@ -36,7 +36,7 @@ export function rowsHandlers(frontend: Pick<Frontend, 'store'>, stallMs = STALL_
         await frontend.store.db
           .transaction(async (tx) => {
             await tx.execute(sql`set transaction isolation level repeatable read, read only`);
-            // Raise the timeout: the default is meant for writers, which hold locks.
+            // A slow reader leaves the transaction idle, so raise the timeout. The default is meant for writers, which hold locks.
             await tx.execute(sql`select set_config('idle_in_transaction_session_timeout', ${String(2 * STALL_MS)}, true)`);
             await sendTables(tx, names, (body, bytes) => failIfStalled(stallMs, send(body, bytes)));
           })

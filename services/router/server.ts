@@ -38,9 +38,9 @@ export interface RouteOptions extends EndpointOptions {
 }
 
 /**
- * Runs the reverse proxy, which watches services in Nuwa and reports their load there. `http` is its `host:port`. Rejects if the port is in use.
- * Callbacks: `onWait`, a request waits for an instance; `onClosed`, a TCP port can't be opened (until `over` resolves); `onPortTaken`, the HTTP
- * port's current owner should release it.
+ * Runs the reverse proxy, which watches services in Nuwa. It also reports there their load (at once if a request waits for an instance), and each TCP
+ * port that it cannot open, until `over` resolves. If the HTTP port is in use, `onPortTaken` asks its current owner to release it, and this rejects
+ * if it stays in use. `http` is the proxy's `host:port`.
  */
 export async function routeServices(
   nuwa: Pick<NuwaClient, 'follow' | 'set' | 'create' | 'present'>,

@@ -99,7 +99,7 @@ function applyPartialResults(batches: ReadonlyMap<string, TracedBatch>, { contai
   for (const instance of released) tracedBatch?.released.add(instance);
 }
 
-/** The attempts of a batch run in sequence. Of those without a result, the first is still running or was interrupted; the rest never started. */
+/** A batch runs its attempts in sequence. The first attempt without a result is still running or was interrupted; the rest never started. */
 function attemptsOf({ request, startMs, endMs, results, released }: TracedBatch): TracedAttempt[] {
   if (startMs === undefined) return [];
   const traced: TracedAttempt[] = [];

@@ -1,7 +1,7 @@
 /**
- * DynamoDB's calls for point-in-time recovery. The WAL archive of OTS's database covers all tables, so any can be restored, even a deleted one.
- * Enabling recovery for a table only checks that there is an archive, and changes what `DescribeContinuousBackups` reports. `recoverySinceMs` is when
- * it was enabled. `wakeWork` wakes the loop that starts the workflow of a new task.
+ * DynamoDB's calls for point-in-time recovery. The WAL archive of OTS's database covers all tables, so any can be restored, even a deleted one. So
+ * enabling recovery for a table only checks that there is an archive, and records the time (`recoverySinceMs`) for `DescribeContinuousBackups`. A
+ * restore is stored as a task, and `wakeWork` wakes the loop that starts the task's workflow.
  */
 import { randomUUID } from 'node:crypto';
 import { BackupError } from '../../backup/client.ts';

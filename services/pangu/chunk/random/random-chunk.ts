@@ -47,9 +47,10 @@ interface Checkpoint {
  * One chunk of a random-access file. Writes go to a journal and to memory, and a checkpoint later copies them to the file. A block is read from:
  * 1. `#fresh`: in memory, written in the journal's current generation.
  * 2. `#checkpoint`: in memory, written in the previous generation, and being copied to the chunk's file.
- * 3. `#table`: in the file, with this checksum. A checksum of 0 means all zeros, and the block is not read.
- * A change and its journal record are made in the same tick (random-store.ts), so no partial change is ever visible. While a chunk shares its file
- * with clones, only its version, stamp and end can change. Call `unshare` before a block is changed.
+ * 3. The file, with its checksum in `#table`. A checksum of 0 means all zeros, and the block is not read.
+ *
+ * A change and its journal record are made in the same tick (random-store.ts), so no partial change is ever visible. Clones are copy-on-write: they
+ * share one file, and meanwhile only a chunk's version, stamp and end can change. Call `unshare` before a block is changed.
  */
 export class RandomChunk {
   readonly id: string;

@@ -9,9 +9,9 @@ import { repairMetrics } from './repair-metrics.ts';
 import type { ReplicationProblems } from './replication-problems.ts';
 
 /**
- * Re-replicates under-replicated chunks (`lacking`), most urgent first, in parallel, with a limit per node and a total rate limit (`pace`);
- * `healing()` reads these settings. Chunks that cannot be copied now are left to the next round. Stops when the signal `ending` aborts. `made` counts
- * the new replicas.
+ * Re-replicates under-replicated chunks, most urgent first and in parallel. The cluster's settings (`healing()`) limit the copies per node and their
+ * total rate. Chunks that cannot be copied now are left to the next round. Stops when the signal `ending` aborts.
+ * @returns the number of replicas made, and their bytes
  */
 export async function repairChunks(
   control: ControlContext,
@@ -66,8 +66,8 @@ export async function repairChunks(
 }
 
 /**
- * Logs in the ledger (the history of replica losses and repairs) the under-replicated chunks for which no server has space, because their writers
- * were not told how few replicas there are. A chunk gets no second entry until it has gained a replica.
+ * A writer is not told if its chunk has too few replicas. So those for which no server has space are logged in the ledger, the history of replica
+ * losses and repairs. A chunk gets no second entry until it has gained a replica.
  */
 async function noteNoSpace(db: Database, chunks: readonly { chunk: string; length: number; nodes: string[] }[]): Promise<void> {
   if (chunks.length === 0) return;

@@ -13,7 +13,10 @@ interface CopyRequest {
 
 const TIMEOUT_MS = 10_000;
 
-/** Replaces the too short replicas on the nodes `to`, one at a time so that a second replica always exists. @returns the repaired nodes */
+/**
+ * Copies the chunk again to the nodes `to`, whose replicas are too short: one at a time, so that a second replica always exists. @returns the
+ * repaired nodes
+ */
 export async function recopyShortReplicas(context: MasterContext, { chunk, chunkBytes, length, from, to }: CopyRequest): Promise<string[]> {
   const { chunkServers, chunkServerAt, log } = context;
   const repaired: string[] = [];

@@ -1,6 +1,6 @@
 /**
- * Adapts Pangu's tables, just loaded from a backup, to the chunks that `restoreChunks` writes. They still record the old cluster's writers and chunk
- * files, so this must run before any master starts. Running it twice has the same effect as once.
+ * Adapts Pangu's tables, just loaded from a backup, to the chunks that `restoreChunks` writes. The tables still record the old cluster's writers and
+ * chunk files, so this must run before any master starts. Running it twice has the same effect as once.
  * - Closed files are unchanged. Open files are closed at the last sync; a log ends with the last record in the backup.
  * - Hidden files (mode `w`, not yet at their path) are removed, because they were never visible.
  * - Old disks and pending work on them are forgotten, as is which generation of the database the disks, Nuwa and Temporal had seen (`parts`).
