@@ -36,8 +36,8 @@ const LEFTOVERS_MS = 3_600_000;
 export const start: StartRole = (config) => startOdps(config);
 
 /**
- * Starts the role `odps`. Tables are in Postgres and Pangu, so any number of processes can run. The loop `leftovers` deletes expired table versions
- * and old queries; `sweep` renews the leases on unpublished files. The RPC `lend` stores a client's local files in Pangu for its queries.
+ * Starts the role `odps`. Tables are in Postgres and Pangu, so any number of processes can run. One loop deletes expired table versions and old
+ * queries; another renews the leases on unpublished files. Clients upload local files to Pangu for their queries with the RPC `lend`.
  */
 export function startOdps(
   config: RoleConfig,

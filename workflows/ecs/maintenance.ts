@@ -1,6 +1,6 @@
 /**
- * Automatic maintenance of a guest: failover, evacuation of a drained node, or cleanup. The need is checked again under the guest's lock. `release`
- * frees the node of a guest that was shut down from inside. `settle` cleans up after a terminated migration, or a problem that is over.
+ * Automatic maintenance of a guest: failover, evacuation of a drained node, or cleanup. The need is checked again under the guest's lock. Cleanup
+ * frees the node of a guest that shut itself down (`release`), or follows a terminated migration or a resolved problem (`settle`).
  */
 import { isCancellation, patched } from '@temporalio/workflow';
 import { reasonOf } from '../../services/base/errors.ts';

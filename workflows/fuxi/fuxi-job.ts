@@ -44,7 +44,7 @@ export async function fuxiJob(given: unknown, controls?: JobControls): Promise<J
   const masters = new TaskMasters(run);
   setJobHandlers(run, masters);
   if (repeats === undefined) return runJob(run, masters);
-  // `repeats` is the schedule's other run for the same local time (the clocks went back). This one ends without work or a record in Shennong.
+  // When the clocks go back, a local time occurs twice. `repeats` is the other run for it, so end without work or a record in Shennong.
   run.state.startNotes = [`the clocks have gone back, and ${repeats} is the run for this time, so this run does nothing`];
   run.enter('done');
   return { outputs: [], tasks: {} };
@@ -69,8 +69,9 @@ async function runJob(run: JobRun, masters: TaskMasters): Promise<JobResult> {
     { key: SEARCH_ATTRIBUTE_KEYS.priority, value: priority },
     { key: SEARCH_ATTRIBUTE_KEYS.phase, value: 'planning' },
   ]);
-  // Flags that are unset when older histories replay: write fewer progress updates; run local activities one at a time; start no timer during one;
-  // use local activities at all (short-steps.ts). Each patch marker adds two events to the history, so the newest patch implies the earlier ones.
+  // Each optimisation is off when a history from before its patch replays. In the order below: write fewer progress updates; run local activities one
+  // at a time; start no timer during a local activity; use local activities at all (short-steps.ts). Each patch marker adds two events to the
+  // history, so a newer patch implies the older ones, which are then not recorded.
   run.reportsLess = patched('fewer-reports');
   run.turns = run.reportsLess || patched('steps-take-turns') ? new StepQueue() : undefined;
   run.timersWait = run.turns !== undefined || patched('tasks-in-job');

@@ -1,7 +1,7 @@
 /**
- * A child workflow that runs the TaskMaster of a large task, or of one shard (part) of it, to keep the job's history short. `facts` is the Pangu path
- * of a file with the instances' input sizes and locations. The signal `giveBack` preempts containers, `partial` has the results so far of a running
- * batch, and `resync` asks for a full exchange with FuxiMaster. `turns` runs local activities one at a time.
+ * A child workflow that runs the TaskMaster of a large task, or of one shard (part) of it, to keep the job's history short. If the plan has stored
+ * the instances' input sizes and locations in a Pangu file (`facts`), it reads them first. Then it forwards signals to the TaskMaster, such as
+ * preemptions (`giveBack`), a running batch's results so far (`partial`) and FuxiMaster's requests for a full exchange (`resync`).
  */
 
 import { getExternalWorkflowHandle, setCurrentDetails, setHandler, workflowInfo } from '@temporalio/workflow';
@@ -55,7 +55,7 @@ async function withInstanceInputs(input: TaskMasterRunnerInput, path: string): P
   return { ...input, instances: { indexes, ...facts } };
 }
 
-/** Sends signals to the parent job. `report` throttles them (Temporal accepts 10,000 per workflow) and returns when the next is due. */
+/** Signals the parent job. Temporal accepts 10,000 signals per workflow, so `report` throttles progress and returns when the next is due. */
 class ParentJob implements TaskOwner {
   readonly turns: StepQueue | undefined;
   readonly #input: TaskMasterRunnerInput;

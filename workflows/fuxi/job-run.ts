@@ -36,8 +36,8 @@ export class JobRun {
   childSuffix = '';
   /** Whether the TaskMasters run inside this workflow instead of as children. */
   hasTasksInJob = false;
-  // Patch flags, unset in runs that an older version started (see short-steps.ts). `shortSteps`: quick activities run as local activities.
-  // `timersWait`: no timer starts during one. `reportsLess`: fewer progress updates are written. `turns`: runs local activities one at a time.
+  // Runs that an older version started must replay as recorded, so these patch flags are unset in them (short-steps.ts). New runs use local
+  // activities for quick steps (`shortSteps`), one at a time (`turns`), start no timer during one, and write fewer progress updates.
   shortSteps = false;
   timersWait = false;
   reportsLess = false;

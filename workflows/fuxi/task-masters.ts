@@ -24,8 +24,8 @@ interface TaskMasterHandle {
 }
 
 /**
- * Starts the TaskMasters of a job, inside its workflow or as child workflows, and passes on messages from users and FuxiMaster. `shortSteps`,
- * `timersWait` and `turns` say how they use local activities, which depends on the version that started the job (short-steps.ts).
+ * Starts the TaskMasters of a job, inside its workflow or as child workflows, and passes on messages from users and FuxiMaster. Replay must be
+ * deterministic, so each inherits the job's patch flags for local activities, which depend on the version that started it (short-steps.ts).
  */
 export class TaskMasters {
   readonly #run: JobRun;

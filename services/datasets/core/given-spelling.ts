@@ -11,8 +11,9 @@ const TIME_SPECIFIER = /%-?[HIMSTXc]/;
 const isNumberType = (type: string): boolean => FRACTIONS.test(type) || INTEGER_TYPE.test(type);
 
 /**
- * Sets a column's format (`written`) to the user's, if the type that the user gave calls for it, or if the format matches the sample value that made
- * the column text (quoted in `because`). `also` is a text column's alternative type, and `alsoWritten` the format inferred for that type.
+ * Applies the user's format to a column (as `written`) if the user declared a date or number type for it. Otherwise, type inference quotes the sample
+ * value that made a column text (`because`), and the format applies if that value matches it. If the user gives a number type but no separators, the
+ * format inferred for the column's alternative type (`alsoWritten`, `also`) is used.
  */
 export function withGivenFormat(column: TableColumn, options: TableOptions): TableColumn {
   const { name } = column;

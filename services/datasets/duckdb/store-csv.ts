@@ -20,10 +20,10 @@ const VALUE_LENGTH_MAX = 60;
 export const storedName = (columnIndex: number): string => `c${columnIndex}`;
 
 /**
- * Parses slices of CSV files (`pieces`) in each file's dialect (`formOf`), and writes them to a local Parquet file at `path` for DuckDB. Each value
- * is checked against its column's type, since the type may have been inferred from samples. `input` is the table's name, for messages. In a column,
- * `written` is a locale's number or date format, `isNeeded` means that it was switched to its alternative type for the query, `isOfPath` that its
- * value comes from the file's path, and `isMixed` that integers appear both as 5 and as 5.0.
+ * Parses slices of CSV files in each file's dialect (`formOf`), and writes them to a local Parquet file at `path` for DuckDB. Column types may have
+ * been inferred from samples, so each value is checked against its type, unless the column has a locale's number or date format (`written`). `input`
+ * is the table's name, for messages. A column's value may come from the file's path (`isOfPath`). A column `isNeeded` if the query made it switch to
+ * its alternative type, and `isMixed` if its integers appear both as 5 and as 5.0.
  */
 export async function storeCsv(
   pieces: AsyncIterable<InputSlice>,

@@ -32,7 +32,7 @@ export class PendingFiles {
       );
   }
 
-  /** Deletes files that will never be published. It never throws: `removeLeftovers` cleans up any that remain. */
+  /** Deletes files that will never be published. Never throws: an hourly cleanup (remove-leftovers.ts) deletes any that remain. */
   async discard(paths: readonly string[]): Promise<void> {
     if (paths.length === 0) return;
     await this.#unlink(paths);

@@ -1,6 +1,6 @@
 /**
- * DynamoDB's calls `PutItem`, `UpdateItem` and `DeleteItem`. `fields.note` records a violation in the request, and `fields.check` throws those
- * recorded. `mode` is `ReturnConsumedCapacity`. `tableForItemCall` finds the table, checks the caller's right and applies the rate limits.
+ * DynamoDB's `PutItem`, `UpdateItem` and `DeleteItem`. Collects the request's violations and throws them together. Then finds the table, which checks
+ * the caller's right and the rate limits, and writes. The reply reports capacity as `ReturnConsumedCapacity` (`mode`) asks.
  */
 import type { Item } from '../contract.ts';
 import { consumedCapacity, writeCharges } from '../core/capacity.ts';

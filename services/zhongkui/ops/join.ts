@@ -8,8 +8,8 @@ import { issueCertificate, type JoinContext } from './join-context.ts';
 
 /**
  * Issues the first certificate of a new host (`machine`) in exchange for a join token. Cheap checks come first, with the proof that the host has the
- * token. The token is marked as used (`claim`) after all checks and before the certificate is issued. After a crash in between, the same key can
- * repeat the request. `inTurn` runs requests one at a time.
+ * token; the rest runs one request at a time. The token is marked as used (claimed) after all checks and before the certificate is issued. After a
+ * crash in between, the same key can repeat the request.
  */
 export function join(context: JoinContext) {
   return async (request: JoinRequest): Promise<CertificateAnswer> => {

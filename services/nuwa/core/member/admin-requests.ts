@@ -3,7 +3,7 @@ import type { MemberEffects, WaitId } from './types.ts';
 
 /**
  * Tracks an administrator's pending requests to a Nuwa server: a membership change waits for its commit, a leadership transfer for the new leader.
- * `WaitId` identifies a request. Its result goes into `effects.done`; if the result cannot be known, its id goes into `effects.lost`.
+ * The server answers a request once its id is in `effects.done`, or in `effects.lost` if its outcome cannot be known.
  */
 export class AdminRequests {
   #changes: { id: WaitId; index: number }[] = [];
