@@ -30,7 +30,7 @@ export async function runAgentRequest<T>(work: (control: DayuControl) => Promise
   }
 }
 
-/** Whether the worker's shutdown cancelled the activity. Temporal accepts a cancellation failure only if it asked for one, so another is needed. */
+/** Whether the worker's shutdown cancelled the activity. Temporal accepts a cancellation only if it asked for one, so this case needs an error. */
 function isShutdown({ aborted, reason }: AbortSignal): boolean {
   return aborted && reason instanceof CancelledFailure && reason.message === 'WORKER_SHUTDOWN';
 }

@@ -13,7 +13,6 @@ export interface StepControl {
   admit(bytes: number): Promise<boolean>;
   countCopied(bytes: number): void;
   sleep(ms: number): Promise<void>;
-  /** Time since the step started. */
   elapsedMs(): number;
   /** The rate limit of each copy when `atOnce` copies run in parallel. */
   ratePerCopy(atOnce: number): number;

@@ -78,7 +78,6 @@ export async function installData(created: string, path: string): Promise<void> 
   await replaceMountContents(path, oldDatabaseName(Date.now()));
 }
 
-/** Gives a directory the owner and permissions of another one. */
 async function copyOwnerAndMode(model: string, path: string): Promise<void> {
   const { uid, gid, mode } = await stat(model);
   await chown(path, uid, gid);
@@ -170,7 +169,6 @@ async function isOwnerOf(target: string, path: string): Promise<boolean> {
   return owner === undefined || owner.path === path || (await readlink(owner.path).catch(() => undefined)) !== target;
 }
 
-/** Creates an empty data directory below the public directory. */
 async function createPublicDataDirectory(runAs: UserIds | undefined): Promise<string> {
   const dataRoot = await publicDataRoot();
   await removeOrphans(dataRoot);

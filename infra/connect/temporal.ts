@@ -7,7 +7,6 @@ import { answerOn } from '../terminal/answer.ts';
 import { withWaitNotice } from '../terminal/wait-notice.ts';
 import { readClusterFile } from './cluster.ts';
 
-/** Connects to the Temporal server of the cluster and runs `use`. */
 export async function withTemporal<T>(dir: string, use: (client: Client, cluster: ClusterInfo) => Promise<T>): Promise<T> {
   const cluster = await readClusterFile(dir);
   const config = await temporalConfig(dir, cluster);

@@ -13,7 +13,6 @@ interface ProgramInfo {
   names: readonly string[];
   /** Recognizes the output of `--version`. */
   versionPattern: RegExp;
-  /** One line of advice. */
   howToGet: string;
 }
 

@@ -1,4 +1,4 @@
-/** Creates or removes a snapshot of a guest's disk. `steps.enlarge` changes the guest's record like `steps.change`, but also checks its quota. */
+/** Creates or removes a snapshot of a guest's disk. A new one counts against the quota, which `steps.enlarge` checks as it updates the record. */
 import { CancellationScope } from '@temporalio/workflow';
 import { EcsError, snapshotPath } from '../../services/ecs/contract.ts';
 import { type GuestResult, snapshotSchema } from '../../services/ecs/work-contract.ts';

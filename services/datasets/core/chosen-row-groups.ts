@@ -1,6 +1,6 @@
 /**
  * Builds a Parquet footer that lists only some of a file's row groups, so that DuckDB sees no others. Offsets in a footer are absolute, so only the
- * list of groups and the row count change. The rest of `description` (the Thrift-encoded metadata) is copied; a `Span` is a byte range in it.
+ * list of groups and the row count change. The rest of the Thrift-encoded metadata (`description`) is copied as byte ranges (`Span`).
  */
 import { structListHeader, thriftLong, withTrailer } from './parquet.ts';
 import { type ParquetFooter, type RowGroup, readRowGroup } from './parquet-footer.ts';

@@ -1,8 +1,8 @@
 /**
- * The volumes (persistent directories) of one instance, which form a numbered *volume set*. Acquires a set before the process starts, restores its
- * last copy if it was used on another node, copies it to Pangu periodically and when the instance stops, and then releases it. A `mark` is the local
- * record of a directory's generation and whether an instance was using it. `isHere`: this node has the set's newest directory. `leave` keeps the set
- * for this node, while `release` frees it.
+ * The volumes (persistent directories) of one instance, which form a numbered *volume set*. Acquires a set before the process starts. Unless this
+ * node has the set's newest directory (`isHere`), the last copy is restored from Pangu. The set is copied to Pangu periodically and when the instance
+ * stops, and then released for any node. If the local files may be newer than the copies, it stays bound to this node instead (`leave`). Each
+ * directory has a local record (`mark`) of its generation and of whether an instance was using it.
  */
 
 import { setTimeout as delay } from 'node:timers/promises';

@@ -1,6 +1,7 @@
 /**
- * Entry point of a keeper, the process that Dayu starts to run one guest. Passes it changes of guests, hosts and the host's network bridge. A
- * bridge's `computer` identifies its host, and its `sandbox` is the pid of the init process of its namespaces. Resolving `over` ends this process.
+ * Entry point of a keeper, the process that Dayu starts to run one guest. Passes the keeper each change of the guests' records, of the cluster's
+ * hosts, and of this host's network bridge. That is the bridge whose `computer` is this host's identity; the keeper gets the pid of the init process
+ * of its namespaces (`sandbox`). If the keeper's loop fails or the records can't be followed, `over` resolves, which ends this process.
  */
 import { systemClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';

@@ -26,7 +26,10 @@ export function taskInputOf({ runId, job, planned }: PlannedRun, { name, input }
 /** A stage of a SQL query writes one output, which all downstream tasks read. The query's plan says which rows each of them takes. */
 const hasOneOutput = ({ program }: Task): boolean => 'operator' in program && program.operator === 'query';
 
-/** `by`: the kind of shuffle. `asIs`: the program's combiner is not applied. `verbatim`: lines keep a `\r` or a tab at their end. */
+/**
+ * Builds a task's output. A shuffle with `asIs` skips the program's combiner. In a one-to-one shuffle to a command, lines are `verbatim`: they keep a
+ * `\r` or a tab at their end.
+ */
 export function taskOutputOf({ runId, job, planned }: PlannedRun, task: Task): TaskOutput {
   const outputs = outputsOf<OneDestination>(task.output).map((output, position): OneOutput => {
     const directory = outputDirectory(runId, task.name, position);

@@ -61,8 +61,8 @@ export interface ChunkServerOptions {
 }
 
 /**
- * Starts a node's chunk server: its stores (`random` is for random-access files), RPC methods, registration in Nuwa and background loops.
- * chunk-contract.ts describes the methods; `mark` writes the storage mark to the disks. `closing` registers a cleanup for the shutdown.
+ * Starts a node's chunk server: its two chunk stores (`random` is for random-access files), its RPC methods (chunk-contract.ts; `mark` writes the
+ * storage mark to the disks), its registration in Nuwa and its background loops. Their cleanups are registered with `closing`, and run at shutdown.
  */
 export async function startChunkServer(config: RoleConfig, options: ChunkServerOptions = {}): Promise<RunningRole> {
   if (!config.node) throw new Error('role pangu-chunk needs a node');

@@ -107,7 +107,6 @@ function weightOf({ freeBytes, busy = 0 }: PlacementNode): number {
   return freeBytes / (1 + busy / BUSY_HALVING);
 }
 
-/** Picks a node at random, weighted by `weightOf`. */
 export function pickWeighted(candidates: readonly PlacementNode[], random: Random): PlacementNode {
   const total = candidates.reduce((sum, node) => sum + weightOf(node), 0);
   let draw = random.next() * total;

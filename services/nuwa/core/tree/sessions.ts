@@ -6,8 +6,8 @@ import { refused } from './refused.ts';
 import { newSession, nodeAt, sortNames, type TreeState } from './state.ts';
 
 /**
- * Applies the log command that opens a client's session. If it is already open, this is a repetition: after checking the password (ZooKeeper clients)
- * and the `holder` (the key that opened it), only the connection is updated. `again`: reconnect only, never create.
+ * Applies the log command that opens a client's session. If the session is already open, the command is a retry or a reconnect: the password (of
+ * ZooKeeper clients) and the key that opened it (`holder`) must match, and only the connection is updated. With `again`, no session is created.
  */
 export function openSession(state: TreeState, command: OpenSession): Done | Refused {
   const { session: id, ttlMs, creator, password, holder, connection, again = false } = command;

@@ -1,6 +1,6 @@
 /**
- * Parses the request `RestoreTableToPointInTime`, and defines the restored table. `moment` is the point in time, in ms since 1970. `fields` reads the
- * request and collects its violations, which `check` throws; `need` marks a field as required.
+ * Parses the request `RestoreTableToPointInTime`, and defines the restored table. The point in time (`moment`) is in ms since 1970. Reading the
+ * request's `fields` only collects violations, such as a missing field that is required (`need`); `check` then throws them.
  */
 import { invalid, invalidParameter } from '../errors.ts';
 import { Fields } from '../fields.ts';

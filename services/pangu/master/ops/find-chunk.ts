@@ -33,9 +33,9 @@ interface ReadableChunk {
 export async function findChunk(context: MasterContext, { chunk }: { chunk: string }): Promise<ReadableChunk> {
   const row = await readChunkRow(context, chunk);
   const acknowledgedLength = await endOfOpenLog(context, chunk, row);
-  // Read the row again if asking for the length has sealed the log's open chunk.
+  // `ended` means that asking for the length has sealed the log's open chunk, so its row has changed and is read again.
   const { kind, length, version, stamp, nodes, leftOn } = acknowledgedLength === 'ended' ? await readChunkRow(context, chunk) : row;
-  // For a random-access file that still exists, the replicas in `leftOn` have missed writes.
+  // Replicas that await deletion (`leftOn`) are readable too, except for a random-access file that still exists: there they have missed writes.
   const readable = kind === 'random' ? nodes : [...nodes, ...leftOn];
   if (readable.length === 0) throw new PanguError('ENOENT', `no server has any data of chunk ${chunk}`, { details: { chunk } });
   return {

@@ -66,7 +66,7 @@ function liveChunkServer({ chunkServers, chunkServerAt }: MasterContext, node: s
   return chunkServerAt(server.address);
 }
 
-/** Sets the `draining` flag on the chunk server; masters learn it through Nuwa. One that has not yet may choose the server, which then refuses. */
+/** Sets `draining` on the chunk server. Masters learn it through Nuwa; until then they may choose the server for a new chunk, which it refuses. */
 export async function setDraining(context: MasterContext, { node, draining }: { node: string; draining: boolean }) {
   await liveChunkServer(context, node).setDraining({ node, draining });
   return {};

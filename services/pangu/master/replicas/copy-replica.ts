@@ -168,7 +168,7 @@ async function dropIfEnough(context: MasterContext, { id, state, length, wanted,
   });
 }
 
-/** The servers to copy from, `first` first. That is normally the leaving one, which is idle. For an open chunk, only its replica is surely complete. */
+/** The servers to copy from, starting with `first`: normally the leaving server, which is idle. An open chunk is surely complete only there. */
 function sourcesOf({ chunkServers }: MasterContext, { nodes, state }: Chunk, first: string | undefined): ChunkServerInfo[] {
   const order = state === 'open' ? [first!] : [...nodes].sort((a, b) => Number(b === first) - Number(a === first));
   return order.flatMap((node) => chunkServers.get(node) ?? []);
