@@ -16,8 +16,8 @@ const cloneName = (backupId: string): string => `backup-${backupId}`;
 const PARALLEL_MAX = 8;
 
 /**
- * Runs `readTables` while the clones exist; chunk deletion must be suspended. Skips guests with a `phase` (being created or removed). A failed clone
- * is logged, and the restore reports it.
+ * Runs `readTables` while the clones exist. The caller must have suspended chunk deletion. Guests that are being created or removed (those with a
+ * `phase`) are skipped. A failed clone is logged, and the restore reports it.
  */
 export async function withClonedDisks<T>(
   services: DiskServices & { log: Logger },

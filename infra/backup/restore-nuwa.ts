@@ -38,9 +38,9 @@ export async function restoreNuwa({ store, manifest, dir, scratch }: RestoreCont
 }
 
 /**
- * Copies the snapshot `file` to `<dir>/<name>` with all sessions expired. Otherwise the original cluster's sessions and registered addresses would
- * live on until their TTL, and for some seconds the new cluster would call the old one, which may still run and accepts the same keys. `mark` is the
- * snapshot's position in the Raft log.
+ * Copies the snapshot `file` to `<dir>/<name>` with all sessions expired, as one more entry after the snapshot's Raft log position (`mark`).
+ * Otherwise the original cluster's sessions and registered addresses would live on until their TTL, and for some seconds the new cluster would call
+ * the old one, which may still run and accepts the same keys.
  */
 export async function endSessions(file: string, dir: string, name: string): Promise<void> {
   const { mark, state, events } = await loadSnapshot(file);

@@ -68,8 +68,8 @@ const READDIR_PAGE = 1_000;
 const encoder = new TextEncoder();
 
 /**
- * Creates the public client of the file system. It asks masters for names and chunk locations, and exchanges data with chunk servers. `failures` and
- * `slow` remember the nodes that recently failed or stalled; `presence` is the client's write lease in Nuwa.
+ * Creates the public client of the file system. It asks masters for names and chunk locations, and exchanges data with chunk servers. It remembers
+ * the nodes that recently failed or stalled, and holds a lease in Nuwa (`presence`) on the files that it writes.
  */
 export function createPangu({ cluster, kuafu, nuwa, node, clock = systemClock, log = silentLogger }: PanguOptions): PanguClient {
   const chunkServerAt = chunkServersAt(kuafu);

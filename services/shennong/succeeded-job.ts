@@ -1,4 +1,7 @@
-/** Checks a dependency in a job's `after`: has the named job succeeded for a date prefix (`span`), such as a day? Reads Postgres and Temporal. */
+/**
+ * A job's `after` can make it wait until another job has succeeded for a period such as a day, given as a date prefix (`span`). This checks one such
+ * dependency. Ended runs are recorded in Postgres; queued, running and not yet recorded ones are known only to Temporal.
+ */
 import type { z } from 'zod';
 import type { Database } from '../base/database.ts';
 import { evaluateSpan, type SpanVerdict } from './core/ledger.ts';
@@ -8,7 +11,7 @@ import type { earlierJobSchema, JobRunsPort } from './jobs-contract.ts';
 export interface Ledger {
   db: Database;
   jobRuns: JobRunsPort;
-  /** Stores the runs that have ended in Temporal in the database. */
+  /** Asks Temporal for runs that ended without writing their record, such as terminated ones, and records them in Postgres. */
   recordEnds(): Promise<void>;
 }
 
@@ -17,7 +20,7 @@ export async function succeededJob({ db, jobRuns, recordEnds }: Ledger, request:
   const days = span.slice(0, 'yyyy-MM-dd'.length);
   // Most requests come before the first run has ended, and need no call to Temporal.
   if ((await endedRuns(db, name, days)).length === 0) return {};
-  // Read in this order, so that a run that starts or ends meanwhile is in one of the lists.
+  // Read Temporal before Postgres, so that a run that starts or ends meanwhile is in one of the lists.
   const scheduled = await jobRuns.scheduleOf(name);
   const unrecorded = [...(scheduled?.queued ?? []), ...(await jobRuns.unrecordedRuns(name))];
   await recordEnds();

@@ -1,10 +1,10 @@
 /**
  * A rollout moves the nodes of an application to one release, wave by wave, following a plan (services/dayu/core/planner.ts). Each wave must pass its
  * gate: every node becomes healthy in time, and all nodes stay healthy for the bake time. If a gate fails, the changed nodes are rolled back, or the
- * rollout waits for a person. At the end, the application is unlocked and the outcome is recorded. The plan's `lost` nodes are down, and their
- * instances start elsewhere.
+ * rollout waits for a person. At the end, the application is unlocked and the outcome is recorded.
  *
- * `run.stop` and `state.stopped` are about interrupting the rollout; `rollout.stop` and `facts.stopped` are about stopping the application.
+ * An abort or a rollback interrupts the rollout (`run.stop`), and `state.stopped` then says why. That is unrelated to stopping the application, which
+ * a rollout with `rollout.stop` does; `facts.stopped` says that the application was stopped before this rollout began.
  */
 import {
   ApplicationFailure,

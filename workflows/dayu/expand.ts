@@ -1,7 +1,7 @@
 /**
- * Adds nodes to a running cluster. The launcher of a local cluster, or a person, starts their roles. Once the nodes are registered, they receive data
- * and work, and Pangu rebalances the cluster. An abort needs no rollback, because started nodes stay in the cluster.
- * `undoable` runs the part that can be aborted, and returns false if it was. `keeper` is `manual` if a person must start the node.
+ * Adds nodes to a running cluster. The launcher of a local cluster starts their roles; otherwise `addNode` answers `manual`, and a person must start
+ * them. Once the nodes are registered, they receive data and work, and Pangu rebalances the cluster. A user can abort all of this, in which case
+ * `undoable` returns false. An abort needs no rollback, because started nodes stay in the cluster.
  */
 import { patched } from '@temporalio/workflow';
 import { longStepMs } from '../../services/base/long-state.ts';

@@ -80,7 +80,7 @@ async function cloneAndBoot(steps: GuestSteps, { name, source }: Origin): Promis
   return syncProblem ? [`${name} could not sync first (${syncProblem}), so the clone is as after a power cut`] : [];
 }
 
-/** Stops the guest's keepers and deletes it. `wanted` is its desired state, and `owner` the fencing token of the keeper that may write its disk. */
+/** Rolls back a creation. The record revokes the keeper's right to write the disk (`owner`); then the keepers stop, and the guest is deleted. */
 async function undo(steps: GuestSteps): Promise<void> {
   await steps.change({ phase: 'creating', wanted: 'stopped', node: null, owner: null });
   await steps.releaseOthers(await steps.inspect());

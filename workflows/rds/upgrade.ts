@@ -1,14 +1,14 @@
 /**
- * Upgrades a database. A minor upgrade is a rolling restart with the newer binaries. A major upgrade has these steps:
+ * Upgrades a database. This workflow edits the database's record (`run.change`), and waits until the keepers have applied it (`run.until`). A minor
+ * upgrade is a rolling restart with the newer binaries. If it fails, it is rolled back, except in replays of older runs (`checksBeforeMoves`). A
+ * major upgrade has these steps:
  *
  * 1. pg_upgrade checks the database while it runs.
- * 2. Clients are shut out, subscriptions are paused, and the standbys stop (`resting`).
+ * 2. Client connections are rejected (state `closed`), subscriptions are paused, and the standbys stop (`resting`).
  * 3. The primary stops (`begun`), and creates the new version's data directory next to the old one.
  * 4. The new version starts, and the standbys copy it.
- * 5. Clients are let in. Up to here, a failure rolls back to the old version, and no commit is lost.
- * 6. The old data directory is deleted once a backup of the new one has passed a test restore.
- *
- * `run.change` edits the database's record, and `run.until` waits for its keepers. `checksBeforeMoves` is false only when older runs are replayed.
+ * 5. Client connections are accepted again. Up to here, a failure rolls back to the old version, and no commit is lost.
+ * 6. The old data directory, which `oldVersion` names, is deleted once a backup of the new one has passed a test restore.
  */
 import { isCancellation } from '@temporalio/workflow';
 import { servesReads } from '../../services/rds/core/build-mismatch.ts';
@@ -65,7 +65,7 @@ async function upgradeMinor(run: DatabaseRun, facts: ObservedDatabase): Promise<
   return `${name} runs ${describe(await run.readFacts())}`;
 }
 
-/** Whether an instance's build (its Postgres binaries) does not match its data. Then an upgrade is needed even if the version stays the same. */
+/** Whether an instance's binaries lack an extension or collation version that its data needs. Then even the same version needs an upgrade. */
 const hasBuildMismatch = (inspections: Inspections): boolean => Object.values(inspections).some((each) => !servesReads(each?.inventory));
 
 const describe = ({ versions }: ObservedDatabase): string => `Postgres ${[...new Set(Object.values(versions))].sort().join(' and ')}`;

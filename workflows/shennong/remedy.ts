@@ -1,6 +1,6 @@
 /**
- * Runs the remedy (automatic repair) for one alert, the `trouble`. A risky remedy waits for approval. In phase `mending` it is being applied; phase
- * `left` means that it was not done.
+ * Runs the remedy (automatic repair) for one alert, the `trouble`. It plans an action, waits for approval if that is risky, and applies it (phase
+ * `mending`). It ends in the phase `left` if there is no action, if a user aborts or cancels it, or if the alert ends before an approval.
  */
 import {
   CancellationScope,

@@ -66,7 +66,7 @@ async function startArchiving(directory: string, { dir, keep: keepMs }: VerbOpti
   }
 }
 
-/** A series is a period of uninterrupted archiving. A span is the time range that one base backup can restore. `moments` are the merged ranges. */
+/** Lists what the archive can restore. Each base backup and the WAL after it cover one time range (a span); `moments` are these ranges, merged. */
 async function list(directory: string) {
   const spans = spansOf(await readSeries(openStore(storeAddress(directory))));
   return { moments: mergeSpans(spans), baseBackups: spans.map(({ base }) => base), missing: spans.flatMap(({ missing }) => missing ?? []) };

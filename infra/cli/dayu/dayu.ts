@@ -137,7 +137,7 @@ function status(name: string | undefined, { dir, json }: VerbOptions): Promise<L
   });
 }
 
-/** Progress of the running rollout, if its workflow answers. `endedUnsaid`: how the workflow ended without telling the master, as when terminated. */
+/** Progress of the running rollout, if its workflow answers. A terminated workflow can't tell the master, so its status is `endedUnsaid`. */
 async function rolloutProgressOf(dir: string, { rollout }: Application): Promise<Pick<ApplicationStatus, 'progress' | 'endedUnsaid'>> {
   if (rollout?.state !== 'running') return {};
   return withTemporal(dir, async (client) => {

@@ -63,11 +63,11 @@ async function wantedFiles(patterns: readonly string[], { cluster }: ClusterConn
   return { isWanted: (file) => matches(pathOf(file)) };
 }
 
-/** The path to show for a lost file, as recorded in its chunks (`isPathCut`: only in part). A chunk without a path is shown by its id. */
+/** Chunks record their file's path, which may be truncated (`isPathCut`). Returns that path for display, or else one made of the chunk's id. */
 const pathOf = ({ path, isPathCut, chunks }: StrayFile): string =>
   path === undefined ? `/chunks/${chunks[0]!.chunk}` : isPathCut ? `/${path.replace(/^\/+/, '')}` : path;
 
-/** Lists the lost files. @returns false: like `adopt`, it returns whether any file failed */
+/** Lists the lost files. @returns whether any file failed, like `adopt`; here always false */
 async function list({ kuafu, cluster }: ClusterConnection, scan: ScanOptions, { json }: VerbOptions): Promise<boolean> {
   const { findLostFiles } = await import('../../../services/pangu/client.ts');
   const columns = [right('size'), right('there'), 'made', 'quarantine', 'nodes', 'file'];

@@ -17,8 +17,9 @@ const INPUTS = { files: 'files to read', shuffle: 'a shuffle to read', none: 'no
 export type LoadedProgram = Partial<MapProgram & ReduceProgram & SourceProgram>;
 
 /**
- * `module`: `<file>#<export>`. `variables`: the job's environment. `services.fence`: the sandbox, if any. `history` records what kinds of module this
- * runner has loaded. Errors: ProgramNotFound, ProgramFailed, NeedsNewRunner.
+ * Loads the program that `module` names as `<file>#<export>`, with the job's environment `variables`. Without a sandbox (`fence`), a *plain* module,
+ * one without imports or I/O, is compiled directly; any other is imported. The runner's `history` records which kind it has loaded. Errors:
+ * ProgramNotFound, ProgramFailed, NeedsNewRunner.
  */
 export async function loadModule(
   module: string,
@@ -48,7 +49,7 @@ export async function loadModule(
   const requiredFunction = REQUIRED_FUNCTION[input];
   if (typeof (program as Record<string, unknown>)[requiredFunction] !== 'function')
     throw new FuxiError('ProgramNotFound', `${module} has no function "${requiredFunction}", which a task with ${INPUTS[input]} needs`);
-  // A plain module (one without imports or I/O) can't start asynchronous work, so it is spared the cost of tracking.
+  // A plain module can't start asynchronous work, so it is spared the cost of tracking.
   return plain ? (program as Partial<ModuleProgram>) : tracked(program as LoadedProgram);
 }
 

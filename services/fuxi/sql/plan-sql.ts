@@ -16,8 +16,9 @@ import { sqlProblems } from './check-job.ts';
 const MEMORY_MIB = 64;
 
 /**
- * Creates the SQL analysis for planning jobs. It opens no connection and loads no DuckDB until the first job with SQL. `facts` finds the columns that
- * a query names and whether it works row by row; `read` infers a table's schema and dialect from its files, helped by those (`named`) columns.
+ * Creates the SQL analysis for planning jobs. It opens no connection and loads no DuckDB until the first job with SQL. The planner first calls
+ * `facts`, to learn which columns a query names and whether it works row by row. It passes those columns to `read`, which infers the table's schema
+ * and dialect from its files.
  */
 export function createSqlPlanner(storage: Storage, sharedDirectories: readonly string[]): SqlPlanner {
   let opening: Promise<Database> | undefined;

@@ -16,8 +16,8 @@ export interface InboundOptions {
 }
 
 /**
- * The incoming half of a host's RPC proxy: for another host's proxy, connects to a local process and relays bytes both ways (a channel). The
- * `injector` lets a proxy that is shutting down insert a go-away frame, which tells the caller to use another connection.
+ * The incoming half of a host's RPC proxy: for another host's proxy, connects to a local process and relays bytes both ways (a channel). When this
+ * proxy shuts down, the `injector` inserts a go-away frame into the relayed bytes, which tells the caller to use another connection.
  */
 export async function openInboundChannel(
   { address }: { address: string },

@@ -3,10 +3,13 @@ import { pause } from '../../base/pause.ts';
 import type { CompactedError, NuwaEvent } from '../contract.ts';
 import { bytesOf, type ChangeBatch, Follower } from '../core/client/feed.ts';
 
-/** Delay before polling again if the server that answered lags behind the feed (see `WatchIterator`). */
+/** Delay before polling again if the server that answered has not yet reached the revision of the shared long poll. */
 const BEHIND_MS = 20;
 
-/** What an iterator needs from `Watches`. `begin` resolves to the revision after which the watch starts; `compacted` makes the error for lost events. */
+/**
+ * What an iterator needs from `Watches`, which runs one long poll (a *feed*) for all watchers of a path. A watch starts after the revision that
+ * `begin` resolves to. If the server has already discarded events that the watch needs, `compacted` makes the error.
+ */
 export interface WatchIteratorPort {
   begin: Promise<number | undefined>;
   /** The watch starts from now, so it is at or near the position of the feed. */

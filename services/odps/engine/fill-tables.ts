@@ -6,7 +6,7 @@ import { SqlError } from '../contract.ts';
 import type { OpenQuery } from './open-query.ts';
 import { bytesOf } from './open-source.ts';
 
-/** The parts of Parquet files that a query reads, by table name. (Below, `'choose' in table` tests for a Parquet table.) */
+/** The parts of Parquet files that a query reads, by table name. Only Parquet tables have the method `choose`, which selects these parts. */
 export type NeededByTable = ReadonlyMap<string, NeededParts>;
 
 /** Prunes a query's input before anything is fetched: marks the files of unneeded partitions as skipped, and selects columns and row groups. */

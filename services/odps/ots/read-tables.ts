@@ -1,7 +1,7 @@
 /**
  * Copies the OTS tables of a query to the local disk, in a single call so that they come from one snapshot. Only a table's items reveal its columns,
- * so, unlike files, the tables are read before the query is checked. A streamed message's `place` is the index of its table, and `facts.isStar` says
- * that the query reads all columns.
+ * so, unlike files, the tables are read before the query is checked. OTS first streams a summary of all tables, then their items as JSON lines, in
+ * messages whose `place` is the table's index. Users get notes only on the columns that the query reads: all for `select *` (`isStar`).
  */
 import { appendFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -8,8 +8,8 @@ import type { RunningInstance } from './running.ts';
 import { checkUpgrade } from './upgrade-data.ts';
 
 /**
- * The RPC handlers of the keeper of one Postgres instance. `flushLog` waits until the WAL archive has every commit. `backUp` makes a base backup
- * (`isNew`: even if one exists) and test-restores it; `problem` is why that failed.
+ * The RPC handlers of the keeper of one Postgres instance. On the primary, a caller can wait until the WAL archive has every commit (`flushLog`), or
+ * have a base backup made and test-restored (`backUp`). An existing backup is reused unless `isNew` is set; `problem` says why the test failed.
  */
 export function createKeeperHandlers(keeper: Keeper, context: KeeperContext) {
   /** A caller is authorized for the database named in the request, so that must be this keeper's database. */

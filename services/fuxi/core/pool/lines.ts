@@ -1,7 +1,9 @@
 /**
- * FuxiMaster's priority queues ("lines") of requesters: TaskMasters that wait for containers. Each quota group has one line per shape (container size
- * and allowed nodes), so that only the head of each line must be checked: if it doesn't fit, no request in that line does. A `load` is the resources
- * of one container. `turn` is a counter that records when a requester or group last got a container.
+ * The priority queues (`Line`) in which requests for containers wait at FuxiMaster. A `Requester` is the request of one TaskMaster.
+ *
+ * Requests with the same container size and the same allowed nodes (the same `Shape`) fit in the same places. So each quota group has one queue per
+ * shape, and the scheduler checks only the head of each queue: if the head doesn't fit, no request behind it does. Quotas are checked against the
+ * resources of one container, the request's `load`.
  */
 import { compareGroups, type Group, type Load } from './groups.ts';
 import type { NodeConstraints, Shape } from './shapes.ts';
@@ -24,13 +26,17 @@ export const grantSizeOf = (requester: Requester): number => (requester.gang ? m
 export const isWithinMinimum = (requester: Requester): boolean =>
   requester.group.path.some((group) => group.guarantees(requester.load, grantSizeOf(requester)));
 
-/** The request with precedence, if any, for which this request's group or an ancestor reserves what is left of its maximum quota. */
+/**
+ * A quota group at its maximum may reserve the quota that becomes free for one waiting request (`savesFor`), and later requests get nothing
+ * meanwhile. Returns the request whose reservation, in this request's group or an ancestor, blocks this one.
+ */
 export const savedFor = (requester: Requester): Requester | undefined =>
   requester.group.path.find(({ savesFor }) => savesFor && savesFor !== requester && compareRequesters(savesFor, requester) < 0)?.savesFor;
 
+/** A request may use nodes with its labels. Nodes that are reserved for a quota group are allowed only if that group is in `reserving`. */
 export const constraintsOf = ({ labels, group }: Requester): NodeConstraints => ({ labels, reserving: group.reserving });
 
-/** Adds the request to its line or removes it. Call after each change to what the request wants or holds. */
+/** Adds the request to its queue or removes it. Call after each change to what the request wants or holds. */
 export function updateLine(pool: Pool, requester: Requester): void {
   const waits = missingContainersOf(requester) > 0;
   if (waits && !requester.line) enterLine(pool, requester);
@@ -62,7 +68,7 @@ function insert(requesters: Requester[], requester: Requester): void {
 
 const remove = (requesters: Requester[], requester: Requester): void => void requesters.splice(requesters.indexOf(requester), 1);
 
-/** Removes the request from its line. Call before changing any field that the sort order depends on. */
+/** Removes the request from its queue. Call before changing any field that the sort order depends on. */
 export function leaveLine(requester: Requester): void {
   const { line } = requester;
   if (!line) return;
@@ -73,7 +79,7 @@ export function leaveLine(requester: Requester): void {
   line.shape.lines--;
 }
 
-/** Call when a request got a container. Moves it behind the other tasks of its job (round robin). */
+/** Call when a request got a container. Stamps it and its groups with a rising counter, `turn`, which moves it behind its job's other tasks. */
 export function endTurn(pool: Pool, requester: Requester): void {
   const { line } = requester;
   if (line) remove(line.requesters, requester);

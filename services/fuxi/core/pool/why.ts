@@ -1,7 +1,7 @@
 /**
- * Explains to users why a TaskMaster's request for containers is not granted. The pool is FuxiMaster's scheduling state. A `gang` request needs all
- * its containers at once. A quota group's `path` is the group and its ancestors; `savedFor` finds the request for which one of them reserves the rest
- * of its quota. A node's `capacity` excludes what Dayu's services use; `services.whole` includes it.
+ * Explains to users why FuxiMaster does not grant a TaskMaster's request for containers. A request is limited by the maximum quota of its group and
+ * of each ancestor (`group.path`), and waits if one of them reserves its remaining quota for another request (`savedFor`). It also needs a node with
+ * enough `capacity`, which is the node's total (`services.whole`) minus what Dayu's services use. A gang needs all its containers at once.
  */
 import { quantity } from '../../../base/units.ts';
 import type { Resources } from '../../contract.ts';
@@ -22,7 +22,7 @@ export interface WaitingRequest {
   why: string;
 }
 
-/** Lists each requester (a TaskMaster) that waits for containers, the next in line first, with the reason as text for users. */
+/** Lists each requester (a TaskMaster) that waits for containers, in scheduling order, with the reason as text for users. */
 export function listWaitingRequests(pool: Pool): WaitingRequest[] {
   return waitingRequesters(pool).map((requester, index) => ({
     taskWorkflowId: requester.taskWorkflowId,

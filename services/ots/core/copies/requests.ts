@@ -1,4 +1,4 @@
-/** Parses `ExportTableToPointInTime` and `ImportTable`, whose buckets are in OSS. `need` marks fields as required; `check` throws the violations. */
+/** Parses `ExportTableToPointInTime` and `ImportTable`, whose buckets are in OSS. Invalid fields are collected until `fields.check` throws. */
 import { invalid } from '../errors.ts';
 import type { Fields } from '../fields.ts';
 import { asNumber, asText } from '../json.ts';

@@ -1,4 +1,4 @@
-/** Parses DynamoDB's condition expressions. Precedence, lowest first: `OR`, `AND`, `NOT`. `reader.note` defers an error until `finish`. */
+/** Parses DynamoDB's condition expressions. Precedence, lowest first: `OR`, `AND`, `NOT`. Errors that are only noted are thrown by `finish`. */
 import type { Value } from '../../contract.ts';
 import { VALUE_TYPES } from '../parse-value.ts';
 import { compare, typeOf, type ValueType } from '../value.ts';

@@ -1,6 +1,6 @@
 /**
- * Parses and checks the parameters that DynamoDB's `Query` and `Scan` share. Each call reads one page of items. `fields.note` records a violation,
- * and `fields.check` throws those recorded. `capacity` is the parameter `ReturnConsumedCapacity`.
+ * Parses and checks the parameters that DynamoDB's `Query` and `Scan` share. Each call reads one page of items. DynamoDB reports constraint
+ * violations together, so `fields` collects them until `fields.check` throws. `ReturnConsumedCapacity` is parsed into `capacity`.
  */
 import type { Item } from '../../contract.ts';
 import type { CapacityMode } from '../capacity.ts';

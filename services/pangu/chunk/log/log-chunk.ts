@@ -26,7 +26,10 @@ export class LogChunk {
     return this.file.length;
   }
 
-  /** Each writer's mark: the sequence number and offset of its last started append call. Only the chunk's last call can have been refused. */
+  /**
+   * The sequence number and offset of each writer's last started append call, from which a writer whose reply was lost learns whether its records are
+   * in the log. Only the chunk's last call can have been refused.
+   */
   get marks(): ReadonlyMap<string, { sequence: number; offset: number }> {
     return this.#marks;
   }

@@ -3,7 +3,7 @@ import { decodeFrames, type LogFrame } from '../../core/log-frame.ts';
 import { crc } from '../../crc.ts';
 import type { DiskCalls } from '../disk.ts';
 
-/** The region after a chunk file's data, which only logs use. It has one frame (core/log-frame.ts) per batch of records, listing the writers' calls. */
+/** The region after a chunk file's data, which only logs use. Each batch of records has a frame here, with its checksum and its append calls. */
 export class LogRegion {
   readonly #disk: DiskCalls;
   readonly #fd: number;
@@ -31,7 +31,7 @@ export class LogRegion {
     return frames;
   }
 
-  /** Verifies the data against the frames up to the first mismatch, and fills `table` with block checksums. `wasCut`: later frames are invalid. */
+  /** Verifies the data against the frames up to the first mismatch, and fills `table` with block checksums. `wasCut`: invalid data was left out. */
   async verify(dataOffset: number, table: Uint32Array): Promise<{ length: number; tailCrc: number; wasCut: boolean }> {
     let tailCrc = 0;
     let length = 0;

@@ -96,7 +96,7 @@ export class RandomStore {
     await commit.promise;
   }
 
-  /** Must be called before `clone`. Checkpoints the whole journal, so that the chunks' files are complete and a restart has nothing to write to them. */
+  /** Call before `clone`. A clone shares its source's file until one is written, so the whole journal is first checkpointed to those files. */
   async prepareClones(chunks: readonly string[]): Promise<void> {
     for (const chunk of chunks) {
       // `clone` reports the errors of single chunks.

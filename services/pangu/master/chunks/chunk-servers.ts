@@ -7,7 +7,7 @@ import type { ChunkServerInfo, ChunkServers } from '../context.ts';
 
 /**
  * Keeps a list of the chunk servers that are registered in Nuwa. While Nuwa does not answer, the last list is used; writers notice themselves if a
- * server has failed meanwhile. `busy` is the number of running operations per disk, and `chunkRoomBytes` the most free space on one disk.
+ * server has failed meanwhile. Each server registers its running operations per disk (`busy`) and the most free space on one disk (`chunkRoomBytes`).
  */
 export async function watchChunkServers(nuwa: NuwaClient, log: Logger): Promise<ChunkServers & { stop(): void }> {
   const servers = new Map<string, ChunkServerInfo>();

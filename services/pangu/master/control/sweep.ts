@@ -29,7 +29,7 @@ const LIST_TIMEOUT_MS = 60_000;
 const QUARANTINE_TIMEOUT_MS = 60_000;
 const CHUNK_ID = /^[0-9a-z-]{1,64}$/;
 
-/** When a file was first seen as unknown, by `<node>/<chunk>`, in monotonic ms. */
+/** When a chunk file without a row was first seen, by `<node>/<chunk>`, in monotonic ms. The grace period counts from then. */
 export type UnknownFileTimes = Map<string, number>;
 
 /** Sweeps all servers except `mismatches`, whose storage does not belong to this database. `control.ending` is the signal to stop. */
@@ -118,7 +118,7 @@ async function handleUnknown(
   return old.length;
 }
 
-/** `named`: the files that have a row; `sealed`: replicas in the same range of ids that must have a file. */
+/** Returns which of the `files` have a row (`named`), and the replicas in the same range of ids whose rows say that a file exists (`sealed`). */
 async function readRows(
   { db }: ControlContext,
   node: string,

@@ -9,9 +9,9 @@ import { readUnderReplication } from '../control/under-replication.ts';
 import { readHealingSettings, setHealing } from '../settings.ts';
 
 /**
- * RPC methods about the elected master's repair loop. Any master can answer, because the loop's state is in Postgres. `lacking` means
- * under-replicated, and `healing` repair. A `claim` is a repair workflow's lease, during which the loop copies nothing; `repairWanted` asks for such
- * a workflow when more than `workflowBytesMin` must be copied. `missed` lists the missing chunk servers.
+ * RPC methods about the repair of under-replicated (`lacking`) chunks. The elected master repairs them in a loop, whose state is in Postgres, so any
+ * master can answer. If more than `workflowBytesMin` must be copied, the state asks for a repair workflow (`repairWanted`). That workflow takes a
+ * lease (`claim`), during which the loop copies nothing. The state also lists missing chunk servers (`missed`). "Healing" means repair.
  */
 export async function lacking(context: MasterContext, { limit }: { limit: number }) {
   const { lacking, lackingChunks: chunks, lackingBytes: bytes } = await findReplicationProblems(context, limit);

@@ -13,9 +13,9 @@ const LENGTH_MAX = sql.raw(`
   ) then greatest(i.size, i.reserved) end`);
 
 /**
- * Records a random-access file's size and each chunk's stamp (last write sequence number), and optionally closes it. The size only grows here, so a
- * delayed call changes nothing. `grow`: the bytes are not written yet, so a quota may refuse them. LENGTH_MAX is null without a byte quota. `target`
- * is the path at which a new file appears when it is closed; `reserved` the size up to which its writer may extend it without asking.
+ * Records a random-access file's size and each chunk's stamp (last write sequence number). The size only grows here, so a delayed call changes
+ * nothing. With `grow`, the writer asks before it writes the bytes, so a quota may refuse them. Under a byte quota, the reply has the size up to
+ * which the writer may extend the file without asking (`lengthMax`). With `close`, the file is closed, and a new one appears at its `target` path.
  */
 export async function randomCommit(
   { db }: MasterContext,

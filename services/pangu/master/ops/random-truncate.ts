@@ -14,10 +14,10 @@ interface Lease {
 }
 
 /**
- * Shortens a random-access file. One transaction sets the size, deletes the rows of chunks after the end, and records in the last chunk's row where
- * to cut that chunk. The writer then cuts it, or a later recovery does; until then, nobody reads beyond the end. The lease's epoch increases, so that
- * delayed reports of a larger size are refused. The deleted chunks are removed from their servers before this returns, so that clients with cached
- * locations cannot read them.
+ * Shortens a random-access file. One transaction sets the size and deletes the rows of chunks after the end. A chunk's `length` in its row is
+ * otherwise its capacity, so a lower one marks the last chunk as still to be truncated (`cutting`). The writer then truncates it, or a later recovery
+ * does; until then, nobody reads beyond the end. The lease's epoch increases, so that delayed reports of a larger size are refused. The deleted
+ * chunks are removed from their servers before this returns, so that clients with cached locations cannot read them.
  */
 export async function randomTruncate(
   context: MasterContext,

@@ -10,8 +10,7 @@ const SEAL_TIMEOUT_MS = 10_000;
 /**
  * For `feitian fs adopt`, which recovers files whose chunks the database does not know: seals such a chunk, and verifies its replicas one by one
  * until one is completely valid. The remaining replicas must be long enough, and are verified later by scrubbing. If every replica has a damaged
- * block, all are returned as `damaged`, because the rest of the chunk is still readable. `forget` lets a server drop its record of a log's last
- * calls.
+ * block, all are returned as `damaged`, because the rest of the chunk is still readable.
  */
 export async function secureChunk(
   context: MasterContext,
@@ -36,7 +35,7 @@ export async function secureChunk(
   return { length, nodes: damaged, damaged: damaged.length > 0 };
 }
 
-/** Seals the replica on one node. @returns its length; 0 if it cannot be used */
+/** Seals the replica on one node, which may then `forget` the last append calls of a log's writers. @returns its length; 0 if it is unusable */
 async function sealOnNode(context: MasterContext, chunk: string, node: string, length: number | undefined): Promise<number> {
   const { chunkServers, chunkServerAt, log } = context;
   const server = chunkServers.get(node);

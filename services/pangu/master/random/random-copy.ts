@@ -1,12 +1,10 @@
 /**
  * Adds or replaces a replica of a random-access file's chunk. Unlike a sealed chunk (copy-replica.ts), the chunk may be written during the copy, so:
- * 1. Begin: a row in `copies` reserves the target node. The target fetches the current content (`randomPull`) with version 0, which clients never
- *    use.
+ * 1. Begin: a row in `copies` reserves the target node. The target fetches the current content with version 0, which clients never use.
  * 2. Commit: the target fetches the changes since then, and must have the same digest as a valid replica. Then, in one transaction and only if
- *    neither the chunk's version nor its writer has changed, the version increases and the new replica becomes valid. No write may happen during this
- *    step: an open file's writer requests the commit itself and suspends its writes; for a closed file, the transaction detects whether it was
- *    opened.
- * `row.wanted` is the number of replicas that the chunk should have. The ledger is the history of replica losses and repairs.
+ *    neither the chunk's version nor its writer (`epoch`) has changed, the version increases and the new replica becomes valid. The same transaction
+ *    adds to the ledger, the history of replica losses and repairs. No write may happen during this step: an open file's writer requests the commit
+ *    itself and suspends its writes; for a closed file, the transaction detects whether it was opened.
  */
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
@@ -30,7 +28,7 @@ const COPY_MS = 30_000;
 /** `row`: the chunk after its existing replicas were brought up to date. */
 type BeginOutcome = { outcome: 'begun'; node: string; row: RandomChunkRow } | CopyOutcome;
 
-/** Step 1. `from`: a node whose replica will be removed, so a new one is created even if there are enough. The outcome `gone`: no copy is needed. */
+/** Step 1. Answers `gone` if no copy is needed, as when the chunk has its `wanted` number of replicas. A move away `from` a node copies anyway. */
 export async function beginRandomCopy(
   context: MasterContext,
   row: RandomChunkRow,
@@ -40,7 +38,7 @@ export async function beginRandomCopy(
   if (from === undefined ? (await liveNodes(context, row)).length >= row.wanted : !row.nodes.includes(from)) return { outcome: 'gone' };
   const target = await reserveTarget(context, row, from, to);
   if (typeof target !== 'string') return target;
-  // A replica that does not know the current version would refuse to be read.
+  // A replica with an outdated version refuses reads, so first bring the reachable replicas up to date.
   const aligned = await alignReplicas(context, row.chunk, row.stamp);
   const sources = aligned.current.map(({ node }) => node);
   const pulled = await whileRenewing(context, row.chunk, target, () => pullReplica(context, aligned.row, { node: target }, sources));

@@ -5,7 +5,10 @@ import { nextReservedSize } from '../../core/reserve.ts';
 import { type Inode, walkPaths } from './inodes.ts';
 import { lockTightestQuota, overQuota } from './quotas.ts';
 
-/** The directory whose quotas apply to a file, and the size already counted. A hidden file (not yet at its `target`) counts as the one it replaces. */
+/**
+ * The directory whose quotas apply to a file, and the size that they already count. A file written in mode `w` is hidden, without a parent, until it
+ * is closed at its `target` path. So the size already counted is that of the file that it will replace.
+ */
 export async function quotaPositionOf(
   db: Queryable,
   { parent, target, size }: Pick<Inode, 'parent' | 'target' | 'size'>,
@@ -19,9 +22,9 @@ export async function quotaPositionOf(
 }
 
 /**
- * Reserves quota for a log or random-access file that will grow to `wanted` bytes, but never beyond `lengthMax`, the end of its current chunk. Call
- * it in a transaction that has locked the file's row. Returns the size up to which the file may grow without another call (`reserved`); undefined if
- * no quota limits its bytes. Errors: EDQUOT.
+ * Bytes of a log or random-access file are acknowledged before masters know them, so the writer reserves quota in advance: for a size of at least
+ * `wanted`, but never beyond `lengthMax`, the end of its current chunk. Call it in a transaction that has locked the file's row. Returns the size up
+ * to which the file may grow without another call; undefined if no quota limits its bytes. Errors: EDQUOT.
  */
 export async function reserveQuotaBytes(
   tx: Queryable,
