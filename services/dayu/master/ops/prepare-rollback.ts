@@ -10,7 +10,7 @@ import { assertApplication, configurationOf, deploymentsOf, readApplication, unk
 
 /**
  * Chooses the variables for a rollback: those that the version last ran with, but with current secrets and URLs. Returns the version of that
- * configuration, and a description of what will change. If no stored configuration has these variables, one is stored. A deploy always takes the
+ * configuration, and a description of what will change. If no stored configuration has these variables, one is stored. A deploy normally takes the
  * newest configuration, so a copy of the previously newest one is stored after it.
  */
 export async function prepareRollback({ db }: MasterContext, request: Request<'prepareRollback'>): Promise<Reply<'prepareRollback'>> {
