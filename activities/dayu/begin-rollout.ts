@@ -58,7 +58,7 @@ async function assign(
 /** A node that does not answer in this time is assumed to run what is assigned to it. */
 const AGENT_TIMEOUT_MS = 2_000;
 
-/** A disk may be lost or a process gone, so this asks each node's agent how much of its placement really runs, and stores that in `found`. */
+/** A disk may be lost or a process gone, so this asks each agent how much of its placed release (in `earlier`) runs, and sets `found`. */
 async function findInstances({ placements, earlier, nodes }: PlanFacts, dayuAgent: DayuServices['dayuAgent']): Promise<Placement[]> {
   return await Promise.all(
     placements.map(async (placement) => {

@@ -65,7 +65,7 @@ function releaseTable(releases: Application['releases']): string {
   );
 }
 
-/** The table of desired and actual instances on each node. */
+/** Shows each node's desired version (column `placed`) beside the versions that its instances run (`runs`), with the reason (`why`). */
 function nodeTable({ placements, instances }: ApplicationStatus): string {
   const nodes = [...new Set([...placements.map(({ node }) => node), ...instances.map(({ node }) => node)])];
   if (nodes.length === 0) return 'it runs on no node';

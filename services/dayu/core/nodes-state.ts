@@ -4,6 +4,7 @@ import { DayuError } from '../contract.ts';
 import type { MoveStep, NodeProgress, NodesPhase, NodesPlan, NodesProgress, NodesResult } from '../nodes-contract.ts';
 
 const FINAL_PHASES: readonly NodesPhase[] = ['done', 'aborted', 'failed', 'cancelled'];
+/** After draining, a shrink always completes: it stops the nodes' services and jobs (`leaving`), then the nodes (`removing`). */
 const UNABORTABLE_PHASES: readonly NodesPhase[] = ['leaving', 'removing', ...FINAL_PHASES];
 
 export class NodesState extends LongWorkState<NodesPhase> {

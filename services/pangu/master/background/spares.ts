@@ -10,8 +10,8 @@ import { isUnusable, type Verdict, verifyReplica } from '../replicas/verify-repl
 /**
  * When a chunk server does not answer, a writer continues without its replica. The remaining replicas may turn out to be damaged, so the dropped one
  * stays on its disk as a *spare*: a row of `pangu.garbage` with that flag. Once a remaining replica is found valid, the spare is released for
- * deletion. If none is, a valid spare is reinstated as a replica. If all are damaged, even a damaged spare is reinstated, to repair them from. A
- * spare that missed no write is also reinstated while the chunk is under-replicated. `nodes` hold the remaining replicas.
+ * deletion. If none is, a valid spare is reinstated as a replica. If all remaining replicas are damaged, even a damaged spare is reinstated, to
+ * repair them from. A spare that missed no write is also reinstated while the chunk is under-replicated. `nodes` hold the remaining replicas.
  */
 interface Spare {
   chunk: string;
