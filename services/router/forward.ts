@@ -13,8 +13,8 @@ export const TCP_OPTIONS = { allowHalfOpen: true, noDelay: true, keepAlive: true
 export const resetConnection = (socket: Socket): unknown => socket.resetAndDestroy();
 
 /**
- * Proxies a client's TCP connection to an instance. `others`: the instances that get copies of a Postgres cancel request. @returns when both
- * connections have ended, or with the failure if the instance could not be reached (`cut`: the connection failed; `sent`: data may have arrived)
+ * Proxies a client's TCP connection to an instance, and copies any Postgres cancel request to the `others`. Resolves when both connections have
+ * ended. If the instance could not be reached, returns a connection failure (`cut`), noting that no data was sent.
  */
 export async function forward(
   client: Socket,

@@ -1,9 +1,12 @@
-/** Shennong's records of jobs: their resource usage, their outcome, and who is notified if one fails or is late. */
+/**
+ * Shennong's records of jobs: their resource usage, their outcome, and who is notified if one fails or is late. A recurring job has a *date*, the
+ * local time that a run is for, and each run covers a period of data, such as a day. Another job can wait for such a period with `after`.
+ */
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
 import { wholeOf } from '../kuafu/resource-contract.ts';
 
-/** `late` is not final: the job gets another record when it ends. */
+/** `late`: the job had not ended by its `due` time. That is not final, so the job gets a second record when it ends. */
 export const JOB_OUTCOMES = ['done', 'failed', 'cancelled', 'late'] as const;
 
 const usageSchema = z.object({ cpuSeconds: z.number(), memoryGiBSeconds: z.number(), bytesRead: z.number(), bytesStored: z.number() });
@@ -18,7 +21,7 @@ export const jobRecordSchema = z.object({
   quotaGroup: z.string(),
   /** The local time that the job ran for. For a job without dates or a schedule: its start in UTC. */
   date: z.string(),
-  /** The date prefix of the period that the run covers. Absent in records of older versions. */
+  /** The period of data that the run covers, as a prefix of `date`, such as `2026-03-14`. Absent in records of older versions. */
   period: z.string().optional(),
   /** A cron expression, with its time zone. */
   schedule: z.string().optional(),
@@ -28,15 +31,15 @@ export const jobRecordSchema = z.object({
   /** When the job ended, or was due. */
   atMs: z.number(),
   reason: z.string().default(''),
-  /** The job is a step of other work, such as a query's stages. That work reports the failure, so no notification is sent. */
+  /** The job is part of a larger operation, such as an SQL query. That operation reports any failure, so no notification is sent. */
   isStep: z.boolean(),
   usage: usageSchema.optional(),
 });
 export type JobRecord = z.output<typeof jobRecordSchema>;
 
 /**
- * One run of a job, in the list ("ledger") by which another job's dependency `after` is checked. `queued`: the run is pending in a backfill or a
- * schedule. `atMs`: when it ended, or else when it or its backfill started.
+ * A job that depends on another (`after`) is checked against the list of that job's runs, the ledger. This is one entry. A `queued` run is pending in
+ * a backfill or a schedule. `atMs` is when the run ended, or else when it or its backfill started.
  */
 export interface LedgerRun
   extends Pick<JobRecord, 'workflowId' | 'runId' | 'quotaGroup' | 'date' | 'period' | 'schedule' | 'parameters' | 'isDated' | 'atMs'> {
@@ -105,7 +108,7 @@ const ADMIN = { operation: 'admin', on: wholeOf('fuxi') } as const;
 export const JOB_METHODS = {
   /** Stores a record, and notifies the team of a failed or late job. Idempotent. */
   recordJob: idempotentMethod({ request: jobRecordSchema, access: ADMIN }),
-  /** Returns a run if the job has succeeded for all dates with this prefix (core/ledger.ts). Otherwise `why` says why not, unless it never ran. */
+  /** Returns a run if the job has succeeded for all dates with this prefix (core/ledger.ts). Otherwise `why` has the reason, if it ever ran. */
   succeededJob: idempotentMethod({
     request: earlierJobSchema,
     response: z.object({ run: z.object({ workflowId: z.string(), runId: z.string() }).optional(), why: z.string().optional() }),

@@ -52,7 +52,7 @@ async function checkStart(document: Fields): Promise<Partial<JobStart>> {
   return { problems, notes, ...(repeats ? { repeats } : {}) };
 }
 
-/** Reads and checks the Temporal schedule that started the job. `isUntold`: no team would be notified if the job fails. */
+/** Reads and checks the Temporal schedule that started the job, in a local activity. Warns if nobody would be notified of a failure (`isUntold`). */
 async function readSchedule(scheduleId: string, document: Fields): Promise<Partial<JobStart>> {
   const { quotaGroup } = identityOf(document, runStart());
   const request = { scheduleId, quotaGroup, timezone: typeof document.timezone === 'string' ? document.timezone : undefined };

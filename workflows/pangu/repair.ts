@@ -1,13 +1,13 @@
 /**
  * Creates missing replicas, starting with the chunks that have the fewest. It is started by hand, or automatically when a node has failed and many
- * replicas are missing. While it runs or is paused, the masters' own control loop copies nothing. `WorkRun` drives it in steps of `stepMs`, and
- * handles pausing; `maybeContinue` is Temporal's continue-as-new.
+ * replicas are missing. While it runs or is paused, the masters' own control loop copies nothing. The work is done in steps, activities of about
+ * `stepMs` each. Between steps, the workflow may pause, or continue as new (`maybeContinue`).
  */
 import { CancellationScope, sleep, workflowInfo } from '@temporalio/workflow';
 import type { WorkResult } from '../../services/pangu/work-contract.ts';
 import { shortActivities, stepActivities, WorkRun } from './work-run.ts';
 
-/** A *claim* tells the masters to leave repairs to this workflow. During a pause, it lasts this long and is renewed every half hour. */
+/** The masters leave repairs to this workflow while it holds a lease (claim). In a pause, that lasts this long and is renewed every half hour. */
 const PAUSE_CLAIM_MS = 3_600_000;
 /** The repair ends as incomplete after this many steps in a row without progress, IDLE_MS apart. A server that restarts is back by then. */
 const IDLE_MAX = 6;

@@ -12,7 +12,10 @@ import { requireApp } from './existing-app.ts';
 import { omittedSecretsWarning } from './omitted-secrets.ts';
 import { createSchedule, removeSchedule, scheduleSpecOf, schedulesOf } from './schedules.ts';
 
-/** `feitian app cron …`: runs an app's commands on a cron schedule. `differs` marks an older schedule that Temporal fires at other times. */
+/**
+ * `feitian app cron …`: runs an app's commands on a cron schedule. Temporal itself parsed the expression of older schedules, and may fire them at
+ * other times than cron would (`differs`), so `ls` warns about those.
+ */
 export function registerCron(app: Command): void {
   const cron = verb(
     app,

@@ -3,8 +3,8 @@ import type { AppPlan } from './detect-app.ts';
 
 /**
  * Generates the `dayu.json` of an app: the role `web`, and one role for each other process of its Procfile. `health` is a URL path to check,
- * `default` (a TCP connect), or `none` (a TCP connect, and HTTP responses are ignored). Few apps finish their requests after SIGTERM, so the agent
- * waits for the requests before it sends that. `drainMs` is the time that routers get to notice that an instance is leaving.
+ * `default` (a TCP connect), or `none` (a TCP connect, and HTTP responses are ignored). Few apps finish their requests after SIGTERM, so Dayu's agent
+ * lets running requests end before it sends that signal. `drainMs` is the time that routers get to notice that an instance is leaving.
  */
 export function appDescriptor(
   name: string,

@@ -1,4 +1,4 @@
-/** The role `ecs-bridge`: connects this host's bridge of the guest network to the others. `over` resolves with why the process must end. */
+/** The role `ecs-bridge`: connects this host's bridge of the guest network to the others. On a failure, `over` resolves and the process exits. */
 import { lookup } from 'node:dns/promises';
 import { systemClock } from '../../base/clock.ts';
 import { ignoreCodes, messageOf } from '../../base/errors.ts';

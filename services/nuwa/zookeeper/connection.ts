@@ -33,7 +33,8 @@ const IDENTITIES_MAX = 16;
  * are answered and the group has confirmed, after the read arrived, that the local state is current. A change waits for earlier reads. So a client
  * sees all its earlier changes, and never outdated data.
  *
- * `Intake` buffers incoming packets. `slicer` gives each connection time slices, in which it calls `work`. `group.touch` renews a session.
+ * Incoming packets renew the session (`group.touch`) and are buffered in `Intake`. All connections share one thread, so a scheduler (`slicer`) gives
+ * each a time slice, in which `work` processes its packets.
  */
 export class Connection implements WatchingConnection, SlicedWorker {
   readonly #socket: Socket;

@@ -1,6 +1,6 @@
 /**
- * Answers `explain`. Its lines show what a query reads, whether it runs in this service or as a job, and DuckDB's plan. `query.fill()` fetches the
- * rows of its tables, while `query.plan()` only creates them empty. `takeTurn` waits for a free thread.
+ * Answers `explain` with what a query reads, whether it runs in this service or as a job, and DuckDB's plan. To plan, DuckDB needs the query's
+ * tables: `query.plan()` creates them empty, and for `explain analyze`, `query.fill()` fetches their rows. `takeTurn` waits for a free thread.
  */
 import type { DuckDBValue } from '@duckdb/node-api';
 import { formatBytes, quantity } from '../../base/units.ts';

@@ -1,6 +1,7 @@
 /**
- * A correlated subquery is evaluated once for each distinct value that it takes from the outer rows. Its result is joined back to those rows, which
- * are therefore read twice (`makeReusable`). Partitioning the outer rows by those values (`colocate`) often keeps all of this in one instance.
+ * DuckDB evaluates a correlated subquery once for each distinct value that it takes from the outer rows, and joins the result back to those rows. So
+ * the outer rows are read twice. Partitioning them by those values often lets each instance do all of this without exchanging more rows. Rows that
+ * are already replicated, or partitioned that way, are only prepared for two readers (`makeReusable`).
  */
 import { combineFragments, type Fragment } from './fragment.ts';
 import type { Join, Operator } from './plan-format.ts';

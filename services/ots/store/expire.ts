@@ -33,8 +33,7 @@ export async function expire(
   const timeOf = (item: MaybeItem): string | undefined => attribute(item, index.sort[0]!.name)?.N;
   const write: Write = {
     addresses: found.map(({ item }) => addressOf(table, item)),
-    // `decide` maps the stored items to their new values; undefined deletes. It checks again, because an expiry time or the TTL setting may have
-    // changed.
+    // Maps the stored items to their new values; undefined deletes one. An expiry time or the TTL setting may have changed, so check again.
     decide: (before, [now]) =>
       before.map((item, i) => (expiryIndex(now!)?.id === index.id && timeOf(item) === timeOf(found[i]!.item) ? undefined : item)),
     isExpiry: true,

@@ -1,9 +1,9 @@
 /**
  * Data on disks can decay unnoticed, until the other replicas are lost too. So each chunk server continuously reads all its chunks, slowly enough
  * that readers do not notice, and reports damaged ones. A master verifies the damage and replaces the replica from a good one. A round goes through
- * the chunks by id; the first starts at a random position, so that a server that restarts often does not always check the same ones. Open chunks are
- * read up to their current length, because the last chunk of an idle log stays open; `cut` means that fewer bytes are valid than were recorded.
- * Chunks of random-access files (the store `random`) are never sealed and come at the end of a round.
+ * the chunks by id; the first starts at a random position, so that a server that restarts often does not always check the same ones. Each file is
+ * reopened first, to recheck its header. The last chunk of an idle log stays open, so open chunks are read too, up to their current length; one with
+ * fewer valid bytes than were recorded (`cut`) is damaged. Chunks of random-access files (the store `random`) are never sealed, and come last.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, messageOf } from '../../../base/errors.ts';

@@ -38,7 +38,7 @@ const CLAIM_MS = 20_000;
 interface Found {
   chunks: FoundChunk[];
   complete: boolean;
-  /** Non-empty open chunks for which fewer than `minReplicas` replicas answered, while another server may still come back. */
+  /** Non-empty open chunks to wait for: fewer than `minReplicas` replicas answered, and an unresponsive (`silent`) server may come back. */
   short: string[];
 }
 
