@@ -118,6 +118,7 @@ export class Application {
     return [...this.#instances.values()].map((instance) => instance.resources);
   }
 
+  /** Runs this deployment and waits until its instances serve. With `page`, it also probes that path on them over HTTP. */
   async deploy(
     deployment: Deployment,
     { signal, heartbeat, healthyWithinMs, startedBeforeMs = 0, page }: DayuControl & DeployOptions,

@@ -8,7 +8,7 @@ import { findInode, INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
 import { busyError, NO_WRITER, takeLease } from './lease.ts';
 import { type ExpectedLease, isAbandoned, type RecoveryOptions, type RecoveryOutcome } from './recovery-claim.ts';
 
-/** While another master recovers the file, which is normally brief, this master polls. Late in its attempts it assumes a crash and takes over. */
+/** While another master recovers the file, which is normally brief, this master polls. After many attempts it assumes a crash and takes over. */
 const ATTEMPTS_MAX = 20;
 const PAUSE_MS = 100;
 const TAKE_OVER_AT_ATTEMPT = 15;
