@@ -63,7 +63,7 @@ async function wantedFiles(patterns: readonly string[], { cluster }: ClusterConn
   return { isWanted: (file) => matches(pathOf(file)) };
 }
 
-/** Chunks record their file's path, which may be truncated (`isPathCut`). Returns that path for display, or else one made of the chunk's id. */
+/** The path to show for a lost file. Chunk headers record the path, or only its end (`isPathCut`). A chunk without one is shown by its id. */
 const pathOf = ({ path, isPathCut, chunks }: StrayFile): string =>
   path === undefined ? `/chunks/${chunks[0]!.chunk}` : isPathCut ? `/${path.replace(/^\/+/, '')}` : path;
 

@@ -28,7 +28,7 @@ export const isWithinMinimum = (requester: Requester): boolean =>
 
 /**
  * A quota group at its maximum may reserve the quota that becomes free for one waiting request (`savesFor`), and later requests get nothing
- * meanwhile. Returns the request whose reservation, in this request's group or an ancestor, blocks this one.
+ * meanwhile. Returns the earlier request, if any, whose reservation in this request's group or an ancestor blocks this one.
  */
 export const savedFor = (requester: Requester): Requester | undefined =>
   requester.group.path.find(({ savesFor }) => savesFor && savesFor !== requester && compareRequesters(savesFor, requester) < 0)?.savesFor;

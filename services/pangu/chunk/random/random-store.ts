@@ -96,7 +96,7 @@ export class RandomStore {
     await commit.promise;
   }
 
-  /** Call before `clone`. A clone shares its source's file until one is written, so the whole journal is first checkpointed to those files. */
+  /** Call before `clone`. Clones share files copy-on-write, so this checkpoints the journal: the files are complete, and no restart writes them. */
   async prepareClones(chunks: readonly string[]): Promise<void> {
     for (const chunk of chunks) {
       // `clone` reports the errors of single chunks.

@@ -14,8 +14,8 @@ interface Lease {
 }
 
 /**
- * Shortens a random-access file. One transaction sets the size and deletes the rows of chunks after the end. A chunk's `length` in its row is
- * otherwise its capacity, so a lower one marks the last chunk as still to be truncated (`cutting`). The writer then truncates it, or a later recovery
+ * Shortens a random-access file. One transaction sets the size and deletes the rows of chunks after the end. A written chunk's row normally has its
+ * capacity as `length`, so a lower one marks the last chunk as still to be truncated (`cutting`). The writer then truncates it, or a later recovery
  * does; until then, nobody reads beyond the end. The lease's epoch increases, so that delayed reports of a larger size are refused. The deleted
  * chunks are removed from their servers before this returns, so that clients with cached locations cannot read them.
  */
