@@ -28,12 +28,12 @@ import type { FuxiServices } from './services.ts';
 import { findTaskInputs, type TaskInputs } from './task-inputs.ts';
 
 /**
- * Plans a job: finds its input files, cuts them into splits, creates its private directories and checks that its destinations do not exist.
- * Idempotent. A job that retries a failed run takes over that run's finished tasks if their input is unchanged, and plans the others anew. If the
- * cluster requires signed jobs, the signature and permissions are checked first, so that nobody learns about files that they may not read. `cutTask`
- * splits a large SQL task into stages. A `whole` file is a single split, and all instances of a `gang` start at once. Failures: SubmitterUnknown,
- * PermissionDenied, InputNotFound, InputCorrupt, OutputExists, StorageFailed, InvalidJob (a mistake in a query, too many instances, paths of another
- * cluster).
+ * Plans a job: finds its input files, cuts them into splits, creates its private directories and checks that its destinations do not exist. A file
+ * that can't be split is marked `whole`, and a large SQL task is divided into stages (`cutTask`). Idempotent. A job that retries a failed run takes
+ * over that run's finished tasks if their input is unchanged, and plans the others anew. If the cluster requires signed jobs, the signature and
+ * permissions are checked first, so that nobody learns about files that they may not read. Failures: SubmitterUnknown, PermissionDenied,
+ * InputNotFound, InputCorrupt, OutputExists, StorageFailed, InvalidJob (a mistake in a query, paths of another cluster, too many instances in a task
+ * or in a `gang`, whose instances all start at once).
  */
 export function createPlanJob(services: FuxiServices) {
   return async function planJob({ runId, job }: { runId: string; job: Job }): Promise<PlannedJob> {

@@ -96,7 +96,7 @@ export async function checkParts(layout: ClusterLayout, shape: ClusterShape, { d
   throwUnlessAccepted(findPartMismatches(found), accepted.parts, layout);
   if (copiedFrom(layout) !== undefined) await recordAcceptedParts(db, found, { parts: [...PARTS], newStorage: true });
   else if (accepted.parts.length > 0) await recordAcceptedParts(db, found, accepted);
-  // Raising the generation makes any existing copy of a part recognisable as stale.
+  // From now on, any existing copy of a part has a lower generation than the database, so restoring that copy is detected.
   await raiseGeneration(db);
   await rm(layout.acceptFile, { force: true });
 }
@@ -175,8 +175,9 @@ async function recordAcceptedParts(
         insert into pangu.parts (name, storage, generation) values ('database', ${id}, ${generation})
         on conflict (name) do update set storage = excluded.storage, generation = excluded.generation, at = now()`);
     }
-    // This database's list of chunks to delete may come from another history. So known chunks become `spare`: they are deleted only after another
-    // replica was verified. The others become unknown chunks, which are left alone or moved to quarantine.
+    // Pangu queues replicas for deletion in the table `garbage`, and an accepted part may not match that queue. So replicas of known chunks become
+    // `spare`: they are deleted only after another replica was verified. The others leave the queue, so they are left alone or quarantined as
+    // unknown.
     if (parts.includes('postgres') || parts.includes('disks')) {
       await tx.execute(sql`delete from pangu.garbage g where not exists (select from pangu.chunks c where c.id = g.chunk)`);
       await tx.execute(sql`update pangu.garbage set spare = true`);

@@ -184,7 +184,7 @@ export const serverStatusSchema = z.object({
   writable: z.boolean(),
   /**
    * Set if the server does not fully participate in its Raft group: it is `waiting` for all servers of a new group, was `refused` permanently, or is
-   * `voteless`: the group counts it as a voter, but its files are not those of that voter.
+   * `voteless`: the group counts it as a voter, but it lacks the files with which that voter ran, so it must not vote.
    */
   part: z.enum(['waiting', 'refused', 'voteless']).optional(),
   /** Human-readable problems; empty if the server knows of none. */

@@ -15,7 +15,7 @@ export interface SlicedWorker {
   work(untilMs: number): boolean;
 }
 
-/** The clients' share of each turn. It also limits the size of a batch of changes. Ten times as much would delay heartbeats. */
+/** The clients' share of each turn of the event loop. It also limits the size of a batch of changes. Ten times as much would delay heartbeats. */
 const SHARE_MS = 10;
 /** One worker's slice: enough for a hundred small requests. Shorter slices would cause more overhead than work. */
 const SLICE_MS = 0.5;

@@ -29,7 +29,7 @@ export function countingAudit(audit: Audit): Audit {
       audit.rejected(error);
     },
     refused(caller, method, operation, resource, reason) {
-      // `service` has few values, since calls to unknown services never get here. An anonymous caller has no key; `ended` means an invalid token.
+      // `service` has few values, since calls to unknown services never get here. A caller with no key or an invalid token is unauthenticated.
       const code = caller.key === '' || caller.ended() !== undefined ? 'Unauthenticated' : 'PermissionDenied';
       refusals.inc({ service: method.slice(0, method.lastIndexOf('.')), code });
       audit.refused(caller, method, operation, resource, reason);

@@ -1,8 +1,11 @@
 /**
- * Saves a running cluster to a backup store, part by part (the order matters: see services/backup/contract.ts). `set` is the backup's id. `LongWork`
- * handles pause, rate limit and progress. If a worker dies, its activity is retried and skips the parts that are already saved. The failure type
- * RESTORED means that this workflow runs in a cluster that was restored from the very backup that it was writing. `files`: also copy Pangu's chunks.
- * `takeOver`: use a store that belonged to another cluster. `state.lost` says why chunks are missing, if any are.
+ * Saves a running cluster to a backup store, part by part (the order matters: see services/backup/contract.ts), as one backup whose id is `set`.
+ * Pangu's chunks are copied only if the document sets `files`; if some are missing, the backup ends as incomplete, with the reason in `state.lost`. A
+ * store that belonged to another cluster is used only with `takeOver`. `LongWork` handles pause, rate limit and progress. If a worker dies, its
+ * activity is retried and skips the parts that are already saved.
+ *
+ * A backup includes Temporal, and so this running workflow. In a cluster restored from that backup, the workflow resumes, and gets the failure type
+ * RESTORED.
  */
 import {
   ActivityCancellationType,
@@ -115,7 +118,7 @@ export async function clusterBackup(document: unknown): Promise<BackupResult> {
       cancelled: 'cancelled; the next backup removes the incomplete set',
     });
   } finally {
-    // Without this, the hold would end by itself within an hour.
+    // End the hold on chunk deletions now. Otherwise it would expire by itself within an hour.
     if (files) await CancellationScope.nonCancellable(() => hold(0).catch(() => {}));
   }
 }

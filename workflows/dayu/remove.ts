@@ -1,4 +1,4 @@
-/** Stops a service on all nodes and deletes its placements (node assignments; activity `place`). Its releases and configuration stay for later. */
+/** Stops a service on all nodes, and has the activity `place` delete each node's assignment. Its releases and configuration stay for later. */
 import { ApplicationFailure, CancellationScope, proxyActivities, setCurrentDetails, setHandler, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import {

@@ -6,8 +6,9 @@ import type { JobRun } from './job-run.ts';
 import type { TaskMasters } from './task-masters.ts';
 
 /**
- * Repairs lost shuffle outputs of finished tasks: only those instances run again, while the reading tasks wait. Runs until it is cancelled or a
- * repair fails. `generation` is the number of repairs that the reading task knew of. Stores each task's latest repair in `repairing`.
+ * A finished task's shuffle output can be lost, which a reading task then reports. Only the affected instances run again, while the readers wait. A
+ * report may be outdated, so it carries the number of repairs that its reader knew of (`generation`). Runs until it is cancelled or a repair fails,
+ * and keeps each task's latest repair in `repairing`.
  */
 export async function repairLoop(run: JobRun, masters: TaskMasters, repairing: Map<string, Promise<void>>): Promise<void> {
   let failure: unknown;

@@ -52,7 +52,7 @@ export interface TaskMasterRunnerInput {
   sideInputs?: SideInputs;
   output: TaskOutput;
   paused: boolean;
-  /** Run "short steps", such as exchanges, as local activities (short-steps.ts). This flag and the next two are unset in older jobs. */
+  /** Run exchanges as local activities ("short steps", see short-steps.ts). This flag and the next two are unset in jobs of older versions. */
   shortSteps?: boolean;
   /** Start no timer while an exchange runs as a local activity: see short-steps.ts. */
   timersWait?: boolean;
@@ -90,7 +90,7 @@ export const EXCHANGE_OPTIONS = {
 
 /** The job that a task belongs to. */
 export interface TaskOwner {
-  /** Set only if the TaskMaster runs in the job's workflow, which then releases its containers. Returns the task names to add to an exchange. */
+  /** Set only if the TaskMaster runs inside the job's workflow; the job then releases its containers. Returns the task names for an exchange. */
   names?: (() => Pick<Exchange, 'task' | 'siblings' | 'ended'>) | undefined;
   /** The queue that runs the workflow's local activities one at a time. */
   readonly turns?: StepQueue | undefined;

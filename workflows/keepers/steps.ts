@@ -1,4 +1,4 @@
-/** Steps that RDS and ECS workflows share. Those that run in parallel are not `async`: an extra microtask could reorder commands on replay. */
+/** Steps that RDS and ECS workflows share. Steps that run in parallel are not `async`: an extra microtask could reorder commands on replay. */
 import { type ActivityOptions, CancellationScope, executeChild, proxyActivities, uuid4 } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { type RolloutResult, rolloutWorkflowId } from '../../services/dayu/contract.ts';

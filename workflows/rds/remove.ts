@@ -1,6 +1,6 @@
 /**
- * Removes a database. Its clients are shut out first, so that the final backup has every commit. `run.release` stops the instances on the given nodes
- * and deletes their files; `facts.placed` are the nodes on which Dayu runs the database.
+ * Removes a database. It is first closed to clients, so that the final backup has every commit. Then `run.release` stops the instances and deletes
+ * their files, both on the nodes in the database's record and on those where Dayu runs the database (`facts.placed`).
  */
 import { CancellationScope, isCancellation } from '@temporalio/workflow';
 import { REMOVED_KEEP_MS } from '../../services/rds/contract.ts';
@@ -37,7 +37,7 @@ export function rdsRemove(document: unknown): Promise<DatabaseResult> {
   });
 }
 
-/** Closes the database and makes its final backup (`isNew`: even if a base backup exists). @returns why that failed, or null */
+/** Closes the database, waits only until the primary has applied that (`nodes: []`), and forces a new base backup. @returns the problem, or null */
 async function lastBackup(run: DatabaseRun, { primary }: ObservedDatabase): Promise<string | null> {
   if (primary === undefined) return 'it has no primary';
   await run.change({ state: 'closed' });

@@ -1,4 +1,4 @@
-/** What all RDS workflows share: activity proxies, the database's lock, and steps. A document is a workflow's input; `record` the desired state. */
+/** Shared by all RDS workflows: activity proxies, the database's lock, and `DatabaseRun`, whose steps act on its desired state (`record`). */
 import { ApplicationFailure, CancellationScope, patched } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import type { DocumentSchema, RecordChange } from '../../services/keepers/contract.ts';
@@ -58,7 +58,7 @@ export class DatabaseRun extends KeeperRun {
 
   async readFacts(): Promise<ObservedDatabase> {
     const facts = await quickActivity.lookAtDatabase.executeWithOptions({ summary: 'ask the instances' }, [this.database]);
-    // Collected here, because a keeper forgets these notes when it restarts.
+    // A keeper reports the settings that it reverted, but forgets them when it restarts. So collect them at each read.
     for (const note of facts.revertedSettings ?? []) this.notes.add(note);
     return facts;
   }
@@ -118,7 +118,7 @@ export class DatabaseRun extends KeeperRun {
     await Promise.all(nodes.map(release));
   }
 
-  /** `isNew`: make a base backup even if one exists. @returns why its test restore failed, or null */
+  /** Makes a backup and tests restoring it. `isNew` forces a base backup even if one exists. @returns why the test failed, or null */
   backUp({ isNew }: { isNew: boolean }): Promise<string | null> {
     return longActivity.backUpDatabase.executeWithOptions(this.step('make a backup, and restore it as a trial'), [
       { database: this.database, isNew },

@@ -75,8 +75,8 @@ async function status({ dir }: VerbOptions) {
 }
 
 /**
- * Finds the processes and services that should run but do not. `silent`: started, but not registered in Nuwa. `registered` is set only for a cluster
- * without a launcher.
+ * Finds the processes and services that should run but do not. A process that was started but is not registered in Nuwa gets the state `silent`. For
+ * a cluster without a launcher, also returns the `registered` processes.
  */
 async function findMissing(
   dir: string,

@@ -1,4 +1,4 @@
-/** Finds the problems of a Nuwa Raft group, one line each, for `feitian nuwa status` and `check`. A `silent` server is one that does not answer. */
+/** Finds the problems of a Nuwa Raft group, one line each, for `feitian nuwa status` and `check`. Unresponsive servers have the state `silent`. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { KuafuClient } from '../../../services/kuafu/contract.ts';
 import { askNuwaServers, type GroupView, groupViewOf } from '../../connect/nuwa-group.ts';

@@ -34,7 +34,7 @@ export function registerUndrain(fs: Command): void {
         if (downNode !== undefined)
           throw new Error(`chunk server ${downNode} is not running; start it first, because it stores whether it is drained`);
         const ended = await withTemporal(dir, (client) => cancelDrains(client, nodes));
-        // Also needed after cancelling a drain, because a cancelled drain gives up resetting this flag if a node is slow to answer.
+        // A cancelled drain resets this flag itself, but gives up if a node is slow to answer. So always reset it here.
         for (const node of nodes) await master.setDraining({ node, draining: false });
         return { nodes, ended };
       },

@@ -1,8 +1,8 @@
 /**
  * Chooses column types for a query. A column whose numbers are formatted inconsistently, such as 1.1 and 1.10, is text, because parsing would change
- * its values. If the query calculates with such a column, the column gets its alternative type (`also`) and is marked `isNeeded`. A column's
- * `alsoWritten` is a locale's number format, and its `because` is the value that made it text. The choice depends only on the query and the plan, so
- * all instances agree.
+ * its values; the column records the offending value in `because`. But a query may calculate with such a column. Then the column is switched to its
+ * alternative type (`also`) and marked `isNeeded`. If its numbers have a locale's format, such as 1.234,50, they are then parsed with that format
+ * (`alsoWritten`). The choice depends only on the query and the plan, so all instances agree.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted, quotedName } from '../../base/sql-quote.ts';

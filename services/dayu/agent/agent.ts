@@ -1,4 +1,4 @@
-/** Dayu's agent on one node: deploys, removes and observes the instances of its applications. `#hurry` shortens their waits at shutdown. */
+/** Dayu's agent on one node: deploys, removes and observes the instances of its applications. At shutdown, `#hurry` cuts their waits short. */
 import { mkdir, readdir } from 'node:fs/promises';
 import { hasCode } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';

@@ -1,6 +1,6 @@
 /**
- * Part of a rollout's gate: compares the error rate and latency ("answers") of new instances with those of old ones, from reports that the routers
- * write to Nuwa. The gate fails unless all routers report.
+ * Part of a rollout's gate: compares the error rate and latency ("answers") of new instances with those of old ones. Routers measure these, and write
+ * reports to Nuwa while this agent has a request registered under ANSWERS_WANTED_PATH. The gate fails unless all routers report.
  */
 import { basename } from 'node:path';
 import { z } from 'zod';
@@ -79,7 +79,7 @@ export async function watchResponses(nuwa: Nuwa, all: readonly RoleInstance[], o
   }
 }
 
-/** `silent`: running routers that have written no report. */
+/** Reads the routers' reports. Also returns the running routers that have written none (`silent`). */
 async function readReports(nuwa: Nuwa, application: string): Promise<{ reports: InstanceAnswers[]; silent: string[] }> {
   const [routers, written] = await Promise.all([childrenOf(nuwa, ROUTERS_PATH), childrenOf(nuwa, `${ANSWERS_PATH}/${application}`)]);
   const reporting = new Set(written.map(({ path }) => basename(path)));
@@ -92,7 +92,7 @@ async function readReports(nuwa: Nuwa, application: string): Promise<{ reports: 
 function judge(reports: readonly InstanceAnswers[], instances: readonly Instance[], rolloutMs: number): Verdict[] {
   const isNew = ({ pid, port }: InstanceAnswers): boolean =>
     instances.some((each) => each.pid === pid && Object.values(each.ports)[0] === port);
-  // A report is up to one interval old.
+  // Old instances were registered (`cameAgoMs`) before the rollout began, and had not left by then. A report is up to one interval old.
   const ranBefore = (each: InstanceAnswers): boolean =>
     !isNew(each) && each.cameAgoMs + ANSWERS_EVERY_MS > rolloutMs && each.leftAgoMs < rolloutMs;
   return [...new Set(instances.map(({ role }) => role))].map((role) => {

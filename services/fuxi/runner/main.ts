@@ -1,14 +1,15 @@
 /**
  * The runner is the process of one container. Tubo starts it as the leader of its own process group, and sends it one attempt at a time over the IPC
- * channel. It is reused for many attempts. To stop an attempt, Tubo kills the whole group.
+ * channel. To stop an attempt, Tubo kills the whole group.
  *
  * The runner must not outlive Tubo, so it kills its group when the channel closes. A program that blocks the event loop would delay that, so a
  * separate shell process does the same (see guard.ts).
  *
  * Modules are imported only when they are needed, because most of a container's start-up time is spent on loading code.
  *
- * In messages to Tubo, `isTidy` means that the working directory was restored to its initial files (`given`), `isSpent` that this runner must not run
- * another task, and `unfit` that the attempt needs a fresh runner. `sent` files are those that were uploaded with the job.
+ * A runner is reused for many attempts. So after a successful one, it resets the working directory to its initial files (`given`), which include
+ * those uploaded with the job (`sent`). It tells Tubo whether the reset worked (`isTidy`), and whether it must not run another task (`isSpent`). If
+ * an attempt needs a fresh runner, this one answers `unfit` instead of a result, and Tubo starts the attempt in a new process.
  */
 import { join } from 'node:path';
 import { setProcessTrace } from '../../base/trace.ts';

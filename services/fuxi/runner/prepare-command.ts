@@ -1,6 +1,7 @@
 /**
- * Prepares a task's command for one attempt: converts its input to lines, and its output to key-value records or to plain bytes. A *verbatim* output
- * keeps every byte of each line, for the next command. `fence` is the sandbox, and `starter` a fork server that starts commands quickly.
+ * Prepares a task's command for one attempt: converts its input to lines, and its output to key-value records or to plain bytes. If the next task is
+ * a command that reads one-to-one, the output is *verbatim*: each line keeps all its bytes. A fork server (`starter`) starts commands quickly, and
+ * `fence` is their sandbox.
  */
 import { basename } from 'node:path';
 import type { RecordFormat } from '../../datasets/contract.ts';

@@ -59,7 +59,7 @@ interface UpstreamRead {
   isHashed?: boolean;
 }
 
-/** `sends` says how the upstream stage partitions its rows: by a hash of columns, or with `own` into the partition with its instance's number. */
+/** The upstream stage assigns rows to partitions by a hash of columns, or (`sends: 'own'`) its instance n writes only partition n. */
 function upstreamReadOf({ stage: name, rows }: ReadStage, { plan, stage, order: { input, instance } }: StageRun): UpstreamRead {
   const source = input.kind === 'shuffle' ? input.from.find(({ task }) => task === name) : undefined;
   if (!source) throw new FuxiError('InvalidJob', `the job has no pipe from ${name} to ${stage.name}`);

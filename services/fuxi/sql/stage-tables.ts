@@ -1,6 +1,7 @@
 /**
- * Creates the DuckDB tables that one stage of a distributed query reads: this instance's part of stored tables, and rows from upstream stages. Other
- * tables are loaded whole (`fill`), but a Parquet table is *sparse*: `choose` picks the columns and row groups that the query needs.
+ * Creates the DuckDB tables that one stage of a distributed query reads: this instance's part of stored tables, and rows from upstream stages. Most
+ * tables are loaded whole (`fill`). A Parquet table is *sparse* instead: `choose` picks the columns and row groups that the query needs, and only
+ * those are fetched.
  */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';

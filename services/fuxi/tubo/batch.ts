@@ -1,9 +1,9 @@
 /**
- * Runs a batch: several attempts, one after the other, in one container, with a result for each. If the batch runs longer than `budgetMs`, the signal
- * `partial` sends the TaskMaster its results so far and returns the attempts that have not started; only the running one continues.
+ * Runs a batch: several attempts, one after the other, in one container, with a result for each. If the batch runs longer than `budgetMs`, the
+ * workflow signal `partial` sends the TaskMaster the results so far and returns the attempts that have not started; only the running one continues.
  *
- * When the batch's signal aborts, the process group is killed at once, and its scratch files and incomplete output are removed. The running attempt's
- * result then has the error code of the signal's reason.
+ * When the batch's AbortSignal fires, the container's process group is killed at once, and its scratch files and incomplete output are removed. The
+ * running attempt's result then has the error code of the abort reason.
  */
 import { backoffMs } from '../../base/backoff.ts';
 import { systemClock } from '../../base/clock.ts';
@@ -204,7 +204,7 @@ class Batch {
     }
   }
 
-  /** Sends `partial` until it is delivered or the batch is over. The TaskMaster ignores duplicate results, but a missing one would be lost. */
+  /** Sends `partial` until it is delivered or the batch ends. Undelivered results go into the batch's result; the TaskMaster ignores duplicates. */
   async #sendPartial(): Promise<void> {
     const { workflows, log } = this.#services;
     const { container, batch, taskWorkflowId, taskRunId } = this.#request;

@@ -31,12 +31,14 @@ const EMPTY_BODY = Buffer.alloc(0);
 const UNROUTED = meterOf('server', '', '');
 
 /**
- * The server side of one RPC connection: authorizes each request, runs its handler and sends the reply. `shared` is the state of the whole server;
- * its `admission` asks the guard. A request's `frame.number` is its slot: it names credentials that the client sent earlier.
+ * The server side of one RPC connection: authorizes each request, runs its handler and sends the reply. A client sends its credentials once, and each
+ * request then refers to them by a slot number (`frame.number`). Authorization goes through the whole server's `shared.admission`, which asks the
+ * guard.
  *
  *   greeting --hello--> open --drain--> draining --last reply, peer closes--> closed
  *
- * A protocol violation (`violated`) closes the connection in any state, and affects no other connection. `withdraw` drops what is queued for a call.
+ * A protocol violation (`violated`) closes the connection in any state, and affects no other connection. When a call is cancelled or fails early, the
+ * frames that are still queued for it are dropped (`withdraw`).
  */
 export class ServerConnection implements ChannelEvents {
   readonly #channel: Channel;

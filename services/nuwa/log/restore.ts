@@ -48,8 +48,8 @@ export async function restoreServerFiles(
   try {
     loaded = await storage.installSnapshot(index, bytes, read);
     const { term } = loaded.mark;
-    // The entry's time is a sentinel (0) that marks the restore. Times of entries never decrease, so any real clock time can follow it.
-    // The birth record (the identity of the new files) is marked as a voter's, so that the server votes without asking its peers first.
+    // The entry's time is a sentinel (0) that marks the restore. Times of entries never decrease, so any real clock time can follow it. A server with
+    // new files normally asks its peers before it votes; marking the files' identity (`birth`) as a voter's skips that.
     const entry = { index: index + 1, term, kind: 'config' as const, timeMs: RESTORE_ENTRY_TIME_MS, data: new Uint8Array(), config };
     await storage.birth.becomeVoter();
     await storage.write([{ seq: 1, hardState: { term, vote: undefined }, entries: [entry] }]);

@@ -9,14 +9,15 @@ import { decodeMessages } from './codec.ts';
 import { readPipe } from './pipe.ts';
 
 /**
- * The Nuwa server behind the handlers of its peers' calls. `claim`: a new server asks whether it may vote under its id. `consent`: the leader asks
- * before it makes this server a voter. Of the handlers, `deliver` takes Raft messages, `pipe` does so as a stream, and `attend` answers only when
- * this server stops, which is how the peer notices.
+ * What a Nuwa server must provide to answer the RPCs of the other servers in its Raft group. Raft messages arrive by the RPC `deliver`, or its
+ * streaming form `pipe`, and go to `receive`. When a new group starts, each server calls `claim` to ask whether it may vote under its id. Before the
+ * leader promotes a learner to voter, it calls `consent`, and the learner records on disk that it may vote. The RPC `attend` is a long poll that
+ * returns only when this server stops, so the caller notices a stop or a crash at once.
  */
 export interface PeerReceiver {
   readonly cluster: string;
   readonly id: ServerId;
-  /** Aborts when this server leaves its group. */
+  /** Aborts when this server stops being an active member of its Raft group. From then on, all RPCs but `claim` fail with Unavailable. */
   readonly leaving: AbortSignal;
   /** `voter`: whether `from` believes that this server is a voter. */
   receive(from: ServerId, address: string, messages: readonly PeerMessage[], voter: boolean): void;
@@ -25,7 +26,7 @@ export interface PeerReceiver {
 }
 
 export function peerHandlers(receiver: PeerReceiver): ServiceHandlers<typeof nuwaPeerService> {
-  // Each peer has two open calls that listen to this signal.
+  // Each peer keeps two calls open (`pipe` and `attend`) that listen to this signal, so lift Node's listener limit.
   setMaxListeners(0, receiver.leaving);
   const assertAddressee = (cluster: string, to: string): void => {
     if (cluster === receiver.cluster && to === receiver.id) return;

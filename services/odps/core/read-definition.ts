@@ -1,6 +1,7 @@
 /**
- * Parses `create`, `drop`, `alter` and `comment`, after their first keyword. `isLenient` means `if exists` or `if not exists`. `reader.part(what,
- * ...ends)` consumes the text up to one of `ends` unparsed; `sees` peeks at the next token.
+ * Parses `create`, `drop`, `alter` and `comment`, after their first keyword. Types and queries are not parsed here: `reader.part(what, ...ends)`
+ * takes their text up to one of `ends`. `reader.sees` only peeks at the next token. A statement with `if exists` or `if not exists` is marked
+ * `isLenient`.
  */
 import type { Change, ColumnDefinition } from './change.ts';
 import { readDropFunction, readFunction } from './read-function.ts';

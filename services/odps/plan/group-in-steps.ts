@@ -2,8 +2,8 @@
  * Two-phase aggregation: each instance aggregates its own rows, and a second step merges the partial results. So only one row per group and instance
  * is shuffled.
  *
- * Distinct aggregates can't be merged. Their arguments become extra keys of the first step, so the last step sees all values. With several grouping
- * sets, the first step produces rows for each set, and `grouping` tells them apart.
+ * Partial results of distinct aggregates can't be merged. So their arguments become extra group keys of the first step, and the last step sees all
+ * values. With several grouping sets, the first step produces rows for each set, and a column with SQL's `grouping()` tells the sets apart.
  */
 import { aggregateSql } from './aggregate-sql.ts';
 import { columnsIn, expressionSql, typeOf } from './expression-sql.ts';
@@ -45,7 +45,7 @@ export function groupInTwoPhases(operator: Grouping, input: Fragment, needed: Re
     if (!needed.has(groups.length + i)) continue;
     const isDistinct = aggregate.aggregate_type === 'DISTINCT' && !SAME_IF_DISTINCT.has(aggregate.name);
     const step = isDistinct ? undefined : partialAggregate(aggregate);
-    // A distinct constant would add no key to the first step, which would then emit a row even for empty input.
+    // A distinct aggregate of a constant would add no key to the first step, which would then emit a row even for empty input.
     if (!step && (!isDistinct || columnsIn(aggregate).length === 0)) return undefined;
     used.push({ aggregate, index: groups.length + i, step });
   }

@@ -26,7 +26,7 @@ export function joinRows(join: Join, left: Rows, right: Rows, needed: ReadonlySe
   if (join.predicate && !((kind === 'INNER' || kind === 'LEFT') && staysPredicate(join.predicate, width)))
     throw new CannotSplit('it has an asof join with an unusual condition');
   const on = conditionSql(join, width);
-  // A row has a nearest match exactly if it has any match, so `asof` can be dropped here.
+  // An asof join picks each row's nearest match. Semi and anti joins only ask whether any match exists, so they can drop `asof`.
   if (kind === 'SEMI' || kind === 'ANTI') return selectRows(new Map(columns), `from ${l} ${kind.toLowerCase()} join ${r} on ${on}`);
   if (kind === 'RIGHT_SEMI' || kind === 'RIGHT_ANTI')
     return selectRows(new Map(columnsOf(right, 'r', needed)), `from ${r} ${kind.slice('RIGHT_'.length).toLowerCase()} join ${l} on ${on}`);
@@ -43,7 +43,7 @@ function conditionSql({ conditions = [], condition, predicate }: Join, width: nu
 const comparisonSql = ({ left, right, comparison: type }: JoinCondition): string =>
   `${expressionSql(left, leftColumn)} ${comparisonOperator(type)} ${expressionSql(right, rightColumn)}`;
 
-/** The nullable mark column of a MARK join, for `in`, `any` and `exists` in expressions: whether the left row has a match. */
+/** DuckDB plans `in`, `any` and `exists` in expressions as a MARK join, which adds a nullable column: whether the left row has a match. */
 function markColumn(join: Join, right: string, needed: ReadonlySet<number>, index: number): [number, SelectItem][] {
   if (!needed.has(index)) return [];
   const { conditions = [], mark_types: correlated = [] } = join;
@@ -58,7 +58,7 @@ function markColumn(join: Join, right: string, needed: ReadonlySet<number>, inde
   return [[index, { sql: `((${tested}) ${operator} any (select ${values} from ${right}${where}))`, type: 'BOOLEAN' }]];
 }
 
-/** Writes a SINGLE join as a correlated scalar subquery, so that DuckDB fails if there are several matches. */
+/** DuckDB plans a scalar subquery as a SINGLE join. It is written back as a correlated subquery, so that several matches still fail. */
 function singleRows(join: Join, left: Rows, right: Rows, needed: ReadonlySet<number>, width: number): Rows {
   const values = columnsOf(right, 'r', needed, width);
   const structFields = values.map(([index, { sql }]) => `c${index} := ${sql}`).join(', ') || 'nothing := true';

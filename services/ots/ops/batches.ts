@@ -1,7 +1,7 @@
 /**
- * DynamoDB's calls `BatchGetItem` and `BatchWriteItem`. `Fields` reads a request: `need`, `note` and `violate` record validation errors, and `check`
- * throws them. `capacityMode` reads `ReturnConsumedCapacity`, and `onlyProjectionOf` the projection of a request without other expressions.
- * `tablesForItemCall` finds each entry's table and checks the caller's `right` on it. An address is a table id and an item's key.
+ * DynamoDB's calls `BatchGetItem` and `BatchWriteItem`. Each first validates the request: `Fields` collects errors (`need`, `note`, `violate`) until
+ * `check` throws them. Then `tablesForItemCall` finds each entry's table and checks the caller's `right` on it, and the items are read or written by
+ * address (table id and key). The response reports the consumed capacity if `ReturnConsumedCapacity` asks for it (`capacityMode`).
  */
 import type { Item } from '../contract.ts';
 import { type Charge, consumedCapacity, readUnits, writeCharges } from '../core/capacity.ts';

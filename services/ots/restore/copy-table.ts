@@ -25,8 +25,8 @@ async function sourceIn(past: Queryable, state: RestoreState): Promise<Table> {
 }
 
 /**
- * One step of a table restore: copies items from `past`, the database as replayed to the restore point, until the step's time is up. Opens the new
- * table to clients (clears `isCreating`) once it is complete. The cursor is the last key; `rest` means that more items may follow.
+ * One step of a table restore: copies items from `past`, the database as replayed to the restore point, until the step's time is up. The next step
+ * continues after the last copied key (`cursor`). Once no items remain (`rest` is false), clearing `isCreating` opens the new table to clients.
  */
 export async function copyTable(
   { store: { db }, log }: Frontend,

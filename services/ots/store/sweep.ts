@@ -1,6 +1,7 @@
 /**
  * OTS's garbage collection: idempotency tokens, old tasks and stream records, and the rows of deleted tables and indexes (listed in `leftovers`). A
- * stream's records are numbered up to `last`, and deleted up to `trimmed`. Servers may run this concurrently.
+ * stream has records to collect while its newest sequence number (`last`) is above the last deleted one (`trimmed`). Servers may run this
+ * concurrently.
  */
 import { and, eq, gt, isNotNull, lt, or, sql } from 'drizzle-orm';
 import { type Database, rows } from '../../base/database.ts';

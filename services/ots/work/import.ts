@@ -1,7 +1,7 @@
 /**
- * Fills a new table from OSS objects, in the order of their keys. Each transaction writes some items and advances the import's stored task, so each
- * record (a line or row) counts exactly once. An invalid record is counted and skipped. An unreadable file fails the import and removes the table. A
- * `changeTable` callback that returns undefined deletes the table; `keepsTable` is false if the import had only errors.
+ * Fills a new table from OSS objects, in the order of their keys. The import's progress is stored in Postgres, as its `Task`. Each transaction writes
+ * some items and advances that progress, so each record (a line or row) counts exactly once. An invalid record is counted and skipped. An unreadable
+ * file, or input with only invalid records (`keepsTable`), fails the import and deletes the table, by returning undefined to `changeTable`.
  */
 import { inTransaction } from '../../base/database.ts';
 import { ignoreCodes } from '../../base/errors.ts';
@@ -47,7 +47,7 @@ export const importTable: Work = {
     const task = await findTask<ImportState>(db, 'import', id);
     if (!task || task.endedAt) return;
     const failure = `${isCancelled ? 'the import was cancelled' : reason}; the table was not made`;
-    // The last step ends the task under the same lock, so a complete table is never deleted.
+    // Delete the table only if the task has not ended. The last step ends it under the same lock, so a complete table is never deleted.
     await changeTable(db, task.state.table, async (table, tx) => {
       const { state } = (await findTask<ImportState>(tx, 'import', id))!;
       return (await updateTask(tx, id, { state: { ...state, isCancelled }, failure })) ? undefined : table;

@@ -1,6 +1,7 @@
 /**
- * The workflow steps of a table's point-in-time restore, which replay the WAL archive up to `moment` in a temporary Postgres (`past`), and copy the
- * table from there. `replays` manages this server's temporary Postgres instances, by the id of the restore (`task`).
+ * The steps of a table's point-in-time restore. One OTS server (frontend) starts a temporary Postgres, replays the WAL archive in it up to the target
+ * time (`moment`), and copies the table from that database (`past`). The temporary Postgres outlives a step, so `replays` keeps it under the
+ * restore's id.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { ArchiveError } from '../../archive/contract.ts';
@@ -14,7 +15,7 @@ import { changeTable } from '../store/catalogue.ts';
 import { findTask, updateTask } from '../store/tasks.ts';
 import type { Work } from './work.ts';
 
-/** The frontend (OTS server) that replays holds a lease on the restore (`holder`). If it dies, another one takes over after this time. */
+/** Only one frontend replays for a restore: it holds a lease (`holder`). If that frontend dies, another one takes over after this time. */
 const LEASE_MS = 10_000;
 const WAIT_MS = 100;
 

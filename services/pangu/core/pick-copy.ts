@@ -1,7 +1,8 @@
 /**
  * Chooses the next under-replicated chunk to copy, its source and its target. Chunks with the fewest readable replicas come first, and among them the
- * oldest. Each node takes part in a limited number of copies. A chunk is passed over if all its nodes are busy, so that no disk is idle, and also if
- * all nodes in the preferred rack are busy, so that it does not get two replicas in one rack.
+ * oldest. Each node takes part in a limited number of copies at once, and is busy at that limit. If all nodes that have a chunk are busy, a later
+ * chunk is chosen, so that no disk is idle. The same happens if all nodes in the preferred target rack are busy, so that the chunk does not get two
+ * replicas in one rack.
  */
 import type { Random } from '../../base/random.ts';
 import { bestTargets, nodesWithSpace, type PlacementNode, pickWeighted } from './placement.ts';

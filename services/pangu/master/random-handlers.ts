@@ -23,8 +23,9 @@ interface HandlerFactories {
 }
 
 /**
- * The master's RPC handlers for random-access files. The `with…Ticket` wrappers add the signed permission that chunk servers demand. `randomCutDone`
- * confirms a truncation, `bumpVersion` drops failed replicas, `randomShort` lists under-replicated chunks, and `randomMend` adds a replica.
+ * The master's RPC handlers for random-access files. Chunk servers demand a ticket, so the `with…Ticket` wrappers add one to the reply. A writer
+ * confirms a truncation with `randomCutDone`, drops failed replicas with `bumpVersion`, and repairs the under-replicated chunks that `randomShort`
+ * lists by adding a replica with `randomMend`.
  */
 export function randomHandlers(context: MasterContext, { handle, handleAs, handleFile }: HandlerFactories) {
   const permissionCheck = (operation: string) => handleFile(operation, async (_context, _request: FileRef) => {});

@@ -38,6 +38,7 @@ const REPLICATION_OPTIONS = '-c tcp_user_timeout=20000';
 const FILE = 'patroni.yml';
 const PATRONI_USER = 'feitian_patroni';
 
+/** Starts Patroni. Its ZooKeeper node `sync` names the standby that may take over (`successor`), and `leader` is the leader lock. */
 export async function startPatroni(context: KeeperContext, database: Database, bin: string): Promise<Engine> {
   const { home, node, nuwa, programs } = context;
   const { python, packages } = await programs.patroni();

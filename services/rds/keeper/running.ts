@@ -1,8 +1,10 @@
 /**
- * One run of Postgres under its keeper. Once a second it polls Postgres, and reconciles settings, users, routes and backups with the database's
- * record (its desired state) and the role (primary or standby). If Postgres, Patroni or the disk hangs, it kills the instance, so that a standby can
- * take over. The `engine` starts Postgres, directly or through Patroni. The `guard` keeps clients out until the build (the installed binaries)
- * matches the inventory (what the data needs from them).
+ * One run of Postgres under its keeper. Once a second, this class polls Postgres, and reconciles settings, users, routes and backups with the
+ * database's record (its desired state) and the instance's role (primary or standby). If Postgres, Patroni or the disk hangs, it kills the instance,
+ * so that a standby can take over. An `Engine` starts Postgres, directly or through Patroni.
+ *
+ * A database's data depends on the installed Postgres binaries (the *build*), and an *inventory* lists what it needs from them. A `BuildGuard` keeps
+ * clients out until the build matches the inventory.
  */
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';

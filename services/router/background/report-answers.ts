@@ -11,8 +11,9 @@ import { writeReport } from './write-report.ts';
 const REPORT_TTL_MS = 3_000;
 
 /**
- * Publishes in Nuwa the errors and latency ("answers") that this router sees for each instance, while a rollout requests them under
- * ANSWERS_WANTED_PATH. Empty reports are written too, because the rollout waits for one from every router that is registered (`present`).
+ * A rollout's gate compares the errors and latency ("answers") of new and old instances, which routers observe. While a rollout requests them under
+ * ANSWERS_WANTED_PATH, this router publishes its figures in Nuwa. The rollout waits for a report from every router that has registered (`present`),
+ * so empty reports are written too.
  */
 export async function reportAnswers(
   nuwa: Pick<NuwaClient, 'follow' | 'set' | 'create' | 'present'>,

@@ -1,7 +1,7 @@
 /**
- * Sends notifications of failed or late jobs from the outbox table to their teams (the recipients of a quota group), at least once. A message's row
- * stays locked while it is sent, so no other process sends it too. If this process dies after the receiver has accepted it, it is sent again with the
- * same id. `isPassing` recognizes transient errors.
+ * Notifications of failed or late jobs wait in an outbox table. This loop sends each to its team (the recipients of a quota group), at least once. A
+ * message's row stays locked while it is sent, so no other process sends it too. If this process dies after the receiver has accepted the message, it
+ * is sent again with the same id. The loop treats an unavailable database as a transient error (`isPassing`).
  */
 import { sql } from 'drizzle-orm';
 import type { Clock } from '../../base/clock.ts';

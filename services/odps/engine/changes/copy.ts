@@ -60,8 +60,9 @@ async function writeLocal(
 }
 
 /**
- * Prepares `copy … from`. Columns are matched by name, or by position if the file has no header. The file is opened twice: to see its columns, then
- * with types that keep the values exact. A file's column has `written` or `alsoWritten` if its numbers are locale-formatted; `also` is their type.
+ * Prepares `copy … from`. Columns are matched by name, or by position if the file has no header. Inferred types could alter values, so the file is
+ * opened twice: first to see its columns, then with types that keep the values exact. That matters for locale-formatted numbers: a file's column with
+ * such numbers has their format in `written`, or, if it was inferred as text, in `alsoWritten`, with their numeric type in `also`.
  */
 export async function prepareCopyFrom(context: ChangeContext, change: ChangeOf<'copy from'>): Promise<PreparedChange> {
   const { table, columns } = change;

@@ -1,4 +1,4 @@
-/** Converts JSON lines and CSV rows of imported files to OTS items. Invalid input throws an OtsError, worded as for a `single`-item call. */
+/** Converts JSON lines and CSV rows of imported files to OTS items. An invalid one throws the OtsError of a single-item (not batch) call. */
 import type { Item } from '../../contract.ts';
 import { invalid } from '../errors.ts';
 import { parseWholeItem } from '../requests/item-write.ts';

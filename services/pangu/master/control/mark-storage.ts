@@ -1,7 +1,8 @@
 /**
- * Increases the generation in the database's storage mark (core/storage-mark.ts) and sends the mark to Nuwa and all disks, the "parts". If a part
- * belongs to another cluster or point in time, an alert fires, and no chunks are deleted on the affected nodes, not even as leftovers. A part `fits`
- * if its mark matches. To claim a part is to overwrite its mark anyway; a `claimed` part is one that an operator has declared to belong here.
+ * Pangu deletes chunks that its database doesn't know, so a wrong or outdated database would destroy data. To detect that, Nuwa and all disks (the
+ * "parts") store a copy of the database's storage mark (core/storage-mark.ts). This file increases the mark's generation and sends the mark to the
+ * parts. If a part's old mark belongs to another cluster or point in time, an alert fires, and no chunks are deleted on the affected nodes, not even
+ * as leftovers. Such a mark is overwritten only if an operator has declared that the part belongs here, which makes the part `claimed`.
  */
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
