@@ -1,9 +1,10 @@
-/** The state of a workflow that adds nodes (expand) or removes them (shrink). A node's state is `kept` if the workflow ended before it was done. */
+/** The state of a workflow that adds nodes (expand) or removes them (shrink). Nodes that are unfinished when it ends early are marked `kept`. */
 import { LongWorkState } from '../../base/long-state.ts';
 import { DayuError } from '../contract.ts';
 import type { MoveStep, NodeProgress, NodesPhase, NodesPlan, NodesProgress, NodesResult } from '../nodes-contract.ts';
 
 const FINAL_PHASES: readonly NodesPhase[] = ['done', 'aborted', 'failed', 'cancelled'];
+/** After draining, a shrink always completes: it stops the nodes' services and jobs (`leaving`), then the nodes (`removing`). */
 const UNABORTABLE_PHASES: readonly NodesPhase[] = ['leaving', 'removing', ...FINAL_PHASES];
 
 export class NodesState extends LongWorkState<NodesPhase> {

@@ -96,7 +96,7 @@ export class RandomStore {
     await commit.promise;
   }
 
-  /** Must be called before `clone`. Checkpoints the whole journal, so that the chunks' files are complete and a restart has nothing to write to them. */
+  /** Call before `clone`. Clones share files copy-on-write, so this checkpoints the journal: the files are complete, and no restart writes them. */
   async prepareClones(chunks: readonly string[]): Promise<void> {
     for (const chunk of chunks) {
       // `clone` reports the errors of single chunks.
