@@ -64,7 +64,7 @@ export function registerCron(app: Command): void {
     },
   );
 
-  verb(cron, 'remove <id>', 'run a command no longer; a run under way goes on', 'feitian app cron remove cron-shop-1a2b3c').run(
+  verb(cron, 'remove <id>', 'remove a scheduled command; a run in progress continues', 'feitian app cron remove cron-shop-1a2b3c').run(
     onTemporal,
     async ({ client }, id: string) => {
       await removeSchedule(client, id);

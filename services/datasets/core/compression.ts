@@ -14,8 +14,8 @@ export function compressionOf(path: string): Compression | undefined {
   return BY_EXTENSION[path.slice(path.lastIndexOf('.') + 1).toLowerCase()];
 }
 
-/** A detected compression or binary format. Jobs can't read `other` as text: `what` describes it, and `todo` is advice for the user. */
-export type DetectedCompression = { kind: Compression } | { kind: 'other'; what: string; todo: string };
+/** A detected compression or binary format. Jobs can't read `other` as text: `what` describes it, and `advice` tells the user what to do. */
+export type DetectedCompression = { kind: Compression } | { kind: 'other'; what: string; advice: string };
 
 const CONVERT = 'convert it to text or Parquet first';
 const UNPACK = 'unpack it first, or give a command the whole file with "format": "file"';
@@ -61,8 +61,8 @@ export function detectCompression(path: string, start: Uint8Array): DetectedComp
   return COMPRESSED_NAME.test(path) && textStart(bytes).kind === 'text' ? unreadable('damaged, or packed in an unknown format') : undefined;
 }
 
-function unreadable(what: string, todo = UNPACK): DetectedCompression {
-  return { kind: 'other', what, todo };
+function unreadable(what: string, advice = UNPACK): DetectedCompression {
+  return { kind: 'other', what, advice };
 }
 
 /** Detects control characters that do not occur in text. Whitespace, ESC, BEL, separators such as \x01, and DOS's EOF are allowed. */

@@ -29,8 +29,9 @@ export async function* checkedText(pieces: AsyncIterable<InputSlice>, lines: boo
 
 /** Throws InputCorrupt for a compressed or binary file that should be text. */
 export function refuseCompressed(path: string, compression: DetectedCompression, within = ''): never {
-  const { what, todo } = compression.kind === 'other' ? compression : { what: `packed with ${compression.kind}`, todo: 'unpack it first' };
-  throw new DatasetError('InputCorrupt', `${path} ${within}is ${what}, and not text: ${todo}`);
+  const { what, advice } =
+    compression.kind === 'other' ? compression : { what: `packed with ${compression.kind}`, advice: 'unpack it first' };
+  throw new DatasetError('InputCorrupt', `${path} ${within}is ${what}, and not text: ${advice}`);
 }
 
 function checkStart(piece: InputSlice, lines: boolean): InputSlice {
