@@ -221,7 +221,7 @@ export const ALL_SETTINGS: readonly Setting[] = [
   ]),
 ];
 
-/** Roles whose endpoint for external clients is displayed to users and recorded in `cluster.json`; `shown` says how. */
+/** Roles whose endpoint for external clients is displayed to users and recorded in `cluster.json`. */
 export const SHOWN_ENDPOINTS = [...ROLES.values()].flatMap(({ name, endpoint }) =>
-  endpoint?.shown ? [{ name, endpoint, shown: endpoint.shown }] : [],
+  endpoint?.advertised ? [{ name, endpoint, advertised: endpoint.advertised }] : [],
 );

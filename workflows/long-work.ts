@@ -46,7 +46,10 @@ interface PauseAndRate {
   rate: number | null;
 }
 
-type State<Phase extends string> = Pick<LongWorkState<Phase | 'failed' | 'cancelled'>, 'paused' | 'rate' | 'phase' | 'over' | 'ended'> & {
+type State<Phase extends string> = Pick<
+  LongWorkState<Phase | 'failed' | 'cancelled'>,
+  'paused' | 'rate' | 'phase' | 'hasEnded' | 'finish'
+> & {
   progress(): unknown;
   /** Work without this field has no query `plan`. */
   plan?: unknown;
@@ -120,7 +123,7 @@ export class LongWork<Phase extends string> {
   }
 
   end(phase: Phase | 'failed' | 'cancelled', message: string): void {
-    this.#state.ended(phase, message, Date.now());
+    this.#state.finish(phase, message, Date.now());
     this.record();
   }
 
@@ -144,7 +147,7 @@ export class LongWork<Phase extends string> {
     }
   }
 
-  async unpaused(): Promise<void> {
+  async waitWhilePaused(): Promise<void> {
     await condition(() => !this.#state.paused);
   }
 
@@ -164,7 +167,7 @@ export class LongWork<Phase extends string> {
   ): Promise<void> {
     // The child's options were built with the current rate.
     const { rate } = this.#state;
-    await this.unpaused();
+    await this.waitWhilePaused();
     setHandler(childProgressSignal, (progress) => {
       onProgress(progress as Progress);
       this.show();
@@ -200,7 +203,7 @@ export class LongWork<Phase extends string> {
   }
 
   #assertRunning(): void {
-    if (this.#state.over) throw new Error(`it is already ${this.#state.phase}`);
+    if (this.#state.hasEnded) throw new Error(`it is already ${this.#state.phase}`);
   }
 
   #pause(paused: boolean): void {
@@ -228,7 +231,7 @@ export class LongWork<Phase extends string> {
   }
 
   #follow({ paused, rate }: PauseAndRate): void {
-    if (this.#state.over) return;
+    if (this.#state.hasEnded) return;
     if (rate !== (this.#state.rate ?? null)) this.#setRate(rate);
     if (paused !== this.#state.paused) this.#pause(paused);
   }

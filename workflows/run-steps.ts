@@ -28,11 +28,11 @@ export interface StepSource {
   nextDocument(): object;
 }
 
-/** Runs steps until the work is done. `work` handles pauses and shows progress (`record`); `state.stepped` adds a step's result to the totals. */
+/** Runs steps until the work is done. `work` handles pauses and shows progress (`record`). */
 export async function runSteps(work: LongWork<SteppedState['phase']>, state: SteppedState, steps: StepSource): Promise<void> {
   let waitMs = WAIT_MS;
   for (let count = 1; ; count++) {
-    await work.unpaused();
+    await work.waitWhilePaused();
     const { cursor, rate } = state;
     const request = {
       stepMs: count <= FIRST_STEPS && !steps.isContinued ? FIRST_MS : STEP_MS,
@@ -41,7 +41,7 @@ export async function runSteps(work: LongWork<SteppedState['phase']>, state: Ste
     };
     const step = await work.step(
       () => steps.step(`step ${count}`, request),
-      (result) => state.stepped(result),
+      (result) => state.recordStep(result),
     );
     if (step?.done) return work.end('done', step.message);
     work.record();

@@ -3,7 +3,7 @@ import { type Push, pushId } from '../../services/ace/contract.ts';
 import { SIGNATURE_VALID_MS } from '../../services/fuxi/client.ts';
 import { quotaResource } from '../../services/fuxi/master-contract.ts';
 import type { Challenge, Identity } from '../../services/kuafu/guard-contract.ts';
-import { wholeOf } from '../../services/kuafu/resource-contract.ts';
+import { rootResourceOf } from '../../services/kuafu/resource-contract.ts';
 import { refuse } from '../fuxi/failures.ts';
 import { assertPermitted, type RequiredPermission, signerOf } from '../signed-by.ts';
 import type { AceServices } from './services.ts';
@@ -38,7 +38,7 @@ export async function checkPusher(
   if (!pusher) throw refuse('SubmitterUnknown', 'this cluster has keys, so a push must be signed; "feitian app push" does that');
   const signer = await signerOf(guard, pusher, challengeOf(cluster, push, pusher.expires), { what: 'push', nowMs: Date.now() });
   assertPermitted(guard, signer, 'ace.push', [
-    { operation: 'write', resource: wholeOf('dayu')(undefined, cluster) },
+    { operation: 'write', resource: rootResourceOf('dayu')(undefined, cluster) },
     ...(jobSigner ? [{ operation: 'run', resource: quotaResource('default', cluster) }] : []),
     ...more,
   ]);

@@ -1,22 +1,22 @@
-import type { Placement, PlanFacts, Rollout } from '../../services/dayu/contract.ts';
+import type { Placement, PlannerInput, Rollout } from '../../services/dayu/contract.ts';
 import { presentInstances, runningShareOf } from '../../services/dayu/core/instances.ts';
 import type { FuxiServices } from '../fuxi/services.ts';
 import { explainDayu } from './failures.ts';
 import type { DayuServices } from './services.ts';
 
 /**
- * Locks the application for one rollout, and returns the planner's input (`PlanFacts`): nodes, releases, and placements (which version each node
- * should run). Agents are asked what actually runs. If the release has instance counts (`wanted`), Fuxi chooses the nodes. Idempotent for the same
- * run. Failures: UnknownApplication, UnknownVersion, UnknownNode, RolloutInProgress.
+ * Locks the application for one rollout, and returns the planner's input: nodes, releases, and placements (which version each node should run).
+ * Agents are asked what actually runs. If the release has instance counts (`wanted`), Fuxi chooses the nodes. Idempotent for the same run. Failures:
+ * UnknownApplication, UnknownVersion, UnknownNode, RolloutInProgress.
  */
 export function createBeginRollout({ dayuMaster, dayuAgent, fuxiMaster }: DayuServices & Pick<FuxiServices, 'fuxiMaster'>) {
-  return async function beginRollout(request: { workflowId: string; runId: string; rollout: Rollout }): Promise<PlanFacts> {
+  return async function beginRollout(request: { workflowId: string; runId: string; rollout: Rollout }): Promise<PlannerInput> {
     try {
       const stored = await dayuMaster.beginRollout(request, { timeoutMs: 6_000 });
-      const facts = { ...stored, placements: await findInstances(stored, dayuAgent) };
-      if (!facts.wanted) return facts;
-      const { assignment, missing } = await assign(facts, facts.wanted, fuxiMaster);
-      return { ...facts, nodes: await withAssigned(facts.nodes, Object.keys(assignment!), fuxiMaster), assignment, missing };
+      const input = { ...stored, placements: await findInstances(stored, dayuAgent) };
+      if (!input.wanted) return input;
+      const { assignment, missing } = await assign(input, input.wanted, fuxiMaster);
+      return { ...input, nodes: await withAssigned(input.nodes, Object.keys(assignment!), fuxiMaster), assignment, missing };
     } catch (error) {
       throw explainDayu(error);
     }
@@ -25,10 +25,10 @@ export function createBeginRollout({ dayuMaster, dayuAgent, fuxiMaster }: DayuSe
 
 /** Adds assigned nodes that Dayu does not know yet: Fuxi can learn slightly earlier than Dayu that a node is back. */
 async function withAssigned(
-  nodes: PlanFacts['nodes'],
+  nodes: PlannerInput['nodes'],
   assigned: readonly string[],
   fuxiMaster: FuxiServices['fuxiMaster'],
-): Promise<PlanFacts['nodes']> {
+): Promise<PlannerInput['nodes']> {
   const unknown = assigned.filter((node) => !nodes.some(({ id }) => id === node));
   if (unknown.length === 0) return nodes;
   const all = (await fuxiMaster.nodes({})).nodes;
@@ -36,19 +36,19 @@ async function withAssigned(
 }
 
 async function assign(
-  facts: PlanFacts,
-  wanted: NonNullable<PlanFacts['wanted']>,
+  input: PlannerInput,
+  wanted: NonNullable<PlannerInput['wanted']>,
   fuxiMaster: FuxiServices['fuxiMaster'],
-): Promise<Pick<PlanFacts, 'assignment' | 'missing'>> {
-  const { roles } = facts.deployment.release.descriptor;
+): Promise<Pick<PlannerInput, 'assignment' | 'missing'>> {
+  const { roles } = input.deployment.release.descriptor;
   const { nodes, missing } = await fuxiMaster.placeServices(
     {
       roles: Object.entries(wanted).map(([name, count]) => {
         const { resources, ports } = roles[name]!;
         return { name, count, ...resources, onePerNode: Object.values(ports).some((port) => port !== 0) };
       }),
-      present: presentInstances(facts),
-      failedStarts: facts.failedStarts,
+      present: presentInstances(input),
+      failedStarts: input.failedStarts,
     },
     { timeoutMs: 6_000 },
   );
@@ -59,7 +59,7 @@ async function assign(
 const AGENT_TIMEOUT_MS = 2_000;
 
 /** A disk may be lost or a process gone, so this asks each agent how much of its placed release (in `earlier`) runs, and sets `found`. */
-async function findInstances({ placements, earlier, nodes }: PlanFacts, dayuAgent: DayuServices['dayuAgent']): Promise<Placement[]> {
+async function findInstances({ placements, earlier, nodes }: PlannerInput, dayuAgent: DayuServices['dayuAgent']): Promise<Placement[]> {
   return await Promise.all(
     placements.map(async (placement) => {
       const { node, version } = placement;

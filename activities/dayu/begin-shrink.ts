@@ -3,7 +3,7 @@ import { SHRINK_LOCK_PATH, type Shrink, type ShrinkFacts } from '../../services/
 import { Guests } from '../../services/ecs/client.ts';
 import { DatabaseRecords } from '../../services/rds/client.ts';
 import { type Holder, releaseRunLock, takeRunLock } from '../run-lock.ts';
-import { readClusterFacts } from './cluster-facts.ts';
+import { readClusterState } from './cluster-state.ts';
 import { invalidNodeChange } from './node-failures.ts';
 import type { NodeServices } from './node-services.ts';
 
@@ -16,7 +16,7 @@ export function createBeginShrink(services: NodeServices) {
     // Shrinks exclude each other, because each checks the remaining nodes as if no other nodes were leaving.
     const other = await takeRunLock(services, SHRINK_LOCK_PATH, holder);
     const facts = {
-      ...(await readClusterFacts(services)),
+      ...(await readClusterState(services)),
       databases: await new DatabaseRecords(services.nuwa).list(),
       machines: await new Guests(services.nuwa).list(),
     };

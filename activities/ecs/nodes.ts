@@ -10,7 +10,7 @@ import { findApplication, removeFromNode } from '../keepers/dayu-service.ts';
 import type { Holder } from '../run-lock.ts';
 import type { EcsServices } from './services.ts';
 
-export interface GuestFacts extends MaintenanceFacts {
+export interface GuestObservation extends MaintenanceFacts {
   /** Nodes on which Dayu runs the guest's service. */
   placed: string[];
   /** Status of the keeper on the guest's node, if it answers. */
@@ -50,7 +50,7 @@ export function createNodeActivities(services: EcsServices) {
       };
     },
 
-    async lookAtMachine(guest: Guest): Promise<GuestFacts> {
+    async lookAtMachine(guest: Guest): Promise<GuestObservation> {
       const [maintenanceFactsOf, application, status] = await Promise.all([
         readMaintenanceFacts(services),
         findApplication(services, applicationOf(guest.name)),

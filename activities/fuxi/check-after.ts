@@ -1,8 +1,8 @@
 import { ApplicationFailure, activityInfo } from '@temporalio/activity';
 import { hasCode } from '../../services/base/errors.ts';
 import { findFiles, findObjects, hiddenFileTest } from '../../services/datasets/client.ts';
-import { isObject } from '../../services/datasets/core/object-path.ts';
-import { isShared } from '../../services/datasets/core/shared-path.ts';
+import { isOssPath } from '../../services/datasets/core/object-path.ts';
+import { isSharedDirectoryPath } from '../../services/datasets/core/shared-path.ts';
 import type { FileFinder } from '../../services/datasets/files-contract.ts';
 import type { EarlierRun } from '../../services/fuxi/contract.ts';
 import type { Job } from '../../services/fuxi/core/job.ts';
@@ -29,12 +29,12 @@ export function createCheckAfter(services: FuxiServices) {
   };
 }
 
-/** Looks in OSS (`isObject`), in a directory that all nodes mount (`isShared`), or else in Pangu. Hidden files do not count. */
+/** Looks in OSS, in a directory that all nodes mount, or else in Pangu. Hidden files do not count. */
 async function hasMatchingFile({ pangu, sharedFiles, ossFiles }: FuxiServices, pattern: string): Promise<boolean> {
   try {
     const isHidden = hiddenFileTest(pattern);
-    const files: FileFinder = isShared(pattern) ? sharedFiles : pangu;
-    const found = await (isObject(pattern) ? findObjects(ossFiles, pattern) : findFiles(files, pattern));
+    const files: FileFinder = isSharedDirectoryPath(pattern) ? sharedFiles : pangu;
+    const found = await (isOssPath(pattern) ? findObjects(ossFiles, pattern) : findFiles(files, pattern));
     return found.some(({ path }) => !isHidden(path));
   } catch (error) {
     if (hasCode(error, 'ENOENT', 'ENOTDIR', 'NoSuchBucket')) return false;

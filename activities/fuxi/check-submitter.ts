@@ -1,6 +1,6 @@
 import { messageOf } from '../../services/base/errors.ts';
-import { isObject, parseObjectPath } from '../../services/datasets/core/object-path.ts';
-import { isShared, pathOnNode } from '../../services/datasets/core/shared-path.ts';
+import { isOssPath, parseObjectPath } from '../../services/datasets/core/object-path.ts';
+import { isSharedDirectoryPath, pathOnNode } from '../../services/datasets/core/shared-path.ts';
 import { jobChallenge } from '../../services/fuxi/client.ts';
 import type { Job } from '../../services/fuxi/core/job.ts';
 import { fileAccessesOf } from '../../services/fuxi/core/submission.ts';
@@ -38,11 +38,11 @@ export async function checkSubmitter({ guard, cluster }: Submitters, job: Job, w
   assertPermitted(guard, signer, METHOD, wanted);
 }
 
-/** The resource name of a path: in a directory that all nodes mount (`isShared`), in OSS (`isObject`), or in Pangu. */
+/** The resource name of a path: in a directory that all nodes mount, in OSS, or in Pangu. */
 function resourceAt(path: string, cluster: string): string {
   try {
-    if (isShared(path)) return resourceOf('fuxi', cluster, 'files', ...pathOnNode(path).split('/').filter(Boolean));
-    if (isObject(path)) {
+    if (isSharedDirectoryPath(path)) return resourceOf('fuxi', cluster, 'files', ...pathOnNode(path).split('/').filter(Boolean));
+    if (isOssPath(path)) {
       const { bucket, key } = parseObjectPath(path);
       return keyResource(cluster, bucket, key);
     }

@@ -4,8 +4,8 @@ import { inParallel } from '../../services/base/in-parallel.ts';
 import { findFiles, findObjects, hiddenFileTest } from '../../services/datasets/client.ts';
 import type { SplitsFile } from '../../services/datasets/contract.ts';
 import type { LeftOut } from '../../services/datasets/core/left-out.ts';
-import { isObject } from '../../services/datasets/core/object-path.ts';
-import { isShared } from '../../services/datasets/core/shared-path.ts';
+import { isOssPath } from '../../services/datasets/core/object-path.ts';
+import { isSharedDirectoryPath } from '../../services/datasets/core/shared-path.ts';
 import { type FileFinder, versionOf } from '../../services/datasets/files-contract.ts';
 import type { FileSource } from '../../services/fuxi/core/job.ts';
 import type { InputFile } from '../../services/fuxi/core/splits.ts';
@@ -40,7 +40,7 @@ export async function findInput(services: InputServices, task: string, sources: 
     });
     if (found.length === 0) {
       const hint =
-        /[*?[{]/.test(filePattern) && !filePattern.includes('**') && !isObject(filePattern)
+        /[*?[{]/.test(filePattern) && !filePattern.includes('**') && !isOssPath(filePattern)
           ? `; for the files in directories that match, add /** to it`
           : '';
       throw refuse('InputNotFound', `task ${task}: no file matches ${filePattern}, and no directory of that name has files${hint}`);
@@ -60,10 +60,10 @@ export async function findInput(services: InputServices, task: string, sources: 
   return files;
 }
 
-/** A pattern names objects in OSS (`isObject`), files in a directory that all nodes mount (`isShared`), or else files in Pangu. */
+/** A pattern names objects in OSS, files in a directory that all nodes mount, or else files in Pangu. */
 function find({ pangu, sharedFiles, ossFiles }: InputServices, pattern: string): Promise<PlannedFile[]> {
-  if (isObject(pattern)) return findInBucket(ossFiles, pattern);
-  return isShared(pattern) ? findShared(sharedFiles, pattern) : findInPangu(pangu, pattern);
+  if (isOssPath(pattern)) return findInBucket(ossFiles, pattern);
+  return isSharedDirectoryPath(pattern) ? findShared(sharedFiles, pattern) : findInPangu(pangu, pattern);
 }
 
 async function findInPangu(pangu: PanguClient, pattern: string): Promise<PlannedFile[]> {

@@ -1,6 +1,6 @@
 import { hasCode } from '../../services/base/errors.ts';
 import type { SplitsFile } from '../../services/datasets/contract.ts';
-import { isShared } from '../../services/datasets/core/shared-path.ts';
+import { isSharedDirectoryPath } from '../../services/datasets/core/shared-path.ts';
 import { taskDirectory } from '../../services/fuxi/contract.ts';
 import { nameInCopy } from '../../services/fuxi/core/copy-task.ts';
 import { refuse } from './failures.ts';
@@ -9,8 +9,8 @@ import type { FuxiServices } from './services.ts';
 
 /**
  * Plans a task of the operator `copy`: chooses each file's name in the directory `to`, and creates the staging directory that holds the copies until
- * they are complete. `to` is in Pangu, or in a shared directory (one that all nodes mount; `isShared`). Failures: InvalidJob (two files would have
- * the same name, or Pangu does not allow a name), StorageFailed.
+ * they are complete. `to` is in Pangu, or in a shared directory (one that all nodes mount). Failures: InvalidJob (two files would have the same name,
+ * or Pangu does not allow a name), StorageFailed.
  */
 export async function planCopy(
   { pangu, sharedFiles }: Pick<FuxiServices, 'pangu' | 'sharedFiles'>,
@@ -25,11 +25,13 @@ export async function planCopy(
     const other = paths.get(name);
     if (other !== undefined)
       throw refuse('InvalidJob', `task ${task} would copy both ${other} and ${path} to ${to}/${name}; copy them to two directories`);
-    if (!isShared(to) && /\p{Surrogate}/u.test(name))
+    if (!isSharedDirectoryPath(to) && /\p{Surrogate}/u.test(name))
       throw refuse('InvalidJob', `task ${task} can't copy ${path} to Pangu, because its name is not UTF-8; rename it`);
     paths.set(name, path);
   }
-  const begun = isShared(to) ? sharedFiles.beginCopies(to, runId) : pangu.mkdir(taskDirectory(runId, task), { recursive: true });
+  const begun = isSharedDirectoryPath(to)
+    ? sharedFiles.beginCopies(to, runId)
+    : pangu.mkdir(taskDirectory(runId, task), { recursive: true });
   await begun.catch((error) => {
     throw hasCode(error, 'EINVAL', 'ENOTDIR', 'ENOENT')
       ? refuse('StorageFailed', `task ${task} can't write to ${to}: ${error.reason}`, { cause: error })

@@ -7,7 +7,7 @@ import { quantity } from '../../services/base/units.ts';
 import type { Splits, SplitsFile } from '../../services/datasets/contract.ts';
 import { compressionOf } from '../../services/datasets/core/compression.ts';
 import { formatTraits } from '../../services/datasets/core/formats.ts';
-import { isObject, parseObjectPath } from '../../services/datasets/core/object-path.ts';
+import { isOssPath, parseObjectPath } from '../../services/datasets/core/object-path.ts';
 import { outputDirectory, outputsOf, rangesDirectory, type SideInputs, taskDirectory } from '../../services/fuxi/contract.ts';
 import { INSTANCES_MAX } from '../../services/fuxi/core/document-schema.ts';
 import { holdsInput } from '../../services/fuxi/core/holds-input.ts';
@@ -232,9 +232,9 @@ async function assertDestinationIsFree({ pangu, ossFiles }: FuxiServices, job: J
   if (!published) return;
   const { directory, overwrite } = published;
   // Overwritten objects can't be recovered, because OSS has no trash.
-  if (overwrite && isObject(directory) && holdsInput(job, directory))
+  if (overwrite && isOssPath(directory) && holdsInput(job, directory))
     throw refuse('InvalidJob', `${directory} can have input of this job, and "overwrite" would delete it; choose another destination`);
-  if (isObject(directory)) {
+  if (isOssPath(directory)) {
     const { bucket, key } = parseObjectPath(directory);
     const { objects } = await ossFiles.list({ bucket, prefix: `${key}/` }).catch((error) => {
       if (!hasCode(error, 'NoSuchBucket')) throw error;

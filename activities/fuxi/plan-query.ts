@@ -20,7 +20,7 @@ interface PlannedQuery {
 export async function planQuery(services: Pick<FuxiServices, 'sql'>, task: Task, files: readonly PlannedFile[]): Promise<PlannedQuery> {
   const { program, input, instances } = task;
   if (!('sql' in program) || input.kind !== 'files') return { instances };
-  const { isRowByRow } = await services.sql.facts(program.sql);
+  const { isRowByRow } = await services.sql.analyze(program.sql);
   const needsSingleInstance = !isRowByRow && instances === 'auto' && publishedOutput(task) !== undefined;
   const table = await readTable(services, task, files, input.format, input.table);
   const notes = [
@@ -41,7 +41,7 @@ export async function readTable(
   options?: TableOptions,
 ): Promise<TableReading | undefined> {
   if (!('sql' in program) || (format !== 'csv' && format !== 'json' && format !== 'parquet')) return undefined;
-  const { columns } = await sql.facts(program.sql);
+  const { columns } = await sql.analyze(program.sql);
   const input = { files: files.map(({ path }) => path), ...versionsOf(files), sizes: files.map(({ size }) => size), format };
   try {
     return await sql.read({ ...input, ...(options ? { options } : {}) }, columns, () => heartbeat());

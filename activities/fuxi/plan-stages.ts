@@ -1,7 +1,7 @@
 import { heartbeat } from '@temporalio/activity';
 import { inParallel } from '../../services/base/in-parallel.ts';
-import { isObject } from '../../services/datasets/core/object-path.ts';
-import { isShared } from '../../services/datasets/core/shared-path.ts';
+import { isOssPath } from '../../services/datasets/core/object-path.ts';
+import { isSharedDirectoryPath } from '../../services/datasets/core/shared-path.ts';
 import type { Task } from '../../services/fuxi/core/job.ts';
 import type { PlannedTask } from '../../services/fuxi/core/planned-job.ts';
 import { type InputFile, instanceInputsOf, type Range } from '../../services/fuxi/core/splits.ts';
@@ -13,8 +13,8 @@ import { LOCATE_CONCURRENCY, locateChunks } from './find-input.ts';
 
 /**
  * Part of planning a job: plans the tasks that each run one stage of a distributed SQL query. ODPS has written the query's plan to Pangu; this checks
- * that the tasks match it, and finds the nodes that hold the input of each instance. Only Pangu files have such nodes, unlike OSS objects
- * (`isObject`) and files in a directory that all nodes mount (`isShared`). Failures: InvalidJob.
+ * that the tasks match it, and finds the nodes that hold the input of each instance. Only Pangu files have such nodes, unlike OSS objects and files
+ * in a directory that all nodes mount. Failures: InvalidJob.
  */
 export async function planStages(pangu: PanguClient, tasks: readonly Task[]): Promise<Map<string, PlannedTask>> {
   const plans = new Map<string, QueryPlan>();
@@ -57,7 +57,7 @@ async function locateFiles(pangu: PanguClient, { files, sizes }: QueryTablePlan)
     LOCATE_CONCURRENCY,
     () => true,
     async ([i, path]) => {
-      if (!isObject(path) && !isShared(path) && sizes[i]! > 0) chunks[i] = await locateChunks(pangu, path);
+      if (!isOssPath(path) && !isSharedDirectoryPath(path) && sizes[i]! > 0) chunks[i] = await locateChunks(pangu, path);
       heartbeat(path);
     },
   );

@@ -1,5 +1,5 @@
 import { hasCode } from '../../services/base/errors.ts';
-import { isObject, parseObjectPath } from '../../services/datasets/core/object-path.ts';
+import { isOssPath, parseObjectPath } from '../../services/datasets/core/object-path.ts';
 import { attemptPath, partName, taskDirectory } from '../../services/fuxi/contract.ts';
 import type { TaskPublication } from '../../services/fuxi/core/planned-job.ts';
 import { winningAttempt } from '../../services/fuxi/core/winners.ts';
@@ -11,7 +11,7 @@ const PUBLISH_MS_MAX = 600_000;
 
 /**
  * The activity that makes a job's output visible, by moving the files of each instance's winning attempt to their destination: one commit for all
- * Pangu directories, and one per OSS destination (`isObject`). Idempotent. Failures: OutputExists, StorageFailed.
+ * Pangu directories, and one per OSS destination. Idempotent. Failures: OutputExists, StorageFailed.
  */
 export function createPublishJob({ pangu, ossFiles }: FuxiServices) {
   return async function publishJob({ runId, publications }: { runId: string; publications: TaskPublication[] }): Promise<void> {
@@ -25,11 +25,11 @@ export function createPublishJob({ pangu, ossFiles }: FuxiServices) {
       })),
     }));
     try {
-      for (const { directory, overwrite, files } of destinations.filter((each) => isObject(each.directory))) {
+      for (const { directory, overwrite, files } of destinations.filter((each) => isOssPath(each.directory))) {
         const { bucket, key } = parseObjectPath(directory);
         await ossFiles.publish({ id: `${runId} ${directory}`, bucket, prefix: `${key}/`, overwrite, files }, { timeoutMs: PUBLISH_MS_MAX });
       }
-      const directories = destinations.filter((each) => !isObject(each.directory));
+      const directories = destinations.filter((each) => !isOssPath(each.directory));
       if (directories.length > 0) await pangu.publish(runId, directories);
     } catch (error) {
       if (hasCode(error, 'EEXIST', 'ObjectExists'))

@@ -11,8 +11,8 @@ const PAUSE_MS = 500;
 
 /**
  * One step of draining a node, which may be up or down: moves its replicas to other nodes until none is left or the time is over. Chunks that are
- * being written are skipped for `sealAfterMs`. Then they are sealed on this node, so that their writers continue on other nodes. `heldReplicas` lists
- * the node's replicas (`removed`: of a deleted file), and `healingSettings` returns the cluster's repair settings.
+ * being written are skipped for `sealAfterMs`. Then they are sealed on this node, so that their writers continue on other nodes. Replicas of deleted
+ * files are not moved: the drain waits until they are gone.
  */
 export function createDrainStep({ panguMaster }: PanguServices) {
   return async function drainStep(
@@ -28,7 +28,7 @@ export function createDrainStep({ panguMaster }: PanguServices) {
       const move = async ({ chunk, removed, length }: HeldReplica): Promise<void> => {
         if (!(await step.admit(removed ? 0 : length))) return;
         const { outcome, bytes, reason } = removed
-          ? { outcome: 'open' as const, bytes: 0, reason: 'belong to deleted files and will be deleted soon' }
+          ? { outcome: 'awaitsDeletion' as const, bytes: 0, reason: 'belong to deleted files and will be deleted soon' }
           : await panguMaster.moveReplica(
               { chunk, from: node, seal: step.elapsedMs() >= sealAfterMs, bytesPerSecond: step.ratePerCopy(MOVES_AT_ONCE) },
               { timeoutMs: MOVE_TIMEOUT_MS },

@@ -7,7 +7,7 @@ import type { RdsServices } from './services.ts';
 const POLL_MS = 200;
 /** How long a keeper may report a problem before the wait fails. It retries several times within this time. */
 const PROBLEM_MS_MAX = 12_000;
-/** Time limit of the wait: longer than a failover. Time spent copying or upgrading data (`isWork`) does not count. */
+/** Time limit of the wait: longer than a failover. Time spent copying or upgrading data does not count. */
 const WAIT_MS_MAX = 120_000;
 
 /** Polls the keepers until the database reaches `goal`. @returns why the upgrade failed, if the goal is an upgrade. Failures: PostgresFailed. */
@@ -21,7 +21,7 @@ export function createAwaitDatabase(services: RdsServices) {
         const waitReason = waitReasonFor(goal, database, instances);
         if (!waitReason) return (goal.kind === 'upgraded' && instances.find(({ node }) => node === goal.node)?.problem) || null;
         const nowMs = performance.now();
-        if (waitReason.isWork) workedAtMs = nowMs;
+        if (waitReason.isDataWork) workedAtMs = nowMs;
         if (!waitReason.isProblem) healthyAtMs = nowMs;
         if (nowMs - healthyAtMs > PROBLEM_MS_MAX) throw new RdsError('PostgresFailed', waitReason.why);
         if (nowMs - workedAtMs > WAIT_MS_MAX)

@@ -14,7 +14,7 @@ import { findApplication, removeFromNode } from '../keepers/dayu-service.ts';
 import type { Holder } from '../run-lock.ts';
 import type { RdsServices } from './services.ts';
 
-export interface DatabaseFacts {
+export interface DatabaseObservation {
   /** All nodes of the cluster that are up. */
   up: string[];
   /** `placed`: nodes on which Dayu runs the service. `answering`: nodes whose keeper answers. */
@@ -56,7 +56,7 @@ export function createNodeActivities(services: RdsServices) {
       return chosen;
     },
 
-    async lookAtDatabase(database: Database): Promise<DatabaseFacts> {
+    async lookAtDatabase(database: Database): Promise<DatabaseObservation> {
       const [up, application, instances, otsLocation] = await Promise.all([
         listLiveNodes(nuwa),
         findApplication(services, applicationOf(database.name)),

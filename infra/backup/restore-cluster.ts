@@ -48,7 +48,7 @@ export interface RestoreOptions {
   /** Directory of the new cluster; empty or missing. */
   dir: string;
   /** Target time: restore the database from its WAL archive to this point, and everything else from the newest earlier backup. */
-  moment?: number | 'latest' | undefined;
+  targetTime?: number | 'latest' | undefined;
   /** Use this Postgres instead of the cluster's own. `feitian up` also needs it, in FEITIAN_DATABASE_URL. */
   databaseUrl?: string | undefined;
   /** Read the tables again after loading and compare them. @default false */
@@ -67,7 +67,7 @@ export interface RestoreStep {
 }
 
 export interface RestoreContext
-  extends Pick<RestoreOptions, 'dir' | 'databaseUrl' | 'checkTables' | 'skipDamaged' | 'moment' | 'onChunks'> {
+  extends Pick<RestoreOptions, 'dir' | 'databaseUrl' | 'checkTables' | 'skipDamaged' | 'targetTime' | 'onChunks'> {
   store: BackupStore;
   manifest: Manifest;
   scratch: string;
@@ -92,17 +92,17 @@ const stateSchema = z.object({ set: z.string(), done: z.array(z.string()) });
 
 /** Errors: BadConfig (the directory is in use), BadStore, Damaged. */
 export async function restoreCluster(options: RestoreOptions): Promise<{ manifest: Manifest; paused: PauseOutcome | undefined }> {
-  const { from, set, dir, onStep, moment, databaseUrl } = options;
+  const { from, set, dir, onStep, targetTime, databaseUrl } = options;
   const store = openStore(from);
-  const manifest = await chooseBackup(store, set, moment);
-  if (moment !== undefined) {
+  const manifest = await chooseBackup(store, set, targetTime);
+  if (targetTime !== undefined) {
     if (databaseUrl !== undefined)
       throw new ClusterError('BadConfig', "a point-in-time restore works only with the cluster's own database");
-    await planPointInTimeRestore({ store, cluster: manifest.cluster, moment });
+    await planPointInTimeRestore({ store, cluster: manifest.cluster, targetTime });
   }
   const scratch = join(dir, RESTORING_DIR);
   const stateFile = join(scratch, 'state.json');
-  const what = moment === undefined ? manifest.set : `${manifest.set}, database of ${moment}`;
+  const what = targetTime === undefined ? manifest.set : `${manifest.set}, database of ${targetTime}`;
   const state = { set: what, done: await doneSteps(dir, stateFile, what) };
   if (databaseUrl !== undefined && !state.done.includes('postgres')) await assertNoTables(databaseUrl);
   await mkdir(scratch, { recursive: true, mode: 0o700 });
@@ -152,7 +152,7 @@ async function doneSteps(dir: string, stateFile: string, set: string): Promise<s
   for (const name of all) if (!(await isEmptyDisk(join(dir, name)))) names.push(name);
   if (names.length === 0) return [];
   if (!names.includes(RESTORING_DIR)) {
-    const what = classifyEntries(names).begun ? 'has a cluster' : `is not empty (${names[0]})`;
+    const what = classifyEntries(names).hasCluster ? 'has a cluster' : `is not empty (${names[0]})`;
     throw new ClusterError('BadConfig', `${dir} ${what}: restore the backup into an empty directory`);
   }
   const text = await readFile(stateFile, 'utf8').catch(() => undefined);
@@ -204,15 +204,15 @@ async function restoreTemporal({ store, manifest, dir, scratch }: RestoreContext
   return `${quantity(paused.schedules.length, 'schedule')} and ${quantity(paused.workflows.length, 'workflow')} paused`;
 }
 
-async function restoreDatabase({ store, manifest, dir, databaseUrl, checkTables = false, moment }: RestoreContext): Promise<string> {
+async function restoreDatabase({ store, manifest, dir, databaseUrl, checkTables = false, targetTime }: RestoreContext): Promise<string> {
   const { postgres } = manifest.parts;
   if (databaseUrl === undefined) {
     const path = join(dir, 'postgres');
     await removeLinkedPostgresData(path);
     await removeTree(path);
   }
-  if (moment !== undefined) {
-    const restored = await restoreToPointInTime({ clusterDir: dir, store, cluster: manifest.cluster, moment });
+  if (targetTime !== undefined) {
+    const restored = await restoreToPointInTime({ clusterDir: dir, store, cluster: manifest.cluster, targetTime });
     // The target time can predate an upgrade, and the next step needs the current schema.
     await withRestoreDatabase({ dir, databaseUrl }, migrateDatabase);
     return describeRestored(restored);
@@ -233,7 +233,7 @@ export async function restoreLostDatabase({ from, set, dir }: Pick<RestoreOption
       'BadConfig',
       `${layout.clusterFile} describes a cluster that was not started with "feitian up", so its database is elsewhere`,
     );
-  if (!classifyEntries(await readdir(dir).catch(() => [])).begun) throw new ClusterError('BadConfig', `${dir} has no cluster`);
+  if (!classifyEntries(await readdir(dir).catch(() => [])).hasCluster) throw new ClusterError('BadConfig', `${dir} has no cluster`);
   if (await lockHolder(layout.lockFile))
     throw new ClusterError('BadConfig', `the cluster in ${dir} is running; stop it first with: feitian down`);
   const path = join(dir, 'postgres');

@@ -73,7 +73,7 @@ export async function verifyBackup(options: {
     try {
       const { info } = cluster;
       if (info.tls) await useCommandTls(info);
-      const member = await joinCluster({
+      const connection = await joinCluster({
         cluster: info.name,
         nuwa: info.nuwa.kuafu,
         creator: 'feitian',
@@ -81,7 +81,7 @@ export async function verifyBackup(options: {
         log: silentLogger,
       });
       try {
-        const found = { from: options.from, manifest, dir, kuafu: member.kuafu, nuwa: member.nuwa, databaseUrl: info.postgres.url };
+        const found = { from: options.from, manifest, dir, kuafu: connection.kuafu, nuwa: connection.nuwa, databaseUrl: info.postgres.url };
         const tree = await step(
           'compare nuwa',
           () => compareTree(found),
@@ -103,7 +103,7 @@ export async function verifyBackup(options: {
           differences: [...tree.differences, ...files.differences].slice(0, DIFFERENCES_MAX),
         };
       } finally {
-        await member.leave();
+        await connection.leave();
       }
     } finally {
       await cluster.stop();

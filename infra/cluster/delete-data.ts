@@ -13,14 +13,14 @@ import { removeEmpty, removeTree } from './remove-tree.ts';
 
 /**
  * For `feitian down --delete-data`: deletes a stopped cluster's data, including disks outside its directory, and the directory unless it is a mount
- * point or has foreign files (`others`). `begun` means that a cluster was started there, or a start was tried. @returns the foreign files' names.
- * Errors: Leftovers (the cluster is running); NotRunning (there never was one).
+ * point or has foreign files (`others`). A start that was only tried counts as a cluster. @returns the foreign files' names. Errors: Leftovers (the
+ * cluster is running); NotRunning (there never was one).
  */
 export async function deleteClusterData(given?: string): Promise<string[]> {
   const layout = clusterLayoutOf(clusterDirectory(given));
   const { dir, lockFile } = layout;
-  const { begun, own, others } = await classifyDirectory(dir);
-  if (!begun) {
+  const { hasCluster, own, others } = await classifyDirectory(dir);
+  if (!hasCluster) {
     if (own.length + others.length === 0) return [];
     throw new ClusterError('NotRunning', `${dir} has no cluster; nothing was deleted`);
   }
@@ -31,7 +31,10 @@ export async function deleteClusterData(given?: string): Promise<string[]> {
   const data = own.filter((name) => name !== basename(lockFile));
   for (const name of data.filter((each) => each.startsWith('postgres'))) await removeLinkedPostgresData(join(dir, name));
   // The files that identify a cluster directory are deleted last, so that an interrupted deletion can be repeated.
-  const sorted = [...data.filter((name) => !classifyEntries([name]).begun), ...data.filter((name) => classifyEntries([name]).begun)];
+  const sorted = [
+    ...data.filter((name) => !classifyEntries([name]).hasCluster),
+    ...data.filter((name) => classifyEntries([name]).hasCluster),
+  ];
   for (const name of sorted) await removeTree(join(dir, name));
   if (await isOurIgnoreFile(dir)) await rm(join(dir, IGNORE_FILE));
   await rm(lockFile, { force: true });

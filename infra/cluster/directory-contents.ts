@@ -9,7 +9,7 @@ import { hasHandWrittenClusterFile } from './written-by-hand.ts';
 
 export interface DirectoryContents {
   /** A cluster was started here, or a start was tried. */
-  begun: boolean;
+  hasCluster: boolean;
   /** Names of the cluster's entries, except its `.gitignore`. */
   own: string[];
   /** Names of entries that do not belong to the cluster. */
@@ -22,11 +22,11 @@ export async function classifyDirectory(dir: string): Promise<DirectoryContents>
     if (error.code === 'ENOENT') return [];
     throw new ClusterError('NotRunning', `${dir} has no cluster: ${error.message}`, { cause: error });
   });
-  const { begun, own, others } = classifyEntries((await isOurIgnoreFile(dir)) ? names.filter((name) => name !== IGNORE_FILE) : names);
+  const { hasCluster, own, others } = classifyEntries((await isOurIgnoreFile(dir)) ? names.filter((name) => name !== IGNORE_FILE) : names);
   const foreign = hasHandWrittenClusterFile(dir) ? ['cluster.json'] : [];
   return {
     // A start that failed early leaves only its log and some keys.
-    begun: begun || existsSync(clusterLayoutOf(dir).logOf('launcher')),
+    hasCluster: hasCluster || existsSync(clusterLayoutOf(dir).logOf('launcher')),
     own: own.filter((name) => !foreign.includes(name)),
     others: [...foreign, ...others],
   };
@@ -43,7 +43,7 @@ export async function checkUsableForCluster(dir: string): Promise<DirectoryConte
       'BadConfig',
       `${join(dir, 'cluster.json')} describes a cluster that was not started with "feitian up", and "up" would replace it. To use that cluster, run the other commands. To start a separate one on this host, choose another directory with --dir`,
     );
-  if (contents.begun) return contents;
+  if (contents.hasCluster) return contents;
   const doubtful = contents.own.filter((name) => !mayPredateCluster(dir, name));
   const other = contents.others[0] ?? (await firstWithFiles(dir, doubtful));
   if (other === undefined) return contents;

@@ -26,12 +26,12 @@ export class Identities {
     this.#onReplaced = onReplaced;
   }
 
-  /** An upgrade may add rights that the previous version does not know. So with `upgrades`, the admin's token is kept until `ensureAdmin`. */
-  static async open(directory: string, cluster: string, onReplaced: OnReplaced, { upgrades = false } = {}): Promise<Identities> {
+  /** An upgrade may add rights that the previous version does not know. So during an upgrade, the admin's token is kept until `ensureAdmin`. */
+  static async open(directory: string, cluster: string, onReplaced: OnReplaced, { isUpgrade = false } = {}): Promise<Identities> {
     const keys = keyDirectory(directory);
     const issuer = await withKeysLock(directory, () => ensureIssuer(keys, cluster));
     const identities = new Identities(keys, issuer, onReplaced);
-    if (!upgrades) await identities.ensureAdmin();
+    if (!isUpgrade) await identities.ensureAdmin();
     return identities;
   }
 

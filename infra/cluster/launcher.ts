@@ -187,7 +187,7 @@ class Launcher {
     if (nodes) this.#shape = { ...this.#shape, nodes };
     this.#shape = { ...this.#shape, tls: resolveTls(layout, this.#shape.tls) };
     const reportNewKey = (name: string, revoked: string): void => this.#reportNewKey(name, revoked);
-    const identities = await Identities.open(layout.keys, this.#shape.name, reportNewKey, { upgrades: upgrade !== undefined });
+    const identities = await Identities.open(layout.keys, this.#shape.name, reportNewKey, { isUpgrade: upgrade !== undefined });
     this.#repeatUntilStopped('cluster.tokens_not_renewed', RENEW_MS, () => identities.renew());
     if (this.#shape.tls) {
       const certify = (): Promise<void> => ensureHostCertificate(layout, this.#shape.name);
@@ -208,7 +208,7 @@ class Launcher {
         notifyParent({ kind: 'step', step, ms: 0, detail, leftOut: true });
       },
       isRunning: upgrade !== undefined || adoption !== undefined,
-      upgrades: upgrade !== undefined,
+      isUpgrade: upgrade !== undefined,
       start: async (planned) => {
         this.#stopping.signal.throwIfAborted();
         const spec = withBuild(planned);

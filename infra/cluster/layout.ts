@@ -88,12 +88,12 @@ const TEMPORARY_SUFFIX = /\.[0-9a-f]{8}$/;
 /** Each new ext4 file system has this directory. It belongs to the file system. */
 export const LOST_AND_FOUND = 'lost+found';
 
-/** Classifies the entries of a directory. `begun`: a cluster was started there; `own`: the cluster's files; `others`: all the rest. */
-export function classifyEntries(names: readonly string[]): { begun: boolean; own: string[]; others: string[] } {
+/** Classifies the entries of a directory as the cluster's own or as others. It has a cluster if one was ever started there. */
+export function classifyEntries(names: readonly string[]): { hasCluster: boolean; own: string[]; others: string[] } {
   const isOwn = (name: string): boolean =>
     isClusterMarker(name) || name.startsWith('postgres.before-') || OWN_ENTRIES.has(name.replace(TEMPORARY_SUFFIX, ''));
   const found = names.filter((name) => name !== LOST_AND_FOUND);
-  return { begun: found.some(isClusterMarker), own: found.filter(isOwn), others: found.filter((name) => !isOwn(name)) };
+  return { hasCluster: found.some(isClusterMarker), own: found.filter(isOwn), others: found.filter((name) => !isOwn(name)) };
 }
 
 export function clusterDirectory(given: string | undefined, env: Readonly<Record<string, string | undefined>> = process.env): string {

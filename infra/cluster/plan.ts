@@ -37,7 +37,10 @@ export interface PlanInput {
 /** The key in `PlanInput.ports` of the port at which a role serves external clients. */
 export const endpointPortKey = (role: RoleName): string => `${role}-endpoint`;
 
-/** Stop order by a role's `stops`, lowest first: a process stops before those that it uses. `watching`: monitoring; `engines`: Postgres, Temporal. */
+/**
+ * Stop order by a role's shutdown tier, lowest first: a process stops before those that it uses. `watching`: monitoring; `engines`: Postgres,
+ * Temporal.
+ */
 export const STOP_TIERS = { watching: -1, work: 0, storage: 1, coordination: 2, engines: 3 } as const;
 
 /** One process of a cluster and its roles. */
@@ -54,7 +57,7 @@ export function planProcesses(shape: ClusterShape): PlannedProcess[] {
     role !== 'nuwa' &&
     (!roleOf(role).isOptional || (role === 'ecs-bridge' && shape.ecsBridge === true)) &&
     (role !== 'zhongkui' || shape.tls === true) &&
-    (!shape.storageOnly || roleOf(role).stops === 'storage');
+    (!shape.storageOnly || roleOf(role).shutdownTier === 'storage');
   const roles = ROLE_NAMES.filter(isEnabled);
   if (!shape.together)
     return roles.flatMap((role) => {
@@ -150,7 +153,7 @@ function commonSpec({ entry }: PlanInput, name: string, roles: readonly RoleName
     // On replacement, the new process starts before the old one stops, and waits for its port.
     startsBeside: roles.length === 1 && roleOf(roles[0]!).endpoint?.tls === true,
     // A shared process stops in the latest tier of its roles. Within it, roles stop in reverse list order: users first, then what they use.
-    stopTier: Math.max(...roles.map((role) => STOP_TIERS[roleOf(role).stops])),
+    stopTier: Math.max(...roles.map((role) => STOP_TIERS[roleOf(role).shutdownTier])),
   };
 }
 

@@ -20,7 +20,7 @@ export interface StartContext {
   /** The cluster is running already, so its database, Nuwa, Temporal and disks are known to belong together. */
   isRunning: boolean;
   /** Whether `start` replaces running processes. They then start one at a time, dependencies first. */
-  upgrades: boolean;
+  isUpgrade: boolean;
   /** Starts a process. Resolves when it is ready. */
   start(spec: ProcessSpec): Promise<void>;
 }

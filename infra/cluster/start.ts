@@ -95,10 +95,10 @@ export interface StartedCluster {
 
 type ClusterNode = ClusterShape['nodes'][number];
 
-/** `isRunning`: the cluster is already up. `upgrades`: its processes are being replaced, one at a time. `step` runs and reports one named step. */
+/** `isRunning`: the cluster is already up. In an upgrade, its processes are replaced one at a time. `step` runs and reports one named step. */
 export async function startEverything(context: StartContext): Promise<StartedCluster> {
-  const { layout, shape, step, tls, upgrades, isRunning } = context;
-  const forEach = upgrades ? oneByOne : allAtOnce;
+  const { layout, shape, step, tls, isUpgrade, isRunning } = context;
+  const forEach = isUpgrade ? oneByOne : allAtOnce;
   const env = ownEnvironment(context.launchId);
   const plannedProcesses = planProcesses(shape);
   await makePrivateDirectories(layout, plannedProcesses, shape);
@@ -131,8 +131,8 @@ export async function startEverything(context: StartContext): Promise<StartedClu
   const compiled = plannedProcesses.some(({ roles }) => roles.includes('worker')) ? compileWorkflows(context, env) : undefined;
   const tablesReady = databaseReady.then((url) => step('database tables', () => migrate(url)));
   const startNuwa = async (): Promise<void> => {
-    if (upgrades) await Promise.all([tablesReady, temporalReady]);
-    const servers = upgrades ? await leaderLast(context, nuwaServers) : nuwaServers;
+    if (isUpgrade) await Promise.all([tablesReady, temporalReady]);
+    const servers = isUpgrade ? await leaderLast(context, nuwaServers) : nuwaServers;
     await forEach(servers, (server) => context.start(nuwaSpec(plan, server)));
   };
   const nuwaReady = step(nuwaServers.length > 1 ? `nuwa × ${nuwaServers.length}` : 'nuwa', startNuwa, () =>
@@ -166,7 +166,7 @@ export async function startEverything(context: StartContext): Promise<StartedClu
     await step(title, () => forEach(sameName, (planned) => context.start(plannedSpec(input, planned))));
   };
   const started = forEach([...new Set(plannedProcesses.map(({ name }) => name))], startAll);
-  const monitoringReady = (upgrades ? started : Promise.resolve()).then(() => startMonitoringIfEnabled(context, plan, temporalReady));
+  const monitoringReady = (isUpgrade ? started : Promise.resolve()).then(() => startMonitoringIfEnabled(context, plan, temporalReady));
   await Promise.all([tablesReady, temporalReady, compiled, partsChecked, monitoringReady, started]);
 
   const startNode = async (node: ClusterNode): Promise<void> => {
@@ -460,8 +460,8 @@ async function rolePorts(
 const rolesIn = (plannedProcesses: readonly PlannedProcess[]): RoleName[] => [...new Set(plannedProcesses.flatMap(({ roles }) => roles))];
 
 function endpointEntry(role: RoleName, ports: ReadonlyMap<string, number>): [string, object][] {
-  const shown = roleOf(role).endpoint?.shown;
-  return shown ? [[shown.key, shown.entry(`127.0.0.1:${ports.get(endpointPortKey(role))}`)]] : [];
+  const advertised = roleOf(role).endpoint?.advertised;
+  return advertised ? [[advertised.clusterFileKey, advertised.toEntry(`127.0.0.1:${ports.get(endpointPortKey(role))}`)]] : [];
 }
 
 /** Describes a failed start: the step, the reason, and the end of its log if there is one. */

@@ -107,8 +107,8 @@ export class Supervisor {
 
   /** Processes for the launcher's record: all that were ever started, each with its pid and start time, which together identify it. */
   started(): LauncherRecord['processes'] {
-    const begun = this.#processes.filter(({ run }) => run && run.pid > 0);
-    return begun.map(({ name, run, address, readyAtMs, spec: { stopSignal, stopTier } }) => {
+    const spawned = this.#processes.filter(({ run }) => run && run.pid > 0);
+    return spawned.map(({ name, run, address, readyAtMs, spec: { stopSignal, stopTier } }) => {
       const { pid, startTime } = run!;
       return {
         name,

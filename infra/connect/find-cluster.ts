@@ -14,8 +14,8 @@ export function findCluster(name: string, from: string = process.cwd()): string 
 function holdsCluster(directory: string): boolean {
   try {
     const names = readdirSync(directory);
-    // Accept only our own directories: in /tmp, another user could plant a cluster to receive our files. `begun`: a start was tried there.
-    return (names.includes('cluster.json') || classifyEntries(names).begun) && statSync(directory).uid === process.getuid?.();
+    // Accept only our own directories: in /tmp, another user could plant a cluster to receive our files.
+    return (names.includes('cluster.json') || classifyEntries(names).hasCluster) && statSync(directory).uid === process.getuid?.();
   } catch {
     return false;
   }

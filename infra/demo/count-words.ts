@@ -18,16 +18,16 @@ export interface CountWordsOptions {
   signal: AbortSignal;
   onStart: (job: { id: string; runId: string }) => void;
   onProgress: (progress: JobProgress) => void;
-  picture: JobDisplay;
+  display: JobDisplay;
 }
 
-/** For the demo: submits the word count through a plain Temporal client, and shows its progress in `picture` until it ends. */
-export async function countWords({ client, signal, onStart, onProgress, picture }: CountWordsOptions): Promise<CountedWords> {
+/** For the demo: submits the word count through a plain Temporal client, and shows its progress in `display` until it ends. */
+export async function countWords({ client, signal, onStart, onProgress, display }: CountWordsOptions): Promise<CountedWords> {
   const document = JSON.parse(await readFile(DOCUMENT, 'utf8'));
   const id = newJobId(document);
   const handle = await client.workflow.start('fuxiJob', { taskQueue: FEITIAN_QUEUE, workflowId: id, args: [document] });
   onStart({ id, runId: handle.firstExecutionRunId });
-  await watchJob(handle, { onProgress, signal, picture });
+  await watchJob(handle, { onProgress, signal, display });
   signal.throwIfAborted();
   const result = await handle.result().catch((error) => {
     throw new Error(`the job failed: ${describeFailure(explainFailure(error))}`, { cause: error });

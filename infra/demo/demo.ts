@@ -36,11 +36,11 @@ export interface DemoContext {
 export async function runDemo(context: DemoContext): Promise<void> {
   const { options, screen, texts, cluster, phases, signal } = context;
   const { info } = cluster;
-  const [client, member] = await Promise.all([
+  const [client, connection] = await Promise.all([
     connectClient(info.temporal),
     commandIdentity(info).then((identity) => joinCluster({ cluster: info.name, nuwa: info.nuwa.kuafu, creator: 'demo', identity })),
   ]);
-  const pangu = createPangu({ cluster: info.name, kuafu: member.kuafu, nuwa: member.nuwa });
+  const pangu = createPangu({ cluster: info.name, kuafu: connection.kuafu, nuwa: connection.nuwa });
   try {
     const stored = await timed(phases, 'put', () => putTexts(pangu, BOOKS, texts, signal));
     screen.done(
@@ -50,13 +50,13 @@ export async function runDemo(context: DemoContext): Promise<void> {
     );
 
     screen.title('Counting words');
-    const fuxiMaster = member.kuafu.service(fuxiMasterService, `nuwa://${info.name}/${FUXI_MASTER_SERVICE}/`);
-    const picture = createJobDisplay(process.stdout);
+    const fuxiMaster = connection.kuafu.service(fuxiMasterService, `nuwa://${info.name}/${FUXI_MASTER_SERVICE}/`);
+    const display = createJobDisplay(process.stdout);
     const nodeKiller = loseNodeInMidJob({
       fuxiMaster,
       hold: (node) => cluster.holdNode(node),
       onLost: (node, { tasks: { map } }) =>
-        picture.say(
+        display.say(
           screen.warning(`${node} was killed, with all its processes, when ${map!.done} of ${map!.instances} instances of map were done`),
         ),
     });
@@ -64,7 +64,7 @@ export async function runDemo(context: DemoContext): Promise<void> {
     const counted = await countWords({
       client,
       signal,
-      picture,
+      display,
       onStart: ({ id, runId }) => {
         web = workflowRunUrl(info, id, runId);
         screen.fact('job', id);
@@ -75,11 +75,11 @@ export async function runDemo(context: DemoContext): Promise<void> {
     if (options.killNode && !(await nodeKiller.lost())) throw new Error('the job ended before a node could be killed');
     await showAnswer(context, pangu, stored, counted, web);
     if (!options.tour) return;
-    const links = await runTour({ info, screen, client, pangu, signal, nuwa: member.nuwa, kuafu: member.kuafu });
+    const links = await runTour({ info, screen, client, pangu, signal, nuwa: connection.nuwa, kuafu: connection.kuafu });
     showLinks(context, { ...(web ? { 'word count': web } : {}), ...links });
   } finally {
     await pangu.close();
-    await member.leave();
+    await connection.leave();
     await client.connection.close();
   }
 }

@@ -38,7 +38,7 @@ export async function addDebian(pangu: PanguClient, name: string, options: Debia
   return inWorkspace(async (workspace) => storeRawDisk(pangu, name, await buildDebian(options, workspace), workspace));
 }
 
-/** Whether a Pangu file is a random-access file with the layout of a guest's disk, as the disks and snapshots of guests and other images are. */
+/** Whether a Pangu file is a random-access file with the layout of a guest's disk. Guests' disks, their snapshots and images all have that layout. */
 async function canBeCloned(pangu: PanguClient, path: string): Promise<boolean> {
   const { kind, chunkBytes, size } = await pangu.stat(path);
   if (kind !== 'random' || chunkBytes !== DISK_CHUNK_BYTES || size % MIB !== 0 || size > DISK_BYTES_MAX) return false;

@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { addAbortSignal } from 'node:stream';
 import { hasErrno } from '../../services/base/errno.ts';
 import { messageOf } from '../../services/base/errors.ts';
-import { isObject, parseObjectPath } from '../../services/datasets/core/object-path.ts';
+import { isOssPath, parseObjectPath } from '../../services/datasets/core/object-path.ts';
 import { MIB } from '../../services/ecs/contract.ts';
 import { type OssClient, readObject } from '../../services/ots/objects.ts';
 import { type PanguClient, PanguError } from '../../services/pangu/contract.ts';
@@ -29,7 +29,7 @@ export const isInPangu = (source: string): boolean => source.startsWith('pangu:/
 export async function openSource({ pangu, objects }: Stores, source: string, signal: AbortSignal): Promise<Source> {
   if (/^https?:\/\//i.test(source)) return openUrl(source, signal);
   if (isInPangu(source)) return openPanguFile(pangu, source, signal);
-  if (isObject(source)) return openObject(objects, source);
+  if (isOssPath(source)) return openObject(objects, source);
   if (/^[a-z0-9+]+:\/\//i.test(source))
     throw new UsageError('a source is a local file, or begins with http://, https://, pangu:// or oss://');
   return openLocalFile(source, signal);

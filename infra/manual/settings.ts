@@ -17,13 +17,13 @@ export function describeSettings(settings: readonly Setting[]): string {
 }
 
 /** A role's description, and the settings that it requires. */
-export interface RoleFacts {
+export interface RoleSummary {
   name: string;
   about: string;
   requires: readonly string[];
 }
 
-export function describeRoles(roles: readonly RoleFacts[]): string {
+export function describeRoles(roles: readonly RoleSummary[]): string {
   return markdownTable(
     ['role', '', 'requires'],
     roles.map(({ name, about, requires }) => [`\`${name}\``, about, requires.map((each) => `\`${each}\``).join(', ')]),

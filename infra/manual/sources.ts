@@ -3,7 +3,7 @@ import { COMMANDS } from '../cli/groups.ts';
 import { createProgram } from '../cli/program.ts';
 import { ROLES } from '../roles/all.ts';
 import { ALL_SETTINGS, spellingsOf } from '../settings.ts';
-import type { RoleFacts, Setting } from './settings.ts';
+import type { RoleSummary, Setting } from './settings.ts';
 
 /** Builds the `feitian` command with all its subcommands. Like the rest of this file, it is input for the generated parts of the manual. */
 export async function loadProgram(): Promise<Command> {
@@ -39,7 +39,7 @@ export const SETTINGS: readonly Setting[] = ALL_SETTINGS.map((setting) => {
 
 const REQUIRED_BY_NEED = { nuwa: '--nuwa', node: '--node', database: '--database', temporal: 'TEMPORAL_ADDRESS' } as const;
 
-export const ROLE_FACTS: readonly RoleFacts[] = [...ROLES.values()].map(({ name, about, needs }) => ({
+export const ROLE_FACTS: readonly RoleSummary[] = [...ROLES.values()].map(({ name, about, needs }) => ({
   name,
   about,
   requires: Object.entries(REQUIRED_BY_NEED).flatMap(([need, setting]) => (needs[need as keyof typeof needs] ? [setting] : [])),

@@ -52,17 +52,17 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const { cluster, temporal } = config;
   const log = createLogger({ role: 'worker' });
   await prepareRuntime(log);
-  const [member, bundle, connection, client] = await Promise.all([
+  const [clusterConnection, bundle, connection, client] = await Promise.all([
     joinCluster({ cluster, nuwa: config.nuwa, creator: 'worker', identity: config.identity, log }),
     workflowBundle(log),
     connectWorker(temporal),
     connectClient(temporal),
   ]);
-  const pangu = createPangu({ cluster, kuafu: member.kuafu, nuwa: member.nuwa, log });
-  const fuxiMaster = member.kuafu.service(fuxiMasterService, `nuwa://${cluster}/${FUXI_MASTER_SERVICE}/`);
+  const pangu = createPangu({ cluster, kuafu: clusterConnection.kuafu, nuwa: clusterConnection.nuwa, log });
+  const fuxiMaster = clusterConnection.kuafu.service(fuxiMasterService, `nuwa://${cluster}/${FUXI_MASTER_SERVICE}/`);
   const nodeServices = {
-    panguMaster: member.kuafu.service(masterService, `nuwa://${cluster}/${MASTER_SERVICE}/`),
-    nuwa: member.nuwa,
+    panguMaster: clusterConnection.kuafu.service(masterService, `nuwa://${cluster}/${MASTER_SERVICE}/`),
+    nuwa: clusterConnection.nuwa,
     nodeProvider: createNodeProvider(process.env.FEITIAN_DIR),
     isRunning: (workflowId: string, runId: string) => isRunning(client, workflowId, runId),
   };
@@ -70,17 +70,17 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     cluster,
     dir: process.env.FEITIAN_DIR,
     databaseUrl: config.databaseUrl,
-    kuafu: member.kuafu,
+    kuafu: clusterConnection.kuafu,
     nuwa: config.nuwa,
     scratch: config.dataDir,
   });
   if (config.requireSubmitter && !config.guard) throw new Error('--require-submitter needs keys, so it cannot be combined with --insecure');
   const submitters = config.requireSubmitter ? { guard: config.guard!, cluster } : undefined;
-  const ossWork = member.kuafu.service(ossWorkService, `nuwa://${cluster}/${OSS_SERVICE}/`);
-  const dayuMaster = member.kuafu.service(dayuMasterService, `nuwa://${cluster}/${DAYU_MASTER_SERVICE}/`);
-  const shennong = member.kuafu.service(shennongService, `nuwa://${cluster}/${SHENNONG_SERVICE}/`);
+  const ossWork = clusterConnection.kuafu.service(ossWorkService, `nuwa://${cluster}/${OSS_SERVICE}/`);
+  const dayuMaster = clusterConnection.kuafu.service(dayuMasterService, `nuwa://${cluster}/${DAYU_MASTER_SERVICE}/`);
+  const shennong = clusterConnection.kuafu.service(shennongService, `nuwa://${cluster}/${SHENNONG_SERVICE}/`);
   const sharedDirectories = config.sharedDirectories ?? [];
-  const storage = { pangu, objects: async () => connectObjects(member.kuafu, cluster) };
+  const storage = { pangu, objects: async () => connectObjects(clusterConnection.kuafu, cluster) };
   const worker = await createWorker(
     connection,
     temporal.namespace,
@@ -92,11 +92,11 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
       cutTask: createTaskCutter(storage, sharedDirectories),
       fuxiMaster,
       dayuMaster,
-      dayuAgent: (node) => member.kuafu.service(dayuAgentService, `nuwa://${cluster}/${DAYU_AGENT_SERVICE}/${node}`),
-      ossFiles: member.kuafu.service(ossFilesService, `nuwa://${cluster}/${OSS_SERVICE}/`),
+      dayuAgent: (node) => clusterConnection.kuafu.service(dayuAgentService, `nuwa://${cluster}/${DAYU_AGENT_SERVICE}/${node}`),
+      ossFiles: clusterConnection.kuafu.service(ossFilesService, `nuwa://${cluster}/${OSS_SERVICE}/`),
       ossWork,
-      otsWork: member.kuafu.service(otsWorkService, `nuwa://${cluster}/${OTS_SERVICE}/`),
-      odps: member.kuafu.service(odpsService, `nuwa://${cluster}/${ODPS_SERVICE}/`),
+      otsWork: clusterConnection.kuafu.service(otsWorkService, `nuwa://${cluster}/${OTS_SERVICE}/`),
+      odps: clusterConnection.kuafu.service(odpsService, `nuwa://${cluster}/${ODPS_SERVICE}/`),
       shennong,
       schedules: {
         fieldsOf: (scheduleId, timezone) => readScheduleFields(client, scheduleId, timezone),
@@ -104,9 +104,9 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
       },
       supervised: launcherProcesses(process.env.FEITIAN_DIR),
       backupSources,
-      flushDatabaseLogs: () => flushDatabaseWal({ ...member, log }),
-      withClonedDisks: (set, readTables) => withClonedDisks({ ...member, pangu, log }, set, readTables),
-      kuafu: member.kuafu,
+      flushDatabaseLogs: () => flushDatabaseWal({ ...clusterConnection, log }),
+      withClonedDisks: (set, readTables) => withClonedDisks({ ...clusterConnection, pangu, log }, set, readTables),
+      kuafu: clusterConnection.kuafu,
       nuwaServers: config.nuwa,
       ...nodeServices,
       ...(submitters ? { submitters } : {}),
@@ -116,10 +116,10 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   );
   const running = runUntilStopped(worker, log);
   const repairs = startWantedRepairs({ panguMaster: nodeServices.panguMaster, client, log });
-  const backups = startReportingBackups({ nuwa: member.nuwa, client, log });
+  const backups = startReportingBackups({ nuwa: clusterConnection.nuwa, client, log });
   const loops = [
-    startDatabaseMaintenance({ nuwa: member.nuwa, kuafu: member.kuafu, pangu, client, log }),
-    startGuestMaintenance({ nuwa: member.nuwa, kuafu: member.kuafu, dayuMaster, client, log }),
+    startDatabaseMaintenance({ nuwa: clusterConnection.nuwa, kuafu: clusterConnection.kuafu, pangu, client, log }),
+    startGuestMaintenance({ nuwa: clusterConnection.nuwa, kuafu: clusterConnection.kuafu, dayuMaster, client, log }),
     startRemedies({ shennong, client, log }),
     startDailyOssWork({ ossWork, client, log }),
     startCleaningEndedJobs({ pangu, client, log }),
@@ -134,7 +134,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     await running;
     await Promise.all([repairs.stop(), backups.stop(), ...loops.map((loop) => loop.stop())]);
     await pangu.close();
-    await member.leave();
+    await clusterConnection.leave();
     await client.connection.close();
     await connection.close();
   };

@@ -26,6 +26,6 @@ export function combinedRoleGrants(roles: readonly RoleName[], cluster: string):
 
 /** Rights of the administrator: everything on every service. */
 export function adminGrants(cluster: string): Capability[] {
-  const guarded = [...ROLES.values()].flatMap(({ guards }) => guards ?? []);
-  return guarded.map((scheme) => ({ resource: `${scheme}://${cluster}/`, operations: ['read', 'write', 'run', 'admin'] }));
+  const schemes = [...ROLES.values()].flatMap(({ resourceScheme }) => resourceScheme ?? []);
+  return schemes.map((scheme) => ({ resource: `${scheme}://${cluster}/`, operations: ['read', 'write', 'run', 'admin'] }));
 }

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Client, WorkflowExecutionInfo } from '@temporalio/client';
 import { timetableOf } from '../../services/base/timetable.ts';
 import { backfilledJobId, backfillSchema, FUXI_BACKFILL } from '../../services/fuxi/backfill-contract.ts';
-import type { Fields } from '../../services/fuxi/core/job-dates.ts';
+import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
 import { dateAndPeriodOf, identityOf, type RunIdentity } from '../../services/fuxi/core/run-identity.ts';
 import { type JobRecord, type JobRunsPort, jobRecordSchema, type LedgerRun } from '../../services/shennong/jobs-contract.ts';
 import { findSchedule, JOB_WORKFLOW_TYPE, type JobSchedule } from './job-schedules.ts';
@@ -54,7 +54,7 @@ export function createJobRuns(client: Client): JobRunsPort {
 /** The dates of a job's runs that started since `sinceMs`, whatever their outcome. `withScheduled` includes runs that a schedule started. */
 export async function startedDates(
   client: Client,
-  document: Fields,
+  document: JsonObject,
   { sinceMs, withScheduled }: { sinceMs: number; withScheduled: boolean },
 ): Promise<string[]> {
   const job = identityOf(document, { plannedMs: sinceMs, hasParent: false });
@@ -110,7 +110,7 @@ function runsOf(run: WorkflowExecutionInfo, input: unknown, name: string): Ledge
   const backfill = backfillSchema.safeParse(input).data;
   if (backfill?.job.name !== name) return [];
   const identity = identityOfRun(run, { ...backfill.job, date: backfill.dates[0] });
-  const timetable = timetableOf(backfill.job as Fields);
+  const timetable = timetableOf(backfill.job as JsonObject);
   return backfill.dates.map((date) => ({
     ...identity,
     ...dateAndPeriodOf(timetable, date),

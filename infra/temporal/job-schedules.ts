@@ -5,7 +5,7 @@ import { type Cron, parseCron } from '../../services/base/cron.ts';
 import { periodCalendars } from '../../services/base/cron-calendars.ts';
 import { parseMs } from '../../services/base/units.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
-import type { Fields } from '../../services/fuxi/core/job-dates.ts';
+import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
 import { scheduleSchema } from '../../services/fuxi/core/run-fields.ts';
 
 export const JOB_WORKFLOW_TYPE = 'fuxiJob';
@@ -20,7 +20,7 @@ export const jobNameOfSchedule = ({ scheduleId, workflowType }: { scheduleId: st
 export const scheduleHandle = (client: Pick<Client, 'schedule'>, name: string): ScheduleHandle => client.schedule.getHandle(PREFIX + name);
 
 /** The cron expression of a job document, which must be valid and have a schedule. */
-export const cronOf = ({ schedule, timezone = 'UTC' }: Fields): Cron => ({
+export const cronOf = ({ schedule, timezone = 'UTC' }: JsonObject): Cron => ({
   ...parseCron(scheduleSchema.parse(schedule).cron),
   timeZone: canonicalTimeZone(timezone as string),
 });
@@ -31,7 +31,7 @@ function canonicalTimeZone(timeZone: string): string {
   return known.toLowerCase() === timeZone.toLowerCase() ? known : timeZone;
 }
 
-export function scheduleOptions(document: Fields, memo: Fields = {}): ScheduleOptions {
+export function scheduleOptions(document: JsonObject, memo: JsonObject = {}): ScheduleOptions {
   const name = document.name as string;
   const { overlap, catchUp } = scheduleSchema.parse(document.schedule);
   return {
@@ -53,7 +53,7 @@ export function scheduleOptions(document: Fields, memo: Fields = {}): ScheduleOp
 }
 
 /** Creates or updates the schedule of a job. A paused schedule stays paused. */
-export async function applySchedule(client: Client, document: Fields, memo?: Fields): Promise<void> {
+export async function applySchedule(client: Client, document: JsonObject, memo?: JsonObject): Promise<void> {
   const options = scheduleOptions(document, memo);
   await client.schedule.create(options).catch(async (error: Error) => {
     if (error.name !== 'ScheduleAlreadyRunning') throw error;
@@ -64,7 +64,7 @@ export async function applySchedule(client: Client, document: Fields, memo?: Fie
 
 export interface JobSchedule {
   name: string;
-  document: Fields;
+  document: JsonObject;
   described: ScheduleDescription;
 }
 
@@ -74,7 +74,7 @@ export const findSchedule = (client: Pick<Client, 'schedule'>, name: string): Pr
 async function describeSchedule(handle: ScheduleHandle, name: string): Promise<JobSchedule | undefined> {
   try {
     const described = await handle.describe();
-    return { name, document: (described.action.args?.[0] ?? {}) as Fields, described };
+    return { name, document: (described.action.args?.[0] ?? {}) as JsonObject, described };
   } catch (error) {
     if ((error as Error).name !== 'ScheduleNotFoundError') throw error;
     return undefined;

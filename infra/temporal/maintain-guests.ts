@@ -20,8 +20,8 @@ const IDLE_POLL_MS = 15_000;
 export function startGuestMaintenance(services: MaintenanceServices & { dayuMaster: ServiceClient<typeof dayuMasterService> }): Loop {
   const { nuwa, dayuMaster, client, log } = services;
   const report = createMetricsReporter();
-  /** The maintenance action (`care`) that each guest needs, by guest id. `dueMs` is when its workflow is started next. */
-  let pending = new Map<string, { care: Maintenance; dueMs: number }>();
+  /** The maintenance action that each guest needs, by guest id. `dueMs` is when its workflow is started next. */
+  let pending = new Map<string, { action: Maintenance; dueMs: number }>();
 
   /** No boots during an upgrade, which restarts every node, or while the guest is `held`: restored from a backup and not started since. */
   const mayBoot = async (name: string): Promise<boolean> => {
@@ -49,7 +49,7 @@ export function startGuestMaintenance(services: MaintenanceServices & { dayuMast
       const action = maintenanceFor(guest, factsOf(guest));
       if (!action) continue;
       const known = lastPending.get(guest.id);
-      const need = known?.care === action ? known : { care: action, dueMs: nowMs + MAINTENANCE[action].afterMs };
+      const need = known?.action === action ? known : { action, dueMs: nowMs + MAINTENANCE[action].afterMs };
       pending.set(guest.id, need);
       if (nowMs >= need.dueMs && (await start(guest, action))) need.dueMs = nowMs + MAINTENANCE[action].againMs;
     }

@@ -5,7 +5,7 @@
  */
 import type { Client } from '@temporalio/client';
 import { timetableOf } from '../../services/base/timetable.ts';
-import type { Fields } from '../../services/fuxi/core/job-dates.ts';
+import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
 import { type ScheduleChange, scheduleChange } from '../../services/fuxi/core/schedule-change.ts';
 import { startedDates } from './job-runs.ts';
 import { type JobSchedule, lastRunMs, timesWithoutRun } from './job-schedules.ts';
@@ -57,7 +57,7 @@ export const isBufferFull = ({ described }: JobSchedule): boolean => Number(desc
 export async function planScheduleChange(
   client: Client,
   before: JobSchedule,
-  document: Fields,
+  document: JsonObject,
 ): Promise<ScheduleChange & { kept: SkippedRun[] }> {
   const nowMs = Date.now();
   const [old, timetable] = [timetableOf(before.document), timetableOf(document)];

@@ -55,22 +55,22 @@ export function printStarted(started: StartedWorkflow, { json }: VerbOptions): v
 /** How to wait for one kind of workflow. */
 export interface WaitStrategy {
   /** Waits for the end and prints the result. */
-  untilEnd(handle: WorkflowHandle, started: StartedWorkflow, options: StartOptions, at: Temporal): Promise<void>;
+  waitAndReport(handle: WorkflowHandle, started: StartedWorkflow, options: StartOptions, at: Temporal): Promise<void>;
   /** Without `--wait`, watches only the start of the workflow. @returns whether it has already ended, so that its result is printed */
-  hasEndedEarly?(handle: WorkflowHandle): Promise<boolean>;
+  waitForEarlyEnd?(handle: WorkflowHandle): Promise<boolean>;
 }
 
 export async function startAndFollow(
   options: StartOptions,
   start: (client: Client, cluster: ClusterInfo) => Promise<WorkflowHandleWithFirstExecutionRunId>,
-  { untilEnd, hasEndedEarly }: WaitStrategy,
+  { waitAndReport, waitForEarlyEnd }: WaitStrategy,
 ): Promise<void> {
   await withTemporal(options.dir, async (client, cluster) => {
     const handle = await start(client, cluster);
     const started = startedWorkflowOf(cluster, handle);
     if (!options.json) printStarted(started, options);
-    if (options.wait || options.watch || (await hasEndedEarly?.(handle)))
-      return await untilEnd(handle, started, options, { client, cluster });
+    if (options.wait || options.watch || (await waitForEarlyEnd?.(handle)))
+      return await waitAndReport(handle, started, options, { client, cluster });
     if (options.json) printStarted(started, options);
   });
 }
@@ -82,13 +82,13 @@ interface WorkflowEnd<Progress, Result> {
   result?: Result;
 }
 
-/** Builds `untilEnd` for workflows with a result and a `progress` query. The exit code is 1 if the workflow fails or `isGood` is false. */
-export function createEndReporter<Progress, Result>(kind: {
+/** Builds `waitAndReport` for workflows with a result and a `progress` query. The exit code is 1 if the workflow fails or `isSuccess` is false. */
+export function createWaitAndReport<Progress, Result>(kind: {
   watch(handle: WorkflowHandle): Promise<void>;
   describe(end: WorkflowEnd<Progress, Result>, handle: WorkflowHandle): string | undefined | Promise<string | undefined>;
   /** @default always true */
-  isGood?(result: Result): boolean;
-}): WaitStrategy['untilEnd'] {
+  isSuccess?(result: Result): boolean;
+}): WaitStrategy['waitAndReport'] {
   return async (handle, started, { json, watch }) => {
     if (watch) await kind.watch(handle);
     const outcome = await handle.result().then(
@@ -102,6 +102,6 @@ export function createEndReporter<Progress, Result>(kind: {
       if (text) print(text);
     }
     if ('failure' in outcome) process.stderr.write(`feitian: ${describeFailure(outcome.failure)}\n`);
-    if ('failure' in outcome || kind.isGood?.(outcome.result) === false) throw new SilentFailure();
+    if ('failure' in outcome || kind.isSuccess?.(outcome.result) === false) throw new SilentFailure();
   };
 }

@@ -50,6 +50,7 @@ export async function createWorkflowPort(config: TemporalConfig): Promise<AllWor
     },
     startQuery: (workflowId, document) => startQuery(client, workflowId, document),
     async startOtsWork(kind, document) {
+      // A restore from a backup can pause the expiry of items.
       if (kind === 'expire' && (await isExpiryPaused(process.env.FEITIAN_DIR))) return;
       const workflowId = otsWorkflowId(kind, (document.task ?? document.table)!);
       await client.workflow.start(OTS_WORKFLOWS[kind], {

@@ -19,11 +19,11 @@ export type Show<Result, Args extends unknown[]> = [
   /** Formats the result for people. Nothing is printed if it returns undefined. @default no text */
   text?: (result: Data<Result>, ...args: Args) => string | undefined,
   /** Whether the result is a success. If not, the exit code is 1. @default always true */
-  isGood?: (result: Data<Result>, ...args: Args) => boolean,
+  isSuccess?: (result: Data<Result>, ...args: Args) => boolean,
 ];
 
 /** Builds a commander action. `run` gets the arguments, then the options, and returns undefined if it prints by itself. */
-export function answer<F extends Run>(run: F, ...[text, isGood]: Show<ReturnType<F>, Parameters<F>>): Action {
+export function answer<F extends Run>(run: F, ...[text, isSuccess]: Show<ReturnType<F>, Parameters<F>>): Action {
   return action(async (...passed) => {
     const args = passed as Parameters<F>;
     const result = (await run(...args)) as Data<ReturnType<F>>;
@@ -33,7 +33,7 @@ export function answer<F extends Run>(run: F, ...[text, isGood]: Show<ReturnType
       const shown = text?.(result, ...args);
       if (shown) print(shown);
     }
-    if (isGood && !isGood(result, ...args)) throw new SilentFailure();
+    if (isSuccess && !isSuccess(result, ...args)) throw new SilentFailure();
   });
 }
 

@@ -10,7 +10,7 @@ export class GrowingTable {
   readonly #write: (text: string) => Promise<boolean>;
   readonly #widths: number[];
   #rows: string[][] = [];
-  #begun = false;
+  #hasPrintedHeader = false;
 
   constructor(columns: readonly (Column | string)[], write: (text: string) => Promise<boolean>) {
     this.#columns = columns.map(columnOf);
@@ -35,8 +35,8 @@ export class GrowingTable {
     // The last column is not padded.
     const columns = this.#columns.map((column, i) => ({ ...column, widthMin: i < this.#columns.length - 1 ? this.#widths[i]! : 0 }));
     const table = renderTable(columns, rows);
-    const text = this.#begun ? table.slice(table.indexOf('\n') + 1) : table;
-    this.#begun = true;
+    const text = this.#hasPrintedHeader ? table.slice(table.indexOf('\n') + 1) : table;
+    this.#hasPrintedHeader = true;
     return this.#write(`${text}\n`);
   }
 }

@@ -1,13 +1,13 @@
 /** Public interface of the Postgres archive: continuous archiving and point-in-time restore. */
 export { Archiver } from './archiver.ts';
 export {
-  adoptCollations,
   type Collation,
   collationsInUse,
   hasChanged,
   hasOtherVersions,
   invalidateCollations,
   rebuildForUnicode,
+  reindexChangedCollations,
 } from './collations.ts';
 export { disableTimeouts } from './connect.ts';
 export { isSegment, segmentPosition } from './log-names.ts';

@@ -56,7 +56,7 @@ export async function invalidateCollations(sql: Sql, collations: readonly Pick<C
  * Rebuilds the indexes of all databases for the collation versions of this Postgres build. Needs exclusive access. `beforeRebuild` runs after a
  * database's changed collations are marked as unknown. @returns how many indexes were rebuilt. Errors: NotPossible.
  */
-export async function adoptCollations(inDatabase: InDatabase, beforeRebuild?: () => Promise<void>): Promise<number> {
+export async function reindexChangedCollations(inDatabase: InDatabase, beforeRebuild?: () => Promise<void>): Promise<number> {
   const [databases, isOtherBuild] = await inDatabase(
     'postgres',
     async (sql) =>

@@ -1,6 +1,6 @@
 /**
  * The second step of a point-in-time restore: replays the WAL of a span (a base backup with the gapless WAL after it) over the unpacked backup, up to
- * `moment`. The caller runs Postgres; this file supplies the recovery settings and the WAL files, which Postgres requests through its
+ * `targetTime`. The caller runs Postgres; this file supplies the recovery settings and the WAL files, which Postgres requests through its
  * `restore_command` (`answerRequests`).
  */
 import { createWriteStream } from 'node:fs';
@@ -18,7 +18,7 @@ import { openLogFile } from './stored-series.ts';
 export interface Replay {
   store: BackupStore;
   span: Span;
-  moment: number | 'latest';
+  targetTime: number | 'latest';
   dataDir: string;
   runAs: UserIds | undefined;
 }
@@ -27,7 +27,7 @@ export interface Replay {
 export type Recover<T> = (settings: Readonly<Record<string, string>>, target?: RecoveryTarget) => Promise<T>;
 
 export async function replayLog<T>(replay: Replay, recover: Recover<T>): Promise<T> {
-  const { store, span, moment: pointInTime, dataDir, runAs } = replay;
+  const { store, span, targetTime, dataDir, runAs } = replay;
   const [first, last] = [timelineOf(span.base.firstSegment), timelineOf(span.segments.at(-1)!.file)];
   const settings = {
     // Accept connections only when recovery is complete.
@@ -42,8 +42,8 @@ export async function replayLog<T>(replay: Replay, recover: Recover<T>): Promise
   const stopping = new AbortController();
   const answering = answerRequests({ dataDir, runAs, signal: stopping.signal }, (file, path) => serveLogFile(replay, file, path));
   try {
-    if (pointInTime === 'latest') return await recover(settings);
-    const target = await findRecoveryTarget(store, span, await readFile(join(dataDir, 'backup_label'), 'utf8'), pointInTime);
+    if (targetTime === 'latest') return await recover(settings);
+    const target = await findRecoveryTarget(store, span, await readFile(join(dataDir, 'backup_label'), 'utf8'), targetTime);
     return await recover(
       { ...settings, recovery_target_lsn: target.lsn, recovery_target_inclusive: 'on', recovery_target_action: 'promote' },
       target,

@@ -15,7 +15,7 @@ export const BACKUP_ID = 'cluster-backup';
 /** Id of the Temporal Schedule that `feitian backup --every` creates. */
 export const BACKUP_SCHEDULE_ID = 'cluster-backup';
 
-/** Failure type raised in a cluster that was restored from the very set that the workflow was writing. */
+/** A set contains the workflow that writes it, so that workflow resumes in a cluster restored from the set. There it fails with this type. */
 export const RESTORED = 'Restored';
 
 /** Failure type for problems that an operator can fix while the backup waits, such as a full disk. */

@@ -115,10 +115,10 @@ export async function removeSet(store: BackupStore, set: string): Promise<void> 
   for (const name of names) await store.remove(name);
 }
 
-/** `whole`: the set is finished, and has the contents of all of Pangu's files. */
+/** Only a finished set can have the contents of all of Pangu's files. */
 const stateOf = ({ set, manifest }: FoundSet): SetState => {
   const files = manifest?.parts.files;
-  return { set, finished: manifest !== undefined, whole: files !== undefined && !isLeftOut(files) && files.missing === 0 };
+  return { set, finished: manifest !== undefined, hasAllFiles: files !== undefined && !isLeftOut(files) && files.missing === 0 };
 };
 
 /** Deletes the oldest sets, then all unreferenced chunks. Nobody else may write to the store meanwhile. @returns the deleted sets */

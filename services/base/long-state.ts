@@ -14,7 +14,7 @@ export class LongWorkState<Phase extends string> {
   }
 
   get phase(): Phase | 'paused' {
-    return this.paused && !this.over ? 'paused' : this.#phase;
+    return this.paused && !this.hasEnded ? 'paused' : this.#phase;
   }
 
   /** The current phase, ignoring a pause. */
@@ -26,11 +26,11 @@ export class LongWorkState<Phase extends string> {
     this.#phase = phase;
   }
 
-  get over(): boolean {
+  get hasEnded(): boolean {
     return this.#finishedAtMs !== undefined;
   }
 
-  ended(phase: Phase, message: string, nowMs: number): void {
+  finish(phase: Phase, message: string, nowMs: number): void {
     this.#phase = phase;
     this.message = message;
     this.#finishedAtMs = nowMs;

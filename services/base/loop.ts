@@ -20,7 +20,7 @@ export interface LoopOptions {
   /** Stops the loop when it aborts. */
   signal?: AbortSignal;
   /** Recognizes transient failures, such as a database restart. They are logged at level info. @default none */
-  isPassing?(error: unknown): boolean;
+  isTransient?(error: unknown): boolean;
   clock: Clock;
   log: Logger;
   /** @returns the time until the next round, if it is not `intervalMs`. */
@@ -32,7 +32,7 @@ export const UNTIL_WOKEN_MS = 3_600_000;
 
 /** Runs background work in rounds, one after the other. A failed round is logged and does not end the loop. */
 export function startLoop(options: LoopOptions): Loop {
-  const { name, intervalMs, firstMs = intervalMs, signal, isPassing = () => false, clock, log, round } = options;
+  const { name, intervalMs, firstMs = intervalMs, signal, isTransient = () => false, clock, log, round } = options;
   const stopping = new AbortController();
   const stopSignal = signal ? AbortSignal.any([signal, stopping.signal]) : stopping.signal;
   let woken = new AbortController();
@@ -47,7 +47,7 @@ export function startLoop(options: LoopOptions): Loop {
       try {
         waitMs = (await round(stopSignal)) ?? intervalMs;
       } catch (error) {
-        if (!stopSignal.aborted) log[isPassing(error) ? 'info' : 'warn']({ error: messageOf(error) }, `${name}.failed`);
+        if (!stopSignal.aborted) log[isTransient(error) ? 'info' : 'warn']({ error: messageOf(error) }, `${name}.failed`);
       }
       await pause(waitMs);
     }

@@ -37,7 +37,7 @@ export class SteppedState extends LongWorkState<'running' | 'paused' | 'done' | 
     this.bytes = carried?.bytes ?? 0;
   }
 
-  stepped({ objects, bytes, cursor, obstacle = '' }: WorkStep): void {
+  recordStep({ objects, bytes, cursor, obstacle = '' }: WorkStep): void {
     this.objects += objects;
     this.bytes += bytes;
     this.cursor = cursor;

@@ -9,7 +9,7 @@ export { parseExactly, parseRounded } from './core/duckdb-json.ts';
 export type { KnownRanges } from './core/known-ranges.ts';
 export { inPartition } from './core/needed-parts.ts';
 export { pathColumns, pathValue } from './core/path-columns.ts';
-export { isShared, pathOnNode } from './core/shared-path.ts';
+export { isSharedDirectoryPath, pathOnNode } from './core/shared-path.ts';
 export { type SuggestedTypes, withSuggestedTypes } from './core/type-mismatch.ts';
 export { analyzeQuery, type QueryAnalysis } from './duckdb/analyze-query.ts';
 export { type Database, duckDbMessage, openDatabase, withFewCandidates, withoutSql } from './duckdb/database.ts';

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 import { defineService, idempotentMethod, method, streamMethod } from '../kuafu/contract.ts';
-import { resourceOf, wholeOf } from '../kuafu/resource-contract.ts';
+import { resourceOf, rootResourceOf } from '../kuafu/resource-contract.ts';
 import { sealedSecretsSchema, variable, volumesSchema } from './data-contract.ts';
 import { INSTANCES_MAX, scalingRuleSchema, scalingSchema } from './scaling-contract.ts';
 
@@ -387,7 +387,7 @@ export type Removal = z.output<typeof removalSchema>;
 
 // ---- the master ----
 
-export const planFactsSchema = z.object({
+export const plannerInputSchema = z.object({
   /** All nodes that are up, and the placements of this application. */
   nodes: z.array(z.object({ id: z.string(), rack: z.string() })),
   placements: z.array(placementSchema),
@@ -406,7 +406,7 @@ export const planFactsSchema = z.object({
   /** Number of instances that fit on no node, by role. */
   missing: instancesSchema.optional(),
 });
-export type PlanFacts = z.output<typeof planFactsSchema>;
+export type PlannerInput = z.output<typeof plannerInputSchema>;
 
 const rolloutKey = { workflowId: z.string(), runId: z.string() };
 
@@ -421,11 +421,11 @@ export const dayuMasterService = defineService(DAYU_MASTER_SERVICE, {
     registerRelease: idempotentMethod({
       request: z.object({ descriptor: z.unknown(), digest: digestSchema, bytes: z.int().min(1) }),
       response: z.object({ release: releaseSchema, created: z.boolean() }),
-      access: { operation: 'write', on: wholeOf('dayu') },
+      access: { operation: 'write', on: rootResourceOf('dayu') },
     }),
     applications: idempotentMethod({
       response: z.object({ applications: z.array(applicationSchema) }),
-      access: { operation: 'read', on: wholeOf('dayu') },
+      access: { operation: 'read', on: rootResourceOf('dayu') },
     }),
     /** Errors: UnknownApplication. */
     application: idempotentMethod({
@@ -469,7 +469,7 @@ export const dayuMasterService = defineService(DAYU_MASTER_SERVICE, {
      */
     beginRollout: idempotentMethod({
       request: z.object({ ...rolloutKey, rollout: rolloutSchema }),
-      response: planFactsSchema,
+      response: plannerInputSchema,
       access: { operation: 'run', on: ({ rollout }, cluster) => ofApplication(rollout, cluster) },
     }),
     /** Records which version the node should run from now on. Without a version: it should no longer run this application. */
@@ -512,7 +512,7 @@ export const dayuMasterService = defineService(DAYU_MASTER_SERVICE, {
     }),
     endRollout: idempotentMethod({
       request: z.object({ ...rolloutKey, state: z.enum(ROLLOUT_STATES).exclude(['running']), reason: z.string().max(4_000) }),
-      access: { operation: 'run', on: wholeOf('dayu') },
+      access: { operation: 'run', on: rootResourceOf('dayu') },
     }),
   },
 });
@@ -555,7 +555,7 @@ export const dayuAgentService = defineService(DAYU_AGENT_SERVICE, {
     instances: idempotentMethod({
       /** `applications`: the applications that the agent is set to run. */
       response: z.object({ instances: z.array(instanceSchema), applications: z.array(z.string()).optional() }),
-      access: { operation: 'read', on: wholeOf('dayu') },
+      access: { operation: 'read', on: rootResourceOf('dayu') },
     }),
     /** Runs a command in the directory and with the environment of an instance. Errors: UnknownApplication, StartFailed. */
     exec: streamMethod({

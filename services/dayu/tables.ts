@@ -14,7 +14,7 @@ import {
   uniqueIndex,
 } from 'drizzle-orm/pg-core';
 import { count, time } from '../base/sql-columns.ts';
-import { type Descriptor, type Instances, type PlanFacts, ROLLOUT_STATES, type Rollout } from './contract.ts';
+import { type Descriptor, type Instances, type PlannerInput, ROLLOUT_STATES, type Rollout } from './contract.ts';
 import type { SealedSecrets } from './data-contract.ts';
 
 /**
@@ -124,7 +124,7 @@ export const rollouts = dayu.table(
     reason: text('reason').notNull().default(''),
     document: json('document').$type<Rollout>().notNull(),
     /** The planner's input. It is returned again if the same run calls `beginRollout` again. */
-    facts: json('facts').$type<PlanFacts>().notNull(),
+    facts: json('facts').$type<PlannerInput>().notNull(),
     startedAt: time('started_at').notNull().defaultNow(),
     endedAt: time('ended_at'),
   },

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
-import { resourceOf, wholeOf } from '../kuafu/resource-contract.ts';
+import { resourceOf, rootResourceOf } from '../kuafu/resource-contract.ts';
 import { FUXI_MASTER_SERVICE, FuxiError } from './contract.ts';
 import { explanationSchema, forecastSchema, groupNameSchema, groupSettingsSchema, groupStateSchema } from './groups-contract.ts';
 
@@ -126,7 +126,7 @@ export const fuxiMasterService = defineService(FUXI_MASTER_SERVICE, {
           z.object({ taskWorkflowId: z.string(), want: z.number(), held: z.number(), priority: z.number(), why: z.string() }),
         ),
       }),
-      access: { operation: 'read', on: wholeOf('fuxi') },
+      access: { operation: 'read', on: rootResourceOf('fuxi') },
     }),
     /** The total resources held by each workflow (a job or one of its tasks), sorted by CPU, highest first. */
     holders: idempotentMethod({
@@ -142,30 +142,30 @@ export const fuxiMasterService = defineService(FUXI_MASTER_SERVICE, {
           }),
         ),
       }),
-      access: { operation: 'read', on: wholeOf('fuxi') },
+      access: { operation: 'read', on: rootResourceOf('fuxi') },
     }),
     /** The quota groups, with what they use and want. */
     groups: idempotentMethod({
       response: z.object({ groups: z.array(groupStateSchema) }),
-      access: { operation: 'read', on: wholeOf('fuxi') },
+      access: { operation: 'read', on: rootResourceOf('fuxi') },
     }),
     /** Changes the settings of these groups; `null` removes one. With `replace`, all others are removed. Nothing changes if there are problems. */
     setGroups: idempotentMethod({
       request: z.object({ groups: z.record(groupNameSchema, groupSettingsSchema.nullable()), replace: z.boolean().default(false) }),
       response: z.object({ problems: z.array(z.object({ path: z.string(), message: z.string() })) }),
-      access: { operation: 'admin', on: wholeOf('fuxi') },
+      access: { operation: 'admin', on: rootResourceOf('fuxi') },
     }),
     /** Drains a node, so that it gets no new work. `reason` is shown to operators; null ends the drain. */
     drain: idempotentMethod({
       request: z.object({ node: z.string().min(1).max(100), reason: z.string().max(500).nullable() }),
       response: z.object({ changed: z.boolean() }),
-      access: { operation: 'admin', on: wholeOf('fuxi') },
+      access: { operation: 'admin', on: rootResourceOf('fuxi') },
     }),
     /** What the TaskMasters of a job hold, and why they wait. */
     explain: idempotentMethod({
       request: z.object({ workflowId: z.string() }),
       response: z.object({ requests: z.array(explanationSchema) }),
-      access: { operation: 'read', on: wholeOf('fuxi') },
+      access: { operation: 'read', on: rootResourceOf('fuxi') },
     }),
     /** What tasks would get if they were started now. Nothing is changed. */
     forecast: idempotentMethod({
@@ -186,7 +186,7 @@ export const fuxiMasterService = defineService(FUXI_MASTER_SERVICE, {
           .max(1_000),
       }),
       response: z.object({ tasks: z.array(forecastSchema) }),
-      access: { operation: 'read', on: wholeOf('fuxi') },
+      access: { operation: 'read', on: rootResourceOf('fuxi') },
     }),
     /** Chooses nodes for the instances of a service. Their resources count as allocated once the nodes report them. */
     placeServices: idempotentMethod({
@@ -210,7 +210,7 @@ export const fuxiMasterService = defineService(FUXI_MASTER_SERVICE, {
         /** Number of instances that fit on no node, by role. */
         missing: countsSchema,
       }),
-      access: { operation: 'read', on: wholeOf('fuxi') },
+      access: { operation: 'read', on: rootResourceOf('fuxi') },
     }),
   },
 });

@@ -34,7 +34,7 @@ export type CutTask = (query: TaskQuery) => Promise<TaskStages>;
 
 export interface SqlPlanner {
   /** The columns that a query names, in lowercase, and whether it works row by row, so that instances can each run it on a part of the input. */
-  facts(sql: string): Promise<{ columns: ReadonlySet<string>; isRowByRow: boolean }>;
+  analyze(sql: string): Promise<{ columns: ReadonlySet<string>; isRowByRow: boolean }>;
   /** Finds the errors in a job's queries that can be detected without its input. */
   problems(job: Job): Promise<Problem[]>;
   /** Decides how files are read as one table. `named`: the columns that the query names. `onFile`: for heartbeats. Errors: InputCorrupt. */

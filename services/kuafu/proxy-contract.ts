@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { defineService, KuafuError, streamMethod } from './contract.ts';
-import { wholeOf } from './resource-contract.ts';
+import { rootResourceOf } from './resource-contract.ts';
 
 /**
  * The protocol between the RPC proxies of two hosts: one stream for each channel (a connection between a local and a remote process). Messages have
@@ -20,7 +20,7 @@ export const kuafuProxyService = defineService(PROXY_SERVICE, {
       response: z.void(),
       up: z.void(),
       down: z.void(),
-      access: { operation: 'peer', on: wholeOf('kuafu') },
+      access: { operation: 'peer', on: rootResourceOf('kuafu') },
     }),
   },
 });

@@ -13,8 +13,8 @@ export function resourceOf(scheme: string, cluster: string, ...segments: readonl
   return `${scheme}://${cluster}/${segments.map(escapeSegment).join('/')}`;
 }
 
-/** An `access.on` function for operations on a service as a whole: `wholeOf('fuxi')` yields `fuxi://<cluster>/`. */
-export const wholeOf =
+/** An `access.on` function for operations on a service as a whole: `rootResourceOf('fuxi')` yields `fuxi://<cluster>/`. */
+export const rootResourceOf =
   (scheme: string) =>
   (_request: unknown, cluster: string): string =>
     `${scheme}://${cluster}/`;

@@ -77,7 +77,7 @@ export interface ServeOptions {
   /** Needed for `tls://`. */
   tls?: TlsMaterial;
   /** With TLS, also accept peers without a certificate. For services that a host needs before it has one. @default false */
-  strangers?: boolean;
+  allowsAnonymous?: boolean;
 }
 
 /** Interval for rechecking the credentials of running calls, which can outlive them by this long. Revocations take longer than that to spread. */
@@ -89,7 +89,7 @@ const RETRY_AFTER_MS = 50;
 
 /** Starts an RPC server for the given services, plus the built-in reflection service. */
 export async function serve(options: ServeOptions): Promise<KuafuServer> {
-  const { address, implementations, guard, cluster, transports, tls, strangers } = options;
+  const { address, implementations, guard, cluster, transports, tls, allowsAnonymous } = options;
   const { limits = {}, log = silentLogger, clock = systemClock } = options;
   if (guard !== 'none' && !cluster) throw new Error('a server with a guard needs a cluster');
   if (implementations.some(({ contract }) => contract.name === REFLECTION_SERVICE))
@@ -136,7 +136,7 @@ export async function serve(options: ServeOptions): Promise<KuafuServer> {
     totals.serverConnections++;
     connection.start();
   };
-  const listener = await transportOf(address, transportsWith(tls, transports, strangers)).listen(address, onChannel, onRefused);
+  const listener = await transportOf(address, transportsWith(tls, transports, allowsAnonymous)).listen(address, onChannel, onRefused);
   log.info({ address: listener.address, services: contracts.map(({ name }) => name) }, 'kuafu.serving');
 
   const checkCallers = (): void => {

@@ -12,7 +12,7 @@ export interface TlsMaterial {
    * Checks the certificate chain (DER, the peer's own certificate first) and returns the problem, or undefined. For callers that cannot leave the
    * check to TLS, because they only know a digest of the authority. @default the result of TLS
    */
-  problemOf?(chain: readonly Uint8Array[]): string | undefined;
+  verifyChain?(chain: readonly Uint8Array[]): string | undefined;
   /** Called after every renewal, when `serverOptions` returns new values. Returns a function that removes the listener. */
   onRenewed(listener: () => void): () => void;
 }

@@ -36,13 +36,13 @@ export interface OutgoingFrame {
 export interface ChannelEvents {
   frame(frame: Frame): void;
   /** The peer sent an invalid frame. No more frames will arrive; the channel's owner reports the problem and closes the channel. */
-  violated(problem: string): void;
+  onProtocolViolation(problem: string): void;
   /** Called with the header of a frame that was received but discarded because of a memory budget or a size limit. */
-  dropped?(header: FrameHeader, cause: DropCause): void;
+  onFrameDropped?(header: FrameHeader, cause: DropCause): void;
   /** The peer has read all or much of the queued data: `unsentBytes` has decreased. */
-  drained?(): void;
+  onDrain?(): void;
   /** Called once, after the last frame. `reason`: why, if the other side closed the channel. */
-  closed(reason: string): void;
+  onClose(reason: string): void;
 }
 
 /** Memory budgets that the channels of one server or client share. */

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
-import { wholeOf } from '../kuafu/resource-contract.ts';
+import { rootResourceOf } from '../kuafu/resource-contract.ts';
 import { newNodeResource, operationResources, pathResource, ZHONGKUI_PATH } from './core/tree/resources.ts';
 import { NuwaError } from './error-contract.ts';
 
@@ -202,7 +202,7 @@ export type ServerStatus = z.infer<typeof serverStatusSchema>;
 
 const READ_PATH = { operation: 'read', on: pathResource } as const;
 const WRITE_PATH = { operation: 'write', on: pathResource } as const;
-const ADMIN = { operation: 'admin', on: wholeOf('nuwa') } as const;
+const ADMIN = { operation: 'admin', on: rootResourceOf('nuwa') } as const;
 
 /** Nuwa over Kuafu. All calls can safely be repeated: reads change nothing, and changes have a request number. */
 export const nuwaService = defineService('nuwa', {

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { defineService, idempotentMethod, method, streamMethod } from '../kuafu/contract.ts';
-import { wholeOf } from '../kuafu/resource-contract.ts';
+import { rootResourceOf } from '../kuafu/resource-contract.ts';
 import { NuwaError } from './contract.ts';
 
 const bytes: z.ZodType<Uint8Array> = z.instanceof(Uint8Array);
@@ -8,7 +8,7 @@ const bytes: z.ZodType<Uint8Array> = z.instanceof(Uint8Array);
 /** Sender and receiver. A server that has taken over the port of another one refuses messages for the old one. */
 const endpoints = { cluster: z.string(), from: z.string(), to: z.string() };
 
-const PEER = { operation: 'peer', on: wholeOf('nuwa') } as const;
+const PEER = { operation: 'peer', on: rootResourceOf('nuwa') } as const;
 
 /** A stream takes messages of at most 4 MiB, so a larger delivery (a batch of Raft messages) is split into pieces. */
 export const PIECE_BYTES_MAX = 1024 * 1024;

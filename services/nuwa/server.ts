@@ -44,11 +44,10 @@ export interface NuwaOptions {
 }
 
 /**
- * Starts a Nuwa server: opens its files, serves clients and peers, joins its Raft group, and opens the ZooKeeper port if configured.
- * A server that lost its files has forgotten its votes and must not vote, but it looks like a new one. So an initial member whose files are new first
- * sends the others a `claim` that asks whether it may vote. The `founder` sends and answers these. A learner records its right to vote when the
- * leader calls `consent`. Watchers are woken when the server has long had no leader (`cutOff`). The returned `over` resolves if the group refuses
- * this server, which ends the process.
+ * Starts a Nuwa server: opens its files, serves clients and peers, joins its Raft group, and opens the ZooKeeper port if configured. A server that
+ * lost its files has forgotten its votes and must not vote, but it looks like a new one. So an initial member whose files are new first sends the
+ * others a `claim` that asks whether it may vote. The `founder` sends and answers these. A learner records its right to vote when the leader calls
+ * `consent`. Watchers are woken when the server has long had no leader. The process ends if the group refuses this server.
  */
 export async function startNuwa(
   config: Pick<RoleConfig, 'cluster' | 'dataDir' | 'listen' | 'nuwaServer' | 'guard' | 'identity'>,
@@ -75,7 +74,7 @@ export async function startNuwa(
   group.onEvents((events) => watchers.notify(events));
   group.onEventsMissed(() => watchers.wakeAll());
   group.onTick(() => {
-    if (group.cutOff) watchers.wakeAll();
+    if (group.isCutOff) watchers.wakeAll();
   });
   group.leaving.addEventListener('abort', () => watchers.wakeAll());
 
@@ -135,7 +134,7 @@ export async function startNuwa(
     log.info({ revision: group.state.revision }, 'nuwa.stopped');
   };
   let stopped: Promise<void> | undefined;
-  return { address: server.address, group, over: untilRefused(group.leaving), stop: () => (stopped ??= stop()) };
+  return { address: server.address, group, exitReason: untilRefused(group.leaving), stop: () => (stopped ??= stop()) };
 }
 
 /** The members that a server assumes when it starts without files. */

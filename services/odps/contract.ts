@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 import { DEFAULT_GROUP, groupNameSchema } from '../fuxi/groups-contract.ts';
 import { defineService, idempotentMethod, streamMethod } from '../kuafu/contract.ts';
-import { wholeOf } from '../kuafu/resource-contract.ts';
+import { rootResourceOf } from '../kuafu/resource-contract.ts';
 import { plannedQuerySchema, planRequestSchema } from './query-contract.ts';
 
 /** The error codes of ODPS, the service for SQL over the cluster's files and tables. */
@@ -84,7 +84,7 @@ export const odpsService = defineService(ODPS_SERVICE, {
       request: planRequestSchema,
       response: plannedQuerySchema,
       idempotent: true,
-      access: { operation: 'admin', on: wholeOf('pangu') },
+      access: { operation: 'admin', on: rootResourceOf('pangu') },
     }),
   },
 });

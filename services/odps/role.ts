@@ -14,23 +14,20 @@ const settings = {
 } as const;
 export type OdpsSettings = SettingsOf<typeof settings>;
 
-/**
- * The role `odps`, the SQL server. At shutdown it stops with the group `work`, and it authorizes access to `odps://` resources. Its own permissions
- * are `rights`, where `at` builds a resource URI. `endpoint.shown` says how its address is stored in cluster.json and printed.
- */
+/** The role `odps`, the SQL server. */
 export const odpsRole = {
   name: 'odps',
   about: 'answers SQL over files and tables',
   needs: { nuwa: true, database: true, temporal: true },
-  stops: 'work',
-  guards: 'odps',
-  rights: (at) => [
+  shutdownTier: 'work',
+  resourceScheme: 'odps',
+  rights: (uriOf) => [
     // OSS objects are in Pangu too. `copy … to` writes wherever the user may write.
-    { resource: at('pangu'), operations: ['read', 'write'] },
+    { resource: uriOf('pangu'), operations: ['read', 'write'] },
     // Large queries run as jobs.
-    { resource: at('fuxi', 'quota'), operations: ['run'] },
+    { resource: uriOf('fuxi', 'quota'), operations: ['run'] },
     // Users' passwords are the secrets of their access keys, which are derived from this key of the cluster.
-    { resource: at('zhongkui', 's3-key'), operations: ['read', 'write'] },
+    { resource: uriOf('zhongkui', 's3-key'), operations: ['read', 'write'] },
   ],
   endpoint: {
     flag: 'sql',
@@ -38,11 +35,11 @@ export const odpsRole = {
     clients: 'Postgres clients',
     tls: true,
     port: 5433,
-    shown: {
+    advertised: {
       label: 'SQL',
-      key: 'sql',
-      entry: (address) => ({ address }),
-      text: ({ address, user }: { address: string; user?: string }) => `postgresql://${user ?? 'USER'}@${address}/feitian`,
+      clusterFileKey: 'sql',
+      toEntry: (address) => ({ address }),
+      formatEntry: ({ address, user }: { address: string; user?: string }) => `postgresql://${user ?? 'USER'}@${address}/feitian`,
     },
   },
   settings,

@@ -45,12 +45,12 @@ export function startOdps(
 ): Promise<RunningRole & { address: string; sql: string }> {
   const { cluster, dataDir, sharedDirectories = [] } = config;
   const { memoryMiB, inputMiB } = config.settings as OdpsSettings;
-  return runRole(config, { service: ODPS_SERVICE, log }, async ({ nuwa, kuafu, openDatabase, openPangu, closing }) => {
+  return runRole(config, { service: ODPS_SERVICE, log }, async ({ nuwa, kuafu, openDatabase, openPangu, addCleanup }) => {
     const [db, pangu] = [await openDatabase(), await openPangu()];
     const leftovers = startLoop({
       name: 'odps.leftovers',
       intervalMs: LEFTOVERS_MS,
-      isPassing: isDatabaseUnavailable,
+      isTransient: isDatabaseUnavailable,
       clock: systemClock,
       log,
       round: async () => {
@@ -58,17 +58,17 @@ export function startOdps(
         await removeOldQueries(pangu, Date.now());
       },
     });
-    closing(() => leftovers.stop());
+    addCleanup(() => leftovers.stop());
     const store = createTableStore(db, pangu);
     const sweeping = startLoop({
       name: 'odps.pending-files',
       intervalMs: RENEW_EVERY_MS,
-      isPassing: isDatabaseUnavailable,
+      isTransient: isDatabaseUnavailable,
       clock: systemClock,
       log,
       round: () => store.sweep(),
     });
-    closing(() => sweeping.stop());
+    addCleanup(() => sweeping.stop());
     const metrics = createMetrics(ODPS_METRICS);
     const measure = measureQueries(metrics);
     const spillMiB = SPILL_FACTOR * memoryMiB;
@@ -87,11 +87,11 @@ export function startOdps(
       workflows: config.workflows!,
       identity: config.identity,
     });
-    closing(() => engine.close());
+    addCleanup(() => engine.close());
     const findUser = createFindKey(db, await ensureClusterKey(nuwa));
     const postgres = await servePostgres({ ...config.endpoint, onPortTaken: config.onPortTaken, engine, findUser, measure, log });
-    closing(() => postgres.stop());
-    closing(reportUse(metrics, { postgres, engine, memoryMiB, spillMiB }));
+    addCleanup(() => postgres.stop());
+    addCleanup(reportUse(metrics, { postgres, engine, memoryMiB, spillMiB }));
     return {
       implementations: [implement(odpsService, { ...queryHandlers(engine, measure), lend: lendFiles(pangu, cluster) })],
       begin: () => ({ sql: postgres.address }),

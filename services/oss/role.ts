@@ -30,22 +30,18 @@ const settings = {
 } as const;
 export type OssSettings = SettingsOf<typeof settings>;
 
-/**
- * Declares the role `oss`. `stops` is its tier in the shutdown order, and `guards` the URI scheme of the resources that it protects. `at` builds the
- * URI of a resource in this cluster. `shown` says how `feitian status` prints the address (`label`, `text`) and how cluster.json stores it (`key`,
- * `entry`).
- */
+/** Declares the role `oss`, the object storage server. */
 export const ossRole = {
   name: 'oss',
   about: 'object storage for S3 clients',
   needs: { nuwa: true, database: true },
-  stops: 'work',
-  guards: 'oss',
-  rights: (at) => [
+  shutdownTier: 'work',
+  resourceScheme: 'oss',
+  rights: (uriOf) => [
     // For the bytes of objects, and files that jobs publish as objects.
-    { resource: at('pangu'), operations: ['read', 'write'] },
+    { resource: uriOf('pangu'), operations: ['read', 'write'] },
     // For the key from which the secrets of access keys are derived.
-    { resource: at('zhongkui', 's3-key'), operations: ['read', 'write'] },
+    { resource: uriOf('zhongkui', 's3-key'), operations: ['read', 'write'] },
   ],
   endpoint: {
     flag: 'oss',
@@ -53,11 +49,11 @@ export const ossRole = {
     clients: 'S3 clients',
     tls: true,
     port: 9000,
-    shown: {
+    advertised: {
       label: 'S3',
-      key: 'oss',
-      entry: (address) => ({ endpoint: `http://${address}`, region: REGION_DEFAULT }),
-      text: ({ endpoint, region }: { endpoint: string; region: string }) => `${endpoint} (region ${region})`,
+      clusterFileKey: 'oss',
+      toEntry: (address) => ({ endpoint: `http://${address}`, region: REGION_DEFAULT }),
+      formatEntry: ({ endpoint, region }: { endpoint: string; region: string }) => `${endpoint} (region ${region})`,
     },
   },
   settings,

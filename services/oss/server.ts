@@ -24,13 +24,13 @@ export function startOss(config: RoleConfig, iceberg: IcebergHandler): Promise<R
   const log = createLogger({ role: OSS_SERVICE });
   const { cluster, endpoint, onPortTaken } = config;
   const { region = 'local', domains = ['localhost'] } = (config.settings ?? {}) as Partial<OssSettings>;
-  return runRole(config, { service: OSS_SERVICE, log }, async ({ nuwa, openDatabase, openPangu, closing }) => {
+  return runRole(config, { service: OSS_SERVICE, log }, async ({ nuwa, openDatabase, openPangu, addCleanup }) => {
     const db = await openDatabase();
     const pangu = await openPangu();
     const store = openStore({ db, pangu, log });
-    closing(() => store.close());
+    addCleanup(() => store.close());
     const clusterKey = await ensureClusterKey(nuwa);
-    closing(reportBuckets({ db, log }));
+    addCleanup(reportBuckets({ db, log }));
     const s3 = await serveS3({
       store,
       tables: { iceberg, db, pangu },
@@ -43,7 +43,7 @@ export function startOss(config: RoleConfig, iceberg: IcebergHandler): Promise<R
       cluster,
       log,
     });
-    closing(() => s3.stop());
+    addCleanup(() => s3.stop());
     return {
       implementations: [
         implement(ossService, adminHandlers({ cluster, db, store, clusterKey, log })),

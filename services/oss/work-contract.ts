@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 import type { Problem } from '../base/problems.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
-import { wholeOf } from '../kuafu/resource-contract.ts';
+import { rootResourceOf } from '../kuafu/resource-contract.ts';
 import { carriedSchema, workStepSchema } from '../roles/steps-contract.ts';
 
 /**
@@ -75,7 +75,7 @@ export const credentialsSchema = z.object({
 });
 
 /** Only Feitian's own processes may call these methods. They are recognised by their admin right on Pangu, as in files-contract.ts. */
-const WORKER_ACCESS = { operation: 'admin', on: wholeOf('pangu') };
+const WORKER_ACCESS = { operation: 'admin', on: rootResourceOf('pangu') };
 
 export const ossWorkService = defineService('oss-work', {
   errors: OssWorkError,
@@ -96,7 +96,7 @@ export const ossWorkService = defineService('oss-work', {
     seal: idempotentMethod({
       request: credentialsSchema,
       response: z.object({ credentials: z.string() }),
-      access: { operation: 'admin', on: wholeOf('oss') },
+      access: { operation: 'admin', on: rootResourceOf('oss') },
     }),
     /** The kinds of maintenance that are due and should be started now. */
     wanted: idempotentMethod({ response: z.object({ kinds: z.array(z.enum(OSS_WORK_KINDS)) }), access: WORKER_ACCESS }),

@@ -2,11 +2,11 @@ import type { Span } from '../archive/client.ts';
 import type { BackupStore } from '../backup/contract.ts';
 import type { OpenDatabase } from '../base/database.ts';
 
-/** For a table restore: `span` is a base backup in `store` with the WAL after it, and `moment` the point in time to replay to. */
+/** For a table restore: `span` is a base backup in `store` with the WAL after it. */
 export interface OpenReplayRequest {
   readonly store: BackupStore;
   readonly span: Span;
-  readonly moment: number | 'latest';
+  readonly targetTime: number | 'latest';
   /** A superuser, and the database to open. */
   readonly user: string;
   readonly database: string;

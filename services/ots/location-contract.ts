@@ -1,7 +1,7 @@
 /** The cluster-wide setting for which database stores the OTS tables: the cluster's own, or an RDS database. A frontend is an OTS server. */
 import { z } from 'zod';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
-import { wholeOf } from '../kuafu/resource-contract.ts';
+import { rootResourceOf } from '../kuafu/resource-contract.ts';
 import { databaseName } from '../rds/contract.ts';
 import { OtsError } from './contract.ts';
 
@@ -34,7 +34,7 @@ export type LocationStatus = z.output<typeof statusSchema>;
 export const otsLocationService = defineService('ots-place', {
   errors: OtsError,
   methods: {
-    status: idempotentMethod({ response: statusSchema, access: { operation: 'read', on: wholeOf('ots') } }),
+    status: idempotentMethod({ response: statusSchema, access: { operation: 'read', on: rootResourceOf('ots') } }),
     /**
      * Switches to another database, or completes an interrupted switch. Also needs `admin` on the database's Dayu service. `force`: switch even if
      * the current database was removed. Errors: ResourceInUseException (the current database has tables), ResourceNotFoundException,
@@ -43,7 +43,7 @@ export const otsLocationService = defineService('ots-place', {
     use: idempotentMethod({
       request: z.object({ place: tablesLocationSchema, force: z.boolean().default(false) }),
       response: statusSchema,
-      access: { operation: 'admin', on: wholeOf('ots') },
+      access: { operation: 'admin', on: rootResourceOf('ots') },
     }),
   },
 });

@@ -14,7 +14,7 @@ const WAIT_MS = 2_000;
 
 export interface FrontendMetrics {
   measure: ReturnType<typeof measureRequests>;
-  countRefusal(limit: Limit): void;
+  countThrottled(limit: Limit): void;
   stop(): void;
 }
 
@@ -40,7 +40,7 @@ export function reportMetrics(store: Pick<Store, 'db'>, log: Logger, registry: R
   const stops = TABLE_GAUGES.map((name) => collectOnScrape<string>(metrics[name], async () => (await gauges())?.[name] ?? []));
   return {
     measure: measureRequests(metrics),
-    countRefusal: ({ kind, name }) => metrics.limited.inc({ kind, name }),
+    countThrottled: ({ kind, name }) => metrics.limited.inc({ kind, name }),
     stop() {
       for (const stop of stops) stop();
     },

@@ -11,14 +11,14 @@ const CACHE_MS = 5_000;
 export class RequestLimits {
   readonly #db: Queryable;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  readonly #onRefusal: (limit: Limit) => void;
+  readonly #onThrottled: (limit: Limit) => void;
   readonly #budgets = new Map<string, RequestBudget>();
   #cache: { readonly atMs: number; readonly limits: Promise<Map<string, Limit>> } | undefined;
 
-  constructor(db: Queryable, clock: Pick<Clock, 'monotonicMs'>, onRefusal: (limit: Limit) => void) {
+  constructor(db: Queryable, clock: Pick<Clock, 'monotonicMs'>, onThrottled: (limit: Limit) => void) {
     this.#db = db;
     this.#clock = clock;
-    this.#onRefusal = onRefusal;
+    this.#onThrottled = onThrottled;
   }
 
   /** Counts `count` reads or writes. Errors: RequestLimitExceeded, ProvisionedThroughputExceededException; clients retry after both. */
@@ -33,7 +33,7 @@ export class RequestLimits {
       const budget = this.#budgets.get(`${right} ${id}`) ?? new RequestBudget();
       this.#budgets.set(`${right} ${id}`, budget);
       if (budget.take(count, perSecond, this.#clock.monotonicMs())) continue;
-      this.#onRefusal(limit);
+      this.#onThrottled(limit);
       const code = limit.kind === 'key' ? 'RequestLimitExceeded' : 'ProvisionedThroughputExceededException';
       throw new OtsError(code, `The ${id} is limited to ${perSecond} ${right}s a second. Try again later, or see: feitian ots limit`);
     }

@@ -37,10 +37,10 @@ export function startOts(
   log: Logger = createLogger({ role: OTS_SERVICE }),
 ): Promise<RunningRole & { ots: string }> {
   const { cluster, dataDir, endpoint, onPortTaken } = config;
-  return runRole(config, { service: OTS_SERVICE, log }, async ({ nuwa, kuafu, openDatabase, openPangu, closing }) => {
+  return runRole(config, { service: OTS_SERVICE, log }, async ({ nuwa, kuafu, openDatabase, openPangu, addCleanup }) => {
     const findKey = createFindKey(await openDatabase({ connectionsMax: 2 }), await ensureClusterKey(nuwa));
     const database = await openItemsDatabase(config.databaseUrl!);
-    closing(database.close);
+    addCleanup(database.close);
     const pangu = onDemand(openPangu).get;
     const loops: Loop[] = [];
     const wakeWork = (): void => {
@@ -48,10 +48,10 @@ export function startOts(
     };
     const locationServices: LocationServices = { cluster, nuwa, host, own: { db: database.db, url: config.databaseUrl! }, log, pangu };
     const location = await followLocation(locationServices, {
-      countRefusal: (limit) => metrics.countRefusal(limit),
+      countThrottled: (limit) => metrics.countThrottled(limit),
       onConnected: wakeWork,
     });
-    closing(location.stop);
+    addCleanup(location.stop);
     const metrics = reportMetrics(
       {
         get db() {
@@ -60,9 +60,9 @@ export function startOts(
       },
       log,
     );
-    closing(metrics.stop);
+    addCleanup(metrics.stop);
     const replays = new Replays(host, log);
-    closing(() => replays.close());
+    addCleanup(() => replays.close());
     const frontend: Frontend = {
       cluster,
       get store() {
@@ -87,14 +87,14 @@ export function startOts(
       // The cluster's own database may still have items of tables that were deleted before OTS switched to another database.
       for (const db of new Set([database.db, frontend.store.db])) await sweep(db, Date.now(), signal);
     };
-    const loopOptions = { intervalMs: ROUND_MS, isPassing: isTransientFailure, clock: systemClock, log };
+    const loopOptions = { intervalMs: ROUND_MS, isTransient: isTransientFailure, clock: systemClock, log };
     loops.push(
       startLoop({ ...loopOptions, name: 'ots.start_work', firstMs: 0, round: () => startPendingWork(frontend, config.workflows!) }),
       startLoop({ ...loopOptions, name: 'ots.sweep', round: sweepAll }),
     );
-    closing(() => Promise.all(loops.map((loop) => loop.stop())));
+    addCleanup(() => Promise.all(loops.map((loop) => loop.stop())));
     const served = await serveTables({ ...endpoint, onPortTaken, frontend, findKey, measure: metrics.measure });
-    closing(() => served.stop());
+    addCleanup(() => served.stop());
     log.info({ endpoint: served.url }, 'ots.listening');
     return {
       implementations: [

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 import type { Problem } from '../base/problems.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
-import { wholeOf } from '../kuafu/resource-contract.ts';
+import { rootResourceOf } from '../kuafu/resource-contract.ts';
 import { carriedSchema, workStepSchema } from '../roles/steps-contract.ts';
 
 /**
@@ -67,7 +67,7 @@ const stepRequest = z.object({
 export type OtsStepRequest = z.output<typeof stepRequest>;
 
 /** Workers are authorized by their Pangu rights, so their tokens need no new kind of resource, which older processes would reject in an upgrade. */
-const WORKER_ACCESS = { operation: 'admin', on: wholeOf('pangu') };
+const WORKER_ACCESS = { operation: 'admin', on: rootResourceOf('pangu') };
 
 export const otsWorkService = defineService('ots-work', {
   errors: OtsWorkError,

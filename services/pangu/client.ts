@@ -69,7 +69,7 @@ const encoder = new TextEncoder();
 
 /**
  * Creates the public client of the file system. It asks masters for names and chunk locations, and exchanges data with chunk servers. It remembers
- * the nodes that recently failed or stalled, and holds a lease in Nuwa (`presence`) on the files that it writes.
+ * the nodes that recently failed or stalled, and holds a lease in Nuwa on the files that it writes.
  */
 export function createPangu({ cluster, kuafu, nuwa, node, clock = systemClock, log = silentLogger }: PanguOptions): PanguClient {
   const chunkServerAt = chunkServersAt(kuafu);
@@ -84,7 +84,7 @@ export function createPangu({ cluster, kuafu, nuwa, node, clock = systemClock, l
     slow: new NodeFailures(),
     hedges: new HedgedReads(clock),
     local: new LocalChunks({ node, clock, log, chunkServerAt }),
-    presence: new WriterLease(nuwa, clock, log),
+    writerLease: new WriterLease(nuwa, clock, log),
   };
   return new Client(cluster, context);
 }
@@ -273,7 +273,7 @@ class Client implements PanguClient {
   /** Leaves the connections open, because they belong to the Kuafu client. Masters close the files that are still open for writing. */
   close(): Promise<void> {
     this.#context.local.close();
-    return this.#context.presence.leave();
+    return this.#context.writerLease.leave();
   }
 
   #openReader(path: string, options?: ReadOptions): Promise<OpenedReader> {

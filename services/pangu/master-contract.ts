@@ -22,10 +22,10 @@ import {
 } from './contract-fields.ts';
 import { pathResource, publicationResources } from './core/resources.ts';
 import { CHUNK_STATES } from './core/states.ts';
-import { healingMethods } from './healing-contract.ts';
 import { logMethods } from './log-contract.ts';
 import { namespaceMethods, serverSchema } from './namespace-contract.ts';
 import { randomMethods } from './random-contract.ts';
+import { repairMethods } from './repair-contract.ts';
 import { reportMethods } from './report-contract.ts';
 import { leaseFields, writeMethods } from './write-contract.ts';
 
@@ -204,7 +204,7 @@ export const masterService = defineService('pangu-master', {
     ...namespaceMethods,
     ...reportMethods,
     ...adoptMethods,
-    ...healingMethods,
+    ...repairMethods,
     ...writeMethods,
     ...logMethods,
     ...randomMethods,

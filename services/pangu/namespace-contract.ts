@@ -1,7 +1,7 @@
 /** Master methods for metadata other than names and bytes: owners, times, attributes, quotas, the trash. Part of `masterService`. */
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
-import { wholeOf } from '../kuafu/resource-contract.ts';
+import { rootResourceOf } from '../kuafu/resource-contract.ts';
 import { ADMIN, ADMIN_PATH, READ_PATH, WRITE_PATH } from './access-contract.ts';
 import { bytesSchema, nodeSchema, pathSchema, REPLICAS_MAX, requestIdSchema } from './contract-fields.ts';
 import { diskSpaceSchema } from './core/disk-space.ts';
@@ -89,7 +89,10 @@ export const namespaceMethods = {
     access: WRITE_PATH,
   }),
   /** How long removed files stay in the trash; 0: they are deleted at once. */
-  trashSettings: idempotentMethod({ response: z.object({ retentionMs: z.int() }), access: { operation: 'read', on: wholeOf('pangu') } }),
+  trashSettings: idempotentMethod({
+    response: z.object({ retentionMs: z.int() }),
+    access: { operation: 'read', on: rootResourceOf('pangu') },
+  }),
   setTrashRetention: idempotentMethod({ request: z.object({ retentionMs: z.int().min(0) }), access: ADMIN }),
   /** Permanently deletes what has been in the trash of one user, or of all, for at least this time. */
   emptyTrash: idempotentMethod({
@@ -98,7 +101,10 @@ export const namespaceMethods = {
     access: OWN_TRASH,
   }),
   /** The used and free space of each chunk server. */
-  space: idempotentMethod({ response: z.object({ servers: z.array(serverSchema) }), access: { operation: 'read', on: wholeOf('pangu') } }),
+  space: idempotentMethod({
+    response: z.object({ servers: z.array(serverSchema) }),
+    access: { operation: 'read', on: rootResourceOf('pangu') },
+  }),
   /** Sets a quota, or removes it if both limits are null. Existing files stay even if they exceed it; usage can then only decrease. */
   setQuota: idempotentMethod({
     request: z.object({ path: pathSchema, filesMax: bytesSchema.nullable(), bytesMax: bytesSchema.nullable() }),

@@ -18,7 +18,7 @@ export interface RoleResources {
   openDatabase(options?: { connectionsMax?: number }): Promise<Database>;
   openPangu(): Promise<PanguClient>;
   /** Registers a cleanup function. These functions run in reverse order when the role stops. */
-  closing(close: () => unknown): void;
+  addCleanup(close: () => unknown): void;
 }
 
 export interface PreparedRole<ExtraFields extends object> {
@@ -48,36 +48,36 @@ export async function runRole<ExtraFields extends object = object>(
 ): Promise<RunningRole & { address: string } & ExtraFields> {
   const { cluster, identity, guard = 'none', node } = config;
   const closers = new Closers();
-  const closing = closers.add.bind(closers);
+  const addCleanup = closers.add.bind(closers);
   try {
     const { nuwa, kuafu, leave } = await joinCluster({ cluster, nuwa: config.nuwa, creator: `${service}/${instance}`, identity, log });
-    closing(leave);
+    addCleanup(leave);
     const prepared = await prepare({
       instance,
       nuwa,
       kuafu,
-      closing,
+      addCleanup,
       // Imported lazily, because most roles don't use Postgres, and some don't use Pangu.
       async openDatabase(options) {
         if (!config.databaseUrl) throw new Error(`role ${service} needs databaseUrl`);
         const database = (await import('../base/database.ts')).openDatabase(config.databaseUrl, options);
-        closing(database.close);
+        addCleanup(database.close);
         return database.db;
       },
       async openPangu() {
         const pangu = (await import('../pangu/client.ts')).createPangu({ cluster, kuafu, nuwa, node: node?.id, log });
-        closing(() => pangu.close());
+        addCleanup(() => pangu.close());
         return pangu;
       },
     });
     const server = await serve({ address: config.listen, implementations: prepared.implementations, guard, cluster, log });
-    closing(() => server.close());
+    addCleanup(() => server.close());
     const { address } = server;
     const location = node ? { node: node.id, rack: node.rack } : {};
     let registration: Registration | undefined;
     if (prepared.registration !== 'own') {
       registration = await nuwa.register(service, instance, { address, pid: process.pid, ...location, ...prepared.registration });
-      closing(() => registration!.unregister().catch(() => {})); // on failure, the registration expires with the session
+      addCleanup(() => registration!.unregister().catch(() => {})); // on failure, the registration expires with the session
     }
     const extraFields = await prepared.begin?.({ address, registration });
     log.info({ address, instance }, `${service}.started`);

@@ -71,7 +71,7 @@ export interface RoleConfig {
   /** The resources that Tubo offers for containers. `virtual`: additional named resources, such as GPUs. */
   resources?: { cpu: number; memoryMiB: number; virtual?: Record<string, number> };
   /** Sandboxes programs: each runs as a separate user, within the limits of its grant. Only for Tubo. @default false */
-  fence?: boolean;
+  useSandbox?: boolean;
   /** When the cluster was restored from a backup, if ever. Only for Dayu's master, which then does not restart the applications that ran before. */
   restoredAtMs?: number;
   /** Node labels that tasks can select, such as `disk: ssd`. */
@@ -90,7 +90,7 @@ export interface RunningRole {
   /** Address for Kuafu calls, if the role accepts any. */
   address?: string;
   /** Resolves with a reason if this role can no longer work and its process should end. Absent if that can't happen. */
-  over?: Promise<string>;
+  exitReason?: Promise<string>;
   /** Finishes running work, unregisters and closes. Safe to call twice. */
   stop(): Promise<void>;
   /** For a role that leaves processes running when it stops: stops the role and those processes. Safe to call twice. */

@@ -11,12 +11,12 @@ export interface Role {
   /** Short description for help texts and the manual. */
   about: string;
   needs: RoleNeeds;
-  /** Shutdown group: `work` stops first, as it uses the others, then `storage`, then `coordination`; each in reverse start order. */
-  stops: 'work' | 'storage' | 'coordination';
+  /** `work` stops first, as it uses the others, then `storage`, then `coordination`; each in reverse start order. */
+  shutdownTier: 'work' | 'storage' | 'coordination';
   /** A cluster runs this role only on request. */
   isOptional?: true;
   /** The URI scheme of the resources that the role protects, such as `oss` for `oss://<cluster>/…`. The administrator may do anything there. */
-  guards?: string;
+  resourceScheme?: string;
   /** The role's permissions, besides reading revocations and registering in Nuwa, which every role may do. */
   rights?: Rights;
   /** The role's own settings. `start` gets their values in `RoleConfig.settings`. */
@@ -37,8 +37,8 @@ export interface RoleNeeds {
   nuwa?: true;
 }
 
-/** Builds a role's capabilities. `at` makes resource names: `at('pangu')` covers all files of the cluster. */
-export type Rights = (at: (scheme: string, path?: string) => string) => Capability[];
+/** Builds a role's capabilities. `uriOf('pangu')` covers all files of the cluster. */
+export type Rights = (uriOf: (scheme: string, path?: string) => string) => Capability[];
 
 export interface Setting<Schema extends z.ZodType = z.ZodType> {
   /** The flag of `feitian run`, such as `--oss-region <name>`. */
@@ -72,14 +72,13 @@ export interface Endpoint {
   /** The port that is used when the role runs in a container. */
   port: number;
   /** How a cluster displays and records the address. @default not at all */
-  shown?: {
+  advertised?: {
     /** Label in the output of `feitian up` and `feitian status`. */
     label: string;
-    /** Key in `cluster.json`. */
-    key: string;
+    clusterFileKey: string;
     /** Builds the value for `cluster.json`. */
-    entry(address: string): object;
+    toEntry(address: string): object;
     /** Formats that value for display. */
-    text(entry: never): string;
+    formatEntry(entry: never): string;
   };
 }

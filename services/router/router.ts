@@ -2,7 +2,7 @@
  * The reverse proxy. Sends each request to an instance of the service that its Host header names, preferring the version that the traffic split chose
  * for it. If the instance is unreachable, dies or hangs ("is frozen") before it responds, a repeatable request is retried on another one. Without any
  * instance, the request waits briefly for one, and longer if the service is autoscaled down to zero. The router counts requests in flight per
- * instance (`underWay`) and per service (`open`, with waiting ones), and records response times and errors for rollouts (`answers`).
+ * instance and per service (`open`, with waiting ones), and records response times and errors for rollouts.
  */
 import { EventEmitter, once } from 'node:events';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
@@ -16,7 +16,7 @@ import { chooseInstance } from './core/choose.ts';
 import { requestHeaders } from './core/headers.ts';
 import { targetOf } from './core/host.ts';
 import { isNoLongerPrimary, tcpTargetsOf } from './core/primary.ts';
-import { RecentResponses } from './core/recent-answers.ts';
+import { RecentResponses } from './core/recent-responses.ts';
 import type { Instance, Service, Services } from './core/services.ts';
 import { isForTables, TABLE_FRONTENDS } from './core/table-frontends.ts';
 import { forward, resetConnection } from './forward.ts';
@@ -60,7 +60,7 @@ interface Delivery {
 }
 
 export class Router {
-  readonly answers = new RecentResponses();
+  readonly responses = new RecentResponses();
   readonly #services: Services;
   readonly #log: Logger;
   readonly #waitMs: number;
@@ -81,14 +81,14 @@ export class Router {
     this.#onWait = onWait;
     this.#pools = new Pools(onLeft);
     this.#stopReporting = collectOnScrape(this.#metrics.underWay, () =>
-      [...services.instances()].map(({ application, role, underWay }) => ({ labels: { application, service: role }, value: underWay })),
+      [...services.instances()].map(({ application, role, inFlight }) => ({ labels: { application, service: role }, value: inFlight })),
     );
   }
 
   /** Call this after instances were added or removed, or the primary has changed. */
   changed(): void {
     void this.#pools.load();
-    this.answers.follow(this.#services.instances(), performance.now());
+    this.responses.follow(this.#services.instances(), performance.now());
     this.#pools.keepOnly(this.#services.instances());
     this.#frozen.check(this.#services.instances(), (instance) => (this.#services.find([instance])?.instances.size ?? 0) > 0);
     this.#changes.emit('change');
@@ -126,16 +126,16 @@ export class Router {
         proxyRequest(this.#pools.to(instance), { method: request.method!, path, headers, body, response, waiting }),
     };
     const open = { delivery, startedMs };
-    this.answers.open.add(open);
+    this.responses.open.add(open);
     const problem = hasSeveralHosts(request) ? BAD_REQUEST : await this.#deliver(service, delivery);
-    this.answers.open.delete(open);
+    this.responses.open.delete(open);
     if (problem && !response.destroyed) answerProblem(response, problem);
     body?.release();
     this.#count(service, delivery, response.writableEnded ? response.statusCode : undefined);
     const ms = performance.now() - startedMs;
     if (service) this.#metrics.requestSeconds.observe(labelsOf(service), ms / 1_000);
     // Also recorded if the client gave up: the time is then a lower bound.
-    if (delivery.instance) this.answers.note(delivery.instance, response.statusCode, ms);
+    if (delivery.instance) this.responses.note(delivery.instance, response.statusCode, ms);
   }
 
   async #upgrade({ request, socket, head }: Upgrade): Promise<void> {
@@ -216,9 +216,9 @@ export class Router {
       if (tried.size > 0) this.#metrics.retries.inc(labelsOf(service));
       delivery.instance = instance;
       instance.lastRequest = ++this.#requests;
-      instance.underWay++;
+      instance.inFlight++;
       const failure = await send(instance, mayMove ? this.#frozen.waitingFor(instance) : undefined);
-      instance.underWay--;
+      instance.inFlight--;
       if (!failure) return undefined;
       if (failure.kind === 'invalid') return BAD_REQUEST;
       const { application, role, host, port } = instance;

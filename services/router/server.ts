@@ -5,10 +5,10 @@ import type { NuwaClient } from '../nuwa/contract.ts';
 import type { RoleConfig, RunningRole, StartRole } from '../roles/config-contract.ts';
 import { followRoutes } from './background/follow-routes.ts';
 import { followServices } from './background/follow-services.ts';
-import { reportAnswers } from './background/report-answers.ts';
 import { reportClosedPort } from './background/report-closed-port.ts';
 import { type LoadReporter, reportLoad } from './background/report-load.ts';
 import { reportRequests } from './background/report-requests.ts';
+import { reportResponses } from './background/report-responses.ts';
 import { type Instance, type Service, Services } from './core/services.ts';
 import { TABLE_FRONTENDS } from './core/table-frontends.ts';
 import { Router } from './router.ts';
@@ -39,15 +39,15 @@ export interface RouteOptions extends EndpointOptions {
 
 /**
  * Runs the reverse proxy, which watches services in Nuwa. It also reports there their load (at once if a request waits for an instance), and each TCP
- * port that it cannot open, until `over` resolves. If the HTTP port is in use, `onPortTaken` asks its current owner to release it, and this rejects
- * if it stays in use. `http` is the proxy's `host:port`.
+ * port that it cannot open, for as long as that lasts. If the HTTP port is in use, `onPortTaken` asks its current owner to release it, and this
+ * rejects if it stays in use. `http` is the proxy's `host:port`.
  */
 export async function routeServices(
   nuwa: Pick<NuwaClient, 'follow' | 'set' | 'create' | 'present'>,
   { log, waitMs, ...options }: RouteOptions,
 ): Promise<{ http: string; stop(): Promise<void> }> {
   const services = new Services();
-  const onWait = (service: Service): void => reporter?.waits(service);
+  const onWait = (service: Service): void => reporter?.onRequestWaiting(service);
   const onLeft = (instance: Instance, answered: Promise<void>): void => {
     // An instance has deregistered with requests in flight. Tell Dayu's agent about them; an OTS server has no agent, and drains by itself.
     if (instance.application !== TABLE_FRONTENDS.application) void reportRequests(nuwa, instance, { answered, log });
@@ -59,11 +59,11 @@ export async function routeServices(
   let reporter: LoadReporter | undefined;
   const onRoutes = (): void => {
     ports?.set(services.byPort());
-    reporter?.changed();
+    reporter?.onServicesChanged();
   };
   const following = await Promise.all([
     followServices(nuwa, { services, onChange: () => router.changed(), signal, log }),
-    reportAnswers(nuwa, { answers: router.answers, signal, log }),
+    reportResponses(nuwa, { responses: router.responses, signal, log }),
     followRoutes(nuwa, { services, onChange: onRoutes, signal, log }),
   ]);
   const endpoint = await serveEndpoint({ ...options, http2: true }, (server) => router.serve(server));
@@ -72,7 +72,7 @@ export async function routeServices(
   ports = new TcpPorts({
     host: endpoint.host,
     onConnection: (service, socket) => void router.forward(service, socket),
-    onClosed: (closed, over) => void reportClosedPort(nuwa, closed, { over, log }),
+    onClosed: (closed, resolved) => void reportClosedPort(nuwa, closed, { resolved, log }),
     log,
   });
   ports.set(services.byPort());

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
-import { wholeOf } from '../kuafu/resource-contract.ts';
+import { rootResourceOf } from '../kuafu/resource-contract.ts';
 import { JOB_METHODS } from './jobs-contract.ts';
 
 /** The service for Prometheus targets: processes register `/services/metrics/<instance>` with an HTTP URL, `role` and `host`. */
@@ -50,12 +50,12 @@ export const shennongService = defineService(SHENNONG_SERVICE, {
     events: idempotentMethod({
       request: z.object({ limit: eventsLimit.default(EVENTS_DEFAULT) }),
       response: z.object({ events: z.array(anomalySchema) }),
-      access: { operation: 'read', on: wholeOf('shennong') },
+      access: { operation: 'read', on: rootResourceOf('shennong') },
     }),
     /** The records of alerts that are still firing, the oldest first. */
     firing: idempotentMethod({
       response: z.object({ events: z.array(anomalySchema) }),
-      access: { operation: 'read', on: wholeOf('shennong') },
+      access: { operation: 'read', on: rootResourceOf('shennong') },
     }),
     ...JOB_METHODS,
   },

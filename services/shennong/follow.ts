@@ -17,14 +17,14 @@ export async function followChildren(
   await keepFollowing(nuwa, path, {
     signal,
     log,
-    take(news) {
-      if (news.kind === 'snapshot') {
+    onUpdate(update) {
+      if (update.kind === 'snapshot') {
         children.clear();
-        for (const node of news.nodes) children.set(nameOf(node), jsonOf(node.value));
-      } else if (news.event.kind === 'deleted') {
-        onGone?.(children.get(nameOf(news.event)));
-        children.delete(nameOf(news.event));
-      } else children.set(nameOf(news.event), jsonOf(news.event.value!));
+        for (const node of update.nodes) children.set(nameOf(node), jsonOf(node.value));
+      } else if (update.event.kind === 'deleted') {
+        onGone?.(children.get(nameOf(update.event)));
+        children.delete(nameOf(update.event));
+      } else children.set(nameOf(update.event), jsonOf(update.event.value!));
     },
   });
   return children;

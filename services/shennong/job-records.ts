@@ -9,7 +9,7 @@ import { createHash } from 'node:crypto';
 import { inArray, sql } from 'drizzle-orm';
 import { type Database, inTransaction, rows } from '../base/database.ts';
 import { groupsAbove, jobMessage, redactedTarget } from './core/job-message.ts';
-import type { Delivery, JobRecord, JobTrouble, LedgerRun, UsageKey, UsageRow } from './jobs-contract.ts';
+import type { Delivery, JobProblem, JobRecord, LedgerRun, UsageKey, UsageRow } from './jobs-contract.ts';
 import { jobs, messages, teams } from './tables.ts';
 
 const REASON_LENGTH_MAX = 4_000;
@@ -99,7 +99,7 @@ export function usage(
 
 /** Lists failed or late jobs, and undelivered messages. A job `isMended` if it has succeeded since, for the same period and parameters. */
 export async function failedOrLateJobs(db: Database, { sinceMs, limit }: { sinceMs: number; limit: number }) {
-  const failedOrLate = await rows<JobTrouble>(
+  const failedOrLate = await rows<JobProblem>(
     db,
     sql`select workflow_id as "workflowId", outcome, (extract(epoch from at) * 1000)::float8 as "atMs", reason,
         exists (select from shennong.jobs later where later.name = j.name and later.at > j.at and later.outcome = 'done'

@@ -4,7 +4,7 @@
  */
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
-import { wholeOf } from '../kuafu/resource-contract.ts';
+import { rootResourceOf } from '../kuafu/resource-contract.ts';
 
 /** `late`: the job had not ended by its `due` time. That is not final, so the job gets a second record when it ends. */
 export const JOB_OUTCOMES = ['done', 'failed', 'cancelled', 'late'] as const;
@@ -92,18 +92,18 @@ const usageRowSchema = usageSchema.extend({
 });
 export type UsageRow = z.output<typeof usageRowSchema>;
 
-const troubleSchema = jobRecordSchema.pick({ workflowId: true, outcome: true, atMs: true, reason: true }).extend({
+const jobProblemSchema = jobRecordSchema.pick({ workflowId: true, outcome: true, atMs: true, reason: true }).extend({
   /** The same job has succeeded since, with the same group, period and parameters. */
   isMended: z.boolean(),
 });
-export type JobTrouble = z.output<typeof troubleSchema>;
+export type JobProblem = z.output<typeof jobProblemSchema>;
 
 /** The result of sending one notification. `to` has the secret part of its address redacted. */
 const deliverySchema = z.object({ to: z.string(), error: z.string().optional() });
 export type Delivery = z.output<typeof deliverySchema>;
 
-const READ = { operation: 'read', on: wholeOf('fuxi') } as const;
-const ADMIN = { operation: 'admin', on: wholeOf('fuxi') } as const;
+const READ = { operation: 'read', on: rootResourceOf('fuxi') } as const;
+const ADMIN = { operation: 'admin', on: rootResourceOf('fuxi') } as const;
 
 export const JOB_METHODS = {
   /** Stores a record, and notifies the team of a failed or late job. Idempotent. */
@@ -123,8 +123,8 @@ export const JOB_METHODS = {
   /** Jobs that failed or were late, newest first, and messages about them that could not be sent. */
   jobTroubles: idempotentMethod({
     request: z.object({ sinceMs: z.number(), limit: z.int().min(1).max(1_000) }),
-    response: z.object({ jobs: z.array(troubleSchema), unsent: z.array(deliverySchema) }),
-    access: { operation: 'read', on: wholeOf('shennong') },
+    response: z.object({ jobs: z.array(jobProblemSchema), unsent: z.array(deliverySchema) }),
+    access: { operation: 'read', on: rootResourceOf('shennong') },
   }),
   /** Sets who is notified, and sends each recipient a test message. Without recipients, the group inherits its parent's team. */
   setTeam: idempotentMethod({

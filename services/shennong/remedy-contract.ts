@@ -6,7 +6,7 @@ export const REMEDY_WORKFLOW_TYPE = 'shennongRemedy';
 const node = z.string().min(1).max(255);
 
 /** The workflow's input, called a *trouble*: an alert, with the labels that locate the problem. */
-export const troubleSchema = z.discriminatedUnion('alert', [
+export const remedyTargetSchema = z.discriminatedUnion('alert', [
   z.object({ alert: z.literal('NodeSick'), node }),
   z.object({ alert: z.literal('DiskSlow'), node, disk: z.string().min(1) }),
   z.object({
@@ -17,7 +17,7 @@ export const troubleSchema = z.discriminatedUnion('alert', [
   }),
   z.object({ alert: z.literal('DiskAlmostFull'), node }),
 ]);
-export type Trouble = z.output<typeof troubleSchema>;
+export type RemedyTarget = z.output<typeof remedyTargetSchema>;
 
 export interface RemedyPlan {
   action:

@@ -17,21 +17,18 @@ const settings = {
 } as const;
 export type ShennongSettings = SettingsOf<typeof settings>;
 
-/**
- * `stops` is the role's shutdown group (`work` stops first), and `guards` the URI scheme of the resources that it protects. `rights` are the role's
- * own permissions; `at('pangu')` names all of Pangu's resources in this cluster.
- */
+/** Declares the role `shennong`, the monitoring service. */
 export const shennongRole = {
   name: 'shennong',
   about: 'tells Prometheus what to watch, keeps records of alerts and jobs, and tells people of failed jobs',
   needs: { nuwa: true, database: true, temporal: true },
-  stops: 'work',
-  guards: 'shennong',
-  rights: (at) => [
-    { resource: at('pangu'), operations: ['read'] },
-    { resource: at('fuxi'), operations: ['read'] },
-    { resource: at('dayu'), operations: ['read'] },
-    { resource: at('shennong'), operations: ['peer'] },
+  shutdownTier: 'work',
+  resourceScheme: 'shennong',
+  rights: (uriOf) => [
+    { resource: uriOf('pangu'), operations: ['read'] },
+    { resource: uriOf('fuxi'), operations: ['read'] },
+    { resource: uriOf('dayu'), operations: ['read'] },
+    { resource: uriOf('shennong'), operations: ['peer'] },
   ],
   endpoint: { flag: 'http', name: 'Shennong', clients: 'Prometheus and Alertmanager', port: 9412 },
   settings,

@@ -33,12 +33,12 @@ export function serveJobs(
     if (await recordJob(db, job)) messageLoop.wake();
   };
   const recordEnds = createEndRecorder(db, jobRuns, record);
-  // All errors count as transient (`isPassing`), because Temporal and Postgres have their own alerts.
+  // All errors count as transient, because Temporal and Postgres have their own alerts.
   const jobEndLoop = startLoop({
     name: 'jobs.ends',
     intervalMs: JOB_END_INTERVAL_MS,
     firstMs: 0,
-    isPassing: () => true,
+    isTransient: () => true,
     ...timing,
     round: recordEnds,
   });
@@ -52,7 +52,7 @@ export function serveJobs(
     name: 'jobs.count',
     intervalMs: USAGE_INTERVAL_MS,
     firstMs: 0,
-    isPassing: isDatabaseUnavailable,
+    isTransient: isDatabaseUnavailable,
     ...timing,
     round,
   });

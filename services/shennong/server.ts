@@ -40,13 +40,13 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
   const log = ports.log ?? createLogger({ role: SHENNONG_SERVICE });
   const fixed = parseFixedTargets(ports.scrape ?? '');
   if (typeof fixed === 'string') throw new Error(`FEITIAN_SCRAPE: ${fixed}`);
-  return runRole(config, { service: SHENNONG_SERVICE, log }, async ({ nuwa, openDatabase, closing }) => {
+  return runRole(config, { service: SHENNONG_SERVICE, log }, async ({ nuwa, openDatabase, addCleanup }) => {
     const db = await openDatabase({ connectionsMax: 4 });
     const store = createAnomalyStore(db);
     const stopping = new AbortController();
     const following = { log, signal: stopping.signal };
     const hung = new HungProcesses();
-    closing(() => hung.close());
+    addCleanup(() => hung.close());
     const [processes, nodes, tubos] = await Promise.all([
       followChildren(nuwa, `${SERVICES_PATH}/${METRICS_SERVICE}`, { ...following, onGone: (registration) => hung.probe(registration) }),
       followChildren(nuwa, NODES_PATH, following),
@@ -63,22 +63,22 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
       deleteOldAlerts({ store, ...timing }),
       prometheus && resolveEndedAlerts({ prometheus, store, ...timing }),
     ]);
-    closing(async () => {
+    addCleanup(async () => {
       stopping.abort();
       await loops;
     });
 
     const targets = () => targetGroups(targetsIn(processes), fixed);
     const context: ShennongContext = { store, targets, events: metrics.events, log };
-    closing(collectOnScrape(metrics.nodeUp, () => nodesUp(nodes, tubos)));
-    closing(collectOnScrape(metrics.hangs, () => hung.samples()));
-    closing(collectOnScrape(metrics.targets, () => [{ value: targets().length }]));
-    closing(collectOnScrape(metrics.workflows, counted.samples));
+    addCleanup(collectOnScrape(metrics.nodeUp, () => nodesUp(nodes, tubos)));
+    addCleanup(collectOnScrape(metrics.hangs, () => hung.samples()));
+    addCleanup(collectOnScrape(metrics.targets, () => [{ value: targets().length }]));
+    addCleanup(collectOnScrape(metrics.workflows, counted.samples));
 
     const token = config.httpTokenFile === undefined ? undefined : await readHttpToken(config.httpTokenFile);
     // Health checks need no token.
     const http = await serveHttp(config.endpoint?.listen ?? '127.0.0.1:0', routes(context), log, { token, open: ['/healthz'] });
-    closing(() => http.close());
+    addCleanup(() => http.close());
     return {
       implementations: [
         implement(shennongService, {

@@ -41,8 +41,8 @@ export class ZhongkuiError extends FeitianError<ZhongkuiCode> {
  *   read   view, list                          write  create, change, delete
  *   run    start and stop programs             admin  members, drains, snapshots, keys      peer  take part in the service as one of its servers
  *
- * Resource names have the form `<scheme>://<cluster>/<segment>/…`. Each service chooses its scheme (`guards` in its `role.ts`). Only the canonical
- * form is accepted (see core/resource.ts): an ambiguous name is rejected, never corrected.
+ * Resource names have the form `<scheme>://<cluster>/<segment>/…`. Each service chooses its scheme (`resourceScheme` in its `role.ts`). Only the
+ * canonical form is accepted (see core/resource.ts): an ambiguous name is rejected, never corrected.
  */
 export const OPERATIONS = ['read', 'write', 'run', 'admin', 'peer'] as const;
 export type Operation = (typeof OPERATIONS)[number];

@@ -11,14 +11,14 @@ const settings = {
 } as const;
 export type ZhongkuiSettings = SettingsOf<typeof settings>;
 
-/** The role of `feitian run zhongkui`. `stops` is its stage in a cluster's shutdown order; `guards` is the scheme of its resource names. */
+/** The role of `feitian run zhongkui`. */
 export const zhongkuiRole = {
   name: 'zhongkui',
   about: 'certificate authority, for clusters with TLS between hosts; renews tokens',
   // It registers in Nuwa, so that hosts find it to renew their certificates. But it can start before Nuwa, whose servers need its certificates.
   needs: { nuwa: true },
-  stops: 'storage',
-  guards: 'zhongkui',
+  shutdownTier: 'storage',
+  resourceScheme: 'zhongkui',
   settings,
   load: async () => (await import('./server.ts')).start,
 } as const satisfies Role;

@@ -53,7 +53,7 @@ export async function start(
     cluster: config.cluster,
     log,
     // Accept TLS clients without a certificate, since joining hosts have none yet. They can only call methods that need no authentication.
-    strangers: true,
+    allowsAnonymous: true,
   });
   // Joining hosts do not know Nuwa yet, so they are given this address. Only renewals look it up in Nuwa, so registration can wait.
   const registering = config.nuwa.length === 0 ? undefined : register(config, server.address, clock, log, closing.signal);
@@ -90,15 +90,15 @@ function register(config: RoleConfig, address: string, clock: Clock, log: Logger
   const { cluster, nuwa, identity } = config;
   const instance = newId('zhongkui');
   const join = async (): Promise<Registered> => {
-    const member = await joinCluster({ cluster, nuwa, creator: instance, timeoutMs: REGISTER_MS_MAX, identity, log });
+    const connection = await joinCluster({ cluster, nuwa, creator: instance, timeoutMs: REGISTER_MS_MAX, identity, log });
     try {
-      const registration = await member.nuwa.register(ZHONGKUI_JOIN_SERVICE, instance, { address, pid: process.pid });
+      const registration = await connection.nuwa.register(ZHONGKUI_JOIN_SERVICE, instance, { address, pid: process.pid });
       if ((config.settings as ZhongkuiSettings | undefined)?.keys)
-        await member.nuwa.register(ZHONGKUI_TOKENS_SERVICE, instance, { address });
+        await connection.nuwa.register(ZHONGKUI_TOKENS_SERVICE, instance, { address });
       log.info({ instance }, 'zhongkui.registered');
-      return { unregister: () => registration.unregister().catch(() => {}), leave: () => member.leave() };
+      return { unregister: () => registration.unregister().catch(() => {}), leave: () => connection.leave() };
     } catch (error) {
-      await member.leave();
+      await connection.leave();
       throw error;
     }
   };

@@ -7,7 +7,7 @@ import { createPlace, type PlaceRequest } from '../../activities/dayu/place.ts';
 import type { DayuServices } from '../../activities/dayu/services.ts';
 import { createSplitRequests } from '../../activities/dayu/split-requests.ts';
 import type { Activities, NodeActivities } from '../../activities/index.ts';
-import type { DayuCode, Deployment, PlanFacts, RolloutState, Shares } from '../../services/dayu/contract.ts';
+import type { DayuCode, Deployment, PlannerInput, RolloutState, Shares } from '../../services/dayu/contract.ts';
 import { FEITIAN_QUEUE, tuboQueue } from '../../services/fuxi/contract.ts';
 import type { Stage } from './fuxi-workflows.ts';
 
@@ -24,7 +24,7 @@ export interface Order {
 
 export interface RolloutPlay {
   /** What the stub master answers. */
-  facts?: PlanFacts;
+  facts?: PlannerInput;
   /** Throws, or waits, to make an order fail or take its time. */
   onOrder?: (order: Order, signal: AbortSignal) => Promise<void> | void;
   begin?: Activities['beginRollout'];
@@ -113,7 +113,7 @@ export function deploymentOf(version: string, configuration = 0): Deployment {
 }
 
 /** Nodes by rack; each runs version `from` unless that is undefined. */
-export function factsOf(racks: Record<string, string[]>, { from, to }: { from?: string; to: string }): PlanFacts {
+export function factsOf(racks: Record<string, string[]>, { from, to }: { from?: string; to: string }): PlannerInput {
   const nodes = Object.entries(racks).flatMap(([rack, ids]) => ids.map((id) => ({ id, rack })));
   return {
     nodes,

@@ -43,11 +43,11 @@ test('and no cluster begins there', async () => {
 
 test('one does begin beside what other commands made before the first `up`, and after a start that failed early', async () => {
   await put('keys/users', 'copies');
-  expect(await checkUsableForCluster(dir)).toMatchObject({ begun: false });
+  expect(await checkUsableForCluster(dir)).toMatchObject({ hasCluster: false });
   await mkdir(join(dir, 'logs'));
   await writeFile(join(dir, 'logs', 'launcher.log'), '');
   await writeFile(join(dir, 'keys', 'issuer.pem'), '');
-  expect(await checkUsableForCluster(dir)).toMatchObject({ begun: true });
+  expect(await checkUsableForCluster(dir)).toMatchObject({ hasCluster: true });
 });
 
 test('what somebody put beside a cluster outlives it', async () => {
@@ -106,13 +106,13 @@ test.skipIf(lacksMounts())(
       await mkdir(join(mount, 'lost+found'));
     }
     try {
-      expect(await checkUsableForCluster(dir)).toMatchObject({ begun: false, others: [] });
+      expect(await checkUsableForCluster(dir)).toMatchObject({ hasCluster: false, others: [] });
       await put('keys', 'postgres/base', 'nodes/node-1/pangu-chunk', 'nodes/node-2');
       await writeFile(join(dir, 'nuwa.json'), '[]');
       expect(await deleteClusterData(dir)).toEqual([]);
       const left = ['lost+found', 'nodes', 'nodes/node-1', 'nodes/node-1/lost+found', 'postgres', 'postgres/lost+found'];
       expect((await readdir(dir, { recursive: true })).sort()).toEqual(left);
-      expect(await checkUsableForCluster(dir)).toMatchObject({ begun: false, others: [] });
+      expect(await checkUsableForCluster(dir)).toMatchObject({ hasCluster: false, others: [] });
     } finally {
       for (const mount of mounts.reverse()) unmountDisk(mount);
     }

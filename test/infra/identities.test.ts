@@ -19,7 +19,7 @@ test('during an upgrade, the administrator keeps the rights that the version bef
       const { keyPair, token } = await readKeyFile(keys.fileOf(ADMIN));
       return identityOf({ keyPair, token: token! }).grant.capabilities;
     };
-    const identities = await Identities.open(dir, 'local', () => {}, { upgrades: true });
+    const identities = await Identities.open(dir, 'local', () => {}, { isUpgrade: true });
     await identities.ensureProcess('worker', ['worker']);
     await identities.renew();
     expect(await rights()).toEqual(before);

@@ -38,12 +38,12 @@ test.each<[string, object, AgentReport[], RegExp | undefined]>([
   ['the nodes that a person chose have left', { releases: releases({}), placements: [] }, [], /runs nowhere/],
   ['its removal is unfinished', { rollout: { state: 'failed', reason: 'not removed: a' } }, [], /not yet removed from a, b/],
 ])('what is said of a service when %s', (_name, more, reports, said) => {
-  const found = differenceOf(shop(more), reports, { dir: '.', isChanging: false });
+  const found = differenceOf(shop(more), reports, { dir: '.', isRollingOut: false });
   expect(found && `${found.problem}; ${found.advice}`).toEqual(said && expect.stringMatching(said));
 });
 
 test('during a rollout, only a role without any healthy instance is named', () => {
-  const during = (reports: AgentReport[]) => differenceOf(shop(), reports, { dir: '.', isChanging: true });
+  const during = (reports: AgentReport[]) => differenceOf(shop(), reports, { dir: '.', isRollingOut: true });
   expect([during([agent('a')]), during([])?.problem]).toEqual([undefined, expect.stringContaining('0 of 2')]);
 });
 

@@ -50,7 +50,7 @@ class World {
       for (const id of cancel) this.#kill(id);
       for (const batch of start) this.#begin(batch);
       if (exchange) this.#exchange(exchange);
-      if (lost.length > 0) this.#at(1_000, () => this.master.repaired(++this.#repairs));
+      if (lost.length > 0) this.#at(1_000, () => this.master.onInputRepaired(++this.#repairs));
       if (outcome) {
         expect(outcome).toEqual({ kind: 'done' });
         return this.master;

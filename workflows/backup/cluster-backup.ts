@@ -1,8 +1,8 @@
 /**
  * Saves a running cluster to a backup store, part by part (the order matters: see services/backup/contract.ts), as one backup whose id is `set`.
- * Pangu's chunks are copied only if the document sets `files`; if some are missing, the backup ends as incomplete, with the reason in `state.lost`. A
- * store that belonged to another cluster is used only with `takeOver`. `LongWork` handles pause, rate limit and progress. If a worker dies, its
- * activity is retried and skips the parts that are already saved.
+ * Pangu's chunks are copied only if the document sets `files`; if some are missing, the backup ends as incomplete, and says why. A store that
+ * belonged to another cluster is used only with `takeOver`. `LongWork` handles pause, rate limit and progress. If a worker dies, its activity is
+ * retried and skips the parts that are already saved.
  *
  * A backup includes Temporal, and so this running workflow. In a cluster restored from that backup, the workflow resumes, and gets the failure type
  * RESTORED.
@@ -59,7 +59,7 @@ export async function clusterBackup(document: unknown): Promise<BackupResult> {
 
   const step = <T>(work: () => Promise<T>): Promise<T> =>
     retryUntilFixed(work, (reason) => {
-      state.waits(reason);
+      state.setRetryReason(reason);
       longWork.record();
     });
 
@@ -68,10 +68,10 @@ export async function clusterBackup(document: unknown): Promise<BackupResult> {
     for (const name of Object.keys(SAVE_STEPS) as SaveStep[]) {
       const summary = `save ${SAVE_STEPS[name].join(' and ')}`;
       const saved = await step(async () => {
-        await longWork.unpaused();
+        await longWork.waitWhilePaused();
         return await saveParts.executeWithOptions({ summary }, [{ to, set, step: name, files }]);
       });
-      for (const part of SAVE_STEPS[name]) state.saved(part, saved[part]!);
+      for (const part of SAVE_STEPS[name]) state.recordPart(part, saved[part]!);
       longWork.record();
     }
     if (files) {
@@ -83,7 +83,7 @@ export async function clusterBackup(document: unknown): Promise<BackupResult> {
           return await longWork.step(
             () => saveChunks.executeWithOptions({ summary }, [request]),
             (done) => {
-              state.stepped(done);
+              state.recordStep(done);
               longWork.record();
             },
           );
@@ -92,15 +92,15 @@ export async function clusterBackup(document: unknown): Promise<BackupResult> {
       }
     }
     const { removed } = await step(() => endBackup.executeWithOptions({ summary: 'write the manifest' }, [{ to, set, files, keep }]));
-    return { outcome: state.missing > 0 ? 'incomplete' : 'done', set, bytes: state.bytes, missing: state.missing, removed };
+    return { outcome: state.missingChunks > 0 ? 'incomplete' : 'done', set, bytes: state.bytes, missing: state.missingChunks, removed };
   };
 
   const main = async (): Promise<BackupResult> => {
     try {
       const result = await saveEverything();
-      await report(state.lost);
+      await report(state.missingReason);
       const removedNote = result.removed.length > 0 ? `older sets were removed: ${result.removed.join(', ')}` : '';
-      longWork.end(result.outcome === 'done' ? 'done' : 'incomplete', state.lost || removedNote);
+      longWork.end(result.outcome === 'done' ? 'done' : 'incomplete', state.missingReason || removedNote);
       return result;
     } catch (error) {
       const root = rootCauseOf(error);

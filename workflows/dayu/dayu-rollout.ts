@@ -4,7 +4,7 @@
  * rollout waits for a person. At the end, the application is unlocked and the outcome is recorded.
  *
  * An abort or a rollback interrupts the rollout (`run.stop`), and `state.stopped` then says why. That is unrelated to stopping the application, which
- * a rollout with `rollout.stop` does; `facts.stopped` says that the application was stopped before this rollout began.
+ * a rollout with `rollout.stop` does; `plannerInput.stopped` says that the application was stopped before this rollout began.
  */
 import {
   ApplicationFailure,
@@ -24,7 +24,7 @@ import {
   DayuError,
   type Deployment,
   NO_VERSION,
-  type PlanFacts,
+  type PlannerInput,
   type Rollout,
   type RolloutState as RolloutOutcome,
   type RolloutPhase,
@@ -96,7 +96,7 @@ class RolloutRun {
   readonly #rollout: Rollout;
   readonly #runKey = { workflowId: workflowInfo().workflowId, runId: workflowInfo().runId };
   /** The plan's input, read under the application's lock: the nodes, what each ran before, and the new deployment. */
-  #facts: PlanFacts | undefined;
+  #plannerInput: PlannerInput | undefined;
   /** Every interruption cancels `#interruptible`. Only a rollback cancels `#deploying`: an abort must not leave a node half deployed. */
   #interruptible!: CancellationScope;
   #deploying!: CancellationScope;
@@ -137,7 +137,7 @@ class RolloutRun {
       throw asWorkflowFailure(error);
     } finally {
       const { outcome, reason = '' } = this.state.result();
-      if (this.#facts || this.state.stopped) await this.#end(outcome, reason); // otherwise the rollout was refused and holds no lock
+      if (this.#plannerInput || this.state.stopped) await this.#end(outcome, reason); // otherwise the rollout was refused and holds no lock
       this.#count(outcome, 1);
     }
     if (this.#cancellation && this.state.stopped?.kind === 'abort') throw this.#cancellation;
@@ -151,12 +151,14 @@ class RolloutRun {
     const rollout = this.#rollout;
     const summary = `begin ${rollout.application} ${rollout.version}`;
     try {
-      this.#facts = await this.#interruptible.run(() => beginRollout.executeWithOptions({ summary }, [{ ...this.#runKey, rollout }]));
+      this.#plannerInput = await this.#interruptible.run(() =>
+        beginRollout.executeWithOptions({ summary }, [{ ...this.#runKey, rollout }]),
+      );
     } catch (error) {
       if (this.state.stopped && isCancellation(error)) return;
       throw error;
     }
-    this.state.planned(plan(rollout, this.#facts));
+    this.state.recordPlan(plan(rollout, this.#plannerInput));
     this.#showDetails();
     for (const node of this.state.plan?.lost ?? [])
       await this.#place(node, undefined, `${node} is down, and its instances start elsewhere`);
@@ -209,7 +211,7 @@ class RolloutRun {
     const name = this.state.waveName(wave);
     const { healthyWithinMs } = this.#rollout.gate;
     const restart = this.#rollout.restart ? { startedBeforeMs: this.state.progress().startedAtMs } : {};
-    const smokeTest = gateChecksResponses(this.#rollout, this.#facts!) ? { page: { path: this.#rollout.gate.health } } : {};
+    const smokeTest = gateChecksResponses(this.#rollout, this.#plannerInput!) ? { page: { path: this.#rollout.gate.health } } : {};
     this.#showDetails();
     try {
       const why = `${this.#runKey.workflowId}, ${name}`;
@@ -239,7 +241,7 @@ class RolloutRun {
   }
 
   #deploymentFor(node: string): Deployment {
-    const { deployment, assignment } = this.#facts!;
+    const { deployment, assignment } = this.#plannerInput!;
     return assignment ? { ...deployment, instances: assignment[node]! } : deployment;
   }
 
@@ -271,7 +273,7 @@ class RolloutRun {
   async #watch(wave: number): Promise<void> {
     const { bakeMs } = this.#rollout.gate;
     const { application } = this.#rollout;
-    const responseCheck = gateChecksResponses(this.#rollout, this.#facts!)
+    const responseCheck = gateChecksResponses(this.#rollout, this.#plannerInput!)
       ? { rolloutMs: Date.now() - this.state.progress().startedAtMs }
       : {};
     const scope = new CancellationScope({ cancellable: true, parent: this.#interruptible });
@@ -345,7 +347,7 @@ class RolloutRun {
     for (let attempt = 1; ; attempt++) {
       try {
         const deployment = this.#previousDeployment(node);
-        const request = deployment && this.#facts!.stopped ? withoutInstances(deployment) : deployment;
+        const request = deployment && this.#plannerInput!.stopped ? withoutInstances(deployment) : deployment;
         if (request) await agent.deploy.executeWithOptions({ summary }, [{ deployment: request, healthyWithinMs: gate.healthyWithinMs }]);
         else await agent.removeApplication.executeWithOptions({ summary }, [{ application }]);
         await this.#place(node, deployment, `rolled back: ${oneLine(reason)}`);
@@ -365,7 +367,7 @@ class RolloutRun {
 
   /** The deployment that a node had when the rollout started, from the list `earlier`; undefined if it had none. */
   #previousDeployment(node: string): Deployment | undefined {
-    const { placements, earlier } = this.#facts!;
+    const { placements, earlier } = this.#plannerInput!;
     const placement = placements.find((each) => each.node === node);
     const deployment = earlier.find(
       ({ release, configuration }) => release.version === placement?.version && configuration.version === placement.configuration,

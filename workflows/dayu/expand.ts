@@ -82,7 +82,7 @@ class ExpandRun {
     for (let step = 0, done = false; !done; step++) {
       const request = { node: id, stepMs: longStepMs(step) };
       const moved = await longActivities.balanceNode.executeWithOptions({ summary: `move replicas to ${id}, step ${step + 1}` }, [request]);
-      this.#state.moved(id, moved);
+      this.#state.recordMove(id, moved);
       ({ done } = moved);
     }
   }

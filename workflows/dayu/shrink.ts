@@ -112,7 +112,7 @@ class ShrinkRun {
   async #drain(node: string, sealAtMs: number): Promise<void> {
     const { work } = this.#run;
     const count = (moved: MoveStep): void => {
-      this.#state.moved(node, moved);
+      this.#state.recordMove(node, moved);
       work.show();
     };
     for (let step = 0, done = false; !done; step++) {
@@ -121,7 +121,7 @@ class ShrinkRun {
       const run = (): Promise<MoveStep> =>
         longActivities.drainNode.executeWithOptions({ summary: `copy replicas of ${node} to other nodes, step ${step + 1}` }, [request]);
       if (this.#usesMoveWorkflow) {
-        await work.unpaused();
+        await work.waitWhilePaused();
         done = (await work.step(run, count))?.done ?? false;
       } else {
         const moved = await run();
@@ -152,7 +152,7 @@ class ShrinkRun {
         await this.#drain(node, 0);
       }),
     );
-    if (this.#state.paused) await this.#run.work.unpaused();
+    if (this.#state.paused) await this.#run.work.waitWhilePaused();
     this.#run.enter('removing');
     await Promise.all(nodes.map((node) => this.#remove(node)));
     const underReplicated = await this.#repairReplicas();

@@ -142,16 +142,16 @@ export class GuestSteps {
   async shutDown({ force = false } = {}): Promise<string> {
     const { node } = this.guest;
     await this.change({ wanted: 'stopped', moveTo: null, stuck: null });
-    const facts = await this.inspect();
-    let status = facts.status ?? null;
-    if (node !== undefined && facts.keepers.includes(node)) {
+    const observed = await this.inspect();
+    let status = observed.status ?? null;
+    if (node !== undefined && observed.keepers.includes(node)) {
       const options = this.step(force ? `cut the power of ${this.name}` : `wait until ${this.name} has shut down`);
       if (force) await quickActivity.cutMachinePower.executeWithOptions(options, [this.guest]);
       status = await longActivity.awaitMachine.executeWithOptions(options, [{ machine: this.guest, goal: 'stopped' }]);
     }
     await CancellationScope.nonCancellable(async () => {
       await this.change({ node: null, owner: null });
-      await this.releaseOthers(status ? facts : await this.inspect());
+      await this.releaseOthers(status ? observed : await this.inspect());
     });
     if (node !== undefined && !status)
       return `. Its keeper on ${node} did not answer. If the guest still runs there, it is killed when that node is back`;

@@ -16,10 +16,10 @@ const RETRIES_BOOT = 'care-retries-boot';
 export function ecsCare(document: unknown): Promise<GuestResult> {
   return withGuest(guestOnlySchema, document, async (steps) => {
     const { name, node } = steps.guest;
-    const facts = await steps.inspect();
+    const observed = await steps.inspect();
     const isEligible = (other: string): boolean => other !== node;
-    let action = maintenanceFor(steps.guest, facts);
-    if (action === 'retryBoot' && !patched(RETRIES_BOOT)) action = maintenanceFor({ ...steps.guest, stuck: 'unknown' }, facts);
+    let action = maintenanceFor(steps.guest, observed);
+    if (action === 'retryBoot' && !patched(RETRIES_BOOT)) action = maintenanceFor({ ...steps.guest, stuck: 'unknown' }, observed);
     switch (action) {
       case 'failOver':
         return await recordingFailure(steps, FAILOVER_FAILED, async () => {
@@ -35,7 +35,7 @@ export function ecsCare(document: unknown): Promise<GuestResult> {
           return `${name} boots on ${placement.node}, because it did not start on ${node}`;
         });
       case 'evacuate':
-        return await recordingFailure(steps, `it stays on ${node}, which is drained`, () => migrateLive(steps, facts, isEligible));
+        return await recordingFailure(steps, `it stays on ${node}, which is drained`, () => migrateLive(steps, observed, isEligible));
       case 'release':
         return `${name} is stopped${await steps.shutDown()}`;
       case 'settle':

@@ -13,8 +13,8 @@ export function ecsMigrate(document: unknown): Promise<GuestResult> {
     const { name, node, wanted, engine } = steps.guest;
     if (wanted === 'stopped') throw new EcsError('NotPossible', `${name} is stopped, and so on no node`);
     if (to !== undefined && to === node) return `${name} is on ${to} already`;
-    const facts = await steps.inspect();
-    if (to !== undefined && !facts.up.includes(to)) throw new EcsError('NoRoom', `no node ${to} is up; see: feitian fuxi nodes`);
+    const observed = await steps.inspect();
+    if (to !== undefined && !observed.up.includes(to)) throw new EcsError('NoRoom', `no node ${to} is up; see: feitian fuxi nodes`);
     const isEligible = (other: string): boolean => (to === undefined ? other !== node : other === to);
     if (restart) {
       const placement = await steps.choosePlacement({ isEligible });
@@ -26,7 +26,7 @@ export function ecsMigrate(document: unknown): Promise<GuestResult> {
         'NotPossible',
         `${name} is a container, which cannot move while it runs; --restart shuts it down and boots it on the other node`,
       );
-    return await migrateLive(steps, facts, isEligible);
+    return await migrateLive(steps, observed, isEligible);
   });
 }
 

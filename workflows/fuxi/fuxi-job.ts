@@ -40,7 +40,7 @@ export async function fuxiJob(given: unknown, controls?: JobControls): Promise<J
   }
   const run = new JobRun(parsed.job, document);
   run.state.startNotes = notes;
-  if (controls?.pausedTasks) run.state.steer(controls);
+  if (controls?.pausedTasks) run.state.restoreControls(controls);
   const masters = new TaskMasters(run);
   setJobHandlers(run, masters);
   if (repeats === undefined) return runJob(run, masters);
@@ -87,14 +87,14 @@ async function runJob(run: JobRun, masters: TaskMasters): Promise<JobResult> {
   } finally {
     await CancellationScope.nonCancellable(() => cleanUp(run, masters, failure, restartDocument !== undefined));
   }
-  return await continueAsNew<typeof fuxiJob>(restartDocument, run.state.steered());
+  return await continueAsNew<typeof fuxiJob>(restartDocument, run.state.saveControls());
 }
 
 async function runPhases(run: JobRun, masters: TaskMasters): Promise<JobResult> {
   if (run.job.due) await watchDeadline(run.job, run.document);
   if (run.job.after) {
     run.enter('waiting');
-    run.state.waited(await waitForPrerequisites(run.job), Date.now());
+    run.state.recordDependencies(await waitForPrerequisites(run.job), Date.now());
     run.begunAtMs = Date.now();
     run.enter('planning');
   }
@@ -104,8 +104,8 @@ async function runPhases(run: JobRun, masters: TaskMasters): Promise<JobResult> 
   run.job = withStages(run.job, planned.stages);
   const instances = Object.values(planned.tasks).reduce((sum, task) => sum + task.instances, 0);
   run.hasTasksInJob = run.timersWait && instances <= INSTANCES_IN_JOB_MAX;
-  run.state.planned(planned, Date.now());
-  if (run.job.retryOf !== undefined) run.state.retries(run.job.retryOf, planned.finished?.done ?? {}, Date.now());
+  run.state.recordPlan(planned, Date.now());
+  if (run.job.retryOf !== undefined) run.state.recordRetryOf(run.job.retryOf, planned.finished?.done ?? {}, Date.now());
   run.repairs = planned.finished?.repairs ?? 0;
   run.enter('running');
   await runTasks(run, masters);
@@ -113,7 +113,7 @@ async function runPhases(run: JobRun, masters: TaskMasters): Promise<JobResult> 
   run.enter('publishing', { isListed: !(run.reportsLess && run.hasTasksInJob) });
   const publications = run.state.publications();
   if (publications.length > 0) await publish(run, publications);
-  run.state.published(Date.now());
+  run.state.markPublished(Date.now());
   run.enter('done');
   return run.state.result();
 }

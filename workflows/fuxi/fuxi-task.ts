@@ -1,7 +1,7 @@
 /**
  * A child workflow that runs the TaskMaster of a large task, or of one shard (part) of it, to keep the job's history short. If the plan has stored
- * the instances' input sizes and locations in a Pangu file (`facts`), it reads them first. Then it forwards signals to the TaskMaster, such as
- * preemptions (`giveBack`), a running batch's results so far (`partial`) and FuxiMaster's requests for a full exchange (`resync`).
+ * the instances' input sizes and locations in a Pangu file, it reads them first. Then it forwards signals to the TaskMaster, such as preemptions
+ * (`giveBack`), a running batch's results so far (`partial`) and FuxiMaster's requests for a full exchange (`resync`).
  */
 
 import { getExternalWorkflowHandle, setCurrentDetails, setHandler, workflowInfo } from '@temporalio/workflow';
@@ -34,16 +34,16 @@ const READ_OPTIONS = {
 
 export async function fuxiTask(given: TaskMasterRunnerInput): Promise<TaskRunResult> {
   beginCountingTask();
-  const { facts } = given.instances;
-  const input = facts === undefined ? given : await withInstanceInputs(given, facts);
+  const { facts: inputsPath } = given.instances;
+  const input = inputsPath === undefined ? given : await withInstanceInputs(given, inputsPath);
   const run = new TaskMasterRunner(input, new ParentJob(input));
-  setHandler(grantSignal, (grant) => run.granted(grant));
+  setHandler(grantSignal, (grant) => run.onGrant(grant));
   setHandler(containersLostSignal, (lost) => run.containersLost(lost));
   setHandler(giveBackSignal, (wanted) => run.giveBack(wanted));
   setHandler(resyncSignal, ({ epoch }) => run.resync(epoch));
   setHandler(partialSignal, (partial) => run.partial(partial));
-  setHandler(inputsRepairedSignal, (repaired) => run.repaired(repaired));
-  setHandler(controlSignal, (control) => run.controlled(control));
+  setHandler(inputsRepairedSignal, (repaired) => run.onInputRepaired(repaired));
+  setHandler(controlSignal, (control) => run.applyControls(control));
   setHandler(taskProgressQuery, () => run.master.progress);
   return run.main();
 }
@@ -51,8 +51,8 @@ export async function fuxiTask(given: TaskMasterRunnerInput): Promise<TaskRunRes
 async function withInstanceInputs(input: TaskMasterRunnerInput, path: string): Promise<TaskMasterRunnerInput> {
   const { indexes } = input.instances;
   const summary = `sizes and locations of the input of ${quantity(indexes.length, 'instance')}`;
-  const facts = await runStep(true, READ_OPTIONS, (steps) => steps.readFacts.executeWithOptions({ summary }, [{ path, indexes }]));
-  return { ...input, instances: { indexes, ...facts } };
+  const inputs = await runStep(true, READ_OPTIONS, (steps) => steps.readFacts.executeWithOptions({ summary }, [{ path, indexes }]));
+  return { ...input, instances: { indexes, ...inputs } };
 }
 
 /** Signals the parent job. Temporal accepts 10,000 signals per workflow, so `report` throttles progress and returns when the next is due. */

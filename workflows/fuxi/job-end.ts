@@ -34,7 +34,7 @@ export async function cleanUp(run: JobRun, masters: TaskMasters, failure: unknow
   const outcome = failure === undefined ? 'done' : isCancellation(failure) ? 'cancelled' : 'failed';
   if (!willRestart) countMetric('jobs', 1, { outcome });
   if (failure !== undefined) {
-    run.state.failed(isCancellation(failure) ? undefined : rootCauseOf(failure).message, Date.now());
+    run.state.markFailed(isCancellation(failure) ? undefined : rootCauseOf(failure).message, Date.now());
     if (willRestart) run.show();
     else run.enter(outcome);
     masters.giveBack();
@@ -61,7 +61,7 @@ export async function cleanUp(run: JobRun, masters: TaskMasters, failure: unknow
 /** The finished tasks to keep for a retry. Empty if there are none. */
 function finishedTasks(run: JobRun): { finished?: FinishedTasks } {
   const { digest, tasks: planned = {} } = run.planned ?? {};
-  const done = run.state.done();
+  const done = run.state.finishedTasks();
   if (digest === undefined || Object.keys(done).length === 0) return {};
   return { finished: { runId: workflowInfo().runId, digest, planned, done, repairs: run.repairs } };
 }

@@ -34,7 +34,7 @@ export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
     run.show();
   });
   setHandler(shuffleLostSignal, (lost) => void run.lostOutputs.push(lost));
-  setHandler(grantSignal, (grant) => masters.inJob.get(grant.task ?? '')?.granted(grant));
+  setHandler(grantSignal, (grant) => masters.inJob.get(grant.task ?? '')?.onGrant(grant));
   setHandler(containersLostSignal, (lost) => {
     for (const task of masters.inJob.values()) task.containersLost(lost);
   });

@@ -3,7 +3,7 @@ import { defineSearchAttributeKey } from '@temporalio/common';
 import { patched, upsertMemo, workflowInfo } from '@temporalio/workflow';
 import type { Problem } from '../../services/base/problems.ts';
 import { timetableOf } from '../../services/base/timetable.ts';
-import { type Fields, withDate } from '../../services/fuxi/core/job-dates.ts';
+import { type JsonObject, withDate } from '../../services/fuxi/core/job-dates.ts';
 import { identityOf, SCHEDULE_MEMO, withScheduleFields } from '../../services/fuxi/core/run-identity.ts';
 import {
   cronWorkflowProblems,
@@ -31,11 +31,11 @@ export interface JobStart {
 /** @param isRestart the job has restarted itself, so `given` was already checked */
 export async function resolveJobStart(given: unknown, isRestart: boolean): Promise<JobStart> {
   const isReadable = typeof given === 'object' && given !== null;
-  const found = isReadable && !isRestart ? await checkStart(given as Fields) : {};
+  const found = isReadable && !isRestart ? await checkStart(given as JsonObject) : {};
   return { problems: [], notes: [], ...found, document: withDate(withScheduleFields(given, workflowInfo().memo), plannedStartMs()) };
 }
 
-async function checkStart(document: Fields): Promise<Partial<JobStart>> {
+async function checkStart(document: JsonObject): Promise<Partial<JobStart>> {
   const { typedSearchAttributes, cronSchedule, memo } = workflowInfo();
   const scheduleId = typedSearchAttributes.get(SCHEDULED_BY);
   // Only `feitian job` sets `memo.source`, and it has already shown its warnings.
@@ -53,7 +53,7 @@ async function checkStart(document: Fields): Promise<Partial<JobStart>> {
 }
 
 /** Reads and checks the Temporal schedule that started the job, in a local activity. Warns if nobody would be notified of a failure (`isUntold`). */
-async function readSchedule(scheduleId: string, document: Fields): Promise<Partial<JobStart>> {
+async function readSchedule(scheduleId: string, document: JsonObject): Promise<Partial<JobStart>> {
   const { quotaGroup } = identityOf(document, runStart());
   const request = { scheduleId, quotaGroup, timezone: typeof document.timezone === 'string' ? document.timezone : undefined };
   const { fields, isUntold } = await runStep(true, READ_OPTIONS, (steps) =>
@@ -71,9 +71,9 @@ async function readSchedule(scheduleId: string, document: Fields): Promise<Parti
  * Finds an earlier run for the same local time. When clocks go back, Temporal may start two runs for one time, or only the second. Each workflow id
  * ends with its scheduled timestamp.
  */
-async function findEarlierDuplicate(document: Fields): Promise<string | undefined> {
+async function findEarlierDuplicate(document: JsonObject): Promise<string | undefined> {
   const { workflowId, memo } = workflowInfo();
-  const fields = { ...(memo?.[SCHEDULE_MEMO] as Fields | undefined), ...document };
+  const fields = { ...(memo?.[SCHEDULE_MEMO] as JsonObject | undefined), ...document };
   const firstMs = timetableOf(fields).repeatedStartMs(plannedStartMs());
   const suffixOf = (ms: number): string => new Date(ms).toISOString().replace('.000Z', 'Z');
   const suffix = suffixOf(plannedStartMs());

@@ -47,11 +47,11 @@ async function repairTask(run: JobRun, masters: TaskMasters, name: string, insta
       suffix: `.again-${repair}`,
     });
     masters.giveBack();
-    run.state.repaired(name, missing, replaceWinners(run.state.winners(name), winners, missing));
+    run.state.recordRepair(name, missing, replaceWinners(run.state.winners(name), winners, missing));
   }
   for (const running of masters.running) {
     const reader = run.job.tasks[running.task]!;
     if (reader.input.kind !== 'shuffle' || !reader.input.from.includes(name)) continue;
-    await running.repaired({ input: masters.inputOf(reader), generation: run.state.generation(name) });
+    await running.onInputRepaired({ input: masters.inputOf(reader), generation: run.state.generation(name) });
   }
 }

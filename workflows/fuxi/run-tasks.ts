@@ -8,15 +8,15 @@ import type { TaskRunResult } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
 
 /**
- * Runs the DAG of a planned job: each task starts when its predecessors (`state.after`) are done. The first failure, or the job's timeout, cancels
- * the rest. A large task is divided into shards, each with its own TaskMaster. The repair loop reruns instances whose output was lost.
+ * Runs the DAG of a planned job: each task starts when its predecessors are done. The first failure, or the job's timeout, cancels the rest. A large
+ * task is divided into shards, each with its own TaskMaster. The repair loop reruns instances whose output was lost.
  */
 export async function runTasks(run: JobRun, masters: TaskMasters): Promise<void> {
   const scope = new CancellationScope();
   await scope.run(async () => {
     const started = new Map<string, Promise<void>>();
     for (const name of run.job.order) {
-      const predecessors = run.state.after(name).map((earlier) => started.get(earlier)!);
+      const predecessors = run.state.predecessorsOf(name).map((earlier) => started.get(earlier)!);
       started.set(
         name,
         Promise.all(predecessors).then(() => runTask(run, masters, run.job.tasks[name]!)),
@@ -77,7 +77,7 @@ async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<v
         : condition(() => shardsEnded > shard - SHARDS_AT_ONCE).then(() => runShard(range, shard)),
     ),
   );
-  run.state.finished(task.name, joinWinners(results.map((result) => result.winners)), Date.now());
+  run.state.finishTask(task.name, joinWinners(results.map((result) => result.winners)), Date.now());
   run.show();
   if (!run.state.startsOthers(task.name)) masters.giveBack();
 }

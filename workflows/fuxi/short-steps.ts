@@ -28,7 +28,7 @@ type Steps = ActivityInterfaceFor<
 export class StepQueue {
   #last: Promise<unknown> = Promise.resolve();
 
-  take<T>(step: () => Promise<T>): Promise<T> {
+  enqueue<T>(step: () => Promise<T>): Promise<T> {
     const taken = this.#last.then(step);
     this.#last = taken.catch(() => {});
     return taken;
@@ -50,7 +50,7 @@ export async function runStep<T>(
 ): Promise<T> {
   if (isShort) {
     try {
-      return await (turns ? turns.take(() => step(local)) : step(local));
+      return await (turns ? turns.enqueue(() => step(local)) : step(local));
     } catch (error) {
       // When a history is replayed, a timeout is not wrapped in an ActivityFailure.
       const cause = error instanceof ActivityFailure ? error.cause : error;

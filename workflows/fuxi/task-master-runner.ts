@@ -174,7 +174,7 @@ export class TaskMasterRunner {
   }
 
   /** Applies grants in the order of their numbers. They arrive in replies and as signals, so one can overtake another. */
-  granted(grant: GrantSignal): void {
+  onGrant(grant: GrantSignal): void {
     if (this.#isOutdated(grant.epoch)) return;
     this.#enterEpoch(grant.epoch);
     if (grant.number <= this.#grantSeen) return;
@@ -185,7 +185,7 @@ export class TaskMasterRunner {
     this.#grantSeen = grant.number;
     this.#applyEvent(() => this.master.grant(grant.containers));
     const next = this.#earlyGrants.find(({ number }) => number === grant.number + 1);
-    if (next) this.granted(next);
+    if (next) this.onGrant(next);
   }
 
   /** Fencing: a deposed FuxiMaster that has not noticed yet can still send messages with its old epoch. */
@@ -207,13 +207,13 @@ export class TaskMasterRunner {
     this.#applyEvent(() => this.master.resync());
   }
 
-  repaired({ input, generation }: InputsRepaired): void {
+  onInputRepaired({ input, generation }: InputsRepaired): void {
     this.#taskInput = input;
     this.#inputRepairs = generation;
-    this.#applyEvent(() => this.master.repaired(generation));
+    this.#applyEvent(() => this.master.onInputRepaired(generation));
   }
 
-  controlled({ paused, priority, backup, retry }: Control): void {
+  applyControls({ paused, priority, backup, retry }: Control): void {
     this.#applyEvent(() => {
       if (backup !== undefined) this.master.setBackup(backup);
       if (retry !== undefined) this.master.retry(retry, Date.now());
@@ -395,7 +395,7 @@ export class TaskMasterRunner {
         { onLong: endLocal, turns: this.#owner.turns },
       );
       if (this.#shortSteps) this.#applyEvent(() => this.master.acknowledge());
-      if (answer?.grant) this.granted(answer.grant);
+      if (answer?.grant) this.onGrant(answer.grant);
       const unsatisfiableReason = answer?.never;
       if (unsatisfiableReason !== undefined) this.#applyEvent(() => this.master.waitsFor(unsatisfiableReason, Date.now()));
     } catch (error) {

@@ -16,11 +16,11 @@ import {
   type TaskRunResult,
 } from './task-master-runner.ts';
 
-/** Handle on a running TaskMaster. `repaired` tells it that lost shuffle input has been produced again. */
+/** Handle on a running TaskMaster. `onInputRepaired` tells it that lost shuffle input has been produced again. */
 interface TaskMasterHandle {
   task: string;
   control(control: Control): Promise<void> | void;
-  repaired(repaired: InputsRepaired): Promise<void> | void;
+  onInputRepaired(repaired: InputsRepaired): Promise<void> | void;
 }
 
 /**
@@ -113,8 +113,8 @@ export class TaskMasters {
     const runner = new TaskMasterRunner(input, owner);
     const running = {
       task: input.task.name,
-      control: (control: Control) => runner.controlled(control),
-      repaired: (inputs: InputsRepaired) => runner.repaired(inputs),
+      control: (control: Control) => runner.applyControls(control),
+      onInputRepaired: (inputs: InputsRepaired) => runner.onInputRepaired(inputs),
     };
     this.inJob.set(name, runner);
     this.running.add(running);
@@ -141,7 +141,7 @@ export class TaskMasters {
     const running = {
       task: task.name,
       control: (control: Control) => handle.signal(controlSignal, control),
-      repaired: (inputs: InputsRepaired) => handle.signal(inputsRepairedSignal, inputs),
+      onInputRepaired: (inputs: InputsRepaired) => handle.signal(inputsRepairedSignal, inputs),
     };
     this.running.add(running);
     try {

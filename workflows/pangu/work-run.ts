@@ -61,7 +61,7 @@ export class WorkRun {
     const run = async (): Promise<WorkResult> => {
       if (!state.plan) {
         const { nodes } = this.work;
-        state.planned(await shortActivities.planWork.executeWithOptions({ summary: 'make a plan' }, [{ kind: this.#kind, nodes }]));
+        state.recordPlan(await shortActivities.planWork.executeWithOptions({ summary: 'make a plan' }, [{ kind: this.#kind, nodes }]));
         await long.report();
       }
       long.show();
@@ -72,18 +72,18 @@ export class WorkRun {
     try {
       return await long.main(run, { ...(undo ? { undo } : {}), cancelled: 'cancelled; what was copied stays copied' });
     } finally {
-      if (state.over) await CancellationScope.nonCancellable(async () => release?.());
+      if (state.hasEnded) await CancellationScope.nonCancellable(async () => release?.());
     }
   }
 
   /** Runs one step and adds its result to the state. While the work is paused, it waits first. `scope`: the node whose step this is, or `all`. */
   async step(scope: string, run: (stepMs: number) => Promise<WorkStep>): Promise<WorkStep> {
     for (;;) {
-      await this.long.unpaused();
+      await this.long.waitWhilePaused();
       const step = await this.long.step(
         () => run(longStepMs(this.#steps++)),
         (done) => {
-          this.state.stepped(scope, done);
+          this.state.recordStep(scope, done);
           this.long.show();
         },
       );

@@ -47,7 +47,7 @@ async function provision(run: DatabaseRun, planned: Draft): Promise<string> {
   const { instances, cpu, memoryMiB } = planned;
   const wanted = { staying: [], leaving: [], instances, cpu, memoryMiB, before: { cpu: 0, memoryMiB: 0 } };
   const nodes = await quickActivity.chooseDatabaseNodes.executeWithOptions({ summary: 'choose the nodes' }, [wanted]);
-  await run.prepare(nodes, programsNeededBy(planned));
+  await run.installPrograms(nodes, programsNeededBy(planned));
   const draft = planned.origin && checksBeforeMoves() ? await withoutRejectedParameters(run, planned, nodes[0]!) : planned;
   const id = uuid4().replaceAll('-', '').slice(0, 12);
   run.record = await CancellationScope.nonCancellable(() =>
@@ -56,15 +56,15 @@ async function provision(run: DatabaseRun, planned: Draft): Promise<string> {
   const start = async (): Promise<string> => {
     await run.deploy(nodes);
     await quickActivity.checkDatabasePorts.executeWithOptions({ summary: 'check the ports of the routers' }, [{ name: run.name }]);
-    await run.until(draft.origin ? 'restore its files' : 'make its files', { kind: 'ready', nodes });
+    await run.waitFor(draft.origin ? 'restore its files' : 'make its files', { kind: 'ready', nodes });
     const problem = await run.backUp({ isNew: false });
     if (draft.origin) await run.collectNotes();
-    await run.change({ state: 'open' });
-    await run.until('open it for clients', { kind: 'ready', nodes });
+    await run.updateRecord({ state: 'open' });
+    await run.waitFor('open it for clients', { kind: 'ready', nodes });
     return problem === null ? '' : `. The trial restore of its first backup failed: ${problem}`;
   };
   return await orUndo(start, async () => {
-    await run.release(nodes, await run.readFacts());
+    await run.removeInstances(nodes, await run.observe());
     await longActivity.endDatabase.executeWithOptions({ summary: 'remove what was made' }, [
       { database: run.database, keepsBackups: false },
     ]);

@@ -52,15 +52,15 @@ export class DatabaseRun extends KeeperRun {
     return this.record;
   }
 
-  async change(change: RecordChange<Database>): Promise<void> {
+  async updateRecord(change: RecordChange<Database>): Promise<void> {
     this.record = await changeRecord(quickActivity.changeDatabase, { name: this.name, change });
   }
 
-  async readFacts(): Promise<ObservedDatabase> {
-    const facts = await quickActivity.lookAtDatabase.executeWithOptions({ summary: 'ask the instances' }, [this.database]);
+  async observe(): Promise<ObservedDatabase> {
+    const observed = await quickActivity.lookAtDatabase.executeWithOptions({ summary: 'ask the instances' }, [this.database]);
     // A keeper reports the settings that it reverted, but forgets them when it restarts. So collect them at each read.
-    for (const note of facts.revertedSettings ?? []) this.notes.add(note);
-    return facts;
+    for (const note of observed.revertedSettings ?? []) this.notes.add(note);
+    return observed;
   }
 
   async inspect(): Promise<Inspections> {
@@ -74,21 +74,21 @@ export class DatabaseRun extends KeeperRun {
     for (const note of Object.values(await this.inspect()).flatMap((each) => each?.notes ?? [])) this.notes.add(note);
   }
 
-  upOf({ up }: ObservedDatabase): string[] {
+  liveNodes({ up }: ObservedDatabase): string[] {
     return this.database.nodes.filter((node) => up.includes(node));
   }
 
-  until(summary: string, goal: Goal): Promise<string | null> {
+  waitFor(summary: string, goal: Goal): Promise<string | null> {
     return longActivity.awaitDatabase.executeWithOptions(this.step(summary), [{ name: this.name, goal }]);
   }
 
   /** Waits until there is a primary, and the rest of `nodes` replicate from it. */
-  async untilReady(nodes: readonly string[]): Promise<void> {
-    await this.until(nodes.length > 1 ? `wait for the primary and its standbys` : 'wait for the primary', { kind: 'ready', nodes });
+  async waitUntilReady(nodes: readonly string[]): Promise<void> {
+    await this.waitFor(nodes.length > 1 ? `wait for the primary and its standbys` : 'wait for the primary', { kind: 'ready', nodes });
   }
 
   /** Finds or installs the programs on each node. @returns the Postgres versions, in the order of the nodes */
-  prepare(nodes: readonly string[], needs: ProgramNeeds): Promise<string[]> {
+  installPrograms(nodes: readonly string[], needs: ProgramNeeds): Promise<string[]> {
     const programs = [`Postgres ${needs.version}`, ...(needs.patroni ? ['Patroni'] : []), ...(needs.pool ? ['PgBouncer'] : [])];
     const options = this.step(`find or install ${programs.join(' and ')} on ${nodes.join(', ')}`);
     return Promise.all(nodes.map((node) => activitiesOnNode(node).prepareDatabaseNode.executeWithOptions(options, [needs])));
@@ -108,14 +108,14 @@ export class DatabaseRun extends KeeperRun {
   }
 
   /** Stops the instances on these nodes, and deletes their files. A node that is down does so when it comes back. */
-  async release(nodes: readonly string[], { up }: ObservedDatabase): Promise<void> {
+  async removeInstances(nodes: readonly string[], { up }: ObservedDatabase): Promise<void> {
     if (nodes.length === 0) return;
     const options = this.step(`remove the ${nodes.length > 1 ? 'instances' : 'instance'} on ${nodes.join(', ')}`);
-    const release = async (node: string): Promise<void> => {
+    const remove = async (node: string): Promise<void> => {
       if (up.includes(node)) await stopKeeper(this, applicationOf(this.name), node, options);
       await quickActivity.releaseDatabaseNode.executeWithOptions(options, [{ name: this.name, node, holder: this.holder }]);
     };
-    await Promise.all(nodes.map(release));
+    await Promise.all(nodes.map(remove));
   }
 
   /** Makes a backup and tests restoring it. `isNew` forces a base backup even if one exists. @returns why the test failed, or null */

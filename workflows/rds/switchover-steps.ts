@@ -12,13 +12,13 @@ export async function recoverInterrupted(run: DatabaseRun): Promise<ObservedData
   if (state === 'creating') throw failure('NotPossible', `the creation of ${name} was interrupted; remove it: feitian rds remove ${name}`);
   if (state === 'removing') throw failure('NotPossible', `the removal of ${name} was interrupted; finish it: feitian rds remove ${name}`);
   const wasInterrupted = state === 'closed' || upgrade !== undefined;
-  if (wasInterrupted || nextPrimary) await run.change({ state: 'open', upgrade: null, nextPrimary: null });
-  const facts = await run.readFacts();
-  const missing = run.upOf(facts).filter((node) => !facts.answering.includes(node));
+  if (wasInterrupted || nextPrimary) await run.updateRecord({ state: 'open', upgrade: null, nextPrimary: null });
+  const observed = await run.observe();
+  const missing = run.liveNodes(observed).filter((node) => !observed.answering.includes(node));
   if (missing.length > 0) await run.deploy(missing);
-  else if (!wasInterrupted) return facts;
-  await run.untilReady(run.upOf(facts));
-  return await run.readFacts();
+  else if (!wasInterrupted) return observed;
+  await run.waitUntilReady(run.liveNodes(observed));
+  return await run.observe();
 }
 
 export function requirePrimary(run: DatabaseRun, { primary }: ObservedDatabase): string {
@@ -29,21 +29,21 @@ export function requirePrimary(run: DatabaseRun, { primary }: ObservedDatabase):
 /** Only the synchronous standby can take over without data loss, so `to` becomes that first. `nodes`: the instances to wait for afterwards. */
 export async function switchTo(run: DatabaseRun, to: string, nodes: readonly string[]): Promise<void> {
   await checkTakeover(run, to);
-  await run.change({ nextPrimary: to });
+  await run.updateRecord({ nextPrimary: to });
   try {
-    await run.until(`wait until ${to} has every commit`, { kind: 'synchronous', node: to });
+    await run.waitFor(`wait until ${to} has every commit`, { kind: 'synchronous', node: to });
     await longActivity.switchDatabase.executeWithOptions(run.step(`make ${to} the primary`), [{ database: run.database, to }]);
   } finally {
-    await run.change({ nextPrimary: null });
+    await run.updateRecord({ nextPrimary: null });
   }
   await orUndo(
-    () => run.until('wait for the standbys to follow it', { kind: 'ready', nodes, on: to }),
+    () => run.waitFor('wait for the standbys to follow it', { kind: 'ready', nodes, on: to }),
     async () => {
       // If the new primary could not rebuild its indexes after a collation change, it accepts no clients. Restart it, so that a standby takes over.
       if (changedCollations((await run.inspect())[to]?.inventory).length > 0) await run.deploy([to], { restart: true });
     },
   );
-  noteRebuild(run, await run.inspect());
+  reportRebuiltIndexes(run, await run.inspect());
 }
 
 async function checkTakeover(run: DatabaseRun, to: string): Promise<void> {
@@ -92,7 +92,7 @@ function refuseUnlogged({ name }: DatabaseRun, inspections: Inspections): void {
     );
 }
 
-export function noteRebuild(run: DatabaseRun, inspections: Inspections): void {
+export function reportRebuiltIndexes(run: DatabaseRun, inspections: Inspections): void {
   for (const each of Object.values(inspections)) for (const note of notesOnRebuild(each?.rebuiltIndexes ?? 0)) run.notes.add(note);
 }
 
@@ -117,32 +117,32 @@ export async function prepareMove(run: DatabaseRun, move: 'minor' | 'major' | 'n
 
 /** Rolling restart of all keepers: the standbys one by one, then the primary, after a switchover. */
 export async function restartAll(run: DatabaseRun): Promise<void> {
-  const facts = await run.readFacts();
-  const { primary } = facts;
-  const nodes = run.upOf(facts);
+  const observed = await run.observe();
+  const { primary } = observed;
+  const nodes = run.liveNodes(observed);
   const standbys = nodes.filter((node) => node !== primary);
   for (const node of standbys) {
     await run.deploy([node], { restart: true });
-    if (primary !== undefined) await run.untilReady([primary, node]);
+    if (primary !== undefined) await run.waitUntilReady([primary, node]);
   }
   if (primary !== undefined) {
-    if (standbys.length > 0) await switchTo(run, (await run.readFacts()).synchronous ?? standbys[0]!, nodes);
-    else if (run.database.isReplicated) warnOfUnlogged(run, facts.unloggedTables ?? []);
+    if (standbys.length > 0) await switchTo(run, (await run.observe()).synchronous ?? standbys[0]!, nodes);
+    else if (run.database.isReplicated) warnOfUnlogged(run, observed.unloggedTables ?? []);
     // A keeper forgets its notes for the user when it restarts, so read the old primary's state first. Replays of older runs skip this read.
-    if (standbys.length > 0 && checksBeforeMoves()) await run.readFacts();
+    if (standbys.length > 0 && checksBeforeMoves()) await run.observe();
     await run.deploy([primary], { restart: true });
   }
-  await run.untilReady(nodes);
+  await run.waitUntilReady(nodes);
   await restartWhereNeeded(run, nodes);
 }
 
 /** Restarts Postgres where changed settings need it, the primary first: a standby can lower `max_connections` and the like only after that. */
 async function restartWhereNeeded(run: DatabaseRun, nodes: readonly string[]): Promise<void> {
-  const { primary, needRestart } = await run.readFacts();
+  const { primary, needRestart } = await run.observe();
   for (const node of [...needRestart.filter((each) => each === primary), ...needRestart.filter((each) => each !== primary)]) {
     await longActivity.restartDatabaseIfNeeded.executeWithOptions(run.step(`restart Postgres on ${node}`), [
       { database: run.database, node },
     ]);
-    await run.untilReady(nodes);
+    await run.waitUntilReady(nodes);
   }
 }

@@ -1,7 +1,6 @@
 /**
- * Upgrades a database. This workflow edits the database's record (`run.change`), and waits until the keepers have applied it (`run.until`). A minor
- * upgrade is a rolling restart with the newer binaries. If it fails, it is rolled back, except in replays of older runs (`checksBeforeMoves`). A
- * major upgrade has these steps:
+ * Upgrades a database. This workflow edits the database's record, and waits until the keepers have applied it. A minor upgrade is a rolling restart
+ * with the newer binaries. If it fails, it is rolled back, except in replays of older runs (`checksBeforeMoves`). A major upgrade has these steps:
  *
  * 1. pg_upgrade checks the database while it runs.
  * 2. Client connections are rejected (state `closed`), subscriptions are paused, and the standbys stop (`resting`).
@@ -26,43 +25,43 @@ import {
   quickActivity,
   withDatabase,
 } from './run.ts';
-import { noteRebuild, prepareMove, recoverInterrupted, requirePrimary, restartAll } from './switchover-steps.ts';
+import { prepareMove, recoverInterrupted, reportRebuiltIndexes, requirePrimary, restartAll } from './switchover-steps.ts';
 
 export function rdsUpgrade(document: unknown): Promise<DatabaseResult> {
   return withDatabase(upgradeSchema, document, async (run, { version }) => {
-    const facts = await recoverInterrupted(run);
+    const observed = await recoverInterrupted(run);
     const { name, nodes, version: from } = run.database;
     if (version !== undefined && version < from)
       throw failure('NotPossible', `${name} has version ${from}, and Postgres can't go back to ${version}`);
-    const down = nodes.find((node) => !facts.up.includes(node));
+    const down = nodes.find((node) => !observed.up.includes(node));
     if (down !== undefined)
       throw failure('NotPossible', `${down} is down, and an upgrade needs all instances; see: feitian rds status ${name}`);
-    return version === undefined || version === from ? await upgradeMinor(run, facts) : await upgradeMajor(run, version);
+    return version === undefined || version === from ? await upgradeMinor(run, observed) : await upgradeMajor(run, version);
   });
 }
 
-async function upgradeMinor(run: DatabaseRun, facts: ObservedDatabase): Promise<string> {
+async function upgradeMinor(run: DatabaseRun, observed: ObservedDatabase): Promise<string> {
   const { name, nodes, build } = run.database;
   const extensions = await prepareMove(run, 'minor');
-  const newest = await run.prepare(nodes, { ...programsNeededBy(run.database), extensions, newest: true });
-  if (nodes.every((node, i) => facts.versions[node] === newest[i]) && !hasBuildMismatch(await run.inspect())) {
+  const newest = await run.installPrograms(nodes, { ...programsNeededBy(run.database), extensions, newest: true });
+  if (nodes.every((node, i) => observed.versions[node] === newest[i]) && !hasBuildMismatch(await run.inspect())) {
     const limit = extensions.length === 0 ? '' : ` with its extensions (${extensions.join(', ')})`;
-    return `${name} runs ${describe(facts)}, the newest that its nodes have or can install${limit}`;
+    return `${name} runs ${describe(observed)}, the newest that its nodes have or can install${limit}`;
   }
-  await run.change({ build: build + 1 });
+  await run.updateRecord({ build: build + 1 });
   await orUndo(
     () => restartAll(run),
     async (error) => {
       if (!checksBeforeMoves()) return;
       run.step('return to the build from before');
-      await run.change({ build });
+      await run.updateRecord({ build });
       await restartAll(run);
       if (!isCancellation(error))
-        throw failure('UpgradeFailed', `${name} stays on ${describe(facts)}, with all its data. ${rootCauseOf(error).message}`);
+        throw failure('UpgradeFailed', `${name} stays on ${describe(observed)}, with all its data. ${rootCauseOf(error).message}`);
     },
   );
-  noteRebuild(run, await run.inspect());
-  return `${name} runs ${describe(await run.readFacts())}`;
+  reportRebuiltIndexes(run, await run.inspect());
+  return `${name} runs ${describe(await run.observe())}`;
 }
 
 /** Whether an instance's binaries lack an extension or collation version that its data needs. Then even the same version needs an upgrade. */
@@ -73,43 +72,43 @@ const describe = ({ versions }: ObservedDatabase): string => `Postgres ${[...new
 async function upgradeMajor(run: DatabaseRun, to: number): Promise<string> {
   const { name, id, nodes, version: from } = run.database;
   const extensions = await prepareMove(run, 'major');
-  await run.prepare(nodes, { ...programsNeededBy(run.database), extensions, tools: true });
-  await run.prepare(nodes, { ...programsNeededBy(run.database), extensions, tools: true, version: to });
-  await run.untilReady(nodes);
-  const node = requirePrimary(run, await run.readFacts());
+  await run.installPrograms(nodes, { ...programsNeededBy(run.database), extensions, tools: true });
+  await run.installPrograms(nodes, { ...programsNeededBy(run.database), extensions, tools: true, version: to });
+  await run.waitUntilReady(nodes);
+  const node = requirePrimary(run, await run.observe());
 
   const upgrade = async (): Promise<void> => {
     await longActivity.checkDatabaseUpgrade.executeWithOptions(run.step(`check whether Postgres ${to} can take the database`), [
       { database: run.database, to },
     ]);
-    await run.change({ state: 'closed' });
-    await run.until('shut out the clients', { kind: 'ready', nodes, on: node });
-    await run.change({ upgrade: { to, node, begun: false } });
-    if (nodes.length > 1) await run.until('stop the standbys', { kind: 'resting', nodes: nodes.filter((each) => each !== node) });
-    await run.until('make sure that the primary has not changed', { kind: 'ready', nodes: [node], on: node });
-    await run.change({ upgrade: { to, node, begun: true } });
-    const problem = await run.until(`make the files of Postgres ${to}`, { kind: 'upgraded', node });
+    await run.updateRecord({ state: 'closed' });
+    await run.waitFor('shut out the clients', { kind: 'ready', nodes, on: node });
+    await run.updateRecord({ upgrade: { to, node, begun: false } });
+    if (nodes.length > 1) await run.waitFor('stop the standbys', { kind: 'resting', nodes: nodes.filter((each) => each !== node) });
+    await run.waitFor('make sure that the primary has not changed', { kind: 'ready', nodes: [node], on: node });
+    await run.updateRecord({ upgrade: { to, node, begun: true } });
+    const problem = await run.waitFor(`make the files of Postgres ${to}`, { kind: 'upgraded', node });
     if (problem !== null) throw failure('PostgresFailed', problem);
     await quickActivity.forgetDatabaseVersion.executeWithOptions({ summary: 'forget earlier attempts' }, [{ id, version: to }]);
-    await run.change({ version: to, oldVersion: from, upgrade: null });
-    await run.until(`start Postgres ${to}`, { kind: 'ready', nodes });
+    await run.updateRecord({ version: to, oldVersion: from, upgrade: null });
+    await run.waitFor(`start Postgres ${to}`, { kind: 'ready', nodes });
   };
   await orUndo(upgrade, async (error) => {
     if (run.database.state === 'closed') {
-      await run.change({ state: 'open', version: from, oldVersion: null, upgrade: null });
-      await run.until(`start Postgres ${from} again`, { kind: 'ready', nodes: run.upOf(await run.readFacts()) });
+      await run.updateRecord({ state: 'open', version: from, oldVersion: null, upgrade: null });
+      await run.waitFor(`start Postgres ${from} again`, { kind: 'ready', nodes: run.liveNodes(await run.observe()) });
     }
     if (!isCancellation(error))
       throw failure('UpgradeFailed', `${name} stays on Postgres ${from}, with all its data. ${rootCauseOf(error).message}`);
   });
 
-  await run.change({ state: 'open' });
-  await run.until('let the clients in', { kind: 'ready', nodes });
+  await run.updateRecord({ state: 'open' });
+  await run.waitFor('let the clients in', { kind: 'ready', nodes });
   await quickActivity.forgetDatabaseVersion.executeWithOptions({ summary: `forget Postgres ${from}` }, [{ id, version: from }]);
   await run.collectNotes();
-  const summary = `${name} runs ${describe(await run.readFacts())}`;
+  const summary = `${name} runs ${describe(await run.observe())}`;
   const problem = await run.backUp({ isNew: false }).catch((error) => rootCauseOf(error).message);
   if (problem !== null) return `${summary}. The old files stay until "feitian rds backup ${name}" succeeds; now it failed: ${problem}`;
-  await run.change({ oldVersion: null });
+  await run.updateRecord({ oldVersion: null });
   return summary;
 }

@@ -1,5 +1,5 @@
 /**
- * Runs the remedy (automatic repair) for one alert, the `trouble`. It plans an action, waits for approval if that is risky, and applies it (phase
+ * Runs the remedy (automatic repair) for one alert, the `target`. It plans an action, waits for approval if that is risky, and applies it (phase
  * `mending`). It ends in the phase `left` if there is no action, if a user aborts or cancels it, or if the alert ends before an approval.
  */
 import {
@@ -20,7 +20,7 @@ import { codeBlock } from '../../services/base/code-block.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
 import { formatBytes } from '../../services/base/units.ts';
 import { PANGU_WORKFLOWS } from '../../services/pangu/work-contract.ts';
-import { type RemedyPlan, type RemedyProgress, type Trouble, troubleSchema } from '../../services/shennong/remedy-contract.ts';
+import { type RemedyPlan, type RemedyProgress, type RemedyTarget, remedyTargetSchema } from '../../services/shennong/remedy-contract.ts';
 import { activitiesOnNode } from '../dayu/agent-requests.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from '../dayu/search-attributes.ts';
 import { invalidDocument } from '../invalid-document.ts';
@@ -34,15 +34,15 @@ const { awaitAlertEnd } = proxyActivities<Activities>({ startToCloseTimeout: '36
 const DAY_MS = 86_400_000;
 
 export async function shennongRemedy(document: unknown): Promise<RemedyProgress> {
-  const parsed = troubleSchema.safeParse(document);
+  const parsed = remedyTargetSchema.safeParse(document);
   if (!parsed.success) throw invalidDocument('InvalidRemedy', schemaProblems(parsed.error));
-  const trouble = parsed.data;
-  let progress: RemedyProgress = { alert: trouble.alert, phase: 'planning', text: '' };
+  const target = parsed.data;
+  let progress: RemedyProgress = { alert: target.alert, phase: 'planning', text: '' };
   let isApproved: boolean | undefined;
   const enter = (phase: RemedyProgress['phase'], text: string): RemedyProgress => {
     progress = { ...progress, phase, text };
     const hint = phase === 'waiting' ? ['', 'Send the update `approve` or `abort`.'] : [];
-    setCurrentDetails([`**${trouble.alert}**: ${phase}`, '', ...codeBlock(text), ...hint].join('\n'));
+    setCurrentDetails([`**${target.alert}**: ${phase}`, '', ...codeBlock(text), ...hint].join('\n'));
     upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
     upsertMemo({ remedy: progress });
     return progress;
@@ -56,11 +56,11 @@ export async function shennongRemedy(document: unknown): Promise<RemedyProgress>
   setHandler(defineUpdate('abort'), () => void (isApproved = false), { validator, description: 'Do nothing' });
 
   try {
-    const { action, text, risk } = await shortActivities.planRemedy.executeWithOptions({ summary: 'plan the remedy' }, [trouble]);
+    const { action, text, risk } = await shortActivities.planRemedy.executeWithOptions({ summary: 'plan the remedy' }, [target]);
     if (action.kind === 'none') return enter('left', text);
     if (risk !== undefined) {
       enter('waiting', `${text}. It needs an approval, because ${risk}`);
-      await untilAlertEnds(trouble, () => isApproved !== undefined);
+      await untilAlertEnds(target, () => isApproved !== undefined);
       if (!isApproved) return enter('left', isApproved === false ? `aborted: ${text}` : 'the alert has ended');
     }
     enter('mending', text);
@@ -71,9 +71,9 @@ export async function shennongRemedy(document: unknown): Promise<RemedyProgress>
   }
 }
 
-async function untilAlertEnds(trouble: Trouble, orUntil: () => boolean): Promise<void> {
+async function untilAlertEnds(target: RemedyTarget, orUntil: () => boolean): Promise<void> {
   const scope = new CancellationScope();
-  await scope.run(() => Promise.race([condition(orUntil), awaitAlertEnd.executeWithOptions({ summary: 'watch the alert' }, [trouble])]));
+  await scope.run(() => Promise.race([condition(orUntil), awaitAlertEnd.executeWithOptions({ summary: 'watch the alert' }, [target])]));
   scope.cancel();
 }
 

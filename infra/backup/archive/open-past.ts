@@ -1,6 +1,6 @@
 /**
- * Opens a temporary copy of a database as it was at the time `moment`, so that OTS can restore a table while the original keeps running. Unpacks the
- * base backup of `span` and replays its WAL. The copy's Postgres listens only on a private socket, and exits with this process.
+ * Opens a temporary copy of a database as it was at `targetTime`, so that OTS can restore a table while the original keeps running. Unpacks the base
+ * backup of `span` and replays its WAL. The copy's Postgres listens only on a private socket, and exits with this process.
  */
 import { mkdir, statfs } from 'node:fs/promises';
 import { hostname } from 'node:os';
@@ -30,7 +30,7 @@ export async function removeAbandonedCopies(directory: string): Promise<void> {
 /** The copy is stored in `directory` if the Postgres user can enter it, and otherwise next to its socket, in a directory open to other users. */
 export async function openDatabaseAtTime(
   directory: string,
-  { span, moment, user, database, ...request }: OpenReplayRequest,
+  { span, targetTime, user, database, ...request }: OpenReplayRequest,
 ): Promise<OpenDatabase> {
   const closers = new Closers();
   const diskFull = new AbortController();
@@ -55,7 +55,7 @@ export async function openDatabaseAtTime(
     diskCheckTimer = setInterval(() => assertFreeSpace(home, 0).catch((error) => diskFull.abort(error)), DISK_CHECK_INTERVAL_MS);
     const [store, dataDir] = [abortableStore(request.store, signal), join(home, 'data')];
     await unpackBase(store, span, dataDir, runAs);
-    const opened = await replayLog({ store, span, moment, dataDir, runAs }, (recovery) =>
+    const opened = await replayLog({ store, span, targetTime, dataDir, runAs }, (recovery) =>
       startPostgresOnCopy({ bin, dataDir, sockets: socketDir, runAs, user, database, signal }, recovery),
     );
     closers.add(opened.close);

@@ -1,13 +1,13 @@
 /**
- * Runs a Postgres that replays the WAL of `span` over its unpacked base backup, up to the target time `moment`, and then stops. It listens only on a
- * socket in a private directory. So connecting needs no password, which allows setting the cluster's password.
- * `adoptCollations` rebuilds the indexes for the collation versions of this Postgres build.
+ * Runs a Postgres that replays the WAL of `span` over its unpacked base backup, up to `targetTime`, and then stops. It listens only on a socket in a
+ * private directory. So connecting needs no password, which allows setting the cluster's password. Indexes are rebuilt for the collation versions of
+ * this Postgres build.
  */
 import { chown, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import postgres from 'postgres';
-import { adoptCollations, type InDatabase } from '../../../services/archive/collations.ts';
+import { type InDatabase, reindexChangedCollations } from '../../../services/archive/collations.ts';
 import { ArchiveError } from '../../../services/archive/contract.ts';
 import { replayLog } from '../../../services/archive/replay-log.ts';
 import type { Span } from '../../../services/archive/spans.ts';
@@ -21,7 +21,7 @@ export interface ReplayOptions {
   home: PostgresHome;
   store: BackupStore;
   span: Span;
-  moment: number | 'latest';
+  targetTime: number | 'latest';
   /** Log file of Postgres. */
   log: string;
 }
@@ -56,7 +56,7 @@ async function runRecovery(
   const { ended, stop } = await startGuardedPostgres(home, { port: PORT, settings, logFile: log });
   try {
     const lastTransactionMs = await awaitRecovery(home, socketDir, ended);
-    await adoptCollations(inDatabaseAt(socketDir));
+    await reindexChangedCollations(inDatabaseAt(socketDir));
     await stop();
     if ((await ended) === 0) return lastTransactionMs;
   } catch (error) {

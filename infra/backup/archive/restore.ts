@@ -44,7 +44,7 @@ export interface PointInTimeOptions {
   store: BackupStore;
   /** Name of the archived cluster, because one store may have archives of several. @default any */
   cluster?: string;
-  moment: number | 'latest';
+  targetTime: number | 'latest';
   onStep?: (step: string) => void;
 }
 
@@ -60,22 +60,22 @@ export function describeRestored({ lastTransactionMs }: PointInTimeResult): stri
   return `up to the transaction of ${formatTime(lastTransactionMs)}`;
 }
 
-/** Finds the span (base backup and WAL segments) for the target time `moment`. Changes nothing. Errors: NoMoment, with the restorable times. */
+/** Finds the span (base backup and WAL segments) for the target time. Changes nothing. Errors: NoMoment, with the restorable times. */
 export async function planPointInTimeRestore({
   store,
   cluster,
-  moment,
-}: Pick<PointInTimeOptions, 'store' | 'cluster' | 'moment'>): Promise<Span> {
+  targetTime,
+}: Pick<PointInTimeOptions, 'store' | 'cluster' | 'targetTime'>): Promise<Span> {
   const series = await readSeries(store);
   return spanFor(
     series.filter((each) => cluster === undefined || each.cluster === cluster),
-    moment,
+    targetTime,
   );
 }
 
 /** Errors: NoMoment, NotPossible (the cluster is running), Damaged, RecoveryFailed. The old database is untouched until the last step. */
 export async function restoreToPointInTime(options: PointInTimeOptions): Promise<PointInTimeResult> {
-  const { clusterDir, store, moment, onStep = () => {} } = options;
+  const { clusterDir, store, targetTime, onStep = () => {} } = options;
   await assertDown(clusterDir);
   const span = await planPointInTimeRestore(options);
   const path = join(clusterDir, 'postgres');
@@ -97,7 +97,7 @@ export async function restoreToPointInTime(options: PointInTimeOptions): Promise
     onStep(`replaying up to ${quantity(span.segments.length, 'file')} of the log`);
     const logs = join(clusterDir, 'logs');
     await mkdir(logs, { recursive: true, mode: 0o700 });
-    const lastTransactionMs = await replayClusterWal({ home, store, span, moment, log: join(logs, 'postgres-restore.log') });
+    const lastTransactionMs = await replayClusterWal({ home, store, span, targetTime, log: join(logs, 'postgres-restore.log') });
     // The database is now older than the data of Nuwa, Temporal and the disks. That is intended, so tell the next start to accept it.
     acceptPartsAtNextStart(clusterLayoutOf(clusterDir), ['postgres']);
     await movePostgresDataBack(restoring);

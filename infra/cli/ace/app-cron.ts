@@ -28,7 +28,7 @@ export function registerCron(app: Command): void {
     .option('--user <name>', 'user name to record', userName())
     .answer(async (application: string, schedule: string, command: string[], options: VerbOptions & { user: string }) => {
       assertCronSchedule(schedule);
-      const app = await withClusterConnection(options.dir, (member) => requireApp(member, application));
+      const app = await withClusterConnection(options.dir, (connection) => requireApp(connection, application));
       const crontabAdvice = `run it beside an instance, from a crontab: feitian dayu exec ${application} -- ${shellWords(command)}`;
       await withTemporal(options.dir, async (client, cluster) => {
         if (cluster.requireSubmitter)

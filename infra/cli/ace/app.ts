@@ -55,7 +55,7 @@ export function register(program: Command): void {
     .option('--user <name>', 'user name to record', userName())
     .answer(async (name: string, changes: string[], options: VerbOptions & { user: string }) => {
       if (changes.length > 0) return await changeVariables(name, changes, options);
-      const { values } = (await withClusterConnection(options.dir, (member) => requireApp(member, name))).configuration;
+      const { values } = (await withClusterConnection(options.dir, (connection) => requireApp(connection, name))).configuration;
       if (options.json) printJson(values);
       else for (const [variable, value] of Object.entries(values)) print(`${variable}=${sanitizeText(value)}`);
     });
@@ -122,9 +122,9 @@ export function register(program: Command): void {
 const isInactive = ({ placements, desired, rollout }: Application): boolean =>
   !desired && placements.length === 0 && rollout?.state !== 'running';
 
-async function listApps(member: ClusterConnection): Promise<AppStatus[]> {
-  const { applications } = await dayuMasterOf(member).applications({});
+async function listApps(connection: ClusterConnection): Promise<AppStatus[]> {
+  const { applications } = await dayuMasterOf(connection).applications({});
   const apps = applications.filter((each) => runtimeOf(each) !== undefined && !isInactive(each));
-  const { instances } = await instancesOf(member);
-  return apps.map((each) => appStatus(each, instances, appUrl(member.cluster, each.application)));
+  const { instances } = await instancesOf(connection);
+  return apps.map((each) => appStatus(each, instances, appUrl(connection.cluster, each.application)));
 }

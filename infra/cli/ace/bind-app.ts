@@ -12,35 +12,40 @@ import { appUrl, requireApp } from './existing-app.ts';
 type Options = VerbOptions & { user: string; variable?: string; database?: boolean };
 
 export async function bindApp(app: string, target: string, options: Options): Promise<void> {
-  const address = await withClusterConnection(options.dir, (member) => serviceAddress(member, app, target, options));
+  const address = await withClusterConnection(options.dir, (connection) => serviceAddress(connection, app, target, options));
   if (address === undefined) return await bindDatabase(app, target, options);
   await changeVariables(app, [`${options.variable ?? variableFor(target)}=${address}`], options);
 }
 
 /** @returns the address of the service `target`, or undefined if that name means a database. An app may share its database's name. */
-async function serviceAddress(member: ClusterConnection, app: string, target: string, { database }: Options): Promise<string | undefined> {
+async function serviceAddress(
+  connection: ClusterConnection,
+  app: string,
+  target: string,
+  { database }: Options,
+): Promise<string | undefined> {
   if (database) return undefined;
-  const isDatabase = await new DatabaseRecords(member.nuwa).find(target).catch(ignoreCodes('PermissionDenied'));
+  const isDatabase = await new DatabaseRecords(connection.nuwa).find(target).catch(ignoreCodes('PermissionDenied'));
   if (isDatabase && target === app) return undefined;
   try {
-    await dayuMasterOf(member).application({ application: target });
+    await dayuMasterOf(connection).application({ application: target });
   } catch (error) {
     if (isDatabase && hasCode(error, 'UnknownApplication')) return undefined;
     throw error;
   }
   if (isDatabase) process.stderr.write(`feitian: ${target} is the service here; for the database of this name, add --database\n`);
-  return appUrl(member.cluster, target);
+  return appUrl(connection.cluster, target);
 }
 
 /** Stores the database's URL as a secret, and restarts the app with it. `desired` is the release that the app should run, if any. */
 async function bindDatabase(app: string, name: string, options: Options): Promise<void> {
   const { dir, json, user, variable = 'DATABASE_URL' } = options;
-  const oldApp = await withClusterConnection(dir, async (member) => {
-    const found = await requireApp(member, app);
-    await dayuMasterOf(member).configure({
+  const oldApp = await withClusterConnection(dir, async (connection) => {
+    const found = await requireApp(connection, app);
+    await dayuMasterOf(connection).configure({
       application: app,
       values: {},
-      secrets: { [variable]: connectionUrl(await databaseLogin(member, name)) },
+      secrets: { [variable]: connectionUrl(await databaseLogin(connection, name)) },
       user,
     });
     return found;

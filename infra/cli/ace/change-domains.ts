@@ -9,14 +9,14 @@ import { requireApp } from './existing-app.ts';
 /** `feitian app domains`: adds custom domains to an app, or removes those that end in `-`. Prints the resulting list. */
 export async function changeDomains(app: string, changes: readonly string[], { dir, json }: VerbOptions): Promise<void> {
   const changed = changes.map(parseChange);
-  const domains = await withClusterConnection(dir, async (member) => {
-    const wanted = new Set((await requireApp(member, app)).domains);
+  const domains = await withClusterConnection(dir, async (connection) => {
+    const wanted = new Set((await requireApp(connection, app)).domains);
     for (const { domain, isRemoved } of changed) {
       if (isRemoved && !wanted.has(domain)) throw new Error(`${domain} does not lead to ${app}`);
       if (isRemoved) wanted.delete(domain);
       else wanted.add(domain);
     }
-    if (changed.length > 0) await dayuMasterOf(member).setDomains({ application: app, domains: [...wanted] });
+    if (changed.length > 0) await dayuMasterOf(connection).setDomains({ application: app, domains: [...wanted] });
     return [...wanted];
   });
   if (json) printJson(domains);

@@ -17,7 +17,7 @@ type Options = VerbOptions & { user: string };
  */
 export async function changeVariables(app: string, changes: readonly string[], options: Options): Promise<void> {
   const { dir, json, user } = options;
-  const before = await withClusterConnection(dir, (member) => requireApp(member, app));
+  const before = await withClusterConnection(dir, (connection) => requireApp(connection, app));
   assertNoSecret(before, changes);
   await dayuVerb('configure').parseAsync([app, ...changes, '--dir', dir, '--user', user, ...(json ? ['--json'] : [])], { from: 'user' });
   if (process.exitCode) return;
@@ -49,10 +49,10 @@ function isRemoved({ placements, desired, rollout }: Application): boolean {
 }
 
 async function restoreVariables({ application, configuration }: Application, { dir, user }: Options): Promise<void> {
-  await withClusterConnection(dir, async (member) => {
-    const { values: now } = (await requireApp(member, application)).configuration;
+  await withClusterConnection(dir, async (connection) => {
+    const { values: now } = (await requireApp(connection, application)).configuration;
     const changed = Object.keys({ ...configuration.values, ...now }).filter((name) => configuration.values[name] !== now[name]);
     const values = Object.fromEntries(changed.map((name) => [name, configuration.values[name] ?? null]));
-    await dayuMasterOf(member).configure({ application, values, user });
+    await dayuMasterOf(connection).configure({ application, values, user });
   });
 }

@@ -18,9 +18,9 @@ export function runtimeOf({ releases }: Application): string | undefined {
 }
 
 /** Returns undefined if no service has this name. Throws for a service that `feitian app push` did not create. */
-export async function findApp(member: ClusterConnection, app: string): Promise<Application | undefined> {
+export async function findApp(connection: ClusterConnection, app: string): Promise<Application | undefined> {
   try {
-    const found = await dayuMasterOf(member).application({ application: app });
+    const found = await dayuMasterOf(connection).application({ application: app });
     if (runtimeOf(found) !== undefined) return found;
   } catch (error) {
     if (hasCode(error, 'UnknownApplication')) return undefined;
@@ -29,8 +29,8 @@ export async function findApp(member: ClusterConnection, app: string): Promise<A
   throw new Error(`${app} is a service that was not made by \`feitian app push\`; see it with: feitian dayu status ${app}`);
 }
 
-export async function requireApp(member: ClusterConnection, app: string): Promise<Application> {
-  const found = await findApp(member, app);
+export async function requireApp(connection: ClusterConnection, app: string): Promise<Application> {
+  const found = await findApp(connection, app);
   if (!found) throw new Error(`there is no app ${app}; see them with: feitian app ls`);
   return found;
 }

@@ -21,18 +21,18 @@ export interface AppJob {
 }
 
 export interface FollowContext {
-  member: ClusterConnection;
+  connection: ClusterConnection;
   say(line: string): void;
   signal: AbortSignal;
 }
 
 /** Follows the job until it ends or the signal aborts. If the job fails, prints the end of its log and throws. */
-export async function followAppJob(job: AppJob, following: FollowContext): Promise<void> {
+export async function followAppJob(job: AppJob, context: FollowContext): Promise<void> {
   const { handle, runId, what, advice } = job;
-  await showSteps(job, following);
-  if (following.signal.aborted) return;
+  await showSteps(job, context);
+  if (context.signal.aborted) return;
   await handle.result().catch(async (error) => {
-    const logs = await logsOf(runId, following.member);
+    const logs = await logsOf(runId, context.connection);
     const lines = logs.flatMap(({ text }) => text.trimEnd().split('\n'));
     if (lines.length > 0) process.stderr.write(`${sanitizeText(lines.slice(-FAILURE_LINES_MAX).join('\n'))}\n`);
     const { type, message } = explainFailure(error);
@@ -43,10 +43,10 @@ export async function followAppJob(job: AppJob, following: FollowContext): Promi
 }
 
 /** Prints each build step once, when it appears in the log. */
-async function showSteps({ handle, runId }: AppJob, { member, say, signal }: FollowContext): Promise<void> {
+async function showSteps({ handle, runId }: AppJob, { connection, say, signal }: FollowContext): Promise<void> {
   const printed = new Set<string>();
   const poll = async (): Promise<undefined> => {
-    for (const { text, attempt } of await logsOf(runId, member)) {
+    for (const { text, attempt } of await logsOf(runId, connection)) {
       for (const [line] of text.matchAll(PROGRESS_LINE)) {
         if (printed.has(`${attempt} ${line}`)) continue;
         printed.add(`${attempt} ${line}`);
@@ -58,6 +58,6 @@ async function showSteps({ handle, runId }: AppJob, { member, say, signal }: Fol
 }
 
 /** Returns no logs if fetching them fails, because the job itself is not affected. */
-async function logsOf(runId: string, member: ClusterConnection): Promise<AttemptLog[]> {
-  return (await attemptLogs(member, { runId }).catch(() => ({ logs: [] }))).logs;
+async function logsOf(runId: string, connection: ClusterConnection): Promise<AttemptLog[]> {
+  return (await attemptLogs(connection, { runId }).catch(() => ({ logs: [] }))).logs;
 }

@@ -63,22 +63,22 @@ interface StepContext extends Services {
 }
 
 /** Follows one step of the push until it ends or the signal aborts. */
-async function followStep(step: PushStep, { push, progress, client, ...following }: StepContext): Promise<void> {
-  const { say, signal } = following;
+async function followStep(step: PushStep, { push, progress, client, ...context }: StepContext): Promise<void> {
+  const { say, signal } = context;
   const { app, release } = push;
   if (step.kind === 'releaseBeside') {
-    say(`releasing beside ${step.instance} on ${step.node}, which has the secrets: ${release}`);
+    say(`releasing beside ${step.instance} on ${step.node}, where the secrets are available: ${release}`);
     return;
   }
   const { workflowId, runId } = step;
   const handle = client.workflow.getHandle(workflowId);
   switch (step.kind) {
     case 'build':
-      return await followAppJob({ handle, runId, what: 'build', advice: 'Correct it and push again' }, following);
+      return await followAppJob({ handle, runId, what: 'build', advice: 'Correct it and push again' }, context);
     case 'release': {
       say(`releasing: ${release}`);
       const advice = `If it needs a variable, set it with: feitian app env ${app} NAME=VALUE. Or correct it. Then push again`;
-      return await followAppJob({ handle, runId, what: 'release', advice }, following);
+      return await followAppJob({ handle, runId, what: 'release', advice }, context);
     }
     case 'rollout':
       say(`deploying, ${formatBytes(progress.built!.bytes)}`);

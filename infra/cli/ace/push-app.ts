@@ -54,10 +54,10 @@ export async function pushApp({ directory, name, health, user, dir, say }: PushO
       `${app ? `"${app}"` : 'the name of the directory'} can't be the name of an app: use 1 to 40 lower-case letters, digits and "-", with --name`,
     );
 
-  return await withClusterConnection(dir, async (member) => {
-    const { cluster } = member;
+  return await withClusterConnection(dir, async (connection) => {
+    const { cluster } = connection;
     const address = appUrl(cluster, app);
-    const existing = await findApp(member, app);
+    const existing = await findApp(connection, app);
     const version = nextVersion(existing);
     say(`${app} ${version}: ${plan.title}, starts with: ${plan.start}`);
     for (const [role, command] of Object.entries(plan.others)) say(`  ${role}: ${command}`);
@@ -67,7 +67,7 @@ export async function pushApp({ directory, name, health, user, dir, say }: PushO
 
     // Check that the release command can run before starting the slow build.
     if (existing && plan.release !== undefined)
-      await instanceForRelease(existing, plan.release, async () => (await instancesOf(member, app)).instances);
+      await instanceForRelease(existing, plan.release, async () => (await instancesOf(connection, app)).instances);
     const currentHealth = healthOf(existing && descriptorOf(existing));
     if (health === undefined && currentHealth !== 'default') say(`keeps --health ${currentHealth}`);
     const descriptor = appDescriptor(app, version, plan, health ?? currentHealth);
@@ -86,13 +86,13 @@ export async function pushApp({ directory, name, health, user, dir, say }: PushO
       release: plan.release,
       rollout: appRollout(app, version, { user, ...flags }),
     });
-    return await usePangu(member, async (pangu) => {
+    return await usePangu(connection, async (pangu) => {
       say(`sending ${quantity(sources.paths.length, 'file')}, ${formatBytes(archive.length)}`);
       await sendArchives(pangu, [{ path, archive, names: [] }]);
       return await withTemporal(dir, async (client) => {
         const handle = await startPush(client, push, cluster);
         say((existing && omittedSecretsWarning(existing, 'building')) ?? 'building');
-        const built = await followPush(handle, push, { client, member, pangu, say });
+        const built = await followPush(handle, push, { client, connection, pangu, say });
         return built && { app, version, address, ...built };
       });
     });

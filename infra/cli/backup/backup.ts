@@ -118,7 +118,7 @@ async function startBackup(location: string, options: BackupOptions): Promise<St
     const started = startedWorkflowOf(cluster, handle);
     if (!options.wait) return started;
     if (started.ui && !options.json) process.stderr.write(`${started.ui}\n`);
-    await BACKUP_WORK.untilEnd(handle, started, { ...options, watch: true }, { client, cluster });
+    await BACKUP_WORK.waitAndReport(handle, started, { ...options, watch: true }, { client, cluster });
     return undefined;
   });
 }

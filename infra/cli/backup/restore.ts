@@ -29,7 +29,7 @@ interface RestoreFlags extends VerbOptions {
 const TEMPORAL_WARNING =
   "Temporal is not in this backup. If you restore its database too, pause its schedules and workflows before this cluster's workers start.";
 
-/** `feitian restore`: needs only the backup, nothing of the old cluster. `set` is a backup's id; `moment` is the point in time to recover to. */
+/** `feitian restore`: needs only the backup, nothing of the old cluster. `set` is a backup's id. */
 export function register(program: Command): void {
   clusterCreatingVerb(
     program,
@@ -76,7 +76,7 @@ async function restore(location: string, flags: RestoreFlags): Promise<ResultWit
     set: backup,
     dir: resolve(dir),
     skipDamaged,
-    moment: restoreTime,
+    targetTime: restoreTime,
     databaseUrl: process.env.FEITIAN_DATABASE_URL || undefined,
     onChunks: (done, all) => process.stderr.write(`  files: ${formatCount(done)} of ${quantity(all, 'chunk')}\n`),
     onStep: printRestoreStep,
@@ -139,7 +139,7 @@ function parseRestoreTime(text: string): number | 'latest' {
 /** Point-in-time recovery of a stopped cluster's database. If the cluster still has its current database, that is moved aside. */
 async function restoreDatabaseToTime(from: string, restoreTime: number | 'latest', { dir }: RestoreFlags): Promise<ResultWithText> {
   const onStep = (step: string): void => void process.stderr.write(`${step}\n`);
-  const restored = await restoreToPointInTime({ clusterDir: resolve(dir), store: openStore(from), moment: restoreTime, onStep });
+  const restored = await restoreToPointInTime({ clusterDir: resolve(dir), store: openStore(from), targetTime: restoreTime, onStep });
   const text = `the database is restored ${describeRestored(restored)}. To start the cluster with it:\n  feitian up --dir ${dir}`;
   const moved = restored.before ? `\nThe previous database was moved to ${restored.before}` : '';
   return resultWithText(text + moved, { dir: resolve(dir), ...restored });

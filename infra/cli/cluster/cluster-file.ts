@@ -101,11 +101,11 @@ export function routerForOts(processes: readonly RegisteredProcess[]): Registere
   return addressesOf(processes.filter(reachesAll), 'router')[0];
 }
 
-/** Picks one address per user-facing role (`endpoint.shown`) for cluster.json. Reports on stderr which it chose, and which roles have none. */
+/** Picks one address per user-facing role for cluster.json. Reports on stderr which it chose, and which roles have none. */
 function endpointsOf(processes: readonly RegisteredProcess[]): Record<string, object> {
   const entries: Record<string, object> = {};
   for (const { name, endpoint } of ROLES.values()) {
-    if (!endpoint?.shown) continue;
+    if (!endpoint?.advertised) continue;
     const all = addressesOf(processes, name);
     const router = name === TABLE_FRONTENDS.role ? routerForOts(processes) : undefined;
     if (router) say(`${name}: the file has the router ${router.address}, which leads to all ${all.length} frontends`);
@@ -115,8 +115,8 @@ function endpointsOf(processes: readonly RegisteredProcess[]): Record<string, ob
       continue;
     }
     if (others.length > 0) say(`${name}: the file has ${first.address}, and not ${others.map(({ address }) => address).join(', ')}`);
-    const entry = JSON.stringify(endpoint.shown.entry(first.address));
-    entries[endpoint.shown.key] = JSON.parse(first.hasTls ? entry.replace('"http://', '"https://') : entry);
+    const entry = JSON.stringify(endpoint.advertised.toEntry(first.address));
+    entries[endpoint.advertised.clusterFileKey] = JSON.parse(first.hasTls ? entry.replace('"http://', '"https://') : entry);
   }
   return entries;
 }

@@ -43,7 +43,7 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
 
   const running: RunningRole[] = [];
   let metrics: MetricsEndpoint | undefined;
-  /** `why` is the reason if no signal caused the stop: a role failed to start, or ended by itself (`over`). It is printed last. */
+  /** `why` is the reason if no signal caused the stop: a role failed to start, or ended by itself. It is printed last. */
   const stop = async (signal: string, why?: string): Promise<void> => {
     log.info({ signal }, 'role.stopping');
     setTimeout(() => {
@@ -77,7 +77,7 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
       const onPortTaken = (): void => notifyLauncher({ kind: 'waiting' });
       const started = await start(role, { ...configs[index]!, guard: security?.guard, identity: security?.identity, onPortTaken });
       running.push(started);
-      void started.over?.then((why) => beginStop('over', why));
+      void started.exitReason?.then((why) => beginStop('over', why));
     }
   } catch (error) {
     // Exit the process: resources that the role opened before the error would keep it alive without doing any work.

@@ -84,14 +84,14 @@ async function findMissing(
 ): Promise<{ registered?: RegisteredProcess[]; missing: string[] }> {
   const reportUnknown = (what: string) => (error: unknown) =>
     hasCode(error, 'PermissionDenied') ? [] : [`the state of ${what} is unknown: ${messageOf(error)}`];
-  const ask = async (member: ClusterConnection) => {
-    const registered = await registeredProcesses(member.nuwa);
+  const ask = async (connection: ClusterConnection) => {
+    const registered = await registeredProcesses(connection.nuwa);
     const silent = unregisteredProcesses(launcherStatus.processes, registered);
     for (const each of silent) each.state = 'silent';
     const missingProcesses =
-      launcherStatus === EXTERNAL_STATUS ? await describeMissingProcesses(member, registered) : silent.map(describeUnregistered);
+      launcherStatus === EXTERNAL_STATUS ? await describeMissingProcesses(connection, registered) : silent.map(describeUnregistered);
     const hasMaster = registered.some(({ roles }) => roles.includes('dayu-master'));
-    const missingServices = hasMaster ? await describeMissingServices(member, dir).catch(reportUnknown('the services')) : [];
+    const missingServices = hasMaster ? await describeMissingServices(connection, dir).catch(reportUnknown('the services')) : [];
     return { ...(launcherStatus === EXTERNAL_STATUS ? { registered } : {}), missing: [...missingProcesses, ...missingServices] };
   };
   return await withClusterConnection(dir, ask).catch((error) => ({ missing: reportUnknown('the processes')(error) }));

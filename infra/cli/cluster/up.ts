@@ -226,7 +226,7 @@ async function up(flags: Flags): Promise<void> {
 
 /** Lists the services that do not run. A restored cluster starts none by itself, because the original may still run them. */
 async function warnMissingServices(dir: string): Promise<void> {
-  const lines = await withClusterConnection(dir, (member) => describeMissingServices(member, dir)).catch((error) => [
+  const lines = await withClusterConnection(dir, (connection) => describeMissingServices(connection, dir)).catch((error) => [
     `services may not run; see feitian status: ${messageOf(error)}`,
   ]);
   for (const line of lines) console.error(`feitian: ${line}`);

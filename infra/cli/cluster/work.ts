@@ -33,7 +33,7 @@ export function registerWorkControl(parent: Command): void {
     `feitian ${parent.name()} watch pangu-repair`,
   ).run(onTemporal, async ({ client, cluster }, id: string, options: VerbOptions) => {
     const { handle, kind } = await findWork(client, id);
-    await kind.untilEnd(handle, { id }, { ...options, watch: true }, { client, cluster });
+    await kind.waitAndReport(handle, { id }, { ...options, watch: true }, { client, cluster });
   });
   verb(parent, 'pause <id>', 'pause long-running work', `feitian ${parent.name()} pause pangu-repair`).run(
     onTemporal,

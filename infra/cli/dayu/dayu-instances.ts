@@ -19,10 +19,10 @@ const LOG_LINES_DEFAULT = 50;
 export function registerInstanceVerbs(dayu: Command): void {
   verb(dayu, 'ps [application]', 'list the running instances of all services, or of one', 'feitian dayu ps').run(
     onCluster,
-    async (member, application: string | undefined) => {
-      const { instances, silent } = await instancesOf(member, application);
+    async (connection, application: string | undefined) => {
+      const { instances, silent } = await instancesOf(connection, application);
       if (instances.length === 0 && silent.length > 0) throw new Error(`no answer from ${silent.join(', ')}`);
-      const down = (await downNodes(member)).map((node) => `${node} (it is down, or cut off)`);
+      const down = (await downNodes(connection)).map((node) => `${node} (it is down, or cut off)`);
       if (silent.length + down.length > 0) warnUnreachable([...silent, ...down]);
       return instances;
     },
@@ -46,7 +46,9 @@ export function registerInstanceVerbs(dayu: Command): void {
         const { dir, json, lines, follow = false, times, role, node } = options;
         if (json) throw new UsageError('logs are text, so --json has no meaning here');
         return untilInterrupted((signal) =>
-          withClusterConnection(dir, (member) => printLogs(member, { application, role, node }, { lines, follow, times, signal, print })),
+          withClusterConnection(dir, (connection) =>
+            printLogs(connection, { application, role, node }, { lines, follow, times, signal, print }),
+          ),
         );
       },
     );
@@ -68,8 +70,8 @@ async function exec(application: string, command: string[], options: VerbOptions
   const { role, node } = options;
   if (options.json) throw new UsageError('the output is that of the command, so --json has no meaning here');
   await untilInterrupted(async (signal) => {
-    process.exitCode = await withClusterConnection(options.dir, (member) =>
-      execInInstance(member, { application, role, node }, command, signal),
+    process.exitCode = await withClusterConnection(options.dir, (connection) =>
+      execInInstance(connection, { application, role, node }, command, signal),
     );
   });
 }
@@ -101,12 +103,17 @@ function instanceTable(instances: readonly Instance[], nowMs: number): string {
 }
 
 /** Runs a command in the first matching instance, on this process's stdio; an ACE app's gets its installed dependencies. @returns its exit code */
-async function execInInstance(member: ClusterConnection, filter: InstanceFilter, command: string[], signal: AbortSignal): Promise<number> {
-  const { cluster, kuafu } = member;
-  const [instance] = await matchingInstances(member, filter);
+async function execInInstance(
+  connection: ClusterConnection,
+  filter: InstanceFilter,
+  command: string[],
+  signal: AbortSignal,
+): Promise<number> {
+  const { cluster, kuafu } = connection;
+  const [instance] = await matchingInstances(connection, filter);
   if (!instance) throw new Error(`no instance of ${filter.application} is running there; see: feitian dayu ps`);
   const agent = kuafu.service(dayuAgentService, `nuwa://${cluster.name}/${DAYU_AGENT_SERVICE}/${instance.node}`);
-  const isApp = runtimeOf(await dayuMasterOf(member).application({ application: filter.application })) !== undefined;
+  const isApp = runtimeOf(await dayuMasterOf(connection).application({ application: filter.application })) !== undefined;
   const request = { application: filter.application, instance: instanceName(instance), command: isApp ? withPackages(command) : command };
   const call = agent.exec(request, { signal });
   const sendInput = async (): Promise<void> => {

@@ -19,7 +19,7 @@ import { followProgress, sendUpdate } from '../../temporal/follow-workflow.ts';
 import { isRunning, runStatus } from '../../temporal/running-workflows.ts';
 import { startRollout } from '../../temporal/start-rollout.ts';
 import {
-  createEndReporter,
+  createWaitAndReport,
   type StartOptions,
   startAndFollow,
   startWorkflow,
@@ -71,8 +71,8 @@ export function registerRolloutVerbs(dayu: Command): void {
       const { set } = options;
       if (set) {
         const user = options.user ?? document.user ?? 'default';
-        await withClusterConnection(options.dir, (member) =>
-          dayuMasterOf(member).configure({ application: document.application, values: set, user }),
+        await withClusterConnection(options.dir, (connection) =>
+          dayuMasterOf(connection).configure({ application: document.application, values: set, user }),
         );
       }
       await startAndReport(document, options);
@@ -154,8 +154,8 @@ export function registerRolloutVerbs(dayu: Command): void {
   )
     .option('--to <version>', 'roll back to this version')
     .answer(async (application: string, options: UserOptions & { to?: string }) => {
-      const { state, entries } = await withClusterConnection(options.dir, async (member) => {
-        const master = dayuMasterOf(member);
+      const { state, entries } = await withClusterConnection(options.dir, async (connection) => {
+        const master = dayuMasterOf(connection);
         return { state: await master.application({ application }), ...(await master.history({ application, limit: 1_000 })) };
       });
       const { rollout } = state;
@@ -172,8 +172,8 @@ export function registerRolloutVerbs(dayu: Command): void {
       // No health check: a rollback must work even while every version answers with errors.
       const document = rolloutDocument(application, version, { user: options.user, health: 'none' });
       const request = { application, version, user: document.user ?? 'default' };
-      const { configuration, changes } = await withClusterConnection(options.dir, (member) =>
-        dayuMasterOf(member).prepareRollback(request),
+      const { configuration, changes } = await withClusterConnection(options.dir, (connection) =>
+        dayuMasterOf(connection).prepareRollback(request),
       );
       if (changes.length > 0) say([`${application} returns to ${version}:`, ...changes].join('\n  '));
       await startAndReport({ ...document, configuration }, options);
@@ -185,13 +185,13 @@ export function registerRolloutVerbs(dayu: Command): void {
     'show the running or last rollout until it has ended; exit code 1 if it failed',
     'feitian dayu watch hello',
   ).answer(async (application: string, options: VerbOptions) => {
-    const { rollout } = await withClusterConnection(options.dir, (member) => dayuMasterOf(member).application({ application }));
+    const { rollout } = await withClusterConnection(options.dir, (connection) => dayuMasterOf(connection).application({ application }));
     if (!rollout) throw new Error(`${application} has no rollout yet; start one with: feitian dayu deploy ${application} <version>`);
     await withTemporal(options.dir, async (client, cluster) => {
       const { workflowId, runId } = rollout;
       if ((await runStatus(client, workflowId, runId)) === undefined) return printStoredRollout(rollout, options);
       const handle = client.workflow.getHandle(workflowId, runId);
-      await ROLLOUT_REPORTER.untilEnd(handle, { id: workflowId }, { ...options, watch: true }, { client, cluster });
+      await ROLLOUT_REPORTER.waitAndReport(handle, { id: workflowId }, { ...options, watch: true }, { client, cluster });
     });
   });
 
@@ -206,7 +206,7 @@ export function registerRolloutVerbs(dayu: Command): void {
       const document: RemovalDocument = { application, user };
       const id = newId(`remove-${application}`);
       const handle = await startWorkflow(client, REMOVAL_WORKFLOW_TYPE, id, document, { staticSummary: application });
-      await ROLLOUT_REPORTER.untilEnd(handle, { id }, options, { client, cluster });
+      await ROLLOUT_REPORTER.waitAndReport(handle, { id }, options, { client, cluster });
     });
 
   const updates = {
@@ -230,7 +230,7 @@ function startVerb(dayu: Command, usage: string, description: string, ...example
 }
 
 const ROLLOUT_REPORTER: WaitStrategy = {
-  untilEnd: createEndReporter<RolloutProgress, RolloutResult>({
+  waitAndReport: createWaitAndReport<RolloutProgress, RolloutResult>({
     watch: watchRollout,
     describe: ({ progress, result }) => {
       const table = progress && Object.keys(progress.nodes).length > 0 ? [rolloutTable(progress)] : [];
@@ -240,7 +240,7 @@ const ROLLOUT_REPORTER: WaitStrategy = {
     },
   }),
   // An invalid document fails during planning. Once planning has succeeded, the rollout continues without this command.
-  hasEndedEarly: (handle) => followProgress<RolloutProgress>(handle, ({ phase }) => phase !== 'planning' && phase !== 'failed'),
+  waitForEarlyEnd: (handle) => followProgress<RolloutProgress>(handle, ({ phase }) => phase !== 'planning' && phase !== 'failed'),
 };
 
 const startAndReport = (document: RolloutDocument, options: StartOptions): Promise<void> =>
@@ -275,7 +275,7 @@ function stillRuns({ workflowId, runId }: RolloutRecord, { dir }: VerbOptions): 
 
 /** Sends an update to the running rollout. */
 async function updateRollout(application: string, update: string, options: StartOptions): Promise<void> {
-  const { rollout } = await withClusterConnection(options.dir, (member) => dayuMasterOf(member).application({ application }));
+  const { rollout } = await withClusterConnection(options.dir, (connection) => dayuMasterOf(connection).application({ application }));
   if (rollout?.state !== 'running')
     throw new Error(`no rollout of ${application} is running; see the last one with: feitian dayu status ${application}`);
   const { workflowId, runId } = rollout;
@@ -288,7 +288,7 @@ async function updateRollout(application: string, update: string, options: Start
     await sendUpdate(handle, update);
     const sent = { id: workflowId, runId, update };
     if (!options.json) print(`${workflowId}: ${update}`);
-    if (options.watch || options.wait) await ROLLOUT_REPORTER.untilEnd(handle, sent, options, { client, cluster });
+    if (options.watch || options.wait) await ROLLOUT_REPORTER.waitAndReport(handle, sent, options, { client, cluster });
     else if (options.json) printJson(sent);
   });
 }
@@ -322,7 +322,7 @@ function allNodesRollout(
 async function removeScalingRules(application: string, roles: readonly string[], { dir }: VerbOptions): Promise<void> {
   if (roles.length === 0) return;
   const rules = Object.fromEntries(roles.map((role) => [role, null]));
-  await withClusterConnection(dir, (member) => dayuMasterOf(member).setScaling({ application, rules }));
+  await withClusterConnection(dir, (connection) => dayuMasterOf(connection).setScaling({ application, rules }));
   process.stderr.write(`feitian: the rule for ${roles.join(' and ')} has ended\n`);
 }
 
@@ -336,8 +336,8 @@ interface CurrentDeployment extends Pick<Application, 'scaling'> {
 
 /** The version that runs now or ran last, with its roles. */
 async function currentDeployment(application: string, { dir }: VerbOptions): Promise<CurrentDeployment> {
-  const { placements, desired, releases, rollout, scaling } = await withClusterConnection(dir, (member) =>
-    dayuMasterOf(member).application({ application }),
+  const { placements, desired, releases, rollout, scaling } = await withClusterConnection(dir, (connection) =>
+    dayuMasterOf(connection).application({ application }),
   );
   const deployed = placements[0] ?? desired;
   const version = deployed?.version ?? rollout?.version;

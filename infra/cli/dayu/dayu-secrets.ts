@@ -52,7 +52,7 @@ export function registerSecretVerbs(dayu: Command): void {
 }
 
 async function secretsOf(application: string, { dir }: VerbOptions): Promise<string[]> {
-  const { configuration } = await withClusterConnection(dir, (member) => dayuMasterOf(member).application({ application }));
+  const { configuration } = await withClusterConnection(dir, (connection) => dayuMasterOf(connection).application({ application }));
   return Object.keys(configuration.secrets ?? {}).sort();
 }
 
@@ -63,8 +63,8 @@ interface Changed {
 }
 
 async function change(application: string, name: string, value: string | null, { dir, user }: ChangeOptions): Promise<Changed> {
-  const { version, secrets = {} } = await withClusterConnection(dir, (member) =>
-    dayuMasterOf(member).configure({ application, values: {}, secrets: { [name]: value }, user }),
+  const { version, secrets = {} } = await withClusterConnection(dir, (connection) =>
+    dayuMasterOf(connection).configure({ application, values: {}, secrets: { [name]: value }, user }),
   );
   return { version, secrets: Object.keys(secrets).sort() };
 }

@@ -20,8 +20,8 @@ export function registerTrafficVerbs(dayu: Command): void {
       (application: string, texts: string[], { dir, end }: VerbOptions & { end?: boolean }) => {
         if (end && texts.length > 0) throw new UsageError('give either shares or --end');
         const wanted = parseShares(texts);
-        return withClusterConnection(dir, async (member) => {
-          const master = dayuMasterOf(member);
+        return withClusterConnection(dir, async (connection) => {
+          const master = dayuMasterOf(connection);
           const state = await master.application({ application });
           if (texts.length === 0 && !end) return state.shares ?? {};
           assertRunning(state, wanted);

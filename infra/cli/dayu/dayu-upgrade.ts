@@ -53,9 +53,9 @@ async function upgrade({ dir, json, check }: UpgradeOptions, signal: AbortSignal
     const workflows = await replayWorkflows(dir, say, signal);
     if (oldVersion !== undefined) {
       say('upgrading the cluster, one process after the other:');
-      const unrecovered = await withClusterConnection(dir, async (member) => {
-        const { instances } = await instancesOf(member);
-        await whileUpgrading(member.nuwa, () =>
+      const unrecovered = await withClusterConnection(dir, async (connection) => {
+        const { instances } = await instancesOf(connection);
+        await whileUpgrading(connection.nuwa, () =>
           upgradeCluster({ dir, onStep: (step) => say(stepLine(step)), signal }).catch((error) => {
             if (signal.aborted) throw error;
             throw new Error(`${describeError(error)}\nThe cluster runs ${oldVersion} again`, { cause: error });
@@ -63,7 +63,7 @@ async function upgrade({ dir, json, check }: UpgradeOptions, signal: AbortSignal
         );
         isUpgraded = true;
         if (instances.length > 0) say('checking that the services are healthy');
-        return await waitForServiceRecovery(member, instances, { dir, withinMs: SERVICE_RECOVERY_MS_MAX, signal });
+        return await waitForServiceRecovery(connection, instances, { dir, withinMs: SERVICE_RECOVERY_MS_MAX, signal });
       });
       if (unrecovered.length > 0)
         throw new Error([`services that ran before the upgrade are not back. The cluster runs ${VERSION}`, ...unrecovered].join('\n  '));

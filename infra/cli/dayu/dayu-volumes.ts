@@ -35,8 +35,8 @@ export function registerVolumeVerbs(dayu: Command): void {
     'feitian dayu volumes remove hello web/2',
   ).run(
     onCluster,
-    async (member, application: string, ids: string[], { dir }: VerbOptions) => {
-      await removeVolumes(member, application, ids);
+    async (connection, application: string, ids: string[], { dir }: VerbOptions) => {
+      await removeVolumes(connection, application, ids);
       await withPangu(dir, async (pangu) => {
         for (const id of ids) await pangu.rm(copiesDirectory(application, id), { recursive: true, force: true, skipTrash: true });
       });
@@ -46,16 +46,17 @@ export function registerVolumeVerbs(dayu: Command): void {
   );
 }
 
-async function removeVolumes(member: ClusterConnection, application: string, ids: readonly string[]): Promise<void> {
-  const volumeSets = await volumesOf(member.nuwa, application);
+async function removeVolumes(connection: ClusterConnection, application: string, ids: readonly string[]): Promise<void> {
+  const volumeSets = await volumesOf(connection.nuwa, application);
   const chosen = ids.map((id) => find(volumeSets, id, application));
-  const { instances, silent } = await instancesOf(member, application);
+  const { instances, silent } = await instancesOf(connection, application);
   for (const { id, node, instance } of chosen) {
     const isUsed = instances.some((each) => each.node === node && instanceName(each) === instance);
     if (isUsed) throw new Error(`${id} is used by ${instance} on ${node}; to stop the service: feitian dayu remove ${application}`);
     if (silent.some((each) => each.startsWith(`${node} `))) throw new Error(`${node} does not say whether it uses ${id}; try again`);
   }
-  for (const { path, version, ...set } of chosen) await member.nuwa.set(path, Buffer.from(JSON.stringify(removedSet(set))), { version });
+  for (const { path, version, ...set } of chosen)
+    await connection.nuwa.set(path, Buffer.from(JSON.stringify(removedSet(set))), { version });
 }
 
 function find(volumeSets: readonly StoredVolumeSet[], id: string, application: string): StoredVolumeSet {

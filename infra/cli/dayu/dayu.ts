@@ -77,7 +77,7 @@ export function register(program: Command): void {
     .answer(
       (application: string, changes: string[], { dir, user }: VerbOptions & { user: string }) => {
         const values = Object.fromEntries(changes.map(parseChange));
-        return withClusterConnection(dir, (member) => dayuMasterOf(member).configure({ application, values, user }));
+        return withClusterConnection(dir, (connection) => dayuMasterOf(connection).configure({ application, values, user }));
       },
       (configuration, application) =>
         [`configuration ${configuration.version} of ${application}`, ...variablesOf(configuration)].join('\n'),
@@ -111,8 +111,8 @@ async function pack(directory: string, options: VerbOptions & { out?: string }) 
   if (options.out) await writeFile(options.out, packed.archive);
   await withPangu(options.dir, (pangu) => uploadPackage(pangu, packed));
   const { digest, bytes, descriptor } = packed;
-  const { release, created } = await withClusterConnection(options.dir, (member) =>
-    dayuMasterOf(member).registerRelease({ descriptor, digest, bytes }),
+  const { release, created } = await withClusterConnection(options.dir, (connection) =>
+    dayuMasterOf(connection).registerRelease({ descriptor, digest, bytes }),
   );
   const { application, version } = release;
   return { application, version, digest, bytes, created, out: options.out };
@@ -120,10 +120,10 @@ async function pack(directory: string, options: VerbOptions & { out?: string }) 
 
 /** Lists all services, or returns the full status of the named one. `silent`: the nodes that did not answer. */
 function status(name: string | undefined, { dir, json }: VerbOptions): Promise<ListedApplication[] | ApplicationStatus> {
-  return withClusterConnection(dir, async (member) => {
-    const master = dayuMasterOf(member);
+  return withClusterConnection(dir, async (connection) => {
+    const master = dayuMasterOf(connection);
     const withProblems = async (applications: Application[]): Promise<ListedApplication[]> => {
-      const differences = await findMissingServices(member, dir, applications);
+      const differences = await findMissingServices(connection, dir, applications);
       return applications.map((each) => ({
         ...each,
         problems: differences.filter(({ application }) => application === each.application).map(describeDifference),
@@ -131,7 +131,7 @@ function status(name: string | undefined, { dir, json }: VerbOptions): Promise<L
     };
     if (name === undefined) return await withProblems((await master.applications({})).applications);
     const application = (await withProblems([await master.application({ application: name })]))[0]!;
-    const { instances, silent } = await instancesOf(member, name);
+    const { instances, silent } = await instancesOf(connection, name);
     if (silent.length > 0 && !json) warnUnreachable(silent);
     return { ...application, instances, silent, ...(await rolloutProgressOf(dir, application)) };
   });

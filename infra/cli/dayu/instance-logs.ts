@@ -34,7 +34,7 @@ interface FollowedLog {
  * prints the logs of the last ones. Each line is prefixed with its instance, unless there is only one.
  */
 export async function printLogs(
-  member: ClusterConnection,
+  connection: ClusterConnection,
   filter: InstanceFilter,
   {
     lines,
@@ -46,14 +46,14 @@ export async function printLogs(
 ): Promise<void> {
   const known = new Map<string, FollowedLog>();
   for (let first = true; ; first = false) {
-    const running = (await matchingInstances(member, filter)).map((each) => ({ node: each.node, instance: instanceName(each) }));
-    const sources = first && running.length === 0 ? await endedInstances(member, filter) : running;
+    const running = (await matchingInstances(connection, filter)).map((each) => ({ node: each.node, instance: instanceName(each) }));
+    const sources = first && running.length === 0 ? await endedInstances(connection, filter) : running;
     const withNames = sources.length > 1 || follow;
     for (const source of sources) {
       const name = `${source.node} ${source.instance}`;
       let followed = known.get(name);
       if (!followed) {
-        followed = await openLog(member, filter.application, source, first ? lines : Number.POSITIVE_INFINITY, times);
+        followed = await openLog(connection, filter.application, source, first ? lines : Number.POSITIVE_INFINITY, times);
         known.set(name, followed);
       }
       for (const line of await newLines(followed, !follow)) print(withNames ? `${name} | ${line}` : line);
@@ -64,8 +64,8 @@ export async function printLogs(
   }
 }
 
-export async function matchingInstances(member: ClusterConnection, filter: InstanceFilter): Promise<Instance[]> {
-  const { instances } = await instancesOf(member, filter.application);
+export async function matchingInstances(connection: ClusterConnection, filter: InstanceFilter): Promise<Instance[]> {
+  const { instances } = await instancesOf(connection, filter.application);
   return instances.filter((each) => matchesFilter(filter, { node: each.node, instance: instanceName(each) }));
 }
 
@@ -73,20 +73,20 @@ const matchesFilter = ({ role, node }: InstanceFilter, source: LogSource): boole
   (node === undefined || source.node === node) && (role === undefined || source.instance === role || roleIn(source.instance) === role);
 
 /** Instances that have ended but still have logs. */
-async function endedInstances(member: ClusterConnection, filter: InstanceFilter): Promise<LogSource[]> {
-  const found = (await listInstanceLogs(member, filter.application)).filter((each) => matchesFilter(filter, each));
+async function endedInstances(connection: ClusterConnection, filter: InstanceFilter): Promise<LogSource[]> {
+  const found = (await listInstanceLogs(connection, filter.application)).filter((each) => matchesFilter(filter, each));
   if (found.length > 0) return found;
   throw new Error(`no instance of ${filter.application} is running there, and none has left a log; see: feitian dayu ps`);
 }
 
 async function openLog(
-  member: ClusterConnection,
+  connection: ClusterConnection,
   application: string,
   { node, instance }: LogSource,
   lines: number,
   withMarks: boolean,
 ): Promise<FollowedLog> {
-  const agent = dayuAgentOf(member, node);
+  const agent = dayuAgentOf(connection, node);
   const log = { application, role: instance, withMarks };
   const read: FollowedLog['read'] = async (offset, length) => {
     const { body, attachment } = await agent.log({ ...log, offset, length });

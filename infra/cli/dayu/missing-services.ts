@@ -32,18 +32,22 @@ const CALL_OPTIONS = { timeoutMs: AGENT_TIMEOUT_MS };
 export const describeDifference = ({ problem, advice }: Difference): string => `${problem}; ${advice}`;
 
 /** @returns one line per affected service, with advice */
-export const describeMissingServices = async (member: ClusterConnection, dir: string): Promise<string[]> =>
-  (await findMissingServices(member, dir)).map(describeDifference);
+export const describeMissingServices = async (connection: ClusterConnection, dir: string): Promise<string[]> =>
+  (await findMissingServices(connection, dir)).map(describeDifference);
 
 /** Compares the desired and actual state of the `given` applications, or of all. */
-export async function findMissingServices(member: ClusterConnection, dir: string, given?: readonly Application[]): Promise<Difference[]> {
-  const applications = given ?? ((await dayuMasterOf(member).applications({}, CALL_OPTIONS)).applications as Application[]);
+export async function findMissingServices(
+  connection: ClusterConnection,
+  dir: string,
+  given?: readonly Application[],
+): Promise<Difference[]> {
+  const applications = given ?? ((await dayuMasterOf(connection).applications({}, CALL_OPTIONS)).applications as Application[]);
   if (applications.length === 0) return [];
   const [{ found: reports }, changing] = await Promise.all([
-    askAgents(member, async (agent, node) => [{ node, ...(await agent.instances({}, CALL_OPTIONS)) }]),
+    askAgents(connection, async (agent, node) => [{ node, ...(await agent.instances({}, CALL_OPTIONS)) }]),
     beingChanged(applications, dir),
   ]);
-  return applications.flatMap((each) => differenceOf(each, reports, { dir, isChanging: changing.includes(each) }) ?? []);
+  return applications.flatMap((each) => differenceOf(each, reports, { dir, isRollingOut: changing.includes(each) }) ?? []);
 }
 
 /** The applications with a manual rollout in progress. Asks Temporal, because a terminated rollout is still recorded as running. */
@@ -56,14 +60,14 @@ async function beingChanged(applications: readonly Application[], dir: string): 
   return locked.filter((_, i) => running?.[i] ?? true);
 }
 
-/** The first problem of a service, if any. During a rollout (`isChanging`), only a role without any healthy instance counts as one. */
+/** The first problem of a service, if any. During a rollout, only a role without any healthy instance counts as one. */
 export function differenceOf(
   service: Application,
   reports: readonly AgentReport[],
-  { dir, isChanging }: { dir: string; isChanging: boolean },
+  { dir, isRollingOut }: { dir: string; isRollingOut: boolean },
 ): Difference | undefined {
   const { application, placements, desired, rollout, stopped, held } = service;
-  if (stopped || (isChanging && !desired)) return undefined;
+  if (stopped || (isRollingOut && !desired)) return undefined;
   // Include `--dir`: without it, a command could find the original of a restored cluster instead.
   const command = (words: string): string => `feitian ${words} --dir ${shellWords([resolve(dir)])}`;
   const differenceWith = (problem: string, advice: string): Difference => ({ application, problem: `${application} ${problem}`, advice });
@@ -74,14 +78,14 @@ export function differenceOf(
       : differenceWith(`is not yet removed from ${nodes.join(', ')}`, `when they are up: ${command(`dayu remove ${application}`)}`);
 
   const unawareAgents = reports.filter(({ node, applications }) => nodes.includes(node) && applications?.includes(application) === false);
-  if (unawareAgents.length > 0 && !isChanging && rollout?.state !== 'running')
+  if (unawareAgents.length > 0 && !isRollingOut && rollout?.state !== 'running')
     return differenceWith(`does not run on ${unawareAgents.map(({ node }) => node).join(', ')}`, howToStart(service, command));
 
   const instances = reports.flatMap((report) => report.instances).filter((instance) => instance.application === application);
   const counts = Object.entries(countInstances(service, instances));
-  const degraded = counts.filter(([, { healthy, wanted }]) => healthy < wanted && !(isChanging && healthy > 0));
+  const degraded = counts.filter(([, { healthy, wanted }]) => healthy < wanted && !(isRollingOut && healthy > 0));
   const releases = new Set(placements.map(({ version, configuration }) => `${version} with configuration ${configuration}`));
-  const isHalfway = releases.size > 1 && placements.some((placement) => placement.instances) && !isChanging;
+  const isHalfway = releases.size > 1 && placements.some((placement) => placement.instances) && !isRollingOut;
   const finishAdvice = `lost instances are not replaced until you choose one: ${command(`dayu deploy ${application} VERSION --wait`)}`;
   if (degraded.length > 0) {
     const numbers = degraded.map(([role, { healthy, wanted }]) => `${healthy} of ${wanted} instances of ${role}`).join(' and ');
@@ -97,7 +101,7 @@ export function differenceOf(
   const choosesNodes = Object.values(service.releases.find(({ version }) => version === desired?.version)?.descriptor.roles ?? {}).some(
     (role) => role.instances !== undefined,
   );
-  if (!desired || choosesNodes || nodes.length > 0 || isChanging) return undefined;
+  if (!desired || choosesNodes || nodes.length > 0 || isRollingOut) return undefined;
   const deploy = command(`dayu deploy ${application} ${desired.version} --nodes NODE --wait`);
   return differenceWith('runs nowhere, because its nodes have left the cluster', `remove it, or choose a node: ${deploy}`);
 }

@@ -38,7 +38,7 @@ export async function setRules(document: unknown, options: VerbOptions): Promise
     const lines = schemaProblems(parsed.error).map((problem) => `  ${describeProblem(problem)}`);
     throw new UsageError(`these rules cannot be used\n${lines.join('\n')}`);
   }
-  const { scaling } = await withClusterConnection(options.dir, (member) => dayuMasterOf(member).setScaling(parsed.data));
+  const { scaling } = await withClusterConnection(options.dir, (connection) => dayuMasterOf(connection).setScaling(parsed.data));
   if (options.json) printJson(scaling);
   else print(describeRules(parsed.data.application, scaling));
 }

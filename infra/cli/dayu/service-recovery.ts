@@ -26,15 +26,15 @@ export function worseThanBefore(
 
 /** @returns one line per service that has not recovered in time */
 export async function waitForServiceRecovery(
-  member: ClusterConnection,
+  connection: ClusterConnection,
   before: readonly Instance[],
   { dir, withinMs, signal }: { dir: string; withinMs: number; signal: AbortSignal },
 ): Promise<string[]> {
   if (before.length === 0) return [];
   const check = async (): Promise<string[]> => {
-    const { applications } = await dayuMasterOf(member).applications({});
-    const worse = worseThanBefore(applications as Application[], before, (await instancesOf(member)).instances);
-    const differences = await findMissingServices(member, dir, worse);
+    const { applications } = await dayuMasterOf(connection).applications({});
+    const worse = worseThanBefore(applications as Application[], before, (await instancesOf(connection)).instances);
+    const differences = await findMissingServices(connection, dir, worse);
     return worse.map(({ application }) => {
       const difference = differences.find((each) => each.application === application);
       return difference ? describeDifference(difference) : `${application} has fewer healthy instances than before`;

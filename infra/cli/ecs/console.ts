@@ -13,17 +13,17 @@ const ESCAPE = 0x1d;
 /** After piped input ends, keep showing the guest's output until the console has been quiet for this long. */
 const QUIET_MS = 2_000;
 
-async function keeperOf(member: ClusterConnection, name: string, { hasScreen = false } = {}): Promise<KeeperClient> {
-  const guest = await new Guests(member.nuwa).get(name);
+async function keeperOf(connection: ClusterConnection, name: string, { hasScreen = false } = {}): Promise<KeeperClient> {
+  const guest = await new Guests(connection.nuwa).get(name);
   if (hasScreen && guest.engine === 'container') throw new Error(`${name} is a container, which has no screen; leave out --vnc`);
-  const keeper = await new Keepers(member).of(guest);
+  const keeper = await new Keepers(connection).of(guest);
   if (!keeper) throw new Error(`${name} does not run; see: feitian ecs status ${name}`);
   return keeper;
 }
 
 /** Runs until Ctrl-] or the end of the input. */
-export async function attachConsole(member: ClusterConnection, name: string, signal: AbortSignal): Promise<void> {
-  const keeper = await keeperOf(member, name);
+export async function attachConsole(connection: ClusterConnection, name: string, signal: AbortSignal): Promise<void> {
+  const keeper = await keeperOf(connection, name);
   const { stdin, stdout } = process;
   let quiet: NodeJS.Timeout | undefined;
   const terminal = new Duplex({
@@ -60,16 +60,16 @@ export async function attachConsole(member: ClusterConnection, name: string, sig
 
 /** Serves the VM's screen to VNC viewers on localhost, until the signal aborts. */
 export async function serveScreen(
-  member: ClusterConnection,
+  connection: ClusterConnection,
   name: string,
   port: number,
   signal: AbortSignal,
   onReady: (address: string) => void,
 ): Promise<void> {
-  await keeperOf(member, name, { hasScreen: true });
+  await keeperOf(connection, name, { hasScreen: true });
   const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
     socket.on('error', () => {});
-    keeperOf(member, name)
+    keeperOf(connection, name)
       .then((keeper) => openTunnel(socket, keeper.attach({ machine: name, to: 'screen' }, { signal })))
       .catch((error) => {
         socket.destroy();

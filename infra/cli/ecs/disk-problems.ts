@@ -2,7 +2,7 @@ import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { quantity } from '../../../services/base/units.ts';
 import { diskPath, type Guest } from '../../../services/ecs/contract.ts';
 import { connectMasters } from '../../../services/pangu/client/masters.ts';
-import type { FsckProblem } from '../../../services/pangu/healing-contract.ts';
+import type { FsckProblem } from '../../../services/pangu/repair-contract.ts';
 import type { ClusterConnection } from '../../connect/cluster.ts';
 
 const PAGE = 2_000;

@@ -27,10 +27,10 @@ export function registerImages(ecs: Command): void {
     'feitian ecs image add saved pangu://local/disks/saved.raw',
   ).run(
     onCluster,
-    async (member: ClusterConnection, name: string, source: string) => {
+    async (connection: ClusterConnection, name: string, source: string) => {
       const { addImage } = await import('../../images/add-image.ts');
-      const objects = ossClientOf({ kuafu: member.kuafu, cluster: member.cluster.name });
-      return usePangu(member, (pangu) => addImage({ pangu, objects }, parseName(name), source));
+      const objects = ossClientOf({ kuafu: connection.kuafu, cluster: connection.cluster.name });
+      return usePangu(connection, (pangu) => addImage({ pangu, objects }, parseName(name), source));
     },
     addedText,
   );

@@ -65,7 +65,7 @@ async function create(
   const result = await runGuestWorkflow(dir, 'ecsCreate', createSchema, document);
   if (!result) return undefined;
   say(result.summary);
-  const created = (await withClusterConnection(dir, (member) => allStatuses(member, dir))).filter(({ name }) =>
+  const created = (await withClusterConnection(dir, (connection) => allStatuses(connection, dir))).filter(({ name }) =>
     namesOf(document).includes(name),
   );
   return count === undefined ? created[0] : created;
@@ -172,8 +172,8 @@ export function registerChanges(ecs: Command): void {
     'feitian ecs export dev dev.qcow2',
   ).run(
     onCluster,
-    async (member: ClusterConnection, disk: string, file: string, { dir }: VerbOptions) =>
-      await (await import('./export.ts')).exportGuest(member, dir, disk, file),
+    async (connection: ClusterConnection, disk: string, file: string, { dir }: VerbOptions) =>
+      await (await import('./export.ts')).exportGuest(connection, dir, disk, file),
     ({ file, format, bytes }) => `wrote ${file}: a ${format} disk of ${formatBytes(bytes)}`,
   );
 

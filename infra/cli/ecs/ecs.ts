@@ -27,7 +27,7 @@ export function register(program: Command): void {
 
   verb(ecs, 'ls', 'list the guests, and what is wrong with them', 'feitian ecs ls').run(
     onCluster,
-    (member: ClusterConnection, { dir }: VerbOptions) => allStatuses(member, dir),
+    (connection: ClusterConnection, { dir }: VerbOptions) => allStatuses(connection, dir),
     guestTable,
   );
 
@@ -38,10 +38,10 @@ export function register(program: Command): void {
     'feitian ecs status dev',
   ).run(
     onCluster,
-    async (member: ClusterConnection, name: string, { dir }: VerbOptions) => {
-      const record = await new Guests(member.nuwa).get(name);
-      const [status, ofDisk] = await Promise.all([guestStatus(member, record, dir), diskProblems(member, record)]);
-      return { ...status, problems: [...status.problems, ...ofDisk], work: await activeWorkflow(member, lockPath(name), dir) };
+    async (connection: ClusterConnection, name: string, { dir }: VerbOptions) => {
+      const record = await new Guests(connection.nuwa).get(name);
+      const [status, ofDisk] = await Promise.all([guestStatus(connection, record, dir), diskProblems(connection, record)]);
+      return { ...status, problems: [...status.problems, ...ofDisk], work: await activeWorkflow(connection, lockPath(name), dir) };
     },
     statusText,
     ({ problems }) => problems.length === 0,
@@ -55,7 +55,7 @@ export function register(program: Command): void {
     'feitian ecs ssh dev -- df -h /',
     'feitian ecs ssh dev -- -L 8080:localhost:80',
   ).answer(async (name: string, words: string[], { dir }: VerbOptions) => {
-    process.exitCode = await runSsh(await withClusterConnection(dir, (member) => sshLoginOf(member, name)), words);
+    process.exitCode = await runSsh(await withClusterConnection(dir, (connection) => sshLoginOf(connection, name)), words);
   });
 
   verb(
@@ -70,21 +70,21 @@ export function register(program: Command): void {
       'offer the screen of a vm to VNC viewers on this computer, without a password (default port: a free one)',
       wholeNumber,
     )
-    .run(onCluster, async (member: ClusterConnection, name: string, { vnc, json }: VerbOptions & { vnc?: number | true }) => {
-      if (vnc === undefined) return await untilInterrupted((signal) => attachConsole(member, name, signal));
+    .run(onCluster, async (connection: ClusterConnection, name: string, { vnc, json }: VerbOptions & { vnc?: number | true }) => {
+      if (vnc === undefined) return await untilInterrupted((signal) => attachConsole(connection, name, signal));
       if (vnc !== true && vnc > 65_535) throw new UsageError('--vnc must be a port up to 65535');
       const onReady = (address: string): void => {
         print(json ? JSON.stringify({ vnc: address }) : address);
         say('connect a VNC viewer to this address; Ctrl-C closes it');
       };
-      await untilInterrupted((signal) => serveScreen(member, name, vnc === true ? 0 : vnc, signal, onReady));
+      await untilInterrupted((signal) => serveScreen(connection, name, vnc === true ? 0 : vnc, signal, onReady));
     });
 
   verb(ecs, 'logs <name>', "print the end of a guest's console (lines with |) and of its keeper's log", 'feitian ecs logs dev -f')
     .option('-f, --follow', 'go on with what they write from now on')
     .option('-n, --lines <number>', 'how many lines', wholeNumber, 50)
-    .run(onCluster, (member: ClusterConnection, name: string, options: LogOptions) =>
-      printKeeperLogs(member, applicationOf(name), options, () => new Guests(member.nuwa).get(name)),
+    .run(onCluster, (connection: ClusterConnection, name: string, options: LogOptions) =>
+      printKeeperLogs(connection, applicationOf(name), options, () => new Guests(connection.nuwa).get(name)),
     );
 
   registerChanges(ecs);

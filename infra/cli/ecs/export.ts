@@ -8,15 +8,20 @@ import { say } from '../../terminal/action.ts';
 import { parseDiskName, runGuestWorkflow, summaryOf } from './work.ts';
 
 /** `feitian ecs export`: writes the disk `NAME[@SNAPSHOT]` to a file. A running guest gets a temporary snapshot. @returns undefined after Ctrl-C */
-export async function exportGuest(member: ClusterConnection, dir: string, disk: string, file: string): Promise<ExportedDisk | undefined> {
+export async function exportGuest(
+  connection: ClusterConnection,
+  dir: string,
+  disk: string,
+  file: string,
+): Promise<ExportedDisk | undefined> {
   const { machine: name, snapshot } = parseDiskName(disk);
-  const guest = await new Guests(member.nuwa).get(name);
+  const guest = await new Guests(connection.nuwa).get(name);
   if (snapshot !== undefined) {
     if (!guest.snapshots.some((each) => each.name === snapshot))
       throw new EcsError('UnknownSnapshot', `${name} has no snapshot ${snapshot}; see: feitian ecs status ${name}`);
-    return await saveDisk(member, guest, snapshotPath(guest, snapshot), file);
+    return await saveDisk(connection, guest, snapshotPath(guest, snapshot), file);
   }
-  if (guest.node === undefined && !guest.phase) return await saveDisk(member, guest, diskPath(guest), file);
+  if (guest.node === undefined && !guest.phase) return await saveDisk(connection, guest, diskPath(guest), file);
   await refuseExisting(file);
   const temporary = {
     machine: name,
@@ -30,15 +35,15 @@ export async function exportGuest(member: ClusterConnection, dir: string, disk: 
   if (!made) return void say(`no file is written, and ${cleanupAdvice}`);
   say(summaryOf(made));
   try {
-    return await saveDisk(member, guest, snapshotPath(guest, temporary.snapshot), file);
+    return await saveDisk(connection, guest, snapshotPath(guest, temporary.snapshot), file);
   } finally {
     await runGuestWorkflow(dir, 'ecsSnapshot', snapshotSchema, { ...temporary, remove: true }).catch(() => say(cleanupAdvice));
   }
 }
 
 /** Writes the disk to `file`. For a container, only the file system is written, without the partition table: it has outgrown its partition. */
-function saveDisk(member: ClusterConnection, guest: Guest, path: string, file: string): Promise<ExportedDisk> {
-  return usePangu(member, async (pangu) => {
+function saveDisk(connection: ClusterConnection, guest: Guest, path: string, file: string): Promise<ExportedDisk> {
+  return usePangu(connection, async (pangu) => {
     const offset = guest.engine === 'container' ? (await layoutOf(pangu, path)).root!.offset : 0;
     return await exportDisk(pangu, path, file, { offset });
   });

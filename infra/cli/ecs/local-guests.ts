@@ -14,9 +14,9 @@ export async function shutDownGuests(dir: string): Promise<void> {
     import('../../connect/cluster.ts'),
     import('../../../services/ecs/client.ts'),
   ]);
-  await withClusterConnection(dir, async (member) => {
+  await withClusterConnection(dir, async (connection) => {
     const shutDown = async (name: string): Promise<void> => {
-      const keeper = await new Keepers(member).of(await new Guests(member.nuwa).get(name));
+      const keeper = await new Keepers(connection).of(await new Guests(connection.nuwa).get(name));
       if (await keeper?.rest({ machine: name }, { timeoutMs: SHUTDOWN_MS_MAX })) remaining.delete(name);
     };
     await Promise.allSettled([...remaining].map(shutDown));

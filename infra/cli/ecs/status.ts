@@ -35,24 +35,31 @@ export function routerAddress({ router }: ClusterInfo, port: number | undefined)
  * Combines a guest's record with the state of its keeper and router ports. A `phase` (creating, removing) with no running workflow is reported as
  * unfinished.
  */
-export async function guestStatus(member: ClusterConnection, record: Guest, dir: string): Promise<GuestStatus> {
+export async function guestStatus(connection: ClusterConnection, record: Guest, dir: string): Promise<GuestStatus> {
   const { name, engine, node = null, address } = record;
   const [keeper, closedPorts] = await Promise.all([
-    new Keepers(member).status(record),
-    new Routes(member.nuwa).closedPorts(applicationOf(name)),
+    new Keepers(connection).status(record),
+    new Routes(connection.nuwa).closedPorts(applicationOf(name)),
   ]);
-  const isAbandoned = record.phase !== undefined && !(await activeWorkflow(member, lockPath(name), dir));
-  const unfinished = isAbandoned && (await new Guests(member.nuwa).find(name))?.phase ? [unfinishedMessage(record)] : [];
+  const isAbandoned = record.phase !== undefined && !(await activeWorkflow(connection, lockPath(name), dir));
+  const unfinished = isAbandoned && (await new Guests(connection.nuwa).find(name))?.phase ? [unfinishedMessage(record)] : [];
   const closed = closedPorts.map(({ host, port, reason }) => `the router on ${host} cannot open port ${port}: ${reason}`);
   return {
-    ...{ name, state: stateOf(record, keeper), kind: kindOf(engine), node, ssh: routerAddress(member.cluster, sshPortOf(record)), address },
+    ...{
+      name,
+      state: stateOf(record, keeper),
+      kind: kindOf(engine),
+      node,
+      ssh: routerAddress(connection.cluster, sshPortOf(record)),
+      address,
+    },
     problems: [...unfinished, ...problemsOf(record, keeper, Date.now()), ...closed],
     ...{ bootedAtMs: keeper?.boot?.atMs, sentBytes: keeper?.sentBytes, record },
   };
 }
 
-export async function allStatuses(member: ClusterConnection, dir: string): Promise<GuestStatus[]> {
-  return await Promise.all((await new Guests(member.nuwa).list()).map((record) => guestStatus(member, record, dir)));
+export async function allStatuses(connection: ClusterConnection, dir: string): Promise<GuestStatus[]> {
+  return await Promise.all((await new Guests(connection.nuwa).list()).map((record) => guestStatus(connection, record, dir)));
 }
 
 const kindText = ({ engine }: Guest): string => (engine === 'emulation' ? 'vm (emulated)' : kindOf(engine));

@@ -24,13 +24,13 @@ export interface LogFilter {
 const READ_BYTES = 1_048_576;
 
 /** Standard error of all attempts of one run, collected from every registered Tubo. `silent`: the nodes that did not answer, with the errors. */
-export async function attemptLogs(member: ClusterConnection, filter: LogFilter): Promise<{ logs: AttemptLog[]; silent: string[] }> {
-  const { children } = await member.nuwa.list(`${SERVICES_PATH}/${TUBO_SERVICE}`);
+export async function attemptLogs(connection: ClusterConnection, filter: LogFilter): Promise<{ logs: AttemptLog[]; silent: string[] }> {
+  const { children } = await connection.nuwa.list(`${SERVICES_PATH}/${TUBO_SERVICE}`);
   const nodes = children.map((child) => child.path.slice(child.path.lastIndexOf('/') + 1));
   const unreachableNodes: string[] = [];
   const perNode = await Promise.all(
     nodes.map((node) =>
-      logsOfNode(member, node, filter).catch((error) => {
+      logsOfNode(connection, node, filter).catch((error) => {
         unreachableNodes.push(`${node} (${messageOf(error)})`);
         return [];
       }),

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../../services/base/errors.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
 import { readDocument } from '../shared/read-document.ts';
-import type { Fields } from './job-values.ts';
+import type { JsonObject } from './job-values.ts';
 import { type PackedPrograms, packPrograms, withCluster } from './local-programs.ts';
 import type { PreparedJob } from './send-job.ts';
 
@@ -13,7 +13,7 @@ export type ProgramComparison = {
   isEdited: boolean;
 } & ({ state: 'same' } | { state: 'changed'; packed: PackedPrograms } | { state: 'unknown'; why: string });
 
-type Tasks = Readonly<Record<string, Fields>>;
+type Tasks = Readonly<Record<string, JsonObject>>;
 const ARCHIVE_FIELDS = ['package', 'image'];
 
 const hasUploadPath = (path: unknown): boolean => typeof path === 'string' && path.includes(`${SENT_PROGRAMS_DIRECTORY}/`);
@@ -43,9 +43,9 @@ export async function comparePrograms({ document, source }: PreparedJob, cluster
 const asJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 
 /** @returns the document in the file, or undefined if the file is missing or cannot be parsed */
-const readCurrentDocument = (file: string, cluster: string): Promise<Fields | undefined> =>
+const readCurrentDocument = (file: string, cluster: string): Promise<JsonObject | undefined> =>
   readDocument(file).then(
-    ({ document }) => (withCluster(document, cluster) ?? undefined) as Fields | undefined,
+    ({ document }) => (withCluster(document, cluster) ?? undefined) as JsonObject | undefined,
     () => undefined,
   );
 

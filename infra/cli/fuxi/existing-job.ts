@@ -2,7 +2,7 @@ import type { Client, WorkflowExecutionDescription } from '@temporalio/client';
 import { FUXI_BACKFILL } from '../../../services/fuxi/backfill-contract.ts';
 import { hasSchedule, JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
 import { workflowInputOf } from '../../temporal/running-workflows.ts';
-import type { Fields } from './job-values.ts';
+import type { JsonObject } from './job-values.ts';
 
 /** Describes the workflow of a job. Throws, with advice, if the id is unknown or names a schedule or a backfill (a job's runs for past dates). */
 export async function requireJob(client: Client, id: string, types = [JOB_WORKFLOW_TYPE]): Promise<WorkflowExecutionDescription> {
@@ -18,5 +18,5 @@ export async function requireJob(client: Client, id: string, types = [JOB_WORKFL
   throw new Error(`there is no job ${id}; see them with: feitian job list`);
 }
 
-export const jobDocumentOf = async (client: Client, run: WorkflowExecutionDescription): Promise<Fields> =>
-  ((await workflowInputOf(client, run)) ?? {}) as Fields;
+export const jobDocumentOf = async (client: Client, run: WorkflowExecutionDescription): Promise<JsonObject> =>
+  ((await workflowInputOf(client, run)) ?? {}) as JsonObject;

@@ -16,9 +16,9 @@ import { QUIET_DISPLAY, watchJob } from './watch-job.ts';
 const WAIT_INTERVAL_MS = 3_000;
 
 /** Shows a job's progress, then its status. The exit code is 1 if it did not succeed. Ctrl-C stops the waiting, but not the job. */
-const untilEnd: WaitStrategy['untilEnd'] = async (handle, { id }, { json, watch }, { client, cluster }) => {
+const waitAndReport: WaitStrategy['waitAndReport'] = async (handle, { id }, { json, watch }, { client, cluster }) => {
   const interrupted = await untilInterrupted(async (signal) => {
-    await watchJob(handle, { signal, ...(watch ? {} : { intervalMs: WAIT_INTERVAL_MS, picture: QUIET_DISPLAY }) });
+    await watchJob(handle, { signal, ...(watch ? {} : { intervalMs: WAIT_INTERVAL_MS, display: QUIET_DISPLAY }) });
     return signal.aborted;
   });
   if (interrupted) {
@@ -35,7 +35,7 @@ const untilEnd: WaitStrategy['untilEnd'] = async (handle, { id }, { json, watch 
   throw new SilentFailure();
 };
 
-export const followJob: WaitStrategy = { untilEnd };
+export const followJob: WaitStrategy = { waitAndReport };
 
 /** The status of a job, with its progress (if a worker answers the query) and, if it has ended without success, the reason. */
 export async function jobStatus(

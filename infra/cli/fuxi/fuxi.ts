@@ -39,12 +39,12 @@ export function register(program: Command): void {
     .option('--reason <text>', 'shown where jobs wait', 'maintenance')
     .run(
       onCluster,
-      async (member: ClusterConnection, node: string, { reason }: VerbOptions & { reason: string }) => {
-        const master = fuxiMasterOf(member);
+      async (connection: ClusterConnection, node: string, { reason }: VerbOptions & { reason: string }) => {
+        const master = fuxiMasterOf(connection);
         const found = (await master.nodes({})).nodes.find(({ id }) => id === node);
         if (!found) throw new Error(`there is no node ${node}; see: feitian fuxi nodes`);
         await master.drain({ node, reason });
-        return { node, containers: found.containers, machines: await guestsOn(member, node) };
+        return { node, containers: found.containers, machines: await guestsOn(connection, node) };
       },
       ({ node, containers, machines }) =>
         [
@@ -151,8 +151,8 @@ async function setQueue(name: string, { dir, min, max, weight, nodes, querySize 
     ...(nodes ? { nodes } : {}),
     ...(querySize === undefined ? {} : { queryBytesMax: querySize }),
   };
-  return await withClusterConnection(dir, async (member) => {
-    const master = fuxiMasterOf(member);
+  return await withClusterConnection(dir, async (connection) => {
+    const master = fuxiMasterOf(connection);
     const known = (await master.groups({})).groups.find((group) => group.name === name)?.settings;
     const { queryBytesMax = NO_LIMIT, ...others } = { ...known, ...changed };
     const settings = { ...others, ...(queryBytesMax === NO_LIMIT ? {} : { queryBytesMax }) };
@@ -166,8 +166,8 @@ async function applyQueues({ dir, file }: VerbOptions & { file: string }) {
   const parsed = groupsDocumentSchema.safeParse(document);
   if (!parsed.success) assertNoProblems({ problems: parsed.error.issues.flatMap(issueProblems) }, name);
   const { groups } = parsed.data!;
-  await withClusterConnection(dir, async (member) =>
-    assertNoProblems(await fuxiMasterOf(member).setGroups({ groups, replace: true }), name),
+  await withClusterConnection(dir, async (connection) =>
+    assertNoProblems(await fuxiMasterOf(connection).setGroups({ groups, replace: true }), name),
   );
   return groups;
 }
@@ -200,8 +200,8 @@ async function whatIf(file: string, { dir }: VerbOptions) {
     const { name, resources, labels = {}, gang = false } = task;
     return { name, want: containersOf(task), resources, labels, gang };
   });
-  const forecast = await withClusterConnection(dir, (member) =>
-    fuxiMasterOf(member).forecast({ user, quotaGroup, priority, tasks: requests }),
+  const forecast = await withClusterConnection(dir, (connection) =>
+    fuxiMasterOf(connection).forecast({ user, quotaGroup, priority, tasks: requests }),
   );
   return forecast.tasks.map((task, i) => ({ task: requests[i]!.name, want: requests[i]!.want, ...task }));
 }

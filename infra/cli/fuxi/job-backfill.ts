@@ -11,13 +11,13 @@ import {
 import { localTime } from '../../../services/fuxi/core/job-dates.ts';
 import { showProgress } from '../../temporal/follow-workflow.ts';
 import type { JobSchedule } from '../../temporal/job-schedules.ts';
-import { createEndReporter, type StartOptions, startAndFollow, startWorkflow, withWaitOptions } from '../../temporal/start-workflow.ts';
+import { createWaitAndReport, type StartOptions, startAndFollow, startWorkflow, withWaitOptions } from '../../temporal/start-workflow.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { LineDisplay } from '../../terminal/progress-display.ts';
 import { formatCount, quantity } from '../../terminal/units.ts';
 import { date, positiveNumber } from '../shared/arguments.ts';
 import { verb } from '../shared/verb.ts';
-import type { Fields } from './job-values.ts';
+import type { JsonObject } from './job-values.ts';
 import { runnableSchedule } from './runnable-schedule.ts';
 
 interface BackfillOptions extends StartOptions {
@@ -45,7 +45,7 @@ export function registerBackfill(schedules: Command): void {
           const schedule = await runnableSchedule({ client, cluster }, name);
           return startBackfill(client, schedule, pastDates(schedule.document, options), options.atOnce);
         },
-        { untilEnd: untilBackfillEnds },
+        { waitAndReport: untilBackfillEnds },
       ),
     );
 }
@@ -73,7 +73,7 @@ function atOnce(text: string): number {
   return positiveNumber(text);
 }
 
-function pastDates(job: Fields, { from, to }: BackfillOptions): string[] {
+function pastDates(job: JsonObject, { from, to }: BackfillOptions): string[] {
   const now = localTime(job.timezone, Date.now());
   if (from.slice(0, to.length) > to) throw new UsageError('--from is after --to');
   if (to > now) throw new UsageError(`--to is in the future: it is ${now}`);
@@ -93,7 +93,7 @@ const progressLine = ({ dates, done, running, failed }: BackfillProgress): strin
     ...(running.length > 0 ? [`now ${running.join(', ')}`] : []),
   ].join(', ');
 
-export const untilBackfillEnds = createEndReporter<BackfillProgress, BackfillProgress>({
+export const untilBackfillEnds = createWaitAndReport<BackfillProgress, BackfillProgress>({
   watch: (handle) => showProgress(handle, new LineDisplay(process.stderr, progressLine)),
   describe: ({ progress }) => progress && progressLine(progress),
 });

@@ -8,10 +8,10 @@ import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { commandIdentity } from '../../connect/identity.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { readDocument } from '../shared/read-document.ts';
-import type { Fields } from './job-values.ts';
+import type { JsonObject } from './job-values.ts';
 import { isObject, type PackedPrograms, packPrograms } from './local-programs.ts';
 
-export type DocumentTransform = (document: Fields) => Fields;
+export type DocumentTransform = (document: JsonObject) => JsonObject;
 
 /** Reads a job document from a file, or from standard input for `-`, packs the programs next to it, and validates it. Errors: UsageError. */
 export async function readJobDocument(

@@ -32,22 +32,22 @@ export function registerNotify(job: Command): void {
     .option('--group <group>', 'for this quota group and those below it; "default" also covers groups without recipients', 'default')
     .run(
       onCluster,
-      async (member, addresses: string[], options: NotifyOptions) => {
-        const sent = addresses.length > 0 ? await setTeam(member, addresses, options) : [];
-        return { ...(await shennongOf(member).teams({})), sent };
+      async (connection, addresses: string[], options: NotifyOptions) => {
+        const sent = addresses.length > 0 ? await setTeam(connection, addresses, options) : [];
+        return { ...(await shennongOf(connection).teams({})), sent };
       },
       ({ teams, sent }) => [teamTable(teams), ...acceptedLines(sent)].join('\n'),
       assertAllSent,
     );
 }
 
-async function setTeam(member: ClusterConnection, addresses: string[], options: NotifyOptions): Promise<Delivery[]> {
+async function setTeam(connection: ClusterConnection, addresses: string[], options: NotifyOptions): Promise<Delivery[]> {
   const { group } = options;
   if (!jobSchema.shape.quotaGroup.safeParse(group).success) throw new UsageError('--group must be a name such as research/search');
   const { to, smtp } = parseNotify(addresses, options);
-  const team: Team = { to, workflowsUrl: workflowsUrl(member.cluster) };
+  const team: Team = { to, workflowsUrl: workflowsUrl(connection.cluster) };
   if (smtp) team.smtp = { host: smtp.host, user: smtp.user, from: smtp.from, password: await readPassword(smtp.passwordFile) };
-  return (await shennongOf(member).setTeam({ group, team }, { timeoutMs: TEST_MS_MAX })).sent;
+  return (await shennongOf(connection).setTeam({ group, team }, { timeoutMs: TEST_MS_MAX })).sent;
 }
 
 async function readPassword(file: string | undefined): Promise<string | undefined> {

@@ -28,7 +28,7 @@ import { type VerbOptions, verb } from '../shared/verb.ts';
 import { followJob } from './follow-job.ts';
 import { registerBackfill, startBackfill } from './job-backfill.ts';
 import type { DocumentTransform } from './job-document.ts';
-import { type Fields, type ValueOptions, withSetOption, withUser, withValues } from './job-values.ts';
+import { type JsonObject, type ValueOptions, withParametersAndDate, withSetOption, withUser } from './job-values.ts';
 import { assertMayControl, controllableSchedule } from './may-control.ts';
 import { assertSchedulesAllowed, runnableSchedule } from './runnable-schedule.ts';
 import { backfillCommand, describeSchedule, type ScheduleView, scheduleTable, scheduleView } from './schedule-view.ts';
@@ -59,7 +59,7 @@ export function registerSchedules(job: Command): void {
       const { overlap, catchUp } = options;
       const given = Object.entries({ cron, overlap, catchUp }).filter(([, value]) => value !== undefined);
       const withTimes: DocumentTransform = (document) =>
-        given.length === 0 ? document : { ...document, schedule: { ...(document.schedule as Fields), ...Object.fromEntries(given) } };
+        given.length === 0 ? document : { ...document, schedule: { ...(document.schedule as JsonObject), ...Object.fromEntries(given) } };
       return applyFile(file, options, withTimes);
     }, describeSchedule);
 
@@ -135,7 +135,7 @@ async function applyFile(file: string, options: ScheduleOptions, withTimes: Docu
   const { dir } = options;
   assertSchedulesAllowed(await readClusterFile(dir));
   const sent = await prepareJob(file, dir, (written) => {
-    const document = withValues(withTimes(written), options);
+    const document = withParametersAndDate(withTimes(written), options);
     if (!document.schedule) throw new UsageError(`${file} has no "schedule"; give the times with: feitian job schedule FILE "15 2 * * *"`);
     if (document.date !== undefined) throw new UsageError(`${file} has a "date", which all runs would have; remove it`);
     return document;
@@ -167,8 +167,8 @@ async function offerBackfill(client: Client, schedule: JobSchedule, dates: strin
   if (!json && /^y(es)?$/.test((await ask('Do that now? [y/N]')) ?? '')) await startBackfill(client, schedule, dates, 1);
 }
 
-async function warnIfNoRecipients(dir: string, { name, quotaGroup = 'default' }: Fields): Promise<void> {
-  const answer = await withClusterConnection(dir, (member) => shennongOf(member).teams({}, { timeoutMs: WAIT_MS_MAX })).catch(
+async function warnIfNoRecipients(dir: string, { name, quotaGroup = 'default' }: JsonObject): Promise<void> {
+  const answer = await withClusterConnection(dir, (connection) => shennongOf(connection).teams({}, { timeoutMs: WAIT_MS_MAX })).catch(
     () => undefined,
   );
   if (!answer || answer.teams.some(({ group }) => groupsAbove(quotaGroup as string).includes(group))) return;

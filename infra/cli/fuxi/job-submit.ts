@@ -10,7 +10,7 @@ import { withNpxPrefix } from '../../terminal/action.ts';
 import { type Verb, verb } from '../shared/verb.ts';
 import { followJob } from './follow-job.ts';
 import { newJobId, signJob } from './job-document.ts';
-import { type Fields, type ValueOptions, withSetOption, withUser, withValues } from './job-values.ts';
+import { type JsonObject, type ValueOptions, withParametersAndDate, withSetOption, withUser } from './job-values.ts';
 import { prepareRetry, prepareRunAgain, type RerunOptions } from './retry-job.ts';
 import { type PreparedJob, prepareJob } from './send-job.ts';
 import { printPlanNotes } from './watch-job.ts';
@@ -47,7 +47,11 @@ export function registerSubmit(job: Command): void {
     );
   withWaitOptions(withSetOption(submitVerb)).answer(async (file: string, options: SubmitOptions & ValueOptions) => {
     // Fill in the date here, because the signature must cover it.
-    const sent = await prepareJob(file, options.dir, (document) => withDate(withValues(document, options), Date.now()) as Fields);
+    const sent = await prepareJob(
+      file,
+      options.dir,
+      (document) => withDate(withParametersAndDate(document, options), Date.now()) as JsonObject,
+    );
     if (hasUnfilledDate(sent.document))
       process.stderr.write(
         'feitian: {date} and {hour} stay plain text here; to fill them in, add --date, or a "timezone" to the document\n',
@@ -91,12 +95,13 @@ async function submit({ document, source }: PreparedJob, options: SubmitOptions)
       throw new Error(`a job with the id ${id} is running; see it with: feitian job watch ${id}`, { cause: error });
     });
   };
-  const hasEndedEarly = async (handle: WorkflowHandle): Promise<boolean> => {
+  const waitForEarlyEnd = async (handle: WorkflowHandle): Promise<boolean> => {
     if (hasQuery(document) && !options.json) await printPlanNotes(handle);
     return false;
   };
-  await startAndFollow(options, start, { ...followJob, hasEndedEarly });
+  await startAndFollow(options, start, { ...followJob, waitForEarlyEnd });
 }
 
 /** Whether a task runs SQL. Only the plan of such a job has notes that are worth printing. */
-const hasQuery = ({ tasks }: Fields): boolean => Object.values(tasks as Record<string, { run: object }>).some(({ run }) => 'sql' in run);
+const hasQuery = ({ tasks }: JsonObject): boolean =>
+  Object.values(tasks as Record<string, { run: object }>).some(({ run }) => 'sql' in run);

@@ -1,12 +1,12 @@
 /** Applies command-line values to a job document: `--set`, `--date` and the submitting user. */
 import { type Command, InvalidArgumentError } from 'commander';
-import type { Fields } from '../../../services/fuxi/core/job-dates.ts';
+import type { JsonObject } from '../../../services/fuxi/core/job-dates.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { commandIdentity } from '../../connect/identity.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { userName } from '../shared/user-name.ts';
 
-export type { Fields };
+export type { JsonObject };
 
 export interface ValueOptions {
   set?: Record<string, string>;
@@ -19,13 +19,13 @@ export const withSetOption = <Verb extends Command>(command: Verb): Verb =>
 
 function parameter(text: string, before: Record<string, string> = {}): Record<string, string> {
   const [, name, value] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
-  if (name === undefined) throw new InvalidArgumentError('not like region=eu.');
+  if (name === undefined) throw new InvalidArgumentError('Expected name=value, such as region=eu.');
   return { ...before, [name]: value! };
 }
 
 /** Errors: UsageError for a parameter that the document does not know, since that is likely a typing mistake. */
-export function withValues(document: Fields, { set, date, timezone }: ValueOptions): Fields {
-  const known = (document.parameters ?? {}) as Fields;
+export function withParametersAndDate(document: JsonObject, { set, date, timezone }: ValueOptions): JsonObject {
+  const known = (document.parameters ?? {}) as JsonObject;
   const unknown = Object.keys(set ?? {}).find((name) => !Object.hasOwn(known, name) && !JSON.stringify(document).includes(`{${name}}`));
   if (unknown !== undefined) {
     const others = Object.keys(known).length > 0 ? `, only ${Object.keys(known).join(', ')}` : '';
@@ -40,10 +40,13 @@ export function withValues(document: Fields, { set, date, timezone }: ValueOptio
 }
 
 /** Strips the prefix of a Zhongkui identity: `user/alice` becomes `alice`. */
-export const userOfKey = (name: string): string => name.replace(/^user\//, '');
+export const userOfIdentity = (name: string): string => name.replace(/^user\//, '');
 
-/** Sets `user` unless the document has one. A local cluster's users share its admin key, so that key names the user only for a signed job. */
-export async function withUser(document: Fields, cluster: ClusterInfo, isSigned: boolean): Promise<Fields> {
+/**
+ * Sets `user` unless the document has one. All users of a local cluster share its admin identity, which therefore says little about who submits. So
+ * the identity's name is used only if the job will be signed with its key, or if FEITIAN_IDENTITY selects an identity.
+ */
+export async function withUser(document: JsonObject, cluster: ClusterInfo, isSigned: boolean): Promise<JsonObject> {
   const identity = isSigned || process.env.FEITIAN_IDENTITY ? await commandIdentity(cluster) : undefined;
-  return { user: identity ? userOfKey(identity.name) : userName(), ...document };
+  return { user: identity ? userOfIdentity(identity.name) : userName(), ...document };
 }

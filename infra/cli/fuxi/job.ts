@@ -23,7 +23,7 @@ import { registerNotify } from './job-notify.ts';
 import { registerSchedules } from './job-schedules.ts';
 import { registerSubmit } from './job-submit.ts';
 import { traceJob } from './job-trace.ts';
-import type { Fields } from './job-values.ts';
+import type { JsonObject } from './job-values.ts';
 import { describeStatus } from './job-view.ts';
 import { assertMayControl } from './may-control.ts';
 import { type Trace, tracePage } from './trace-page.ts';
@@ -72,8 +72,8 @@ export function register(program: Command): void {
     onTemporal,
     async ({ client, cluster }, id: string, options: VerbOptions) => {
       const { type } = await requireJob(client, id, [JOB_WORKFLOW_TYPE, FUXI_BACKFILL]);
-      const untilEnd = type === FUXI_BACKFILL ? untilBackfillEnds : followJob.untilEnd;
-      await untilEnd(client.workflow.getHandle(id), { id }, { ...options, watch: true }, { client, cluster });
+      const waitAndReport = type === FUXI_BACKFILL ? untilBackfillEnds : followJob.waitAndReport;
+      await waitAndReport(client.workflow.getHandle(id), { id }, { ...options, watch: true }, { client, cluster });
     },
   );
 
@@ -85,7 +85,7 @@ export function register(program: Command): void {
         const run = await requireJob(client, id, [JOB_WORKFLOW_TYPE, FUXI_BACKFILL]);
         const { runId, status } = run;
         const document = await jobDocumentOf(client, run);
-        await assertMayControl(cluster, id, run.type === FUXI_BACKFILL ? (document.job as Fields) : document);
+        await assertMayControl(cluster, id, run.type === FUXI_BACKFILL ? (document.job as JsonObject) : document);
         if (hasEnded(status.name)) throw new Error(`${id} has ended already (${status.name.toLowerCase()})`);
         const handle = client.workflow.getHandle(id);
         const paused = status.name === 'PAUSED' && (await pausedWorkflow(client, id));
@@ -124,7 +124,7 @@ export function register(program: Command): void {
     .answer(
       async (id: string, { dir, json, task, instance }: VerbOptions & { task?: string; instance?: number }) => {
         const { runId } = await withTemporal(dir, (client) => requireJob(client, id));
-        const { logs, silent } = await withClusterConnection(dir, (member) => attemptLogs(member, { runId, task, instance }));
+        const { logs, silent } = await withClusterConnection(dir, (connection) => attemptLogs(connection, { runId, task, instance }));
         if (silent.length > 0) warnUnreachable(silent);
         if (logs.length === 0 && !json)
           process.stderr.write(

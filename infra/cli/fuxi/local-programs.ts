@@ -59,8 +59,8 @@ const NAMED_FILE_BYTES_MAX = 16 * 2 ** 20;
 /** An archive is uploaded again after this time, so that the cleanup (clean-sent-programs.ts) does not delete it as abandoned. */
 const REUPLOAD_AFTER_MS = 86_400_000;
 
-type Fields = Record<string, unknown>;
-export const isObject = (value: unknown): value is Fields => typeof value === 'object' && value !== null && !Array.isArray(value);
+type JsonObject = Record<string, unknown>;
+export const isObject = (value: unknown): value is JsonObject => typeof value === 'object' && value !== null && !Array.isArray(value);
 
 export async function packPrograms(given: unknown, directory: string, cluster: string): Promise<PackedPrograms> {
   const document = withCluster(withoutSchema(given), cluster);

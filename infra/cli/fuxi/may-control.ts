@@ -3,12 +3,12 @@ import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { commandIdentity } from '../../connect/identity.ts';
 import type { Temporal } from '../../connect/temporal.ts';
 import { findSchedule, type JobSchedule } from '../../temporal/job-schedules.ts';
-import { type Fields, userOfKey } from './job-values.ts';
+import { type JsonObject, userOfIdentity } from './job-values.ts';
 
 /** Throws unless this command's identity is the job's user or may use its quota group. Only prevents mistakes: Temporal itself checks no keys. */
-export async function assertMayControl(cluster: ClusterInfo, what: string, { quotaGroup = 'default', user }: Fields): Promise<void> {
+export async function assertMayControl(cluster: ClusterInfo, what: string, { quotaGroup = 'default', user }: JsonObject): Promise<void> {
   const identity = await commandIdentity(cluster);
-  if (!identity || userOfKey(identity.name) === user) return;
+  if (!identity || userOfIdentity(identity.name) === user) return;
   const { coveringCapability } = await import('../../../services/zhongkui/client.ts');
   const resource = quotaResource(String(quotaGroup), cluster.name);
   if (['run', 'write'].some((operation) => coveringCapability(identity.grant.capabilities, operation, resource))) return;

@@ -16,7 +16,7 @@ export function fuxiMasterOf({ cluster, kuafu }: ClusterConnection): FuxiMaster 
 
 const rounded = (value: number): string => String(Number(value.toFixed(2)));
 
-export const onFuxi = answerOn<FuxiMaster>(({ dir }, use) => withClusterConnection(dir, (member) => use(fuxiMasterOf(member))));
+export const onFuxi = answerOn<FuxiMaster>(({ dir }, use) => withClusterConnection(dir, (connection) => use(fuxiMasterOf(connection))));
 
 export function nodeTable(nodes: Awaited<ReturnType<FuxiMaster['nodes']>>['nodes']): string {
   const titles = ['node', 'rack', right('cpu used'), right('cpu'), right('MiB used'), right('MiB'), right('containers')];

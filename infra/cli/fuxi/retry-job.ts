@@ -10,7 +10,7 @@ import { UsageError, withNpxPrefix } from '../../terminal/action.ts';
 import { ask } from '../../terminal/ask.ts';
 import { comparePrograms, type ProgramComparison } from './compare-programs.ts';
 import { jobDocumentOf, requireJob } from './existing-job.ts';
-import type { Fields } from './job-values.ts';
+import type { JsonObject } from './job-values.ts';
 import type { PackedPrograms } from './local-programs.ts';
 import { assertMayControl } from './may-control.ts';
 import { type JobSource, type PreparedJob, uploadPrograms, warnOfOldSchedule } from './send-job.ts';
@@ -48,7 +48,7 @@ export async function prepareRunAgain(temporal: Temporal, id: string, { dir, pro
   return { ...job, document: await uploadNewPrograms(temporal, present.packed, dir) };
 }
 
-async function uploadNewPrograms({ client }: Temporal, packed: PackedPrograms, dir: string): Promise<Fields> {
+async function uploadNewPrograms({ client }: Temporal, packed: PackedPrograms, dir: string): Promise<JsonObject> {
   const document = await uploadPrograms(packed, dir);
   await warnOfOldSchedule(client, document);
   return document;
@@ -70,7 +70,7 @@ async function loadSubmittedJob(
   await assertMayControl(cluster, id, given);
   const [planned = startTime] = (searchAttributes.TemporalScheduledStartTime ?? []) as Date[];
   const job = {
-    document: withDate(withScheduleFields(given, memo), planned.getTime()) as Fields,
+    document: withDate(withScheduleFields(given, memo), planned.getTime()) as JsonObject,
     source: memo?.source as JobSource | undefined,
   };
   const present = await comparePrograms(job, cluster.name);

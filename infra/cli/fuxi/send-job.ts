@@ -5,7 +5,7 @@ import { readClusterFile, withPangu } from '../../connect/cluster.ts';
 import { findSchedule } from '../../temporal/job-schedules.ts';
 import { withNpxPrefix } from '../../terminal/action.ts';
 import { type DocumentTransform, readJobDocument } from './job-document.ts';
-import type { Fields } from './job-values.ts';
+import type { JsonObject } from './job-values.ts';
 import { type PackedPrograms, sendArchives } from './local-programs.ts';
 
 /** Where a job's document came from. It is kept in the workflow's memo, so that the job's programs can be found again. */
@@ -16,7 +16,7 @@ export interface JobSource {
 }
 
 export interface PreparedJob {
-  document: Fields;
+  document: JsonObject;
   source?: JobSource | undefined;
 }
 
@@ -30,8 +30,8 @@ export async function prepareJob(file: string, dir: string, transform: DocumentT
 export const APPLY_AGAIN = 'to change that, use `feitian job apply` or `feitian job schedule` again';
 
 /** Warns if the job's schedule still has the old programs or tasks. Updating it is easy to forget after fixing a job by hand. */
-export async function warnOfOldSchedule(client: Client, document: Fields): Promise<void> {
-  const workOf = ({ tasks, pipes, programs }: Fields): string => JSON.stringify([tasks, pipes, programs]);
+export async function warnOfOldSchedule(client: Client, document: JsonObject): Promise<void> {
+  const workOf = ({ tasks, pipes, programs }: JsonObject): string => JSON.stringify([tasks, pipes, programs]);
   const schedule = await findSchedule(client, document.name as string);
   if (!schedule || workOf(schedule.document) === workOf(document)) return;
   process.stderr.write(withNpxPrefix(`feitian: the schedule of ${schedule.name} still has other programs or tasks; ${APPLY_AGAIN}\n`));
@@ -43,7 +43,7 @@ const NAMES_SHOWN_MAX = 20;
 export async function uploadPrograms(
   { document, archives, images, tooLarge, missing, warnings }: PackedPrograms,
   dir: string,
-): Promise<Fields> {
+): Promise<JsonObject> {
   if (tooLarge.length > 0) process.stderr.write(`feitian: not sent, because programs have at most 16 MiB: ${tooLarge.join(', ')}\n`);
   if (missing.length > 0)
     process.stderr.write(`feitian: not beside the document: ${missing.join(', ')}. The nodes look among their own programs\n`);
@@ -55,5 +55,5 @@ export async function uploadPrograms(
     process.stderr.write(`feitian: sending ${names.slice(0, NAMES_SHOWN_MAX).join(', ')}${more} with the job\n`);
     await withPangu(dir, (pangu) => sendArchives(pangu, archives, images));
   }
-  return document as Fields;
+  return document as JsonObject;
 }

@@ -12,7 +12,7 @@ export interface WatchOptions {
   /** Time between two queries. @default 300 */
   intervalMs?: number;
   /** Where to draw the progress. @default standard error */
-  picture?: JobDisplay;
+  display?: JobDisplay;
   /** Called with the result of every progress query. */
   onProgress?: (progress: JobProgress) => void;
   signal?: AbortSignal;
@@ -20,17 +20,17 @@ export interface WatchOptions {
 
 /** Shows the progress of a job until it has ended. Get its result from `handle.result()`. */
 export async function watchJob(handle: WorkflowHandle, options: WatchOptions = {}): Promise<void> {
-  const { picture = createJobDisplay(process.stderr), onProgress, ...followOptions } = options;
+  const { display = createJobDisplay(process.stderr), onProgress, ...followOptions } = options;
   const printed = new Set<string>();
   const handleProgress = (progress: JobProgress): undefined => {
-    picture.show(progress);
+    display.show(progress);
     for (const line of [...notesOf(progress), ...waitLines(progress.tasks)].filter((each) => !printed.has(each))) {
       printed.add(line);
-      picture.say(line);
+      display.say(line);
     }
     onProgress?.(progress);
   };
-  await followProgress(handle, handleProgress, followOptions).finally(() => picture.stop());
+  await followProgress(handle, handleProgress, followOptions).finally(() => display.stop());
 }
 
 const notesOf = ({ waitsFor, notes = [] }: JobProgress): string[] => (waitsFor ? [`it starts after ${waitsFor.join(', ')}`] : notes);
@@ -39,10 +39,10 @@ const notesOf = ({ waitsFor, notes = [] }: JobProgress): string[] => (waitsFor ?
 const PLANNING_MS_MAX = 10_000;
 
 /** Prints the notes from a job's planning phase as soon as that phase ends. */
-export async function printPlanNotes(handle: WorkflowHandle, picture: JobDisplay = QUIET_DISPLAY): Promise<void> {
+export async function printPlanNotes(handle: WorkflowHandle, display: JobDisplay = QUIET_DISPLAY): Promise<void> {
   const handleProgress = (progress: JobProgress): boolean => {
     if (progress.phase === 'planning') return false;
-    for (const note of notesOf(progress)) picture.say(note);
+    for (const note of notesOf(progress)) display.say(note);
     return true;
   };
   await followProgress(handle, handleProgress, { signal: AbortSignal.timeout(PLANNING_MS_MAX) });

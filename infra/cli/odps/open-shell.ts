@@ -9,8 +9,8 @@ import { type Odps, runStatement, type SqlSession } from './print-answer.ts';
 import { sqlShell } from './shell.ts';
 
 /** Connects the interactive SQL shell to the cluster (queries, and completion of tables and paths), and runs it until the user quits. */
-export async function openShell(member: ClusterConnection, session: SqlSession): Promise<void> {
-  const { cluster, kuafu, nuwa } = member;
+export async function openShell(connection: ClusterConnection, session: SqlSession): Promise<void> {
+  const { cluster, kuafu, nuwa } = connection;
   let pangu: PanguClient | undefined;
   const services = {
     cluster: cluster.name,
@@ -18,7 +18,7 @@ export async function openShell(member: ClusterConnection, session: SqlSession):
       const { createPangu } = await import('../../../services/pangu/client.ts');
       return (pangu ??= createPangu({ cluster: cluster.name, kuafu, nuwa, log: silentLogger }));
     },
-    buckets: async () => (await ossOf(member).buckets({})).buckets.map(({ name }) => name),
+    buckets: async () => (await ossOf(connection).buckets({})).buckets.map(({ name }) => name),
   };
   let tables: Promise<KnownTable[]> | undefined;
   const warn = (text: string): unknown => process.stderr.write(`feitian: ${text}\n`);

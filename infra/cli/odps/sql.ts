@@ -44,12 +44,12 @@ async function run({ dir, execute, file, csv, json, explain, quotaGroup }: SqlOp
   const { statements, rest } = splitSql(text ?? '');
   const all = rest === '' ? statements : [...statements, rest];
   if (text !== undefined && all.length === 0) throw new UsageError('there is no statement');
-  await withClusterConnection(dir, async (member) => {
-    const odps = member.kuafu.service(odpsService, `nuwa://${member.cluster.name}/${ODPS_SERVICE}/`);
+  await withClusterConnection(dir, async (connection) => {
+    const odps = connection.kuafu.service(odpsService, `nuwa://${connection.cluster.name}/${ODPS_SERVICE}/`);
     const files = new LocalFiles(odps, (text) => process.stderr.write(`feitian: ${text}\n`));
     const session: SqlSession = { odps, files, format, isExplained: explain === true, ...(quotaGroup === undefined ? {} : { quotaGroup }) };
     try {
-      if (text === undefined) return await (await import('./open-shell.ts')).openShell(member, session);
+      if (text === undefined) return await (await import('./open-shell.ts')).openShell(connection, session);
       await untilInterrupted(async (signal) => {
         for (const sql of all) if ((await runStatement(session, sql, signal)) === undefined) return;
       });

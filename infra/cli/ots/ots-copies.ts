@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
 import { hasCode } from '../../../services/base/errors.ts';
-import { isObject, parseObjectPath } from '../../../services/datasets/core/object-path.ts';
+import { isOssPath, parseObjectPath } from '../../../services/datasets/core/object-path.ts';
 import type { describeExport } from '../../../services/ots/core/copies/export.ts';
 import type { describeImport } from '../../../services/ots/core/copies/import.ts';
 import type { CopyKind } from '../../../services/ots/core/copies/task.ts';
@@ -66,7 +66,7 @@ export function registerExportImport(ots: Command): void {
 }
 
 function parseObjectLocation(path: string): { bucket: string; key: string } {
-  if (!isObject(path)) throw new UsageError(`${path} is not a location in object storage, such as oss://bucket/prefix`);
+  if (!isOssPath(path)) throw new UsageError(`${path} is not a location in object storage, such as oss://bucket/prefix`);
   return parseObjectPath(path);
 }
 

@@ -44,10 +44,11 @@ Files are not copied. When interrupted, run the same command again: files that a
     )
     .answer(async (patterns: string[], options: AdoptOptions) => {
       if (options.partial && options.into === undefined) throw new UsageError('--partial needs --into');
-      await withClusterConnection(options.dir, async (member) => {
+      await withClusterConnection(options.dir, async (connection) => {
         const skipped = new SkippedReporter();
-        const scan = { ...(await wantedFiles(patterns, member)), onSkipped: skipped.add, onProgress: printProgress };
-        const failed = options.into === undefined ? await list(member, scan, options) : await adopt(member, scan, options.into, options);
+        const scan = { ...(await wantedFiles(patterns, connection)), onSkipped: skipped.add, onProgress: printProgress };
+        const failed =
+          options.into === undefined ? await list(connection, scan, options) : await adopt(connection, scan, options.into, options);
         skipped.printSummary();
         if (failed || skipped.nodes > 0) throw new SilentFailure();
       });

@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
 import { LEDGER_KINDS, type LedgerKind } from '../../../services/pangu/core/ledger.ts';
-import { LEDGER_LIMIT_MAX, type LedgerEntry } from '../../../services/pangu/healing-contract.ts';
+import { LEDGER_LIMIT_MAX, type LedgerEntry } from '../../../services/pangu/repair-contract.ts';
 import { type ClusterConnection, onCluster, withPangu } from '../../connect/cluster.ts';
 import { panguMasterOf } from '../../connect/pangu-master.ts';
 import { renderTable, right } from '../../terminal/table.ts';
@@ -42,9 +42,9 @@ export function registerFsck(fs: Command): void {
     'feitian fs locate /books/big.txt',
   ).run(
     onCluster,
-    async (member, path: string, { dir }: VerbOptions) => {
+    async (connection, path: string, { dir }: VerbOptions) => {
       const chunks = await withPangu(dir, (pangu) => pangu.locate(path));
-      const { servers } = await panguMasterOf(member).space({});
+      const { servers } = await panguMasterOf(connection).space({});
       const isUp = (node: string): boolean => servers.some((server) => server.node === node && server.up);
       return chunks.map(({ nodes, ...chunk }) => ({ ...chunk, nodes: [...nodes].sort().map((node) => ({ node, up: isUp(node) })) }));
     },
@@ -68,9 +68,9 @@ export function registerFsck(fs: Command): void {
     .option('--limit <n>', 'number of entries, newest first', wholeNumber, 100)
     .run(
       onCluster,
-      async (member, { since, kind: kinds, node, chunk, limit }: LedgerOptions) => {
+      async (connection, { since, kind: kinds, node, chunk, limit }: LedgerOptions) => {
         const sinceMs = since === undefined ? undefined : Date.now() - since;
-        return (await newestEntries(member, { sinceMs, kinds, node, chunk }, limit)).reverse();
+        return (await newestEntries(connection, { sinceMs, kinds, node, chunk }, limit)).reverse();
       },
       (entries) => (entries.length > 0 ? describeLedger(entries) : undefined),
     );
@@ -87,10 +87,10 @@ interface LedgerOptions extends VerbOptions {
 type LedgerFilter = Omit<Parameters<ReturnType<typeof panguMasterOf>['ledger']>[0], 'limit' | 'before'>;
 
 /** Reads up to `limit` ledger entries, newest first, one page at a time. */
-async function newestEntries(member: ClusterConnection, wanted: LedgerFilter, limit: number): Promise<LedgerEntry[]> {
+async function newestEntries(connection: ClusterConnection, wanted: LedgerFilter, limit: number): Promise<LedgerEntry[]> {
   const found: LedgerEntry[] = [];
   for (let more = true; more && found.length < limit; ) {
-    const page = await panguMasterOf(member).ledger({
+    const page = await panguMasterOf(connection).ledger({
       ...wanted,
       before: found.at(-1)?.id,
       limit: Math.min(limit - found.length, LEDGER_LIMIT_MAX),

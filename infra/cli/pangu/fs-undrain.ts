@@ -27,8 +27,8 @@ export function registerUndrain(fs: Command): void {
     .addHelpText('after', UNDRAIN_HELP)
     .run(
       onCluster,
-      async (member, nodes: string[], { dir }: VerbOptions) => {
-        const master = panguMasterOf(member);
+      async (connection, nodes: string[], { dir }: VerbOptions) => {
+        const master = panguMasterOf(connection);
         const { servers } = await master.space({});
         const downNode = nodes.find((node) => !servers.some((server) => server.node === node && server.up));
         if (downNode !== undefined)

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { HEALING_DEFAULTS, type HealingSettings, healingSchema } from '../../../services/pangu/core/healing.ts';
+import { REPAIR_DEFAULTS, type RepairSettings, repairSettingsSchema } from '../../../services/pangu/core/repair-settings.ts';
 import { PANGU_WORKFLOWS, REPAIR_ID, type WorkDocument, type WorkKind } from '../../../services/pangu/work-contract.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { panguMasterOf } from '../../connect/pangu-master.ts';
@@ -11,7 +11,7 @@ import { PANGU_WORK } from '../shared/long-work.ts';
 import { userName } from '../shared/user-name.ts';
 import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
 
-const HEALING_SETTINGS = Object.keys(HEALING_DEFAULTS) as (keyof HealingSettings)[];
+const REPAIR_SETTING_NAMES = Object.keys(REPAIR_DEFAULTS) as (keyof RepairSettings)[];
 
 type WorkOptions = StartOptions & { user: string; rate?: number };
 
@@ -38,12 +38,12 @@ export function registerWork(fs: Command): void {
     .answer(
       ({ dir, set }: VerbOptions & { set?: string[] }) => {
         const settings = set && parseSettings(set);
-        return withClusterConnection(dir, (member) =>
-          settings ? panguMasterOf(member).setHealing({ settings }) : panguMasterOf(member).healingSettings({}),
+        return withClusterConnection(dir, (connection) =>
+          settings ? panguMasterOf(connection).setHealing({ settings }) : panguMasterOf(connection).healingSettings({}),
         );
       },
       (now) => {
-        const rows = HEALING_SETTINGS.map((name) => [name, String(now[name]), healingSchema.shape[name].description ?? '']);
+        const rows = REPAIR_SETTING_NAMES.map((name) => [name, String(now[name]), repairSettingsSchema.shape[name].description ?? '']);
         return renderTable(['name', right('value'), 'what it sets'], rows);
       },
     );
@@ -61,8 +61,8 @@ function workVerb(fs: Command, usage: string, description: string, example: stri
   return withWaitOptions(command);
 }
 
-function parseSettings(pairs: readonly string[]): Partial<HealingSettings> {
-  const names: readonly string[] = HEALING_SETTINGS;
+function parseSettings(pairs: readonly string[]): Partial<RepairSettings> {
+  const names: readonly string[] = REPAIR_SETTING_NAMES;
   return Object.fromEntries(
     pairs.map((pair) => {
       const [name, text, more] = pair.split('=');

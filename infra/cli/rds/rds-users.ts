@@ -82,5 +82,5 @@ export function registerUsers(rds: Command): void {
 async function changeUser(options: VerbOptions, user: string, change: Omit<Change, 'user'>): Promise<Address | undefined> {
   const { dir } = options;
   if (!(await runRdsWorkflow(dir, 'rdsChange', changeSchema, change))) return undefined;
-  return databaseAddress(await withClusterConnection(dir, (member) => databaseLogin(member, change.database, user)), options);
+  return databaseAddress(await withClusterConnection(dir, (connection) => databaseLogin(connection, change.database, user)), options);
 }

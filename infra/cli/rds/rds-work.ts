@@ -76,7 +76,7 @@ async function runCreation(options: VerbOptions, work: () => Promise<DatabaseRes
   const result = await work();
   if (!result) return undefined;
   say(result.summary);
-  return databaseAddress(await withClusterConnection(dir, (member) => databaseLogin(member, result.database)), options);
+  return databaseAddress(await withClusterConnection(dir, (connection) => databaseLogin(connection, result.database)), options);
 }
 
 export function registerCreate(rds: Command): void {

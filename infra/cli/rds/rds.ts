@@ -24,10 +24,10 @@ export function register(program: Command): void {
 
   verb(rds, 'ls', 'list the databases', 'feitian rds ls')
     .option('--removed', 'list the removed ones that still have backups')
-    .run(onCluster, async (member: ClusterConnection, { dir, json, removed }: VerbOptions & { removed?: boolean }) => {
+    .run(onCluster, async (connection: ClusterConnection, { dir, json, removed }: VerbOptions & { removed?: boolean }) => {
       const [removedDatabases, all] = removed
-        ? [await new DatabaseRecords(member.nuwa).removed(), []]
-        : [undefined, await allStatuses(member, dir)];
+        ? [await new DatabaseRecords(connection.nuwa).removed(), []]
+        : [undefined, await allStatuses(connection, dir)];
       if (json) printJson(removedDatabases ?? all);
       else print(removedDatabases ? removedText(removedDatabases) : databaseTable(all));
     });
@@ -39,8 +39,8 @@ export function register(program: Command): void {
     'feitian rds status shop',
   ).run(
     onCluster,
-    async (member: ClusterConnection, name: string, { dir }: VerbOptions) =>
-      databaseStatus(member, await new DatabaseRecords(member.nuwa).get(name), dir),
+    async (connection: ClusterConnection, name: string, { dir }: VerbOptions) =>
+      databaseStatus(connection, await new DatabaseRecords(connection.nuwa).get(name), dir),
     statusText,
     ({ problems }) => problems.length === 0,
   );
@@ -56,8 +56,8 @@ export function register(program: Command): void {
     .option('--read', 'the address for reads from standbys')
     .run(
       onCluster,
-      async (member: ClusterConnection, name: string, options: LoginOptions) =>
-        databaseAddress(await databaseLogin(member, name, options.user), options),
+      async (connection: ClusterConnection, name: string, options: LoginOptions) =>
+        databaseAddress(await databaseLogin(connection, name, options.user), options),
       ({ url, readUrl }, _name, { read }) => (read ? readUrl : url),
     );
 
@@ -75,7 +75,7 @@ export function register(program: Command): void {
     .allowUnknownOption()
     .answer(async (name: string, args: string[], { dir, user, username, read }: LoginOptions & { username?: string }) => {
       if (name.startsWith('-')) throw new UsageError(`put the name of the database first: feitian rds psql NAME ${name} …`);
-      const login = await withClusterConnection(dir, (member) => databaseLogin(member, name, user ?? username));
+      const login = await withClusterConnection(dir, (connection) => databaseLogin(connection, name, user ?? username));
       const port = read ? login.database.readPort : login.database.port;
       process.exitCode = await runPsql(login, port, args);
     });
@@ -87,8 +87,8 @@ export function register(program: Command): void {
     .option('-f, --follow', 'go on with what they write from now on')
     .option('-n, --lines <number>', 'lines of each instance', wholeNumber, 50)
     .option('--node <name>', 'only the instance on this node')
-    .run(onCluster, (member: ClusterConnection, name: string, options: LogOptions) =>
-      printKeeperLogs(member, applicationOf(name), options, () => new DatabaseRecords(member.nuwa).get(name)),
+    .run(onCluster, (connection: ClusterConnection, name: string, options: LogOptions) =>
+      printKeeperLogs(connection, applicationOf(name), options, () => new DatabaseRecords(connection.nuwa).get(name)),
     );
   registerKeep(rds, KEEPER_SERVICE, STOP_MS_MAX, async () => {
     const { startKeeper } = await import('../../../services/rds/keeper/server.ts');

@@ -27,22 +27,24 @@ export interface DatabaseStatus {
   record: Database;
 }
 
-export async function databaseStatus(member: ClusterConnection, database: Database, dir: string): Promise<DatabaseStatus> {
+export async function databaseStatus(connection: ClusterConnection, database: Database, dir: string): Promise<DatabaseStatus> {
   const { name, port, readPort } = database;
   const [instances, work, ports] = await Promise.all([
-    new Keepers(member).instances(database),
-    activeWorkflow(member, lockPath(name), dir),
-    portProblems(member, database),
+    new Keepers(connection).instances(database),
+    activeWorkflow(connection, lockPath(name), dir),
+    portProblems(connection, database),
   ]);
   const problems = [...ports, ...buildMismatchFindings(database, instances), ...findingsOf(database, instances, work !== undefined)];
   const state = work ? 'busy' : problems.some(({ stopsWrites }) => stopsWrites) ? 'down' : problems.length > 0 ? 'troubled' : 'ready';
-  const host = member.cluster.router?.http.replace(/:\d+$/, '') ?? 'ROUTER';
+  const host = connection.cluster.router?.http.replace(/:\d+$/, '') ?? 'ROUTER';
   const [address, readAddress] = [`${host}:${port}`, `${host}:${readPort}`];
   return { name, state, address, readAddress, primary: primaryOf(instances)?.node, work, problems, instances, record: database };
 }
 
-export async function allStatuses(member: ClusterConnection, dir: string): Promise<DatabaseStatus[]> {
-  return await Promise.all((await new DatabaseRecords(member.nuwa).list()).map((database) => databaseStatus(member, database, dir)));
+export async function allStatuses(connection: ClusterConnection, dir: string): Promise<DatabaseStatus[]> {
+  return await Promise.all(
+    (await new DatabaseRecords(connection.nuwa).list()).map((database) => databaseStatus(connection, database, dir)),
+  );
 }
 
 async function portProblems({ nuwa }: ClusterConnection, { name, state }: Database): Promise<Finding[]> {

@@ -10,14 +10,14 @@ export type LogOptions = VerbOptions & { follow?: boolean; lines: number; node?:
 
 /** For `rds logs` and `ecs logs`: prints the logs of keepers, which run as the Dayu service `application`. `getRecord` throws for an unknown name. */
 export async function printKeeperLogs(
-  member: ClusterConnection,
+  connection: ClusterConnection,
   application: string,
   options: LogOptions,
   getRecord: () => Promise<unknown>,
 ) {
   const { follow = false, lines, node, json } = options;
   // A failed creation leaves logs but no record. Only fail for an unknown name if there are no logs.
-  if ((await listInstanceLogs(member, application).catch(() => [])).length === 0) await getRecord();
+  if ((await listInstanceLogs(connection, application).catch(() => [])).length === 0) await getRecord();
   const show = (line: string): void => print(json ? JSON.stringify(line) : sanitizeText(line));
-  await untilInterrupted((signal) => printLogs(member, { application, node }, { lines, follow, signal, print: show }));
+  await untilInterrupted((signal) => printLogs(connection, { application, node }, { lines, follow, signal, print: show }));
 }

@@ -1,6 +1,6 @@
 /**
  * How to display the progress and result of each kind of long-running maintenance workflow, such as a repair or a backup. A command that starts one
- * uses its kind directly. Commands that take a workflow id look the kind up in `LONG_WORK`. `picture` creates the live progress display.
+ * uses its kind directly. Commands that take a workflow id look the kind up in `LONG_WORK`.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { WorkflowHandle } from '@temporalio/client';
@@ -11,7 +11,7 @@ import { OTS_WORKFLOWS, type OtsWorkProgress } from '../../../services/ots/work-
 import { PANGU_WORKFLOWS, type WorkPlan, type WorkProgress, type WorkResult } from '../../../services/pangu/work-contract.ts';
 import { showProgress, tryQuery } from '../../temporal/follow-workflow.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
-import { createEndReporter, type WaitStrategy } from '../../temporal/start-workflow.ts';
+import { createWaitAndReport, type WaitStrategy } from '../../temporal/start-workflow.ts';
 import { createDisplay, LineDisplay, type ProgressDisplay } from '../../terminal/progress-display.ts';
 import { backupLine, describeBackup } from '../backup/backup-view.ts';
 import { describeNodes, nodeBars, nodesProgressLine } from '../dayu/nodes-view.ts';
@@ -19,7 +19,7 @@ import { describeOssWork, ossWorkLine } from '../oss/oss-work-view.ts';
 import { describeOtsWork, otsWorkLine } from '../ots/ots-work-view.ts';
 import { describeWork, workBar, workLine } from '../pangu/work-view.ts';
 
-/** How long to wait for the workflow's plan, which takes one call to a master. */
+/** These workflows first plan their work, which takes one call to a master. This is how long to wait for that plan. */
 const PLAN_MS_MAX = 5_000;
 
 export interface LongWorkKind extends WaitStrategy {
@@ -28,59 +28,60 @@ export interface LongWorkKind extends WaitStrategy {
 }
 
 function defineKind<Progress, Result>(kind: {
-  picture(): ProgressDisplay<Progress>;
+  openDisplay(): ProgressDisplay<Progress>;
   describe(progress: Progress, plan?: WorkPlan): string;
   /** Whether the final description includes the plan. */
   showsPlan?: boolean;
-  hasEndedEarly?: WaitStrategy['hasEndedEarly'];
-  isGood?(result: Result): boolean;
+  waitForEarlyEnd?: WaitStrategy['waitForEarlyEnd'];
+  /** If false, the command exits with code 1. */
+  isSuccess?(result: Result): boolean;
 }): LongWorkKind {
-  const { picture, describe, showsPlan, hasEndedEarly, isGood } = kind;
+  const { openDisplay, describe, showsPlan, waitForEarlyEnd, isSuccess } = kind;
   return {
     describe: (progress) => describe(progress as Progress),
-    untilEnd: createEndReporter<Progress, Result>({
-      watch: (handle) => showProgress(handle, picture()),
+    waitAndReport: createWaitAndReport<Progress, Result>({
+      watch: (handle) => showProgress(handle, openDisplay()),
       describe: async ({ progress }, handle) => {
         const plan = showsPlan ? await tryQuery<WorkPlan | null>(handle, 'plan') : undefined;
         return progress && describe(progress, plan ?? undefined);
       },
-      ...(isGood ? { isGood } : {}),
+      ...(isSuccess ? { isSuccess } : {}),
     }),
-    ...(hasEndedEarly ? { hasEndedEarly } : {}),
+    ...(waitForEarlyEnd ? { waitForEarlyEnd } : {}),
   };
 }
 
 const isDone = ({ outcome }: { outcome: string }): boolean => outcome === 'done';
 
 export const PANGU_WORK = defineKind<WorkProgress, WorkResult>({
-  picture: () => createDisplay(process.stderr, workLine, workBar),
+  openDisplay: () => createDisplay(process.stderr, workLine, workBar),
   describe: (progress, plan) => describeWork(progress, plan),
   showsPlan: true,
-  hasEndedEarly: isRefused,
-  isGood: isDone,
+  waitForEarlyEnd: waitForPlanOrFailure,
+  isSuccess: isDone,
 });
 
 /** Workflows that add or remove nodes. */
 export const NODES_WORK = defineKind<NodesProgress, NodesResult>({
-  picture: () => createDisplay(process.stderr, nodesProgressLine, nodeBars),
+  openDisplay: () => createDisplay(process.stderr, nodesProgressLine, nodeBars),
   describe: (progress) => describeNodes(progress),
-  hasEndedEarly: isRefused,
-  isGood: isDone,
+  waitForEarlyEnd: waitForPlanOrFailure,
+  isSuccess: isDone,
 });
 
 export const BACKUP_WORK = defineKind<BackupProgress, BackupResult>({
-  picture: () => new LineDisplay(process.stderr, backupLine),
+  openDisplay: () => new LineDisplay(process.stderr, backupLine),
   describe: describeBackup,
-  isGood: isDone,
+  isSuccess: isDone,
 });
 
 const OSS_WORK = defineKind<OssWorkProgress, OssWorkProgress>({
-  picture: () => new LineDisplay(process.stderr, ossWorkLine),
+  openDisplay: () => new LineDisplay(process.stderr, ossWorkLine),
   describe: describeOssWork,
 });
 
 const OTS_WORK = defineKind<OtsWorkProgress, OtsWorkProgress>({
-  picture: () => new LineDisplay(process.stderr, otsWorkLine),
+  openDisplay: () => new LineDisplay(process.stderr, otsWorkLine),
   describe: describeOtsWork,
 });
 
@@ -94,7 +95,7 @@ export const LONG_WORK: ReadonlyMap<string, LongWorkKind> = new Map([
 ]);
 
 /** Waits until the workflow has a plan. @returns whether it failed instead, for example because a node does not exist or cannot be spared */
-async function isRefused(handle: WorkflowHandle): Promise<boolean> {
+async function waitForPlanOrFailure(handle: WorkflowHandle): Promise<boolean> {
   for (const untilMs = performance.now() + PLAN_MS_MAX; performance.now() < untilMs; await delay(100)) {
     if (await handle.query('plan').catch(() => null)) return false;
     const { status } = await handle.describe();

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { type Anomaly, EVENTS_DEFAULT, EVENTS_MAX, eventsLimit } from '../../../services/shennong/contract.ts';
-import { troubleOf } from '../../../services/shennong/core/troubles.ts';
-import type { JobTrouble } from '../../../services/shennong/jobs-contract.ts';
+import { remedyTargetOf } from '../../../services/shennong/core/remedy-targets.ts';
+import type { JobProblem } from '../../../services/shennong/jobs-contract.ts';
 import { REMEDY_WORKFLOW_TYPE } from '../../../services/shennong/remedy-contract.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { shennongOf } from '../../connect/shennong.ts';
@@ -70,12 +70,12 @@ async function list({
   dir,
   limit: wanted,
   ...mail
-}: EventsOptions): Promise<{ events: Anomaly[]; remedies: Remedy[]; jobs: JobTrouble[] }> {
+}: EventsOptions): Promise<{ events: Anomaly[]; remedies: Remedy[]; jobs: JobProblem[] }> {
   if (mail.smtp ?? mail.smtpPasswordFile ?? mail.smtpFrom) throw new UsageError('the options for mail need --notify mailto:…');
   const { data: limit } = eventsLimit.safeParse(wanted);
   if (limit === undefined) throw new UsageError(`--limit must be a whole number from 1 to ${EVENTS_MAX}, not ${wanted}`);
-  return await withClusterConnection(dir, async (member) => {
-    const shennong = shennongOf(member);
+  return await withClusterConnection(dir, async (connection) => {
+    const shennong = shennongOf(connection);
     const { jobs } = await shennong.jobTroubles({ sinceMs: 0, limit }).catch((error) => {
       // An older cluster lacks `jobTroubles`, which lists failed and late jobs; `isMended` marks one that has succeeded since.
       if (hasCode(error, 'Unimplemented')) return { jobs: [] };
@@ -86,7 +86,7 @@ async function list({
       say(`what remedies have done is unknown, because Temporal does not answer: ${messageOf(error)}`);
       return [];
     };
-    return { events, remedies: events.some(troubleOf) ? await listRemedies(dir, limit).catch(reportUnknown) : [], jobs };
+    return { events, remedies: events.some(remedyTargetOf) ? await listRemedies(dir, limit).catch(reportUnknown) : [], jobs };
   });
 }
 
@@ -116,7 +116,7 @@ function alertTable(events: readonly Anomaly[]): string {
   );
 }
 
-function jobTable(jobs: readonly JobTrouble[]): string {
+function jobTable(jobs: readonly JobProblem[]): string {
   const short = (text: string): string => (text.length > REASON_LENGTH_MAX ? `${text.slice(0, REASON_LENGTH_MAX)} …` : text);
   return renderTable(
     ['time', 'job', 'state', 'reason'],

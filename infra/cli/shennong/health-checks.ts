@@ -5,7 +5,7 @@ import { childrenOf } from '../../../services/dayu/client.ts';
 import { DAYU_MASTER_SERVICE } from '../../../services/dayu/contract.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
 import { SERVICES_PATH } from '../../../services/nuwa/contract.ts';
-import { LEDGER_LIMIT_MAX } from '../../../services/pangu/healing-contract.ts';
+import { LEDGER_LIMIT_MAX } from '../../../services/pangu/repair-contract.ts';
 import { EVENTS_MAX } from '../../../services/shennong/contract.ts';
 import { readRestoreRecord } from '../../backup/restored-file.ts';
 import { attachCluster } from '../../cluster/launch.ts';
@@ -41,15 +41,15 @@ const problemWithCommand = (problem: string, command: string): HealthProblem => 
 export async function findProblems(dir: string): Promise<HealthProblem[]> {
   const stopped = await checkProcesses(dir);
   if (stopped.length > 0) return stopped;
-  const checkDatabases = async (member: ClusterConnection): Promise<HealthProblem[]> =>
-    (await allStatuses(member, dir)).flatMap(({ name, problems }) =>
+  const checkDatabases = async (connection: ClusterConnection): Promise<HealthProblem[]> =>
+    (await allStatuses(connection, dir)).flatMap(({ name, problems }) =>
       problems.map(({ problem, advice }) => ({ problem: `the database ${name}: ${problem}`, advice })),
     );
-  const checkMissingServices = async (member: ClusterConnection): Promise<HealthProblem[]> =>
-    member.cluster.router || (await childrenOf(member.nuwa, `${SERVICES_PATH}/${DAYU_MASTER_SERVICE}`)).length > 0
-      ? (await findMissingServices(member, dir)).flatMap(({ problem, advice, isOfKeeper }) => (isOfKeeper ? [] : { problem, advice }))
+  const checkMissingServices = async (connection: ClusterConnection): Promise<HealthProblem[]> =>
+    connection.cluster.router || (await childrenOf(connection.nuwa, `${SERVICES_PATH}/${DAYU_MASTER_SERVICE}`)).length > 0
+      ? (await findMissingServices(connection, dir)).flatMap(({ problem, advice, isOfKeeper }) => (isOfKeeper ? [] : { problem, advice }))
       : [];
-  const checkSubsystems = async (member: ClusterConnection): Promise<HealthProblem[]> => {
+  const checkSubsystems = async (connection: ClusterConnection): Promise<HealthProblem[]> => {
     const checks = {
       Pangu: checkChunkServers,
       "Pangu's replicas": checkReplicas,
@@ -57,9 +57,9 @@ export async function findProblems(dir: string): Promise<HealthProblem[]> {
       services: checkMissingServices,
       'alerts and jobs': checkAlertsAndJobs,
       databases: checkDatabases,
-      guests: (member: ClusterConnection) => checkGuests(member, dir),
+      guests: (connection: ClusterConnection) => checkGuests(connection, dir),
     };
-    return (await Promise.all(Object.entries(checks).map(([what, check]) => orUnknown(what, check(member))))).flat();
+    return (await Promise.all(Object.entries(checks).map(([what, check]) => orUnknown(what, check(connection))))).flat();
   };
   const [workers, services, schedules, paused] = await Promise.all([
     orUnknown('Temporal', checkWorkers(dir)),
@@ -109,8 +109,8 @@ const checkWorkers = (dir: string): Promise<HealthProblem[]> =>
 const checkPausedWork = async (dir: string): Promise<HealthProblem[]> =>
   (await readRestoreRecord(dir)) ? pausedProblems(await withTemporal(dir, pausedWork), dir) : [];
 
-async function checkChunkServers(member: ClusterConnection): Promise<HealthProblem[]> {
-  const { servers } = await panguMasterOf(member).space({}, CALL_OPTIONS);
+async function checkChunkServers(connection: ClusterConnection): Promise<HealthProblem[]> {
+  const { servers } = await panguMasterOf(connection).space({}, CALL_OPTIONS);
   return servers.flatMap(({ node, up, disks, freeBytes, totalBytes }) => {
     if (!up) return [problemWithCommand(`the chunk server of ${node} is down`, 'fs df')];
     const bad = disks.filter(({ state }) => state !== 'healthy' && state !== 'retiring');
@@ -122,8 +122,8 @@ async function checkChunkServers(member: ClusterConnection): Promise<HealthProbl
   });
 }
 
-async function checkReplicas(member: ClusterConnection): Promise<HealthProblem[]> {
-  const master = panguMasterOf(member);
+async function checkReplicas(connection: ClusterConnection): Promise<HealthProblem[]> {
+  const master = panguMasterOf(connection);
   const kinds = ['chunkUnavailable', 'chunkDamaged', 'chunkAvailable'] as const;
   const { entries } = await master.ledger({ kinds: [...kinds], sinceMs: Date.now() - DAY_MS, limit: LEDGER_LIMIT_MAX }, CALL_OPTIONS);
   // The ledger is Pangu's log of replica events. A chunk is lost if its newest entry says so. `lacking` counts under-replicated chunks.
@@ -139,14 +139,14 @@ async function checkReplicas(member: ClusterConnection): Promise<HealthProblem[]
   ];
 }
 
-async function checkGuests(member: ClusterConnection, dir: string): Promise<HealthProblem[]> {
-  return (await machineStatuses(member, dir)).flatMap(({ name, problems }) =>
+async function checkGuests(connection: ClusterConnection, dir: string): Promise<HealthProblem[]> {
+  return (await machineStatuses(connection, dir)).flatMap(({ name, problems }) =>
     problems.map((problem) => problemWithCommand(`the guest ${name}: ${problem}`, `ecs status ${name}`)),
   );
 }
 
-async function checkNodes(member: ClusterConnection): Promise<HealthProblem[]> {
-  const { nodes, waiting } = await fuxiMasterOf(member).nodes({}, CALL_OPTIONS);
+async function checkNodes(connection: ClusterConnection): Promise<HealthProblem[]> {
+  const { nodes, waiting } = await fuxiMasterOf(connection).nodes({}, CALL_OPTIONS);
   if (nodes.length === 0) return [problemWithCommand('no node runs jobs', 'status')];
   return [
     ...nodes.flatMap(({ id, problem }) => (problem ? [problemWithCommand(`${id} gets no new work: ${problem}`, 'fuxi nodes')] : [])),
@@ -156,8 +156,8 @@ async function checkNodes(member: ClusterConnection): Promise<HealthProblem[]> {
   ];
 }
 
-async function checkAlertsAndJobs(member: ClusterConnection): Promise<HealthProblem[]> {
-  const shennong = shennongOf(member);
+async function checkAlertsAndJobs(connection: ClusterConnection): Promise<HealthProblem[]> {
+  const shennong = shennongOf(connection);
   const { events } = await shennong.events({ limit: EVENTS_MAX }, CALL_OPTIONS);
   const { jobs, unsent } = await shennong.jobTroubles({ sinceMs: Date.now() - DAY_MS, limit: EVENTS_MAX }, CALL_OPTIONS);
   return [

@@ -27,26 +27,26 @@ export function register(program: Command): void {
     .option('--once', 'print it once')
     .answer(({ dir, json, once }: VerbOptions & { once?: boolean }) =>
       untilInterrupted((signal) =>
-        withClusterConnection(dir, (member) => top(member, { json, repeats: !once && !json && process.stdout.isTTY, signal })),
+        withClusterConnection(dir, (connection) => top(connection, { json, repeats: !once && !json && process.stdout.isTTY, signal })),
       ),
     );
 }
 
 async function top(
-  member: ClusterConnection,
+  connection: ClusterConnection,
   { json, repeats, signal }: { json?: boolean | undefined; repeats: boolean; signal: AbortSignal },
 ): Promise<void> {
-  let previous = { atMs: performance.now(), ...(await instancesOf(member)) };
+  let previous = { atMs: performance.now(), ...(await instancesOf(connection)) };
   for (let ms = SAMPLE_MS.first; ; ms = SAMPLE_MS.next) {
     await pause(ms, signal);
     if (signal.aborted) return;
-    const master = fuxiMasterOf(member);
+    const master = fuxiMasterOf(connection);
     const atMs = performance.now();
     const [{ nodes }, { jobs }, now, down] = await Promise.all([
       master.nodes({}),
       master.holders({}),
-      instancesOf(member),
-      downNodes(member),
+      instancesOf(connection),
+      downNodes(connection),
     ]);
     const services = servicesOf(previous.instances, now.instances, atMs - previous.atMs);
     const load = { nodes, jobs, services, silent: [...now.silent, ...down] };

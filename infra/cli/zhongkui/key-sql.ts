@@ -35,14 +35,14 @@ const describeCredentials = ({ user, password, url, rights }: Awaited<ReturnType
 
 async function create(name: string, texts: string[], { dir }: VerbOptions) {
   const given = texts.map((text) => readCapability(text) as Rights[number]);
-  return await withClusterConnection(dir, async (member) => {
-    const { name: cluster, sql } = member.cluster;
+  return await withClusterConnection(dir, async (connection) => {
+    const { name: cluster, sql } = connection.cluster;
     const all = ['pangu', 'oss', 'odps', 'ots'].map((service): Rights[number] => ({
       resource: `${service}://${cluster}/`,
       operations: ['read'],
     }));
     const capabilities = given.length > 0 ? given : all;
-    const { accessKeyId: user, secretAccessKey: password } = await ossOf(member).createKey({ name, capabilities });
+    const { accessKeyId: user, secretAccessKey: password } = await ossOf(connection).createKey({ name, capabilities });
     const url = `postgresql://${user}@${sql?.address ?? 'HOST:PORT'}/feitian`;
     return { user, password, url, rights: capabilities.map(formatCapability) };
   });

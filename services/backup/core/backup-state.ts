@@ -15,20 +15,20 @@ export class BackupState extends LongWorkState<BackupPhase> {
     this.rate = bytesPerSecond;
   }
 
-  saved(part: BackupPart, saved: SavedPart): void {
+  recordPart(part: BackupPart, saved: SavedPart): void {
     this.#parts = { ...this.#parts, [part]: saved };
   }
 
-  stepped({ chunks, bytes, missing, reason, chunksLeft }: ChunksStep): void {
+  recordStep({ chunks, bytes, missing, reason, chunksLeft }: ChunksStep): void {
     const sum = this.#chunks;
     this.#reason ||= reason ?? '';
     this.#chunks = { chunks: sum.chunks + chunks, bytes: sum.bytes + bytes, missing: sum.missing + missing, left: chunksLeft };
-    const lost = this.#chunks.missing > 0 ? `, ${this.#chunks.missing} cannot be read` : '';
-    this.saved('files', { bytes: this.#chunks.bytes, summary: `${quantity(this.#chunks.chunks, 'chunk')}${lost}` });
+    const unreadable = this.#chunks.missing > 0 ? `, ${this.#chunks.missing} cannot be read` : '';
+    this.recordPart('files', { bytes: this.#chunks.bytes, summary: `${quantity(this.#chunks.chunks, 'chunk')}${unreadable}` });
   }
 
   /** Shows why the last step failed and will be retried. An empty `reason` clears the message. */
-  waits(reason: string): void {
+  setRetryReason(reason: string): void {
     this.message = reason === '' ? '' : `waiting, then trying again: ${reason}`;
   }
 
@@ -37,13 +37,13 @@ export class BackupState extends LongWorkState<BackupPhase> {
     return Object.values(this.#parts).reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  get missing(): number {
+  get missingChunks(): number {
     return this.#chunks.missing;
   }
 
   /** Why chunks are missing; empty if none are. */
-  get lost(): string {
-    return this.missing === 0 ? '' : `${quantity(this.missing, 'chunk')} cannot be read, such as: ${this.#reason}`;
+  get missingReason(): string {
+    return this.missingChunks === 0 ? '' : `${quantity(this.missingChunks, 'chunk')} cannot be read, such as: ${this.#reason}`;
   }
 
   progress(): BackupProgress {

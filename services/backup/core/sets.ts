@@ -33,15 +33,15 @@ export interface SetState {
   /** Whether it has a manifest. */
   finished: boolean;
   /** Whether it is finished, and has the contents of all of Pangu's files. */
-  whole: boolean;
+  hasAllFiles: boolean;
 }
 
-/** The finished sets beyond the newest `keep`, which can be deleted. The newest `whole` set is always kept, since later ones lack files. */
+/** The finished sets beyond the newest `keep`, which can be deleted. The newest set that has all files is always kept. */
 export function setsToRemove(sets: readonly SetState[], keep: number): string[] {
   const finished = sets.filter(({ finished }) => finished).sort((a, b) => (a.set < b.set ? 1 : -1));
-  const newestWhole = finished.find(({ whole }) => whole)?.set;
+  const newestComplete = finished.find(({ hasAllFiles }) => hasAllFiles)?.set;
   return finished
     .slice(keep)
     .map(({ set }) => set)
-    .filter((set) => set !== newestWhole);
+    .filter((set) => set !== newestComplete);
 }

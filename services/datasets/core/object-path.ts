@@ -1,7 +1,7 @@
 /** Paths of OSS objects in jobs: `oss://<bucket>/<key>`. The key is not escaped. */
 const SCHEME = 'oss://';
 
-export const isObject = (path: string): boolean => path.startsWith(SCHEME);
+export const isOssPath = (path: string): boolean => path.startsWith(SCHEME);
 export const objectPath = (bucket: string, key: string): string => `${SCHEME}${bucket}/${key}`;
 
 export function parseObjectPath(path: string): { bucket: string; key: string } {

@@ -31,14 +31,14 @@ export function canPass(filter: Filter, chunk: Pick<ColumnChunk, 'min' | 'max'>,
   const { min, max } = chunk;
   if (!valueType || !min || !max) return true;
   const [low, high] = [storedValue(min, valueType), storedValue(max, valueType)];
-  const mayHold = (comparison: string, constant: Constant): boolean => {
+  const mayMatch = (comparison: string, constant: Constant): boolean => {
     const value = constantValue(constant, valueType);
     if (value === undefined || low === undefined || high === undefined) return true;
     // Statistics exclude NaN, which DuckDB orders above all other values.
     return (valueType.type === 'DOUBLE' && comparison.startsWith('COMPARE_GREATER')) || isPossible(comparison, value, low, high);
   };
-  if (kind === 'IN_FILTER') return filter.values!.some((value) => mayHold('COMPARE_EQUAL', value));
-  return kind !== 'CONSTANT_COMPARISON' || mayHold(filter.comparison_type!, constant!);
+  if (kind === 'IN_FILTER') return filter.values!.some((value) => mayMatch('COMPARE_EQUAL', value));
+  return kind !== 'CONSTANT_COMPARISON' || mayMatch(filter.comparison_type!, constant!);
 }
 
 function isPossible(comparison: string, value: Value, low: Value, high: Value): boolean {

@@ -32,7 +32,7 @@ import { readState } from './state-file.ts';
 export interface AgentOptions {
   /** `<dataDir of tubo>/services`. */
   directory: string;
-  facts: ConstructorParameters<typeof RoleInstance>[2]['facts'];
+  nodeInfo: ConstructorParameters<typeof RoleInstance>[2]['nodeInfo'];
   nuwa: NuwaClient;
   pangu: PanguClient;
   /** Called when the resources that the instances reserve change. */
@@ -65,7 +65,7 @@ export class Agent implements DayuAgent {
 
   constructor(options: AgentOptions) {
     this.#options = options;
-    this.node = options.facts.node;
+    this.node = options.nodeInfo.node;
   }
 
   /** Adopts running instances and starts missing ones. Returns without waiting until they are healthy. */
@@ -160,7 +160,7 @@ export class Agent implements DayuAgent {
     if (found) return found;
     // Check the name, because it becomes the name of a directory.
     if (!applicationName.safeParse(name).success) throw new DayuError('UnknownApplication', `"${name}" is not a valid application name`);
-    const { directory, facts, nuwa, pangu } = this.#options;
+    const { directory, nodeInfo, nuwa, pangu } = this.#options;
     const paths = applicationPaths(directory, name);
     const log = this.#options.log.child({ application: name });
     const onChange = (): void => this.#changes.notify();
@@ -171,7 +171,7 @@ export class Agent implements DayuAgent {
       // Without a first value of 0, Prometheus would not see the first restart as an increase.
       this.#metrics.restarts.inc(named, Math.min(inherited.restarts, 1));
       const onRestart = (): void => this.#metrics.restarts.inc(named);
-      const services: InstanceServices = { facts, paths, nuwa, pangu, record, onChange, onRestart, log: roleLog };
+      const services: InstanceServices = { nodeInfo, paths, nuwa, pangu, record, onChange, onRestart, log: roleLog };
       if (Object.keys(deployment.release.descriptor.roles[role]!.ports).length === 0)
         return new RoleInstance(instance, deployment, services, inherited);
       const entry = new ServiceEntry({

@@ -2,14 +2,14 @@
 import { fileURLToPath } from 'node:url';
 import type { RoleConfig } from '../../roles/config-contract.ts';
 import { BUILT_IN_CONFIG } from '../contract.ts';
-import type { NodeFacts } from './environment.ts';
+import type { NodeInfo } from './environment.ts';
 
 const PROGRAM = fileURLToPath(new URL('../../../infra/bin/feitian.mjs', import.meta.url));
 /** Variables that configure only this process. All others are passed on, because they may say how to reach package indexes and object storage. */
 const OWN_SETTING = /^(FEITIAN_(?!BUILD$|LOG_LEVEL$)|TEMPORAL_|PG|NODE_CHANNEL_)/;
 
 /** The command and environment of built-in services. `config` (with port 0 in `listen`) and `agentEnv` are the agent's own. */
-export function builtInLaunchOf(config: RoleConfig, agentEnv: NodeJS.ProcessEnv): NonNullable<NodeFacts['builtIn']> {
+export function builtInLaunchOf(config: RoleConfig, agentEnv: NodeJS.ProcessEnv): NonNullable<NodeInfo['builtIn']> {
   const { cluster, node, dataDir, listen, nuwa, security, httpTokenFile } = config;
   const metrics = (config.metrics ?? '127.0.0.1:0').replace(/:\d+$/, ':0');
   const given = JSON.stringify({ cluster, node, dataDir, listen, nuwa, security, httpTokenFile, metrics });

@@ -29,16 +29,17 @@ export interface CopyOptions {
   /** Pangu directory of the volume's copies. */
   to: string;
   /** Manifest of the previous copy. */
-  before: Manifest;
+  previous: Manifest;
+  /** Name of the new copy, and of its files below `to`. */
   name: string;
   signal: AbortSignal;
 }
 
 /** `isNew`: a new copy was written and must be recorded. Errors: those of the disk and of Pangu, StorageFailed, the signal's reason. */
 export async function copyVolume(options: CopyOptions): Promise<{ manifest: Manifest; isNew: boolean }> {
-  const { pangu, directory, to, before, name, signal } = options;
+  const { pangu, directory, to, previous, name, signal } = options;
   const beganAtMs = Date.now();
-  const known = reusableBlocks(before);
+  const known = reusableBlocks(previous);
   const pack = new PackWriter(pangu, `${to}/${name}.pack`, name);
   const entries: CopiedEntry[] = [];
   try {
@@ -52,9 +53,9 @@ export async function copyVolume(options: CopyOptions): Promise<{ manifest: Mani
     await pack.abort();
     throw error;
   }
-  const packs = packsOf(entries, [...before.packs, { name, bytes: pack.bytes }]);
+  const packs = packsOf(entries, [...previous.packs, { name, bytes: pack.bytes }]);
   const manifest = { beganAtMs, packs, entries };
-  const isNew = before === NO_COPY || pack.bytes > 0 || !isSameContent(manifest, before);
+  const isNew = previous === NO_COPY || pack.bytes > 0 || !isSameContent(manifest, previous);
   if (isNew) await pangu.writeFile(`${to}/${name}.json`, JSON.stringify(manifest), { parents: true });
   return { manifest, isNew };
 }

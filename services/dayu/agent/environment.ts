@@ -2,7 +2,7 @@ import { UTF8_LOCALE } from '../../base/locale.ts';
 import type { Deployment } from '../contract.ts';
 
 /** Facts about the node and the cluster that service instances get as environment variables. */
-export interface NodeFacts {
+export interface NodeInfo {
   node: string;
   cluster: string;
   nuwa: readonly string[];
@@ -19,7 +19,7 @@ const LAUNCH_ID = 'FEITIAN_LAUNCH_ID';
 /** The variable that identifies the process of an instance. It is set for no other process. */
 export const INSTANCE_ID = 'FEITIAN_INSTANCE_ID';
 
-export interface InstanceFacts {
+export interface InstanceInfo {
   id: string;
   role: string;
   deployment: Deployment;
@@ -32,14 +32,14 @@ export interface InstanceFacts {
 }
 
 /** The environment of an instance's process. Later sources override earlier ones: node, release, configuration with its secrets, Dayu. */
-export function instanceEnvironment(instance: InstanceFacts, facts: NodeFacts): Record<string, string> {
+export function instanceEnvironment(instance: InstanceInfo, nodeInfo: NodeInfo): Record<string, string> {
   const { release, configuration } = instance.deployment;
   const { builtIn, environment } = release.descriptor.roles[instance.role]!;
   const first = Object.values(instance.ports)[0];
   return {
     LANG: UTF8_LOCALE,
-    ...pick(facts.own, INHERITED_VARIABLES),
-    ...(builtIn ? facts.builtIn?.environment : {}),
+    ...pick(nodeInfo.own, INHERITED_VARIABLES),
+    ...(builtIn ? nodeInfo.builtIn?.environment : {}),
     TMPDIR: instance.tmp,
     ...environment,
     ...configuration.values,
@@ -50,12 +50,12 @@ export function instanceEnvironment(instance: InstanceFacts, facts: NodeFacts): 
     FEITIAN_APPLICATION: release.application,
     FEITIAN_ROLE: instance.role,
     FEITIAN_VERSION: release.version,
-    FEITIAN_NODE: facts.node,
-    FEITIAN_CLUSTER: facts.cluster,
-    FEITIAN_NUWA: facts.nuwa.join(','),
+    FEITIAN_NODE: nodeInfo.node,
+    FEITIAN_CLUSTER: nodeInfo.cluster,
+    FEITIAN_NUWA: nodeInfo.nuwa.join(','),
     [INSTANCE_ID]: instance.id,
     // Last, so that neither a release nor a configuration can hide an instance from its launcher.
-    ...pick(facts.own, [LAUNCH_ID]),
+    ...pick(nodeInfo.own, [LAUNCH_ID]),
   };
 }
 

@@ -17,7 +17,7 @@ import { type InstanceEvent, type InstanceHealth, STARTING, stepInstance } from 
 import { numberIn } from '../core/instances.ts';
 import { decryptSecrets } from '../secrets/secret-key.ts';
 import { storageFailure } from '../storage-failure.ts';
-import { instanceEnvironment, type NodeFacts } from './environment.ts';
+import { instanceEnvironment, type NodeInfo } from './environment.ts';
 import { checkHealth } from './health.ts';
 import { InstanceVolumes } from './instance-volumes.ts';
 import { fileBytes, logTail } from './log-file.ts';
@@ -45,7 +45,7 @@ const REQUESTS_MS_MIN = 30_000;
 const HURRIED = { leaveMs: 1_000, drainMs: 500, graceMs: 4_000 };
 
 export interface InstanceServices {
-  facts: NodeFacts & { rack: string /** Host name or address of the node's instances. */; host: string };
+  nodeInfo: NodeInfo & { rack: string /** Host name or address of the node's instances. */; host: string };
   paths: ApplicationPaths;
   nuwa: NuwaClient;
   pangu: PanguClient;
@@ -188,7 +188,7 @@ export class RoleInstance {
       application: release.application,
       role: this.role,
       ...(number === undefined ? {} : { number }),
-      node: this.#services.facts.node,
+      node: this.#services.nodeInfo.node,
       version: release.version,
       state: this.state,
       ...(this.#run ? { pid: this.#run.pid } : {}),
@@ -207,7 +207,7 @@ export class RoleInstance {
   /** Creates an error such as `Unhealthy: web of hello 1.2.0 on node-1: GET /healthz answered 503`, followed by the end of the log. */
   async failure(code: DayuCode, why = this.#health.message ?? `it is ${this.state}`): Promise<DayuError> {
     const { application, version } = this.deployment.release;
-    const { node } = this.#services.facts;
+    const { node } = this.#services.nodeInfo;
     const log = await this.#readTail();
     const message = withTail(`${this.name} of ${application} ${version} on ${node}: ${why}`, log);
     return new DayuError(code, message, { details: { application, role: this.role, version, node, log } });
@@ -271,11 +271,11 @@ export class RoleInstance {
 
   /** Waits, up to a limit, until routers report no more requests in flight to this instance. */
   async #finishRequests(run: ProcessRun, hurry: AbortSignal): Promise<void> {
-    const { nuwa, facts, log } = this.#services;
+    const { nuwa, nodeInfo, log } = this.#services;
     const { pid } = run;
     const ms = Math.max(this.descriptor.stopGraceMs, REQUESTS_MS_MIN);
     const over = new AbortController();
-    const address = { host: facts.host, port: Object.values(this.#record.ports)[0]! };
+    const address = { host: nodeInfo.host, port: Object.values(this.#record.ports)[0]! };
     const answered = untilRequestsDrained(nuwa, address, over.signal).catch((error) =>
       log.warn({ error, pid }, 'instance.requests_unknown'),
     );
@@ -320,8 +320,8 @@ export class RoleInstance {
     const ports = await choosePorts(this.descriptor.ports);
     const { restarts } = this.#record;
     const logFrom = await fileBytes(file);
-    const facts = { id: newId(), deployment, ports, startedAtMs: Date.now(), restarts, healthy: false, logFrom, tmp: this.tmp };
-    this.#record = { ...facts, ...(volume === undefined ? {} : { volume }) };
+    const nodeInfo = { id: newId(), deployment, ports, startedAtMs: Date.now(), restarts, healthy: false, logFrom, tmp: this.tmp };
+    this.#record = { ...nodeInfo, ...(volume === undefined ? {} : { volume }) };
     await this.#services.record(this.#record).catch((error) => {
       throw storageFailure(error, 'save the record of the new process');
     });
@@ -329,7 +329,7 @@ export class RoleInstance {
     await mkdir(tmp, { recursive: true });
     const env = await this.#environment();
     if (this.#stopping.signal.aborted) return 'was stopped';
-    const command = [...((this.descriptor.builtIn && this.#services.facts.builtIn?.command) || []), ...this.descriptor.command];
+    const command = [...((this.descriptor.builtIn && this.#services.nodeInfo.builtIn?.command) || []), ...this.descriptor.command];
     this.#isPrimary = false;
     const run = await startProcessRun({ command, cwd: paths.release(deployment.release.digest), env, log: file, pidFile });
     this.#run = run;
@@ -373,14 +373,14 @@ export class RoleInstance {
   #createVolumes(): InstanceVolumes | undefined {
     const { volumes = {} } = this.descriptor;
     if (Object.keys(volumes).length === 0) return undefined;
-    const { facts, paths, nuwa, pangu, log } = this.#services;
+    const { nodeInfo, paths, nuwa, pangu, log } = this.#services;
     const { application } = this.deployment.release;
     const onWait = (why: string): void => {
       const message = `waits for ${why}`;
       if (this.state === 'starting' && this.#health.message !== message) this.#step({ kind: 'ill', why: message });
     };
     const onLost = (): void => this.#killIfVolumesLost();
-    const identity = { application, role: this.role, instance: this.name, node: facts.node, root: paths.volumes(this.role) };
+    const identity = { application, role: this.role, instance: this.name, node: nodeInfo.node, root: paths.volumes(this.role) };
     return new InstanceVolumes({ ...identity, volumes, nuwa, pangu, onWait, onLost, log });
   }
 
@@ -456,7 +456,7 @@ export class RoleInstance {
   #serviceInfo(): ServiceInfo {
     const { ports } = this.#record;
     const { application, version } = this.deployment.release;
-    const { node, rack, host } = this.#services.facts;
+    const { node, rack, host } = this.#services.nodeInfo;
     const named = Object.fromEntries(Object.entries(ports).map(([name, port]) => [`port_${name}`, port]));
     return {
       address: `tcp://${host}:${Object.values(ports)[0]}`,
@@ -468,12 +468,12 @@ export class RoleInstance {
   }
 
   async #environment(): Promise<Record<string, string>> {
-    const { paths, facts, nuwa } = this.#services;
+    const { paths, nodeInfo, nuwa } = this.#services;
     const { role, deployment } = this;
     const { id, ports, volume } = this.#record;
     const volumes = volume === undefined ? {} : (this.#volumes?.variables(volume) ?? {});
     const secrets = await decryptSecrets(deployment, { nuwa, keyFile: paths.secretKeyFile });
-    return instanceEnvironment({ id, role, deployment, ports, tmp: paths.tmp(this.tmp), secrets, volumes }, facts);
+    return instanceEnvironment({ id, role, deployment, ports, tmp: paths.tmp(this.tmp), secrets, volumes }, nodeInfo);
   }
 
   #readTail(): Promise<string> {

@@ -45,8 +45,8 @@ export async function startDayuAgent(
   const { stop, leaveInstances, agent, address } = await runRole(
     ownConfig,
     { service: DAYU_AGENT_SERVICE, instance: node.id, log },
-    async ({ nuwa, kuafu, openPangu, closing }) => {
-      const facts = {
+    async ({ nuwa, kuafu, openPangu, addCleanup }) => {
+      const nodeInfo = {
         node: node.id,
         rack: node.rack,
         cluster,
@@ -58,7 +58,7 @@ export async function startDayuAgent(
       const { onUse } = options;
       const tuboEntry = `${SERVICES_PATH}/${TUBO_SERVICE}/${node.id}`;
       await reclaimEntry(nuwa, tuboEntry);
-      const agent = new Agent({ directory, facts, nuwa, pangu: await openPangu(), ...(onUse ? { onUse } : {}), log });
+      const agent = new Agent({ directory, nodeInfo, nuwa, pangu: await openPangu(), ...(onUse ? { onUse } : {}), log });
       await agent.start();
       let end = (): Promise<unknown> => agent.stop();
       const leaveInstances = (): void => {
@@ -77,7 +77,7 @@ export async function startDayuAgent(
           const master = kuafu.service(dayuMasterService, `nuwa://${cluster}/${DAYU_MASTER_SERVICE}/`);
           const following = followPlacements(agent, master, log);
           const deleting = deleteRemovedVolumes(directory, nuwa, log);
-          closing(() => Promise.all([end(), following.stop(), deleting.stop()]));
+          addCleanup(() => Promise.all([end(), following.stop(), deleting.stop()]));
           return { agent, leaveInstances };
         },
       };

@@ -82,7 +82,7 @@ export class VolumeCopier {
     const before = this.#last ?? (recorded === undefined ? undefined : await readVolumeCopy(pangu, to, recorded));
     // Never the same name twice: Nuwa may have recorded a copy whose confirmation was lost.
     this.#name = nextCopyName(held.generation, this.#name ?? before?.name);
-    const copied = await copyVolume({ pangu, directory, to, before: before?.manifest ?? NO_COPY, name: this.#name, signal });
+    const copied = await copyVolume({ pangu, directory, to, previous: before?.manifest ?? NO_COPY, name: this.#name, signal });
     const last = { name: copied.isNew ? this.#name : before!.name, manifest: copied.manifest };
     if (copied.isNew || this.#problem !== undefined) await this.#record(last);
     this.#last = last;

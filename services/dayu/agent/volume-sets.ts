@@ -12,8 +12,8 @@ import { type NuwaClient, type NuwaNode, type Operation, SERVICES_PATH } from '.
 import {
   chooseVolumeSet,
   takenSet,
-  type VolumeFacts,
   type VolumeSet,
+  type VolumeState,
   volumeSetId,
   volumeSetPath,
   volumeSetSchema,
@@ -30,7 +30,7 @@ export interface TakeOptions {
   node: string;
   instance: string;
   /** The generations of the volume directories on this node, by set number. */
-  directories: VolumeFacts['directories'];
+  directories: VolumeState['directories'];
   signal: AbortSignal;
   /** Called with what the instance waits for, if no set can be taken yet. */
   onWait(why: string): void;
@@ -40,11 +40,11 @@ export interface TakeOptions {
 /** Waits for a set and acquires it. `isHere`: the set's newest directory is on this node. Errors: those of Nuwa, the signal's reason. */
 export async function takeVolumeSet(options: TakeOptions): Promise<{ held: HeldVolumeSet; isHere: boolean }> {
   const { nuwa, application, role, node, signal, onWait } = options;
-  const readFacts = createFactsReader(options);
+  const readState = createStateReader(options);
   for (;;) {
     signal.throwIfAborted();
-    const { facts, versions } = await readFacts();
-    const choice = chooseVolumeSet(facts);
+    const { state, versions } = await readState();
+    const choice = chooseVolumeSet(state);
     if (choice.kind === 'wait') {
       onWait(choice.why);
       await delay(POLL_MS, undefined, { signal });
@@ -52,8 +52,8 @@ export async function takeVolumeSet(options: TakeOptions): Promise<{ held: HeldV
     }
     const { number } = choice;
     const path = volumeSetPath(application, role, number);
-    const oldSet = facts.sets.find((each) => each.number === number)?.set;
-    const { set, isHere } = takenSet(facts, number, oldSet);
+    const oldSet = state.sets.find((each) => each.number === number)?.set;
+    const { set, isHere } = takenSet(state, number, oldSet);
     const value = encode(set);
     const version = versions.get(number);
     const operations: Operation[] = [
@@ -73,7 +73,7 @@ export async function takeVolumeSet(options: TakeOptions): Promise<{ held: HeldV
 }
 
 /** Creates a function that reads the facts for `chooseVolumeSet`. `versions`: Nuwa version of each record, by set number. */
-function createFactsReader(options: TakeOptions): () => Promise<{ facts: VolumeFacts; versions: Map<number, number> }> {
+function createStateReader(options: TakeOptions): () => Promise<{ state: VolumeState; versions: Map<number, number> }> {
   const { nuwa, application, role, node, instance, directories } = options;
   const firstSeenMs = new Map<string, number>();
   /** Host clocks may differ, so take the larger of the age by timestamp and the time since this process first saw the revision. */
@@ -97,7 +97,7 @@ function createFactsReader(options: TakeOptions): () => Promise<{ facts: VolumeF
       ]),
     );
     const versions = new Map(records.map(({ path, version }) => [numberIn(path), version]));
-    return { facts: { role, node, instance, sets, directories, nodes }, versions };
+    return { state: { role, node, instance, sets, directories, nodes }, versions };
   };
 }
 
@@ -125,7 +125,7 @@ export class HeldVolumeSet {
     void keepFollowing(nuwa, path, {
       withSelf: true,
       signal: this.#stopWatching.signal,
-      take: (update) => {
+      onUpdate: (update) => {
         const value = update.kind === 'snapshot' ? update.nodes[0]?.value : update.event.value;
         if (value) this.#checkGeneration(parseVolumeSet(value));
       },

@@ -7,7 +7,7 @@ import {
   type Instances,
   NOT_REMOVED,
   type Placement,
-  type PlanFacts,
+  type PlannerInput,
   type RolloutRecord,
 } from '../contract.ts';
 
@@ -86,7 +86,7 @@ export function withoutInstances(deployment: Deployment): Deployment {
 export function presentInstances({
   placements,
   earlier,
-}: PlanFacts): Record<string, { counts: Instances; cpu: number; memoryMiB: number }> {
+}: PlannerInput): Record<string, { counts: Instances; cpu: number; memoryMiB: number }> {
   return Object.fromEntries(
     placements.flatMap(({ node, version, instances, found }) => {
       const roles = Object.entries(earlier.find(({ release }) => release.version === version)?.release.descriptor.roles ?? {});

@@ -3,7 +3,7 @@ import type { Problem } from '../contract.ts';
 import type { Expand, Shrink } from '../nodes-contract.ts';
 
 /** The nodes of the cluster and their chunk servers. */
-export interface ClusterFacts {
+export interface ClusterState {
   /** All nodes of the cluster, whether they are up or down. */
   members: readonly { id: string; rack: string }[];
   /** Chunk servers that are up or hold replicas. */
@@ -18,7 +18,7 @@ export interface ClusterFacts {
   machines?: readonly { name: string; node?: string | undefined }[];
 }
 
-export function expandProblems({ nodes }: Expand, { members, servers }: ClusterFacts): Problem[] {
+export function expandProblems({ nodes }: Expand, { members, servers }: ClusterState): Problem[] {
   return nodes.flatMap(({ id }, i) => {
     const path = `nodes[${i}].id`;
     const member = members.find((each) => each.id === id);
@@ -29,8 +29,8 @@ export function expandProblems({ nodes }: Expand, { members, servers }: ClusterF
 }
 
 /** `holder`: workflow id of another running shrink. */
-export function shrinkProblems({ nodes }: Shrink, facts: ClusterFacts, holder?: string): Problem[] {
-  const { members, servers, replicasMax, replicasMaxPath } = facts;
+export function shrinkProblems({ nodes }: Shrink, clusterState: ClusterState, holder?: string): Problem[] {
+  const { members, servers, replicasMax, replicasMaxPath } = clusterState;
   const exampleText = replicasMaxPath === undefined ? '' : `, such as ${replicasMaxPath}`;
   const problems: Problem[] = [];
   nodes.forEach((id, i) => {
@@ -39,12 +39,12 @@ export function shrinkProblems({ nodes }: Shrink, facts: ClusterFacts, holder?: 
     problems.push({ path: `nodes[${i}]`, message: `${id} is not a node of this cluster; its nodes are ${known}` });
   });
   nodes.forEach((id, i) => {
-    for (const { name } of (facts.databases ?? []).filter((database) => database.nodes.includes(id)))
+    for (const { name } of (clusterState.databases ?? []).filter((database) => database.nodes.includes(id)))
       problems.push({
         path: `nodes[${i}]`,
         message: `${id} has an instance of the database ${name}; move it first: feitian rds set ${name} --leave ${id}`,
       });
-    for (const { name } of (facts.machines ?? []).filter(({ node }) => node === id))
+    for (const { name } of (clusterState.machines ?? []).filter(({ node }) => node === id))
       problems.push({ path: `nodes[${i}]`, message: `${id} runs the guest ${name}; move it first: feitian ecs migrate ${name}` });
   });
   const left = servers.filter(({ node, up, draining }) => up && !draining && !nodes.includes(node)).length;

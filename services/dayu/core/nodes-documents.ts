@@ -12,7 +12,7 @@ export type Parsed<T> = { ok: true; document: T } | { ok: false; problems: Probl
 export function parseExpand(document: unknown): Parsed<Expand> {
   const parsed = expandSchema.safeParse(document);
   if (!parsed.success) return { ok: false, problems: schemaProblems(parsed.error) };
-  return orProblems(
+  return validOrProblems(
     parsed.data,
     duplicateProblems(
       parsed.data.nodes.map(({ id }) => id),
@@ -24,13 +24,13 @@ export function parseExpand(document: unknown): Parsed<Expand> {
 export function parseShrink(document: unknown): Parsed<Shrink> {
   const parsed = shrinkSchema.safeParse(document);
   if (!parsed.success) return { ok: false, problems: schemaProblems(parsed.error) };
-  return orProblems(
+  return validOrProblems(
     parsed.data,
     duplicateProblems(parsed.data.nodes, (i) => `nodes[${i}]`),
   );
 }
 
-function orProblems<T>(document: T, problems: Problem[]): Parsed<T> {
+function validOrProblems<T>(document: T, problems: Problem[]): Parsed<T> {
   return problems.length > 0 ? { ok: false, problems } : { ok: true, document };
 }
 

@@ -35,7 +35,7 @@ export class NodesState extends LongWorkState<NodesPhase> {
     this.#nodes.set(id, { ...node, ...changed, ...(message ? { message } : {}) });
   }
 
-  moved(id: string, step: MoveStep): void {
+  recordMove(id: string, step: MoveStep): void {
     const { replicasMoved, bytesMoved } = this.#nodes.get(id)!;
     this.set(id, {
       replicasMoved: replicasMoved + step.replicasMoved,
@@ -46,15 +46,15 @@ export class NodesState extends LongWorkState<NodesPhase> {
     });
   }
 
-  override ended(phase: NodesPhase, reason: string, nowMs: number): void {
-    super.ended(phase, reason, nowMs);
+  override finish(phase: NodesPhase, reason: string, nowMs: number): void {
+    super.finish(phase, reason, nowMs);
     for (const [id, { state }] of this.#nodes) if (state !== 'done') this.set(id, phase === 'done' ? { state: 'done' } : { state: 'kept' });
   }
 
   assertCanAbort(): void {
     if (this.aborting) throw new DayuError(this.#code, 'it is already being aborted');
     if (!UNABORTABLE_PHASES.includes(this.unpausedPhase)) return;
-    if (this.over) throw new DayuError(this.#code, `it is already ${this.phase}`);
+    if (this.hasEnded) throw new DayuError(this.#code, `it is already ${this.phase}`);
     throw new DayuError(this.#code, 'its nodes are already leaving, so it is too late to abort');
   }
 

@@ -1,5 +1,5 @@
 /**
- * Plans a rollout: which nodes change, in which order. `facts` has the nodes that are up, the *placements* (the version that each node runs; `found`
+ * Plans a rollout: which nodes change, in which order. `input` has the nodes that are up, the *placements* (the version that each node runs; `found`
  * says whether all, some or none of its instances run) and, if Fuxi chooses the nodes, their `assignment` of instances.
  *
  * Racks are failure domains, and a wave never spans several racks. So a bad release in one wave can affect at most one rack, and the next rack starts
@@ -12,21 +12,21 @@
  * 4. 1 ≤ maxUnavailable ≤ targets.
  * 5. If the application has volumes, nodes that lose instances change first, so that the others can take over the volumes.
  */
-import { DayuError, type Instances, NO_VERSION, type Placement, type PlanFacts, type Rollout, type RolloutPlan } from '../contract.ts';
+import { DayuError, type Instances, NO_VERSION, type Placement, type PlannerInput, type Rollout, type RolloutPlan } from '../contract.ts';
 import { resolveCount } from './rollout.ts';
 
-type Node = PlanFacts['nodes'][number];
+type Node = PlannerInput['nodes'][number];
 export type Wave = RolloutPlan['waves'][number];
 
 /** @throws DayuError UnknownNode, with the existing nodes; InvalidRollout if there are no nodes; NoRoom */
-export function plan(rollout: Rollout, facts: PlanFacts): RolloutPlan {
-  if (rollout.stop) return planStop(rollout, facts);
-  const placements = new Map(facts.placements.map((placement) => [placement.node, placement]));
-  const { assignment } = facts;
-  const targets = assignment ? assignedNodes(rollout, facts) : targetsOf(rollout, facts);
+export function plan(rollout: Rollout, input: PlannerInput): RolloutPlan {
+  if (rollout.stop) return planStop(rollout, input);
+  const placements = new Map(input.placements.map((placement) => [placement.node, placement]));
+  const { assignment } = input;
+  const targets = assignment ? assignedNodes(rollout, input) : targetsOf(rollout, input);
   const runsAlready = ({ id }: Node): boolean =>
-    !rollout.restart && runsDeployment(placements.get(id), facts) && haveSameCounts(placements.get(id)?.instances, assignment?.[id]);
-  const hasVolumes = Object.values(facts.deployment.release.descriptor.roles).some(({ volumes }) => volumes !== undefined);
+    !rollout.restart && runsDeployment(placements.get(id), input) && haveSameCounts(placements.get(id)?.instances, assignment?.[id]);
+  const hasVolumes = Object.values(input.deployment.release.descriptor.roles).some(({ volumes }) => volumes !== undefined);
   const releasesVolumes = ({ id }: Node): boolean => hasVolumes && hasMoreOfAnyRole(placements.get(id)?.instances, assignment?.[id]);
   const all = targets.filter((node) => !runsAlready(node));
   const changing = [...all.filter(releasesVolumes), ...all.filter((node) => !releasesVolumes(node))];
@@ -44,9 +44,9 @@ export function plan(rollout: Rollout, facts: PlanFacts): RolloutPlan {
     );
   const total = targets.length;
   const sizeText = typeof rollout.waveSize === 'string' ? `${rollout.waveSize} of ${total}` : `${rollout.waveSize}`;
-  const vacated = assignment ? facts.nodes.filter(({ id }) => placements.has(id) && !assignment[id]) : [];
+  const vacated = assignment ? input.nodes.filter(({ id }) => placements.has(id) && !assignment[id]) : [];
   // Placements on nodes that are down. A node with an assignment is not lost: it came back after the nodes were listed, and keeps what it runs.
-  const lost = assignment ? facts.placements.filter(({ node }) => !assignment[node] && !facts.nodes.some(({ id }) => id === node)) : [];
+  const lost = assignment ? input.placements.filter(({ node }) => !assignment[node] && !input.nodes.some(({ id }) => id === node)) : [];
   const removals = byRack(vacated).map(([rack, nodes]): Wave => {
     const steps = nodes.map(({ id }) => ({ node: id, from: placements.get(id)!.version, to: NO_VERSION }));
     return { kind: 'wave', rack, steps, because: 'no instance is needed there any more' };
@@ -81,7 +81,7 @@ export function plan(rollout: Rollout, facts: PlanFacts): RolloutPlan {
 }
 
 /** Plans a stop. Nothing starts, so a whole rack changes at once. A node that is down is skipped; it starts its instances when it is back. */
-function planStop({ application, version }: Rollout, { nodes, placements }: PlanFacts): RolloutPlan {
+function planStop({ application, version }: Rollout, { nodes, placements }: PlannerInput): RolloutPlan {
   const nodesUp = placements.flatMap((placement) => {
     const node = nodes.find(({ id }) => id === placement.node);
     return node ? [{ ...node, placement }] : [];
@@ -102,7 +102,10 @@ function planStop({ application, version }: Rollout, { nodes, placements }: Plan
 }
 
 /** The nodes that Fuxi chose. Instances that fit nowhere (`missing`) are an error, unless some fit and a node is down or `partly` is set. */
-function assignedNodes({ application, targets, partly }: Rollout, { nodes, placements, assignment = {}, missing = {} }: PlanFacts): Node[] {
+function assignedNodes(
+  { application, targets, partly }: Rollout,
+  { nodes, placements, assignment = {}, missing = {} }: PlannerInput,
+): Node[] {
   if (targets)
     throw new DayuError(
       'InvalidRollout',
@@ -126,7 +129,7 @@ function haveSameCounts(a: Instances | undefined, b: Instances | undefined): boo
 }
 
 /** The targets in the order in which they are changed: by rack, and by name within a rack. */
-function targetsOf({ application, targets }: Rollout, { nodes, placements }: PlanFacts): Node[] {
+function targetsOf({ application, targets }: Rollout, { nodes, placements }: PlannerInput): Node[] {
   const nodesUp = new Map(nodes.map((node) => [node.id, node]));
   const racks = new Set(nodes.map(({ rack }) => rack));
   const known = nodes.map(({ id }) => id).sort(compareNames);
@@ -160,7 +163,7 @@ const sorted = (nodes: Node[]): Node[] => nodes.sort((a, b) => compareNames(a.ra
 const namesWithVerb = (nodes: string[]): string => `${nodes.join(', ')} ${nodes.length > 1 ? 'are' : 'is'}`;
 
 /** Whether a node already runs the wanted release and configuration. `settled` is false until its instances have been healthy once. */
-function runsDeployment(placement: Placement | undefined, { deployment, stopped }: PlanFacts): boolean {
+function runsDeployment(placement: Placement | undefined, { deployment, stopped }: PlannerInput): boolean {
   if (!placement || stopped || placement.settled === false || (placement.found ?? 'all') !== 'all') return false;
   return placement.version === deployment.release.version && placement.configuration === deployment.configuration.version;
 }

@@ -92,7 +92,7 @@ export class RolloutState {
 
   // ---- phases of the rollout ----
 
-  planned(plan: RolloutPlan): void {
+  recordPlan(plan: RolloutPlan): void {
     this.plan = plan;
     for (const [i, { steps }] of plan.waves.entries())
       for (const { node, ...step } of steps) this.#steps.set(node, { ...step, state: 'pending', wave: i + 1 });

@@ -7,7 +7,7 @@ import { schemaProblems } from '../../base/problems.ts';
 import {
   type Descriptor,
   type Placement,
-  type PlanFacts,
+  type PlannerInput,
   type Problem,
   type Removal,
   type Rollout,
@@ -61,7 +61,7 @@ export function resolveCount(count: number | string, total: number, round: 'up' 
  */
 export function gateChecksResponses(
   { gate, instances, stop }: Rollout,
-  { placements, deployment }: Pick<PlanFacts, 'placements' | 'deployment'>,
+  { placements, deployment }: Pick<PlannerInput, 'placements' | 'deployment'>,
 ): boolean {
   if (gate.health !== undefined) return gate.health !== 'none';
   if (stop) return false;

@@ -57,7 +57,7 @@ const RETURNING_MS = 20_000;
 /** A released set is reserved for this long, because an instance that is replaced by a newer version releases its set briefly. */
 const RESERVED_MS = 5_000;
 
-export interface VolumeFacts {
+export interface VolumeState {
   role: string;
   /** The instance that needs a set, and its node. */
   node: string;
@@ -72,7 +72,7 @@ export interface VolumeFacts {
 export type VolumeChoice = { kind: 'take'; number: number } | { kind: 'wait'; why: string };
 
 /** Prefers the set that the instance had, then one whose directory is on this node, then one that has a copy and no user, then a new one. */
-export function chooseVolumeSet({ role, node, instance, sets, directories, nodes }: VolumeFacts): VolumeChoice {
+export function chooseVolumeSet({ role, node, instance, sets, directories, nodes }: VolumeState): VolumeChoice {
   if (!nodes.has(node)) return { kind: 'wait', why: `${node} to be registered in Nuwa` };
   type Known = (typeof sets)[number];
   const take = ({ number }: { number: number }): VolumeChoice => ({ kind: 'take', number });
@@ -108,7 +108,7 @@ export function chooseVolumeSet({ role, node, instance, sets, directories, nodes
 
 /** The set's record once this instance has taken it. If the newest directory is not on this node, a new generation begins. */
 export function takenSet(
-  { node, instance, directories, nodes }: VolumeFacts,
+  { node, instance, directories, nodes }: VolumeState,
   number: number,
   set: VolumeSet | undefined,
 ): { set: VolumeSet; isHere: boolean } {

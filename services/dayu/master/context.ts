@@ -2,7 +2,7 @@ import type { z } from 'zod';
 import type { Database } from '../../base/database.ts';
 import type { Logger } from '../../base/log.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import type { dayuMasterService, Instance, PlanFacts, RolloutPort } from '../contract.ts';
+import type { dayuMasterService, Instance, PlannerInput, RolloutPort } from '../contract.ts';
 import type { Routes } from './routes.ts';
 
 /** Dependencies of the operations of Dayu's master. */
@@ -11,7 +11,7 @@ export interface MasterContext {
   readonly workflows: RolloutPort;
   readonly pangu: Pick<PanguClient, 'stat' | 'glob'>;
   /** The nodes whose Tubo is registered in Nuwa. */
-  nodes(): Promise<PlanFacts['nodes']>;
+  nodes(): Promise<PlannerInput['nodes']>;
   instancesOn(node: string): Promise<Instance[]>;
   /** Whether an instance of the application has left a log on the node. */
   hasLogs(node: string, application: string): Promise<boolean>;

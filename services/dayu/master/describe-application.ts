@@ -4,7 +4,7 @@ import type { Application } from '../contract.ts';
 import { type Scaling, scalingSchema } from '../scaling-contract.ts';
 import { applications, rollouts } from '../tables.ts';
 import type { MasterContext } from './context.ts';
-import { desiredReleaseOf, isHeldSinceRestore } from './desired-state.ts';
+import { desiredReleaseOf, isUnstartedSinceRestore } from './desired-state.ts';
 import { readApplication } from './store.ts';
 
 /** Collects all that the master knows of an application, from Postgres and Nuwa. `held`: not started since the cluster was restored. */
@@ -19,7 +19,7 @@ export async function describeApplication({ db, routes, restoredAtMs }: MasterCo
     routes.closedPorts(name),
   ]);
   const desired = await desiredReleaseOf(db, application);
-  const held = await isHeldSinceRestore(db, application, restoredAtMs);
+  const held = await isUnstartedSinceRestore(db, application, restoredAtMs);
   return {
     ...application,
     ...(desired ? { desired } : {}),

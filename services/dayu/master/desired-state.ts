@@ -37,7 +37,7 @@ export async function desiredReleaseOf(db: Queryable, application: Application):
 }
 
 /** Whether the cluster was restored from a backup and the application has not been started since. */
-export async function isHeldSinceRestore(
+export async function isUnstartedSinceRestore(
   db: Queryable,
   { application, releases }: Application,
   restoredAtMs: number | undefined,

@@ -13,7 +13,7 @@ import {
   DAYU_MASTER_SERVICE,
   dayuAgentService,
   dayuMasterService,
-  type PlanFacts,
+  type PlannerInput,
   type RolloutPort,
 } from '../contract.ts';
 import { ensureSecretKey } from '../secrets/secret-key.ts';
@@ -38,7 +38,7 @@ const AGENT_CALL_MS_MAX = 2_000;
 /** Starts the role `dayu-master`. All state is in Postgres, so any number can run. Its loops replace lost instances, and autoscale by rules. */
 export function startDayuMaster(config: RoleConfig, ports: DayuMasterPorts): Promise<RunningRole & { address: string }> {
   const { workflows, log = createLogger({ role: DAYU_MASTER_SERVICE }) } = ports;
-  return runRole(config, { service: DAYU_MASTER_SERVICE, log }, async ({ nuwa, kuafu, openDatabase, openPangu, closing }) => {
+  return runRole(config, { service: DAYU_MASTER_SERVICE, log }, async ({ nuwa, kuafu, openDatabase, openPangu, addCleanup }) => {
     const db = await openDatabase({ connectionsMax: CONNECTIONS_MAX });
     const agentOf = (node: string) => kuafu.service(dayuAgentService, `nuwa://${config.cluster}/${DAYU_AGENT_SERVICE}/${node}`);
     const agentTimeout = { timeoutMs: AGENT_CALL_MS_MAX };
@@ -55,7 +55,7 @@ export function startDayuMaster(config: RoleConfig, ports: DayuMasterPorts): Pro
       routes: new Routes(nuwa),
       log,
     };
-    closing(reportMetrics({ db, clock: systemClock, log }));
+    addCleanup(reportMetrics({ db, clock: systemClock, log }));
     let scaling: Loop | undefined;
     let replacing: Loop | undefined;
     const replaceNow = (): void => replacing?.wake();
@@ -64,10 +64,10 @@ export function startDayuMaster(config: RoleConfig, ports: DayuMasterPorts): Pro
       implementations: [implement(dayuMasterService, masterHandlers(context, { onRule: scaleNow, onChange: replaceNow }))],
       async begin() {
         replacing = replaceLost(context);
-        const loads = new RouterLoads(nuwa, { onNews: scaleNow, log });
+        const loads = new RouterLoads(nuwa, { onChange: scaleNow, log });
         scaling = scaleByRule(context, loads);
         const stopping = new AbortController();
-        closing(() => Promise.all([stopping.abort(), replacing?.stop(), loads.stop(), scaling?.stop()]));
+        addCleanup(() => Promise.all([stopping.abort(), replacing?.stop(), loads.stop(), scaling?.stop()]));
         await followService(nuwa, TUBO_SERVICE, { up: replaceNow, down: replaceNow, signal: stopping.signal, log });
         return {};
       },
@@ -78,7 +78,7 @@ export function startDayuMaster(config: RoleConfig, ports: DayuMasterPorts): Pro
 export const start: StartRole = async (config) => startDayuMaster(config, { workflows: await config.workflows!() });
 
 /** The nodes that are up: those whose Tubo is registered in Nuwa. Dayu's agent runs in Tubo's process, so it is up too. */
-async function listNodes(nuwa: NuwaClient): Promise<PlanFacts['nodes']> {
+async function listNodes(nuwa: NuwaClient): Promise<PlannerInput['nodes']> {
   const path = `${SERVICES_PATH}/${TUBO_SERVICE}`;
   const { children } = (await nuwa.list(path).catch(ignoreCodes('NoNode'))) ?? { children: [] };
   return children.map((child) => {

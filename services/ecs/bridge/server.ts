@@ -1,4 +1,4 @@
-/** The role `ecs-bridge`: connects this host's bridge of the guest network to the others. On a failure, `over` resolves and the process exits. */
+/** The role `ecs-bridge`: connects this host's bridge of the guest network to the others. On a failure, the process exits. */
 import { lookup } from 'node:dns/promises';
 import { systemClock } from '../../base/clock.ts';
 import { ignoreCodes, messageOf } from '../../base/errors.ts';
@@ -19,14 +19,14 @@ export const start: StartRole = async (config) => {
   const log = createLogger({ role: BRIDGE_SERVICE });
   const { address: host } = await lookup(new URL(config.listen).hostname, { family: 4 });
   if (host === '0.0.0.0') throw new Error(`${BRIDGE_SERVICE} needs --listen with the address at which other hosts reach this one`);
-  return await runRole(config, { service: BRIDGE_SERVICE, instance: host, log }, async ({ nuwa, closing }) => {
+  return await runRole(config, { service: BRIDGE_SERVICE, instance: host, log }, async ({ nuwa, addCleanup }) => {
     const bridge = await Bridge.open(await reserveBridgeAddress(nuwa, host), host);
-    closing(() => bridge.close());
+    addCleanup(() => bridge.close());
     const stopping = new AbortController();
-    closing(() => stopping.abort());
+    addCleanup(() => stopping.abort());
     const { signal } = stopping;
     let fail: (why: string) => void;
-    const over = new Promise<string>((resolve) => {
+    const exitReason = new Promise<string>((resolve) => {
       fail = (why) => signal.aborted || resolve(why);
     });
     let connected: Promise<unknown> = Promise.resolve();
@@ -42,7 +42,7 @@ export const start: StartRole = async (config) => {
     return {
       implementations: [],
       registration: { attributes: { computer: await hostIdentity(), sandbox: bridge.sandbox.pid } },
-      begin: () => ({ over }),
+      begin: () => ({ exitReason }),
     };
   });
 };

@@ -1,4 +1,4 @@
-/** The QEMU command line for one boot of a VM. `isArriving`: it is the target of a live migration. "Nodes" here are QEMU's block nodes. */
+/** The QEMU command line for one boot of a VM. "Nodes" here are QEMU's block nodes. */
 import type { Boot } from '../keeper-contract.ts';
 import { GUEST_MAC } from './addresses.ts';
 
@@ -39,7 +39,11 @@ export const nbdNodeOf = (socket: string, bytes: number) => ({
 export const diskNodeOf = (bytes: number) => ({ driver: 'raw', 'node-name': 'disk', file: `nbd${bytes}`, discard: 'unmap' });
 
 /** The VM starts paused. A reboot exits QEMU, so that every boot takes the same code path. */
-export function qemuArguments({ engine, model, cpu, memoryMiB, diskBytes, trim }: Boot, paths: QemuPaths, isArriving: boolean): string[] {
+export function qemuArguments(
+  { engine, model, cpu, memoryMiB, diskBytes, trim }: Boot,
+  paths: QemuPaths,
+  isMigrationTarget: boolean,
+): string[] {
   const seed = { driver: 'vvfat', 'node-name': 'seed', dir: paths.seed, label: 'cidata', 'read-only': true };
   return [
     ...['-nodefaults', '-no-user-config', '-display', 'none', '-S', '-no-reboot', '-machine', 'pc', '-rtc', 'base=utc'],
@@ -56,6 +60,6 @@ export function qemuArguments({ engine, model, cpu, memoryMiB, diskBytes, trim }
       'virtio-blk-pci,drive=seed',
     ],
     ...['-netdev', 'tap,id=net,ifname=vm,script=no,downscript=no', '-device', `virtio-net-pci,netdev=net,mac=${GUEST_MAC},romfile=`],
-    ...(isArriving ? ['-incoming', 'defer'] : []),
+    ...(isMigrationTarget ? ['-incoming', 'defer'] : []),
   ];
 }

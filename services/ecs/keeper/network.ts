@@ -32,7 +32,7 @@ export class Network {
   static async open(sandbox: Sandbox, firewall: FirewallInput): Promise<Network> {
     const options = ['--configure', '--enable-seccomp', '--ready-fd=1', '--exit-fd=0', `--api-socket=${sandbox.at('slirp')}`];
     const slirp = startProgram(['slirp4netns', ...options, String(sandbox.pid), 'world']);
-    sandbox.closing(() => slirp.process.stdin.destroy());
+    sandbox.addCleanup(() => slirp.process.stdin.destroy());
     const network = new Network(sandbox, slirp);
     const bridge = `link add ${BRIDGE} address ${GATEWAY_MAC} up type bridge\naddress add ${gatewayOf(firewall.address)}/${PREFIX_LENGTH} dev ${BRIDGE}\n`;
     await Promise.all([

@@ -137,13 +137,13 @@ export class Run {
     await network.plug(address, this.#services.bridge());
   }
 
-  async #start(record: Guest, sandbox: Sandbox, isArriving: boolean): Promise<RunParts> {
+  async #start(record: Guest, sandbox: Sandbox, isMigrationTarget: boolean): Promise<RunParts> {
     const { nuwa, console, firewall, log } = this.#services;
     const { boot, disk } = this;
     const [keys, network] = await Promise.all([
       ensureKeys(nuwa, record.id, sandbox.directory),
       Network.open(sandbox, firewall()),
-      isArriving || disk.acquire().then(async () => (boot.diskBytes = await disk.growTo(boot.diskBytes))),
+      isMigrationTarget || disk.acquire().then(async () => (boot.diskBytes = await disk.growTo(boot.diskBytes))),
     ]);
     const serveDisk = async (bytes: () => number): Promise<string> => {
       await sandbox.listen('disk', (socket) => {
@@ -155,9 +155,9 @@ export class Run {
     const parts = { machine: record, keys, boot, sandbox, disk, serveDisk, show: console.show.bind(console) };
     const login = new Login(network, await sshOptions(keys, sandbox.directory));
     if (boot.engine === 'container') return { sandbox, network, login, guest: await startContainer(parts), vm: undefined };
-    const [vm, model] = await Promise.all([startVm(parts, isArriving), modelOf(boot.engine)]);
+    const [vm, model] = await Promise.all([startVm(parts, isMigrationTarget), modelOf(boot.engine)]);
     boot.model ??= model;
-    if (!isArriving) await vm.qmp.call('cont');
+    if (!isMigrationTarget) await vm.qmp.call('cont');
     return { sandbox, network, login, guest: vm, vm };
   }
 

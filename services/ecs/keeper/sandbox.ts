@@ -135,16 +135,16 @@ export class Sandbox {
   /** Listens on a unix socket for programs in the sandbox. @returns the server, which is closed with the sandbox */
   async listen(name: string, onConnection: (socket: Socket) => void = () => {}): Promise<Server> {
     const server = createServer({ allowHalfOpen: true }, (socket) => {
-      this.closing(() => socket.destroy());
+      this.addCleanup(() => socket.destroy());
       onConnection(socket.on('error', () => {}));
     });
-    this.closing(() => server.close());
+    this.addCleanup(() => server.close());
     await once(server.listen(this.at(name)), 'listening');
     await this.share(this.at(name), 0o660);
     return server;
   }
 
-  closing(close: () => unknown): void {
+  addCleanup(close: () => unknown): void {
     if (this.#isClosed) close();
     else this.#closers.push(close);
   }

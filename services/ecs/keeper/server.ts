@@ -1,7 +1,7 @@
 /**
  * Entry point of a keeper, the process that Dayu starts to run one guest. Passes the keeper each change of the guests' records, of the cluster's
  * hosts, and of this host's network bridge. That is the bridge whose `computer` is this host's identity; the keeper gets the pid of the init process
- * of its namespaces (`sandbox`). If the keeper's loop fails or the records can't be followed, `over` resolves, which ends this process.
+ * of its namespaces (`sandbox`). If the keeper's loop fails or the records can't be followed, this process ends.
  */
 import { systemClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -27,7 +27,7 @@ const HOSTS_EVERY_MS = 60_000;
 
 export async function startKeeper(config: RoleConfig, { name, id, env, write, log }: KeeperStart): Promise<RunningRole> {
   const node = config.node!.id;
-  return await runRole(config, { service: KEEPER_SERVICE, instance: keeperName(id, node), log }, async ({ nuwa, kuafu, closing }) => {
+  return await runRole(config, { service: KEEPER_SERVICE, instance: keeperName(id, node), log }, async ({ nuwa, kuafu, addCleanup }) => {
     const [record, hosts] = await Promise.all([new Guests(nuwa).get(name), clusterHosts(nuwa, config.nuwa)]);
     if (record.id !== id) throw new EcsError('UnknownMachine', `the guest ${name} with the id ${id} was removed`);
     const console = new GuestConsole(write);
@@ -37,9 +37,9 @@ export async function startKeeper(config: RoleConfig, { name, id, env, write, lo
 
     const stopping = new AbortController();
     const { signal } = stopping;
-    closing(() => stopping.abort());
+    addCleanup(() => stopping.abort());
     const records = new Map<string, Guest>();
-    const take = (update: FollowUpdate): void => {
+    const onUpdate = (update: FollowUpdate): void => {
       if (update.kind === 'snapshot') records.clear();
       for (const { path, value } of update.kind === 'snapshot' ? update.nodes : [update.event]) {
         if (value) records.set(path, parseGuest(value));
@@ -47,7 +47,7 @@ export async function startKeeper(config: RoleConfig, { name, id, env, write, lo
       }
       keeper.follow({ all: [...records.values()] });
     };
-    const { ended } = await keepFollowing(nuwa, GUEST_RECORDS_PATH, { signal, log, take });
+    const { ended } = await keepFollowing(nuwa, GUEST_RECORDS_PATH, { signal, log, onUpdate });
     keeper.follow({ hosts });
     const computer = await hostIdentity();
     const takeBridges = (bridges: readonly BridgeEntry[]): void =>
@@ -61,16 +61,16 @@ export async function startKeeper(config: RoleConfig, { name, id, env, write, lo
       async begin() {
         const keeperLoop = keeper.keep();
         // Runs first on shutdown, so that the guest is not considered lost while it shuts down.
-        closing(() => {
+        addCleanup(() => {
           keeper.stop();
           return keeperLoop;
         });
         await serveHealthCheck(env);
-        const over = new Promise<string>((resolve) => {
+        const exitReason = new Promise<string>((resolve) => {
           keeperLoop.catch((error) => resolve(messageOf(error)));
           void ended.then(() => signal.aborted || resolve('the records of guests cannot be followed'));
         });
-        return { over };
+        return { exitReason };
       },
     };
   });

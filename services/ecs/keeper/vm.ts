@@ -34,10 +34,10 @@ number=/sys/class/block/\${device##*/}/partition
 [ ! -e $number ] || growpart /dev/vda $(cat $number) || [ $? = 1 ]
 case $(findmnt -no FSTYPE /) in xfs) xfs_growfs / ;; btrfs) btrfs filesystem resize max / ;; *) resize2fs $device ;; esac`;
 
-/** Starts QEMU, with the guest paused until QEMU gets `cont`. `isArriving`: the guest comes from another node by live migration. */
+/** Starts QEMU, with the guest paused until QEMU gets `cont`. */
 export async function startVm(
   { machine: record, keys, boot, sandbox, show, serveDisk }: GuestStartOptions,
-  isArriving: boolean,
+  isMigrationTarget: boolean,
 ): Promise<Vm> {
   let diskBytes = boot.diskBytes;
   const paths = {
@@ -57,7 +57,7 @@ export async function startVm(
   await sandbox.run(['ip', '-batch', '-'], `tuntap add vm mode tap user ${sandbox.user ?? 0}\nlink set vm master ${BRIDGE} up\n`);
 
   const connected = once(await sandbox.listen('control'), 'connection') as Promise<[Socket]>;
-  const qemu = sandbox.start([...(await dropPrivileges(sandbox)), QEMU, ...qemuArguments(boot, paths, isArriving)]);
+  const qemu = sandbox.start([...(await dropPrivileges(sandbox)), QEMU, ...qemuArguments(boot, paths, isMigrationTarget)]);
   show(qemu.process.stdout);
   const qmp = new Qmp((await whileAlive(qemu, 'QEMU could not be started', connected))[0]);
   await qmp.call('qmp_capabilities').catch(() => whileAlive(qemu, 'QEMU could not be started', new Promise(() => {})));

@@ -1,13 +1,13 @@
 /**
  * Turns the pipes of a job document into the inputs and outputs of its tasks, and reports pipes that can't work. Each end of a pipe is a file pattern
  * or an access point: `<task>:input`, `<task>:output`, or `<task>:<name>` for a side input, which each instance reads in full. Besides Pangu, a
- * pattern can name OSS (`isObject`) or a directory that all nodes mount (`file://`; `isShared`).
+ * pattern can name OSS or a directory that all nodes mount (`file://`).
  */
 
 import type { ReportProblem } from '../../base/problems.ts';
 import { type InputFormat, TABLE_FORMATS, type TableFormat } from '../../datasets/contract.ts';
-import { isObject } from '../../datasets/core/object-path.ts';
-import { isShared } from '../../datasets/core/shared-path.ts';
+import { isOssPath } from '../../datasets/core/object-path.ts';
+import { isSharedDirectoryPath } from '../../datasets/core/shared-path.ts';
 import { outputsOf, type Program, type Shuffle } from '../contract.ts';
 import { INPUT_ACCESS_POINT, type Pipe, TABLE_NAMES, type UsableDocument } from './document-schema.ts';
 import { type FileSource, type FilesInput, type OneDestination, outputTo, publishedOutput, shuffleBetween, type Task } from './job.ts';
@@ -113,7 +113,7 @@ function withFiles(
 ): FilesInput {
   const format: InputFormat =
     typeof source.format === 'string' ? { kind: source.format } : { kind: 'fixed', bytes: source.format.fixedBytes };
-  if (isObject(source.filePattern) && isCopy(task.program))
+  if (isOssPath(source.filePattern) && isCopy(task.program))
     refuse(`${at}.source.filePattern`, '"copy" does not read objects; any S3 client does');
   const formatProblem = whyUnreadable(task.program, format);
   if (formatProblem) refuse(`${at}.source.format`, formatProblem);
@@ -149,12 +149,12 @@ function fileOutput(
   if (partitions && format) refuse(`${at}.partitions`, 'are files with a key and a value in each line; leave out "format"');
   if (partitions && 'operator' in program)
     refuse(`${at}.partitions`, `can't divide the output of "${program.operator}", which has no keys; leave it out`);
-  if (isShared(filePattern) && !isCopy(program))
+  if (isSharedDirectoryPath(filePattern) && !isCopy(program))
     refuse(
       path,
       'only the operator "copy" writes to file://, where output can\'t appear all at once; write to pangu://, and copy it with another job',
     );
-  if (isObject(filePattern) && isCopy(program)) refuse(path, '"copy" does not write objects; any S3 client does');
+  if (isOssPath(filePattern) && isCopy(program)) refuse(path, '"copy" does not write objects; any S3 client does');
   const directory = filePattern.replace(/\/+$/, '');
   const segments = directory.split('/').slice(3);
   if (segments.length === 0) refuse(path, 'must name a directory below the root');

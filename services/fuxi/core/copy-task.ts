@@ -1,6 +1,6 @@
 /** Parses tasks with the built-in operator `copy`, which copies whole files to a directory, keeping their paths relative to the source. */
 import type { ReportProblem } from '../../base/problems.ts';
-import { isShared } from '../../datasets/core/shared-path.ts';
+import { isSharedDirectoryPath } from '../../datasets/core/shared-path.ts';
 import type { CopyProgram } from '../contract.ts';
 import type { Job, Task } from './job.ts';
 
@@ -31,7 +31,7 @@ export function completeCopy(task: Task, program: CopyProgram, refuse: ReportPro
 /** The job's copy destinations outside Pangu (`file://`). The job keeps private staging files there too. */
 export function sharedCopyDestinations({ tasks }: Job): string[] {
   return Object.values(tasks).flatMap(({ program }) =>
-    'operator' in program && program.operator === 'copy' && isShared(program.to) ? [program.to] : [],
+    'operator' in program && program.operator === 'copy' && isSharedDirectoryPath(program.to) ? [program.to] : [],
   );
 }
 

@@ -11,9 +11,9 @@ export { dateOf, localMsOf };
 /** Only a document with one of these fields has a date and placeholders. In any other, `{date}` is plain text. */
 const DATE_FIELDS = ['after', 'date', 'due', 'parameters', 'schedule', 'timezone'];
 
-export type Fields = Readonly<Record<string, unknown>>;
+export type JsonObject = Readonly<Record<string, unknown>>;
 
-export const isDated = (document: unknown): document is Fields =>
+export const isDated = (document: unknown): document is JsonObject =>
   typeof document === 'object' && document !== null && DATE_FIELDS.some((field) => Object.hasOwn(document, field));
 
 /** The local time at `atMs`. `timezone` is the document's unvalidated field; an invalid one counts as UTC. */

@@ -69,12 +69,12 @@ export class JobState {
 
   // ---- events that the workflow records ----
 
-  waited(runs: EarlierRun[], nowMs: number): void {
+  recordDependencies(runs: EarlierRun[], nowMs: number): void {
     this.cameAfter = runs;
     this.#planningAtMs = nowMs;
   }
 
-  planned(planned: PlannedJob, nowMs: number): void {
+  recordPlan(planned: PlannedJob, nowMs: number): void {
     this.#plannedAtMs = nowMs;
     this.#job = withStages(this.#declaredJob, planned.stages);
     const tasks: JobPlan['tasks'] = {};
@@ -82,7 +82,7 @@ export class JobState {
       const { resources } = this.#job.tasks[name]!;
       const { instances, inputBytes, inputFiles } = planned.tasks[name]!;
       const program = describeProgram(this.#job.tasks[name]!);
-      tasks[name] = { instances, after: this.after(name), inputBytes, inputFiles, program, resources };
+      tasks[name] = { instances, after: this.predecessorsOf(name), inputBytes, inputFiles, program, resources };
       this.#reports.set(name, new Map([[-1, noProgress(instances, inputBytes)]]));
     }
     this.plan = { tasks, order: this.#job.order, outputs: this.#outputs() };
@@ -102,17 +102,17 @@ export class JobState {
     this.decisions.push({ atMs: nowMs, task, rule, because });
   }
 
-  finished(task: string, winners: Winners, nowMs: number): void {
+  finishTask(task: string, winners: Winners, nowMs: number): void {
     this.#winners.set(task, winners);
     if ([...this.#job.order].every((name) => this.#winners.has(name))) this.#publishingAtMs = nowMs;
   }
 
   /** Records that this run retries the failed run `from`, and takes over its finished tasks. */
-  retries(from: string, done: FinishedTasks['done'], nowMs: number): void {
+  recordRetryOf(from: string, done: FinishedTasks['done'], nowMs: number): void {
     const names = Object.keys(done);
     for (const [task, { winners, progress }] of Object.entries(done)) {
       this.report(task, 0, progress, [], nowMs);
-      this.finished(task, winners, nowMs);
+      this.finishTask(task, winners, nowMs);
     }
     const because =
       names.length > 0
@@ -126,17 +126,17 @@ export class JobState {
   }
 
   /** The finished tasks that a retry can take over if this run fails. */
-  done(): FinishedTasks['done'] {
+  finishedTasks(): FinishedTasks['done'] {
     // SQL stages are excluded, because a retry plans the query again and may get different stages.
     const declaredTasks = [...this.#winners].filter(([task]) => this.#declaredJob.order.includes(task));
     return Object.fromEntries(declaredTasks.map(([task, winners]) => [task, { winners, progress: this.#taskProgress(task) }]));
   }
 
-  published(nowMs: number): void {
+  markPublished(nowMs: number): void {
     this.#finishedAtMs = nowMs;
   }
 
-  failed(message: string | undefined, nowMs: number): void {
+  markFailed(message: string | undefined, nowMs: number): void {
     this.#failure = message;
     this.#finishedAtMs = nowMs;
     // All attempts have ended, even if their TaskMaster could no longer report it.
@@ -144,18 +144,19 @@ export class JobState {
       for (const [shard, report] of reports) reports.set(shard, { ...report, running: 0, containers: 0 });
   }
 
-  /** Pauses or resumes the job, or only `task`. `steered` and `steer` save and restore pauses and priority across continue-as-new. */
+  /** Pauses or resumes the job, or only `task`. */
   pause(paused: boolean, task?: string): void {
     if (task === undefined) this.paused = paused;
     else if (paused) this.#pausedTasks.add(task);
     else this.#pausedTasks.delete(task);
   }
 
-  steered(): JobControls {
+  /** The pauses and the priority, to restore after continue-as-new. */
+  saveControls(): JobControls {
     return { paused: this.paused, pausedTasks: [...this.#pausedTasks], priority: this.priority };
   }
 
-  steer({ paused, pausedTasks, priority }: JobControls): void {
+  restoreControls({ paused, pausedTasks, priority }: JobControls): void {
     this.paused = paused;
     this.priority = priority;
     for (const task of pausedTasks) this.#pausedTasks.add(task);
@@ -181,7 +182,7 @@ export class JobState {
     return instances.filter((instance) => (madeIn.get(instance) ?? 0) <= generation);
   }
 
-  repaired(task: string, instances: readonly number[], winners: Winners): void {
+  recordRepair(task: string, instances: readonly number[], winners: Winners): void {
     const generations = this.#generations.get(task) ?? { last: 0, madeIn: new Map<number, number>() };
     generations.last++;
     for (const instance of instances) generations.madeIn.set(instance, generations.last);
@@ -189,9 +190,9 @@ export class JobState {
     this.#winners.set(task, winners);
   }
 
-  // ---- answers to queries; `after` lists a task's predecessors ----
+  // ---- answers to queries ----
 
-  after(task: string): string[] {
+  predecessorsOf(task: string): string[] {
     const { input } = this.#job.tasks[task]!;
     return input.kind === 'shuffle' ? input.from : [];
   }
@@ -199,7 +200,7 @@ export class JobState {
   /** Whether other tasks can start now that `task` has finished. */
   startsOthers(task: string): boolean {
     return this.#job.order.some((other) => {
-      const after = this.after(other);
+      const after = this.predecessorsOf(other);
       return after.includes(task) && after.every((earlier) => this.#winners.has(earlier));
     });
   }

@@ -17,7 +17,7 @@ export class NodeHealth {
   #freeBytes = Number.POSITIVE_INFINITY;
 
   /** Records the outcome of an attempt that was not killed. */
-  ended(job: string, isOk: boolean, nowMs: number): void {
+  recordOutcome(job: string, isOk: boolean, nowMs: number): void {
     if (isOk) this.#failedJobs = [];
     else this.#failedJobs = [...this.#failedJobs, job].slice(-FAILURES_MIN);
     if (this.#failedJobs.length < FAILURES_MIN || new Set(this.#failedJobs).size < FAILING_JOBS_MIN) return;

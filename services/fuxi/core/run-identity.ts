@@ -3,7 +3,7 @@
  * from the job document, so even a run that has not started has one. A *dated* document is one that uses dates or parameters.
  */
 import { dateOf, localMsOf, type Timetable, timetableOf } from '../../base/timetable.ts';
-import { type Fields, isDated } from './job-dates.ts';
+import { isDated, type JsonObject } from './job-dates.ts';
 
 /** The time zone and cron expression of a Temporal Schedule, as fields of a job document. */
 export interface ScheduleFields {
@@ -31,18 +31,21 @@ export interface RunStart {
   /** The scheduled start time, or the actual one for an unscheduled run. */
   plannedMs: number;
   hasParent: boolean;
-  memo?: Fields | undefined;
+  memo?: JsonObject | undefined;
 }
 
 /** Adds the memo's schedule fields to a dated document. In an undated one, they would turn literal braces into placeholders. */
-export const withScheduleFields = (document: unknown, memo: Fields | undefined): unknown =>
+export const withScheduleFields = (document: unknown, memo: JsonObject | undefined): unknown =>
   isDated(document) ? { ...(memo?.[SCHEDULE_MEMO] as ScheduleFields | undefined), ...document } : document;
 
 const textOr = (value: unknown, fallback: string): string => (typeof value === 'string' && value !== '' ? value : fallback);
 
 /** Derives a run's identity from its document, which need not be valid. */
 export function identityOf(document: unknown, { plannedMs, hasParent, memo }: RunStart): RunIdentity {
-  const fields: Fields = { ...(memo?.[SCHEDULE_MEMO] as ScheduleFields | undefined), ...(typeof document === 'object' ? document : {}) };
+  const fields: JsonObject = {
+    ...(memo?.[SCHEDULE_MEMO] as ScheduleFields | undefined),
+    ...(typeof document === 'object' ? document : {}),
+  };
   const timetable = timetableOf(fields);
   const hasDate = typeof fields.date === 'string' && !Number.isNaN(localMsOf(fields.date));
   const parameters = Object.entries(typeof fields.parameters === 'object' ? (fields.parameters ?? {}) : {});

@@ -5,7 +5,7 @@
 import type { Problem } from '../../base/problems.ts';
 import { localMsOf, timetableOf } from '../../base/timetable.ts';
 import { parseJob } from './document.ts';
-import { type Fields, isDated, mentionsDate, mentionsHour } from './job-dates.ts';
+import { isDated, type JsonObject, mentionsDate, mentionsHour } from './job-dates.ts';
 import type { ScheduleFields } from './run-identity.ts';
 
 const YEAR_MS = 365 * 86_400_000;
@@ -14,10 +14,11 @@ const CLOCK_SKEW_MS = 60_000;
 
 export const hasUnfilledDate = (document: unknown): boolean => !isDated(document) && mentionsDate(document);
 
-const needsDate = (document: Fields): boolean => mentionsDate(document) || ['after', 'due'].some((field) => document[field] !== undefined);
+const needsDate = (document: JsonObject): boolean =>
+  mentionsDate(document) || ['after', 'due'].some((field) => document[field] !== undefined);
 
 /** Problems of a document that a schedule starts repeatedly. `schedule` is undefined if it can't be read. */
-export function scheduledProblems(document: Fields, schedule: ScheduleFields | undefined): Problem[] {
+export function scheduledProblems(document: JsonObject, schedule: ScheduleFields | undefined): Problem[] {
   if (document.date !== undefined) return [{ path: 'date', message: 'would be the same in all runs of the schedule; remove it' }];
   if (hasUnfilledDate(document)) {
     const why = 'is missing, so {date} and {hour} would stay plain text in each run of the schedule';
@@ -31,19 +32,19 @@ export function scheduledProblems(document: Fields, schedule: ScheduleFields | u
 }
 
 /** Temporal's older `cronSchedule` creates each run when the previous one ends, and does not pass it the scheduled time. */
-export const cronWorkflowProblems = (document: Fields): Problem[] =>
+export const cronWorkflowProblems = (document: JsonObject): Problem[] =>
   needsDate(document)
     ? [{ path: '', message: 'uses its date, which is unknown in a workflow with a "cronSchedule"; start it with a Temporal Schedule' }]
     : [];
 
 /** Whether the job must run only once in an hour that a clock change repeats, to avoid duplicate work. A job that merely refreshes data runs twice. */
-export function runsOncePerDate(document: Fields): boolean {
+export function runsOncePerDate(document: JsonObject): boolean {
   const { cron } = timetableOf(document);
   return mentionsHour(document) || (cron !== undefined && cron.hours.length < 24);
 }
 
 /** Notes for the user about a job that was not started by a schedule. */
-export const unscheduledNotes = (document: Fields): string[] => [
+export const unscheduledNotes = (document: JsonObject): string[] => [
   ...(hasUnfilledDate(document)
     ? ['{date} and {hour} stay plain text here; to fill them in, add a "timezone" or a "date" to the document']
     : []),
@@ -53,7 +54,7 @@ export const unscheduledNotes = (document: Fields): string[] => [
 ];
 
 /** Notes for the user about a job whose schedule was not created by `feitian job`. */
-export function scheduleNotes(document: Fields, schedule: ScheduleFields, plannedMs: number): string[] {
+export function scheduleNotes(document: JsonObject, schedule: ScheduleFields, plannedMs: number): string[] {
   const timetable = timetableOf(schedule);
   const nowMs = localMsOf(timetable.dateAt(plannedMs));
   const [skipped] = timetable.skippedDates(nowMs, nowMs + YEAR_MS);
@@ -70,7 +71,7 @@ export function scheduleNotes(document: Fields, schedule: ScheduleFields, planne
 }
 
 /** Validates a backfill (one job run for many dates): finds an invalid document, future dates, which have no data yet, and duplicates. */
-export function backfillProblems(job: Fields, dates: readonly string[], nowMs: number): Problem[] {
+export function backfillProblems(job: JsonObject, dates: readonly string[], nowMs: number): Problem[] {
   const parsed = parseJob({ ...job, date: dates[0] });
   if (!parsed.ok) return parsed.problems.map(({ path, message }) => ({ path: path === '' ? 'job' : `job.${path}`, message }));
   const now = timetableOf({ timezone: job.timezone }).dateAt(nowMs + CLOCK_SKEW_MS);

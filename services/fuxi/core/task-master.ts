@@ -160,7 +160,7 @@ export class TaskMaster {
   }
 
   /** A repair has produced the lost inputs again. */
-  repaired(generation: number): void {
+  onInputRepaired(generation: number): void {
     this.#generation = generation;
     for (const instance of this.#instances.values()) if (instance.state === 'awaiting-repair') instance.state = 'waiting';
   }
@@ -257,7 +257,7 @@ export class TaskMaster {
       wakeTimes.push(...wakeTimesOf(instance, nowMs));
       if (instance.notBeforeMs <= nowMs) waiting.push(instance);
     }
-    const badNodes = this.#nodes.bad();
+    const badNodes = this.#nodes.nodesToAvoid();
     for (const held of this.#containers.values()) {
       if (waiting.length === 0) return;
       const { node } = held.container;
@@ -311,7 +311,7 @@ export class TaskMaster {
       instance.state = 'running';
       instance.lastAttempt++;
       instance.live.set(instance.lastAttempt, { batch: id, node: held.container.node, generation: this.#generation });
-      this.#nodes.used(held.container.node);
+      this.#nodes.addNode(held.container.node);
       return { instance: instance.index, attempt: instance.lastAttempt, backup };
     });
     held.batch = id;
@@ -342,11 +342,11 @@ export class TaskMaster {
   #uselessNodes(waiting: Instance[], stragglers: string[], nowMs: number): string[] {
     const startable = waiting.length + stragglers.length > 0;
     const useless = this.#nodes
-      .known()
+      .knownNodes()
       .filter(
         (node) => startable && waiting.every((instance) => !mayRunOn(instance, node, nowMs)) && stragglers.every((at) => at === node),
       );
-    return [...new Set([...this.#nodes.bad(), ...useless])].sort();
+    return [...new Set([...this.#nodes.nodesToAvoid(), ...useless])].sort();
   }
 
   // ---- results ----
@@ -366,14 +366,14 @@ export class TaskMaster {
       const outdated = result.code === 'ShuffleLost' && generation !== this.#generation;
       const missing = result.code === 'ProgramNotFound' && this.#options.missingProgramIsFatal?.();
       const kind = outdated ? 'uncounted' : missing ? 'fatal' : failureKind(result.code);
-      return this.#failed(instance, batch.container.node, result, kind, nowMs);
+      return this.#handleFailure(instance, batch.container.node, result, kind, nowMs);
     }
 
     instance.state = 'done';
     instance.winner = result.attempt;
     this.#doneCount++;
     recordTiming(this.#timings, instance.bytes, result.ms);
-    this.#nodes.done(batch.container.node);
+    this.#nodes.recordSuccess(batch.container.node);
     const { progress } = this;
     progress.done = this.#doneCount;
     progress.bytesIn += result.bytesIn;
@@ -391,13 +391,13 @@ export class TaskMaster {
     }
   }
 
-  #failed(instance: Instance, node: string, result: AttemptResult & { ok: false }, kind: FailureKind, nowMs: number): void {
+  #handleFailure(instance: Instance, node: string, result: AttemptResult & { ok: false }, kind: FailureKind, nowMs: number): void {
     this.progress.failedAttempts++;
     const hasOtherAttempt = instance.live.size > 0;
     if (kind === 'fatal') return this.giveUp(result.code, `instance ${instance.index} on ${node}: ${result.message}`);
     if (kind === 'counted') {
       instance.counted++;
-      this.#nodes.failed(node, instance.index);
+      this.#nodes.recordFailure(node, instance.index);
     } else instance.uncounted++;
     if (instance.counted >= this.#options.maxAttempts)
       return this.giveUp(

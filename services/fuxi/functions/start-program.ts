@@ -25,10 +25,10 @@ export interface StartedProgram {
   close(): Promise<void>;
 }
 
-/** Starts the subprocess that runs a user-defined SQL function, in the container's sandbox (`fence`). @param directory where its FIFOs go */
+/** Starts the subprocess that runs a user-defined SQL function, in the container's sandbox. @param directory where its FIFOs go */
 export function startProgram(
   { name, language }: SqlFunction,
-  { fence, tmpDirectory, workDirectory }: Pick<RunnerServices, 'fence' | 'tmpDirectory' | 'workDirectory'>,
+  { sandbox, tmpDirectory, workDirectory }: Pick<RunnerServices, 'sandbox' | 'tmpDirectory' | 'workDirectory'>,
   directory: string,
 ): StartedProgram {
   const startedAtMs = performance.now();
@@ -36,7 +36,7 @@ export function startProgram(
   const answers = openPipe(join(directory, `${name}.answers`));
   const command = COMMANDS[language]();
   // A function needs only its arguments, so it gets no network.
-  const start = fence ? sandboxed(command, fence, { workDirectory, tmpDirectory, network: false }) : { command, options: {}, env: {} };
+  const start = sandbox ? sandboxed(command, sandbox, { workDirectory, tmpDirectory, network: false }) : { command, options: {}, env: {} };
   const child = spawn(start.command[0]!, start.command.slice(1), {
     ...start.options,
     cwd: workDirectory,

@@ -1,5 +1,5 @@
 import { collectOnScrape, createMetrics } from '../../base/metrics.ts';
-import { missingContainersOf } from '../core/pool/lines.ts';
+import { missingContainersOf } from '../core/pool/queues.ts';
 import { sumResources } from '../core/pool/resources.ts';
 import type { GroupState } from '../groups-contract.ts';
 import { FUXI_MASTER_METRICS } from '../metrics.ts';

@@ -22,7 +22,7 @@ import { createExchange } from './ops/exchange.ts';
 import { createExplain, createForecast } from './ops/explain.ts';
 import { createGroups } from './ops/groups.ts';
 import { createHolders } from './ops/holders.ts';
-import { createNodes } from './ops/nodes.ts';
+import { createListNodes } from './ops/nodes.ts';
 import { createPlaceServices } from './ops/place-services.ts';
 import { createSetGroups } from './ops/set-groups.ts';
 import { Outbox } from './outbox.ts';
@@ -38,12 +38,12 @@ export interface FuxiMasterPorts {
 export const start: StartRole = async (config) => startFuxiMaster(config, { workflows: await config.workflows!() });
 
 /**
- * Starts the role `fuxi-master`, and resolves once this process is the leader or a standby (leadership.ts). If a later election throws, the returned
- * promise `over` resolves with the reason, which ends the process.
+ * Starts the role `fuxi-master`, and resolves once this process is the leader or a standby (leadership.ts). If a later election throws, the process
+ * ends with that reason.
  */
 export function startFuxiMaster(config: RoleConfig, ports: FuxiMasterPorts): Promise<RunningRole & { address: string }> {
   const { log = createLogger({ role: 'fuxi-master' }) } = ports;
-  return runRole(config, { service: FUXI_MASTER_SERVICE, log }, async ({ nuwa, kuafu, closing }) => {
+  return runRole(config, { service: FUXI_MASTER_SERVICE, log }, async ({ nuwa, kuafu, addCleanup }) => {
     let term: Term | undefined;
     const leader = (): FuxiMaster => {
       if (!term) throw new KuafuError('Unavailable', 'this FuxiMaster does not lead');
@@ -51,7 +51,7 @@ export function startFuxiMaster(config: RoleConfig, ports: FuxiMasterPorts): Pro
     };
     const implementation = implement(fuxiMasterService, {
       exchange: (request) => createExchange(leader())(request),
-      nodes: () => createNodes(leader())(),
+      nodes: () => createListNodes(leader())(),
       holders: () => createHolders(leader())(),
       groups: () => createGroups(leader())(),
       setGroups: createSetGroups(nuwa),
@@ -82,11 +82,11 @@ export function startFuxiMaster(config: RoleConfig, ports: FuxiMasterPorts): Pro
           campaigning = campaign(onReady);
           campaigning.catch(failed);
         });
-        closing(async () => {
+        addCleanup(async () => {
           stopping.abort();
           await campaigning;
         });
-        return { over: campaigning.then(() => new Promise<never>(() => {}), messageOf) };
+        return { exitReason: campaigning.then(() => new Promise<never>(() => {}), messageOf) };
       },
     };
   });

@@ -1,4 +1,4 @@
-/** The process that runs a task's command, and how to start it with Node's `spawn`. starter.ts has a faster way. */
+/** The process that runs a task's command, and how to start it with Node's `spawn`. fork-server.ts has a faster way. */
 import { type SpawnOptions, spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
 

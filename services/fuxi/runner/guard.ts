@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 /** File descriptor of a pipe whose other end only Tubo holds. */
 export const GUARD_FD = 4;
 
-/** The pids of this process and its helpers: the guard shell, and the fork server that starts commands (starter.ts). */
+/** The pids of this process and its helpers: the guard shell, and the fork server that starts commands (fork-server.ts). */
 export const ownPids = new Set([process.pid]);
 
 /** Starts a shell that waits until the pipe closes, which happens when Tubo dies. The shell then kills this process group, including itself. */

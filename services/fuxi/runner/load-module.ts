@@ -17,8 +17,8 @@ const INPUTS = { files: 'files to read', shuffle: 'a shuffle to read', none: 'no
 export type LoadedProgram = Partial<MapProgram & ReduceProgram & SourceProgram>;
 
 /**
- * Loads the program that `module` names as `<file>#<export>`, with the job's environment `variables`. Without a sandbox (`fence`), a *plain* module,
- * one without imports or I/O, is compiled directly; any other is imported. The runner's `history` records which kind it has loaded. Errors:
+ * Loads the program that `module` names as `<file>#<export>`, with the job's environment `variables`. Without a sandbox, a *plain* module, one
+ * without imports or I/O, is compiled directly; any other is imported. The runner's `history` records which kind it has loaded. Errors:
  * ProgramNotFound, ProgramFailed, NeedsNewRunner.
  */
 export async function loadModule(
@@ -30,9 +30,9 @@ export async function loadModule(
   const hash = module.lastIndexOf('#');
   if (hash <= 0) throw new FuxiError('ProgramNotFound', `${module} must name an export, as in wordcount.ts#map`);
   const name = module.slice(hash + 1);
-  const { directories: places, tmpDirectory, fence, history } = services;
+  const { directories: places, tmpDirectory, sandbox, history } = services;
   const file = await findModule(module.slice(0, hash), places, services.pangu);
-  const plain = fence ? undefined : await compilePlain(file, places.fetched);
+  const plain = sandbox ? undefined : await compilePlain(file, places.fetched);
   history.takeModule(plain ? 'plain' : 'other');
   let exports: Record<string, unknown>;
   try {

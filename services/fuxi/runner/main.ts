@@ -21,6 +21,7 @@ import { runAttempt } from './attempt.ts';
 import { AttemptLog } from './attempt-log.ts';
 import { assertNoLateEmit } from './emit.ts';
 import { attemptFailure, storageFailure } from './failures.ts';
+import { ForkServer } from './fork-server.ts';
 import { guardGroup, killOwnGroup } from './guard.ts';
 import { NeedsNewRunner, RunnerHistory } from './history.ts';
 import type { RunnerIdentity } from './identity.ts';
@@ -35,7 +36,6 @@ import {
 } from './messages.ts';
 import { readPrintedOutput } from './printed.ts';
 import type { RunnerServices } from './runner-services.ts';
-import { Starter } from './starter.ts';
 
 const PROGRESS_MS = 500;
 
@@ -53,7 +53,7 @@ let connecting: Promise<Storage> | undefined;
 let identity: RunnerIdentity | undefined;
 let isTlsEnabled = false;
 const history = new RunnerHistory();
-const starter = new Starter(killOwnGroup);
+const forkServer = new ForkServer(killOwnGroup);
 
 /** Output that a module prints, and Node's own warnings, go to the attempt's log. */
 const toLog = ((bytes: Uint8Array | string, encoding?: BufferEncoding | (() => void), done?: () => void): boolean => {
@@ -148,7 +148,7 @@ function sendToTubo(message: RunnerMessage, then?: () => void): void {
   process.send?.(message, undefined, undefined, () => then?.());
 }
 
-function createServices({ cluster, node, nuwa, tls, programs, sharedDirectories, directory, fence }: RunnerEnvironment): RunnerServices {
+function createServices({ cluster, node, nuwa, tls, programs, sharedDirectories, directory, sandbox }: RunnerEnvironment): RunnerServices {
   const storage = (): Promise<Storage> =>
     (connecting ??= connect().catch((error) => {
       connecting = undefined;
@@ -165,11 +165,11 @@ function createServices({ cluster, node, nuwa, tls, programs, sharedDirectories,
   return {
     node,
     history,
-    starter,
+    forkServer,
     workDirectory: process.cwd(),
     scratchDirectory: join(directory, 'scratch'),
     tmpDirectory: join(directory, 'tmp'),
-    ...(fence ? { fence } : {}),
+    ...(sandbox ? { sandbox } : {}),
     sharedDirectories,
     directories: { programs, fetched: join(directory, 'programs') },
     pangu: async () => (await storage()).pangu,

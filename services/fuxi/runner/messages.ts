@@ -72,7 +72,7 @@ export interface RunnerEnvironment {
   /** The container's own directory: `work/` (working directory), `scratch/` (spills), `tmp/`, `programs/` (fetched from Pangu). */
   directory: string;
   /** Set if programs run in a sandbox. */
-  fence?: RunnerSandbox;
+  sandbox?: RunnerSandbox;
 }
 
 export function toEnvironment(environment: RunnerEnvironment): Record<string, string> {
@@ -84,7 +84,7 @@ export function toEnvironment(environment: RunnerEnvironment): Record<string, st
     FEITIAN_PROGRAMS: environment.programs.join(':'),
     FEITIAN_SHARED_DIRECTORIES: environment.sharedDirectories.join(','),
     FEITIAN_CONTAINER_DIR: environment.directory,
-    ...(environment.fence ? { FEITIAN_CONTAINER_FENCE: JSON.stringify(environment.fence) } : {}),
+    ...(environment.sandbox ? { FEITIAN_CONTAINER_FENCE: JSON.stringify(environment.sandbox) } : {}),
   };
 }
 
@@ -94,7 +94,7 @@ export function fromEnvironment(env: NodeJS.ProcessEnv): RunnerEnvironment {
     if (text === undefined) throw new Error(`${name} is not set; the runner can only be started by Tubo`);
     return text;
   };
-  const { FEITIAN_TLS_CERTIFICATE: certificateFile, FEITIAN_TLS_KEY: keyFile, FEITIAN_CONTAINER_FENCE: fence } = env;
+  const { FEITIAN_TLS_CERTIFICATE: certificateFile, FEITIAN_TLS_KEY: keyFile, FEITIAN_CONTAINER_FENCE: sandbox } = env;
   return {
     cluster: value('FEITIAN_CLUSTER'),
     node: value('FEITIAN_NODE'),
@@ -103,6 +103,6 @@ export function fromEnvironment(env: NodeJS.ProcessEnv): RunnerEnvironment {
     programs: value('FEITIAN_PROGRAMS').split(':').filter(Boolean),
     sharedDirectories: value('FEITIAN_SHARED_DIRECTORIES').split(',').filter(Boolean),
     directory: value('FEITIAN_CONTAINER_DIR'),
-    ...(fence === undefined ? {} : { fence: JSON.parse(fence) as RunnerSandbox }),
+    ...(sandbox === undefined ? {} : { sandbox: JSON.parse(sandbox) as RunnerSandbox }),
   };
 }

@@ -1,7 +1,6 @@
 /**
  * Prepares a task's command for one attempt: converts its input to lines, and its output to key-value records or to plain bytes. If the next task is
- * a command that reads one-to-one, the output is *verbatim*: each line keeps all its bytes. A fork server (`starter`) starts commands quickly, and
- * `fence` is their sandbox.
+ * a command that reads one-to-one, the output is *verbatim*: each line keeps all its bytes.
  */
 import { basename } from 'node:path';
 import type { RecordFormat } from '../../datasets/contract.ts';
@@ -44,7 +43,7 @@ export function prepareCommand(
           if (output.full) return output.drain();
         };
         const env = { ...programEnvironment(assignment, services), ...extraEnv };
-        const { fence, starter, tmpDirectory, workDirectory } = services;
+        const { sandbox, forkServer, tmpDirectory, workDirectory } = services;
         await runCommand({
           command: found,
           directory: workDirectory,
@@ -52,8 +51,8 @@ export function prepareCommand(
           input,
           onOutput,
           log,
-          starter,
-          ...(fence ? { fence: { ...fence, tmpDirectory, image: assignment.image, network: assignment.network } } : {}),
+          forkServer,
+          ...(sandbox ? { sandbox: { ...sandbox, tmpDirectory, image: assignment.image, network: assignment.network } } : {}),
         });
         for (const records of parsers) records.finish();
       };

@@ -19,10 +19,10 @@ import { becomeUser } from './sandbox.ts';
 const FILE_SHARE = 0.25;
 
 export async function prepareModule(module: string, assignment: AttemptAssignment, services: RunnerServices): Promise<PreparedProgram> {
-  if (services.fence) {
-    // In a sandbox (`fence`), connect to Pangu first, because the host's certificate is unreadable once privileges are dropped.
+  if (services.sandbox) {
+    // In a sandbox, connect to Pangu first, because the host's certificate is unreadable once privileges are dropped.
     await services.pangu();
-    becomeUser(services.fence);
+    becomeUser(services.sandbox);
   }
   const program = (services.module ??= await loadModule(module, assignment.input.kind, jobVariables(assignment), services));
   const call: PreparedProgram['run'] = (input, output, counts) => {

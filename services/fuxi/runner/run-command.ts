@@ -12,9 +12,9 @@ import { type Exit, spawnCommand } from './command-process.ts';
 import { killLeftoverProcesses } from './end-leftovers.ts';
 import { whyCommandNotFound, whyNotStarted } from './explain-start.ts';
 import { withStandardError } from './failures.ts';
+import type { ForkServer } from './fork-server.ts';
 import type { RunnerSandbox } from './messages.ts';
 import { type SandboxOptions, sandboxed } from './sandbox.ts';
-import type { Starter } from './starter.ts';
 
 /** If the command has exited but its output is still open, the attempt fails after this long without a byte. */
 const OUTPUT_OPEN_MS = 10_000;
@@ -33,17 +33,17 @@ export interface CommandOptions {
   onOutput: (bytes: Buffer) => Promise<void> | void;
   log: AttemptLog;
   /** Set if the command runs in a sandbox. */
-  fence?: RunnerSandbox & Omit<SandboxOptions, 'workDirectory'>;
+  sandbox?: RunnerSandbox & Omit<SandboxOptions, 'workDirectory'>;
   /** The fork server, which starts commands faster than Node does. Not used inside a sandbox. */
-  starter?: Starter | undefined;
+  forkServer?: ForkServer | undefined;
 }
 
-export async function runCommand({ command, directory, env, input, onOutput, log, fence, starter }: CommandOptions): Promise<void> {
-  const start = fence ? sandboxed(command, fence, { ...fence, workDirectory: directory }) : { command, options: {}, env: {} };
+export async function runCommand({ command, directory, env, input, onOutput, log, sandbox, forkServer }: CommandOptions): Promise<void> {
+  const start = sandbox ? sandboxed(command, sandbox, { ...sandbox, workDirectory: directory }) : { command, options: {}, env: {} };
   const [file] = command;
   const startedAtMs = performance.now();
   const commandStart = { command: start.command, directory, env: { ...env, ...start.env }, hasInput: input !== undefined };
-  const child = starter && !fence ? await starter.start(commandStart) : spawnCommand(commandStart, start.options);
+  const child = forkServer && !sandbox ? await forkServer.start(commandStart) : spawnCommand(commandStart, start.options);
   const exited = child.exited.catch(async (error) => Promise.reject(await whyNotStarted(start.command[0]!, directory, error)));
   child.stderr.on('data', (bytes: Buffer) => log.write(bytes));
   const stderrClosed = new Promise((resolve) => child.stderr.once('close', resolve));
@@ -64,8 +64,8 @@ export async function runCommand({ command, directory, env, input, onOutput, log
   for (const side of streams) if (side.status === 'rejected') throw side.reason;
   const { exitCode, signal } = exit.value;
   if (exitCode === 0) return;
-  const notStarted = fence !== undefined && NOT_STARTED.test(log.tail);
-  if (notStarted && fence.image && !file!.startsWith(`${directory}/`))
+  const notStarted = sandbox !== undefined && NOT_STARTED.test(log.tail);
+  if (notStarted && sandbox.image && !file!.startsWith(`${directory}/`))
     throw new FuxiError('ProgramNotFound', `there is no command "${file}" in the image, or its interpreter is missing there`);
   if (notStarted)
     throw await whyNotStarted(
@@ -73,8 +73,8 @@ export async function runCommand({ command, directory, env, input, onOutput, log
       directory,
       Object.assign(new Error('no such program'), { code: exitCode === 127 ? 'ENOENT' : 'EACCES' }),
     );
-  const unfound = exitCode === 126 || exitCode === 127 ? await whyCommandNotFound(file!, directory) : undefined;
-  if (unfound) throw new FuxiError('ProgramNotFound', unfound);
+  const notFoundReason = exitCode === 126 || exitCode === 127 ? await whyCommandNotFound(file!, directory) : undefined;
+  if (notFoundReason) throw new FuxiError('ProgramNotFound', notFoundReason);
   const how = signal ? `killed by ${signal}` : `exit code ${exitCode}`;
   throw withStandardError('ProgramFailed', how, log.tail, signal ? { signal } : { exitCode });
 }

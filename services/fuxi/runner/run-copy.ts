@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { digestOf } from '../../base/digest.ts';
 import { NO_BYTES } from '../../datasets/core/memory.ts';
-import { isShared } from '../../datasets/core/shared-path.ts';
+import { isSharedDirectoryPath } from '../../datasets/core/shared-path.ts';
 import { inputFailure } from '../../datasets/files/input-failure.ts';
 import { readSplits } from '../../datasets/files/read-splits.ts';
 import { SharedFiles } from '../../datasets/files/shared-files.ts';
@@ -50,7 +50,7 @@ async function openTarget(
   pangu: PanguClient,
   shared: SharedFiles,
 ): Promise<CopyTarget> {
-  if (!isShared(to)) return panguTarget(pangu, attemptPath(taskDirectory(job.runId, task), instance, attempt), node);
+  if (!isSharedDirectoryPath(to)) return panguTarget(pangu, attemptPath(taskDirectory(job.runId, task), instance, attempt), node);
   try {
     return await sharedTarget(shared, to, job.runId, `${task}.${instance}.${attempt}`);
   } catch (error) {
@@ -66,12 +66,12 @@ interface Source {
 /** `version`: the file's version at planning time, which is checked for files outside Pangu. */
 async function openSource(path: string, version = '', pangu: PanguClient, shared: SharedFiles): Promise<Source> {
   try {
-    const found = await (isShared(path) ? shared : pangu).stat(path);
+    const found = await (isSharedDirectoryPath(path) ? shared : pangu).stat(path);
     return {
       found,
       async *read() {
         try {
-          yield* isShared(path) ? shared.createReadStream(path, version) : pangu.createReadStream(path);
+          yield* isSharedDirectoryPath(path) ? shared.createReadStream(path, version) : pangu.createReadStream(path);
         } catch (error) {
           throw inputFailure(error, path);
         }

@@ -3,18 +3,18 @@ import type { FileInput } from '../../datasets/files/input-files.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { Combine } from '../core/combine.ts';
+import type { ForkServer } from './fork-server.ts';
 import type { RunnerHistory } from './history.ts';
 import type { LoadedProgram } from './load-module.ts';
 import type { RunnerSandbox } from './messages.ts';
 import type { AttemptOutput } from './output.ts';
 import type { ProgramDirectories } from './program-files.ts';
-import type { Starter } from './starter.ts';
 
 /** What a runner (the process of a container) reuses for all its attempts. */
 export interface RunnerServices {
   history: RunnerHistory;
   /** A fork server, which starts commands faster than Node. @default Node spawns them directly */
-  starter?: Starter;
+  forkServer?: ForkServer;
   /** The program of the task, once it is loaded. */
   module?: LoadedProgram;
   node: string;
@@ -24,7 +24,7 @@ export interface RunnerServices {
   tmpDirectory: string;
   directories: ProgramDirectories;
   /** Set if programs run in a sandbox. */
-  fence?: RunnerSandbox;
+  sandbox?: RunnerSandbox;
   /** Directories outside Pangu whose files jobs may use. */
   sharedDirectories: readonly string[];
   /** Connects on the first call, because an attempt without input and output does not need Pangu. */

@@ -17,7 +17,7 @@ const MEMORY_MIB = 64;
 
 /**
  * Creates the SQL analysis for planning jobs. It opens no connection and loads no DuckDB until the first job with SQL. The planner first calls
- * `facts`, to learn which columns a query names and whether it works row by row. It passes those columns to `read`, which infers the table's schema
+ * `analyze`, to learn which columns a query names and whether it works row by row. It passes those columns to `read`, which infers the table's schema
  * and dialect from its files.
  */
 export function createSqlPlanner(storage: Storage, sharedDirectories: readonly string[]): SqlPlanner {
@@ -29,7 +29,7 @@ export function createSqlPlanner(storage: Storage, sharedDirectories: readonly s
       throw error;
     }));
   return {
-    async facts(sql) {
+    async analyze(sql) {
       try {
         return await analyzeQuery((await database()).connection, sql);
       } catch (error) {

@@ -85,8 +85,8 @@ async function openText(
 ): Promise<SourceTable> {
   const format = { kind: part.format };
   const pieces = (await services.fileInput(format)).pieces(part, 0);
-  const facts = { columns: new Set<string>(), isRowByRow: false, isStar: part.isStar === true };
-  return (await openTable(connection, name, { kind: 'files', format, pieces }, part, facts, directory))!;
+  const analysis = { columns: new Set<string>(), isRowByRow: false, isStar: part.isStar === true };
+  return (await openTable(connection, name, { kind: 'files', format, pieces }, part, analysis, directory))!;
 }
 
 async function openParquetPart(

@@ -7,8 +7,8 @@
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import type { SplitsFile } from '../../datasets/contract.ts';
-import { isObject, parseObjectPath } from '../../datasets/core/object-path.ts';
-import { isShared } from '../../datasets/core/shared-path.ts';
+import { isOssPath, parseObjectPath } from '../../datasets/core/object-path.ts';
+import { isSharedDirectoryPath } from '../../datasets/core/shared-path.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { storedResource } from '../../oss/files-contract.ts';
 import { pathResource } from '../../pangu/client.ts';
@@ -45,7 +45,7 @@ export interface AttemptIdentitiesOptions {
   log: Logger;
 }
 
-/** Input in OSS (`isObject`) needs capabilities of its own. Files in a directory that all nodes mount (`isShared`) need none. */
+/** Input in OSS needs capabilities of its own. Files in a directory that all nodes mount need none. */
 export class AttemptIdentities {
   readonly #options: AttemptIdentitiesOptions;
   /** The last splits file or query plan that was read, cached because all batches of a task need the same one. */
@@ -114,8 +114,8 @@ export class AttemptIdentities {
     const reads: string[] = [];
     const objects: string[] = [];
     const readFiles = (files: readonly string[]): void => {
-      reads.push(...files.filter((path) => !isShared(path) && !isObject(path)));
-      objects.push(...files.filter(isObject));
+      reads.push(...files.filter((path) => !isSharedDirectoryPath(path) && !isOssPath(path)));
+      objects.push(...files.filter(isOssPath));
     };
     const readSplits = async ({ splits }: TaskInput & { kind: 'files' }, part: number): Promise<void> => {
       if (typeof splits === 'string') reads.push(splits);
@@ -157,7 +157,7 @@ export class AttemptIdentities {
 
 /** The paths that an attempt of a `copy` task writes in Pangu: its staging file and the destination. None if that is a shared directory. */
 function copyPaths(program: Program, part: string): string[] {
-  return 'operator' in program && program.operator === 'copy' && !isShared(program.to) ? [part, program.to] : [];
+  return 'operator' in program && program.operator === 'copy' && !isSharedDirectoryPath(program.to) ? [part, program.to] : [];
 }
 
 /** The resource names of the objects, or of their common prefixes if there are many. */

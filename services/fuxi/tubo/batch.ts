@@ -154,8 +154,8 @@ class Batch {
     if (aborted) result = { instance, attempt, ok: false, ms: Date.now() - startedAtMs, ...this.#whyAborted() };
     const state = result.ok ? 'done' : aborted ? 'killed' : 'failed';
     table.end(row, state);
-    this.#services.metrics?.ended(state, result);
-    if (state !== 'killed') this.#services.health?.ended(job.runId, result.ok, Date.now());
+    this.#services.metrics?.recordEnd(state, result);
+    if (state !== 'killed') this.#services.health?.recordOutcome(job.runId, result.ok, Date.now());
     if (!result.ok)
       this.#services.log.info({ workflowId: this.#request.taskWorkflowId, instance, attempt, code: result.code }, `attempt.${state}`);
     await this.#cleanUp(result);

@@ -10,7 +10,7 @@
  * because the program may have left bad state in memory or on disk. Other tasks with the same memory limit can reuse it:
  * - A runner that has only started commands or run built-in operators has no user code in its memory, and serves any user.
  * - Plain modules (JavaScript without imports) share a runner only with tasks of the same user. Other modules share none.
- * - Inside a sandbox (`fence`), a runner serves only one job, and a module shares none.
+ * - Inside a sandbox, a runner serves only one job, and a module shares none.
  */
 import { chmod, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -34,7 +34,7 @@ export interface ContainerOptions {
   env: Record<string, string>;
   packages: Packages;
   programs: readonly string[];
-  fence?: RunnerSandbox;
+  sandbox?: RunnerSandbox;
   groups?: ControlGroups;
 }
 
@@ -68,7 +68,7 @@ export class Container {
     if (this.#runner.isSpent || this.#lastRequest.resources.memoryMiB !== resources.memoryMiB) return false;
     const hasModule = this.#history.hadModule || 'module' in program;
     // Two jobs must not share a sandbox user.
-    if (this.#options.fence) return this.#lastRequest.job.runId === job.runId && !hasModule;
+    if (this.#options.sandbox) return this.#lastRequest.job.runId === job.runId && !hasModule;
     return !hasModule || this.#history.onlyUser === job.user;
   }
 
@@ -84,7 +84,7 @@ export class Container {
     await this.#ending;
     if (!this.#canServe(request)) await this.end();
     try {
-      assertCanIsolate(request, this.#options.fence);
+      assertCanIsolate(request, this.#options.sandbox);
       this.#lastRequest = undefined;
       await this.#prepareFiles(request);
       const { hadModule, onlyUser } = this.#runner ? this.#history : { hadModule: false, onlyUser: request.job.user };
@@ -102,8 +102,8 @@ export class Container {
   }
 
   async #start({ resources }: BatchRequest): Promise<RunnerProcess> {
-    const { directory, env, fence } = this.#options;
-    const runner = await RunnerProcess.start({ directory, env, memoryMiB: resources.memoryMiB, isFenced: fence !== undefined });
+    const { directory, env, sandbox } = this.#options;
+    const runner = await RunnerProcess.start({ directory, env, memoryMiB: resources.memoryMiB, isSandboxed: sandbox !== undefined });
     const group = await this.#options.groups?.create(runner.pid);
     if (group) runner.whyKilled = () => group.whyKilled();
     this.#group = group;
@@ -125,14 +125,14 @@ export class Container {
     if (request.package === undefined && ('command' in request.program || archive !== undefined))
       await copyPrograms(this.#options.programs, work);
     this.#image = request.image === undefined ? undefined : await this.#options.packages.image(request.image);
-    if (!this.#options.fence) return;
-    await chownTree(this.#options.fence.uid, this.directory);
+    if (!this.#options.sandbox) return;
+    await chownTree(this.#options.sandbox.uid, this.directory);
     await chmod(this.directory, 0o700);
   }
 
   /** Makes the log's directory accessible to the container's user, because the programs open the log as that user. */
   async prepareLog(file: string): Promise<void> {
-    if (this.#options.fence) await makeOpenDirectory(dirname(file));
+    if (this.#options.sandbox) await makeOpenDirectory(dirname(file));
   }
 
   /** The image in which the task's commands run; undefined for the node's own root file system. */
@@ -141,7 +141,7 @@ export class Container {
   }
 
   get uid(): number | undefined {
-    return this.#options.fence?.uid;
+    return this.#options.sandbox?.uid;
   }
 
   /** What the limit monitor needs: the container's memory limit, and a way to stop its processes when they exceed a limit. */
@@ -188,7 +188,7 @@ export class Container {
     this.#runner = undefined;
     await runner?.kill();
     // Processes in their own session escape the group kill. Find them by their user, or else by their environment (which they could change).
-    if (runner && this.#options.fence) await killUser(this.#options.fence.uid);
+    if (runner && this.#options.sandbox) await killUser(this.#options.sandbox.uid);
     else if (runner) await killProcessesWithEnv(containerEnvEntry(this.directory));
     await this.#group?.remove();
     this.#group = undefined;

@@ -4,11 +4,11 @@ import { TUBO_METRICS } from '../metrics.ts';
 import type { AttemptRow, AttemptTable } from './attempt-table.ts';
 
 export interface AttemptMetrics {
-  ended(state: Exclude<AttemptRow['state'], 'running'>, result: AttemptResult): void;
+  recordEnd(state: Exclude<AttemptRow['state'], 'running'>, result: AttemptResult): void;
   stop(): void;
 }
 
-/** Exports Tubo's Prometheus metrics about attempts. Call `ended` for each attempt that ends on this node. */
+/** Exports Tubo's Prometheus metrics about attempts. Call `recordEnd` for each attempt that ends on this node. */
 export function reportAttempts(table: AttemptTable): AttemptMetrics {
   const metrics = createMetrics(TUBO_METRICS);
   // Initialise the counters with zero: Prometheus shows an increase only if the counter existed before.
@@ -16,7 +16,7 @@ export function reportAttempts(table: AttemptTable): AttemptMetrics {
   for (const direction of ['in', 'out']) metrics.bytes.inc({ direction }, 0);
   const stop = collectOnScrape(metrics.attemptsRunning, () => [{ value: table.list(undefined).length }]);
   return {
-    ended(state, result) {
+    recordEnd(state, result) {
       metrics.attempts.inc({ outcome: state });
       if (!result.ok) return;
       metrics.attemptSeconds.observe(result.ms / 1000);

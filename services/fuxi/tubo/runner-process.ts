@@ -36,7 +36,7 @@ export interface RunnerOptions {
   env: Record<string, string>;
   memoryMiB: number;
   /** Set if the runner is sandboxed, and so is killed if it uses too much memory. */
-  isFenced?: boolean;
+  isSandboxed?: boolean;
 }
 
 interface RunningAttempt {
@@ -91,11 +91,11 @@ export class RunnerProcess {
     void this.exited.then(() => this.#fail());
   }
 
-  static async start({ directory, env, memoryMiB, isFenced }: RunnerOptions): Promise<RunnerProcess> {
+  static async start({ directory, env, memoryMiB, isSandboxed }: RunnerOptions): Promise<RunnerProcess> {
     const heapMiB = Math.max(HEAP_MIB_MIN, Math.floor(memoryMiB * HEAP_SHARE));
     const printed = await PrintedPipe.create(join(directory, 'printed'));
     const flags = [`--max-old-space-size=${heapMiB}`, '--zero-fill-buffers'];
-    if (!isFenced && memoryMiB >= NO_MARKING_MIB_MIN) flags.push('--no-incremental-marking');
+    if (!isSandboxed && memoryMiB >= NO_MARKING_MIB_MIN) flags.push('--no-incremental-marking');
     const child = spawn(process.execPath, [...flags, ...runnerArguments()], {
       cwd: join(directory, 'work'),
       env,

@@ -1,6 +1,6 @@
 /**
  * Tubo, the agent of one node. It runs batches of attempts in containers, registers the node's resources in Nuwa, and answers requests for attempts
- * and their logs. infra/roles/tubo.ts connects it to Temporal. `fence` is the older name of the sandbox.
+ * and their logs. infra/roles/tubo.ts connects it to Temporal.
  */
 import { chmod, mkdir } from 'node:fs/promises';
 import { availableParallelism, totalmem } from 'node:os';
@@ -81,11 +81,11 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
   if (leftovers > 0) log.warn({ leftovers }, 'containers.killed');
   for (const directory of Object.values(directories)) await mkdir(directory, { recursive: true });
 
-  return runRole(config, { service: TUBO_SERVICE, instance: node.id, log }, async ({ nuwa, openPangu, closing }) => {
+  return runRole(config, { service: TUBO_SERVICE, instance: node.id, log }, async ({ nuwa, openPangu, addCleanup }) => {
     const pangu = await openPangu();
     const table = new AttemptTable();
     const metrics = reportAttempts(table);
-    closing(() => metrics.stop());
+    addCleanup(() => metrics.stop());
     const handlers = { attempts: createAttempts(table, directories.logs), log: createLog(directories.logs) };
     return {
       implementations: [implement(tuboService, handlers)],
@@ -107,7 +107,9 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
           log,
         };
         const programs = (process.env.FEITIAN_PROGRAMS ?? EXAMPLES).split(':').filter(Boolean);
-        const sandbox = config.fence ? await openSandbox(dataDir, process.env.FEITIAN_BUILD ? [process.env.FEITIAN_BUILD] : []) : undefined;
+        const sandbox = config.useSandbox
+          ? await openSandbox(dataDir, process.env.FEITIAN_BUILD ? [process.env.FEITIAN_BUILD] : [])
+          : undefined;
         const groups = sandbox && (await openControlGroups());
         if (sandbox) {
           log.info({ controlGroups: groups !== undefined }, 'fence.open');
@@ -122,8 +124,8 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
           const directory = join(directories.containers, `${escapeFileName(id)}.${++created}`);
           const own = sandbox?.next(containers.users());
           const shared = { cluster, node: node.id, nuwa: config.nuwa, tls, programs, sharedDirectories: config.sharedDirectories ?? [] };
-          const env = { ...passedEnvironment(process.env), ...toEnvironment({ ...shared, directory, ...(own ? { fence: own } : {}) }) };
-          return new Container({ directory, env, packages, programs, ...(own ? { fence: own } : {}), ...(groups ? { groups } : {}) });
+          const env = { ...passedEnvironment(process.env), ...toEnvironment({ ...shared, directory, ...(own ? { sandbox: own } : {}) }) };
+          return new Container({ directory, env, packages, programs, ...(own ? { sandbox: own } : {}), ...(groups ? { groups } : {}) });
         }, services);
         const inUse = (): Set<string> =>
           new Set([...table.list(undefined).map(({ runId }) => escapeFileName(runId)), ...containers.images()]);
@@ -181,7 +183,7 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
           log.info({}, 'node.left');
         };
 
-        closing(async () => {
+        addCleanup(async () => {
           await unregister().catch((error) => log.warn({ error }, 'unregister.failed'));
           await containers.stop('its Tubo is stopping');
           await sandbox?.close();

@@ -78,7 +78,7 @@ export class CallAttempt implements PendingCall, AlarmItem {
     this.id = options.connection.call(this, options.flags, options.body, options.attachment);
   }
 
-  replied(frame: Frame): void {
+  onReply(frame: Frame): void {
     this.#cleanUp();
     this.#meter.received(frame.body.length + frame.attachment.length);
     try {
@@ -92,7 +92,7 @@ export class CallAttempt implements PendingCall, AlarmItem {
     }
   }
 
-  failed(frame: Frame): void {
+  onFailure(frame: Frame): void {
     this.#cleanUp();
     let error: FeitianError;
     try {

@@ -11,11 +11,11 @@ import { SendThrottle } from '../streams/send-throttle.ts';
 import type { Channel, ChannelEvents, Detour, OutgoingFrame } from '../transport.ts';
 import { Slots } from './slots.ts';
 
-/** The caller's side of a call that was sent. Exactly one of `replied`, `failed` and `broken` is called, once. */
+/** The caller's side of a call that was sent. Exactly one of `onReply`, `onFailure` and `broken` is called, once. */
 export interface PendingCall {
-  replied(frame: Frame): void;
+  onReply(frame: Frame): void;
   /** An error frame arrived. */
-  failed(frame: Frame): void;
+  onFailure(frame: Frame): void;
   broken(reason: string): void;
   /** The number (slot) under which the server knows the caller's credentials on this connection; see `slotOf`. */
   readonly slot: number;
@@ -50,8 +50,7 @@ const NOTHING = Buffer.alloc(0);
 /**
  * The client side of one connection, which all calls to an address share. It is `greeting` until the server's hello, then `open`. After a go-away
  * frame it is `leaving`: it accepts no new calls, and closes after the last reply. If the channel breaks in any state, the connection is closed and
- * all pending calls fail. The channel calls `frame`, `violated` (a protocol error), `drained` and `closed`; the alarm, a shared timer, calls `due` at
- * `atMs`.
+ * all pending calls fail. The channel calls the methods of `ChannelEvents`; the alarm, a shared timer, calls `due` at `atMs`.
  */
 export class ClientConnection implements ChannelEvents, AlarmItem {
   readonly #channel: Channel;
@@ -198,12 +197,12 @@ export class ClientConnection implements ChannelEvents, AlarmItem {
     switch (frame.kind) {
       case FRAME_KINDS.reply:
       case FRAME_KINDS.error: {
-        if (this.#state === 'greeting') return this.violated('the first frame is not a hello');
+        if (this.#state === 'greeting') return this.onProtocolViolation('the first frame is not a hello');
         const pending = this.#pending.get(frame.id);
         if (!pending) return; // cancelled in the meantime
         this.#forget(frame.id, pending);
-        if (frame.kind === FRAME_KINDS.reply) pending.replied(frame);
-        else pending.failed(frame);
+        if (frame.kind === FRAME_KINDS.reply) pending.onReply(frame);
+        else pending.onFailure(frame);
         return this.#maybeIdle();
       }
       case FRAME_KINDS.data:
@@ -218,20 +217,20 @@ export class ClientConnection implements ChannelEvents, AlarmItem {
       case FRAME_KINDS.pong:
         return;
       default:
-        return this.violated(`a frame of kind ${frame.kind} from a server`);
+        return this.onProtocolViolation(`a frame of kind ${frame.kind} from a server`);
     }
   }
 
-  violated(problem: string): void {
+  onProtocolViolation(problem: string): void {
     this.#channel.send({ kind: FRAME_KINDS.goAway, id: 0, body: encodeBody({ reason: problem }) });
     this.#channel.close(problem);
   }
 
-  drained(): void {
+  onDrain(): void {
     this.throttle.flush();
   }
 
-  closed(reason: string): void {
+  onClose(reason: string): void {
     if (this.#state === 'closed') return;
     const why = this.#leavingReason ?? reason;
     this.#state = 'closed';
@@ -274,11 +273,11 @@ export class ClientConnection implements ChannelEvents, AlarmItem {
     const pending = this.#pending.get(frame.id);
     if (!pending) return; // cancelled in the meantime
     const problem = pending.streamed ? pending.streamed(frame) : `a frame of kind ${frame.kind} for a call that is no stream`;
-    if (problem !== undefined) this.violated(problem);
+    if (problem !== undefined) this.onProtocolViolation(problem);
   }
 
   #handleHello(frame: Frame): void {
-    if (this.#state !== 'greeting') return this.violated('a second hello');
+    if (this.#state !== 'greeting') return this.onProtocolViolation('a second hello');
     let problem: string | undefined;
     let challenge: ReturnType<typeof readChallenge>;
     try {
@@ -291,7 +290,7 @@ export class ClientConnection implements ChannelEvents, AlarmItem {
     }
     if (typeof challenge === 'string') problem = challenge;
     else if (challenge) this.#slots = this.#newSlots(challenge);
-    if (problem !== undefined) return this.violated(problem);
+    if (problem !== undefined) return this.onProtocolViolation(problem);
     this.#channel.setLimits(FRAME_LIMITS);
     this.#channel.setReferenced(false);
     this.#state = 'open';

@@ -11,13 +11,13 @@ import { totals } from '../meter.ts';
 
 /**
  * What a client tracks for each instance of a service: the number of pending replies, the circuit breaker (core/breaker.ts), and until when to avoid
- * the instance because it answered `Overloaded` with a retry-after delay (`restUntilMs`). An instance without pending replies or recent failures is
- * soon forgotten, so old addresses do not accumulate.
+ * the instance because it answered `Overloaded` with a retry-after delay. An instance without pending replies or recent failures is soon forgotten,
+ * so old addresses do not accumulate.
  */
 interface Instance {
   pending: number;
   breaker: Breaker;
-  restUntilMs: number;
+  backOffUntilMs: number;
 }
 
 export class InstanceHealth {
@@ -30,16 +30,16 @@ export class InstanceHealth {
 
   isHealthy(address: string): boolean {
     const instance = this.#byAddress.get(address);
-    if (!instance || (instance.breaker === CLOSED && instance.restUntilMs === 0)) return true;
+    if (!instance || (instance.breaker === CLOSED && instance.backOffUntilMs === 0)) return true;
     const nowMs = this.#nowMs();
-    return instance.restUntilMs <= nowMs && allowsCall(instance.breaker, nowMs);
+    return instance.backOffUntilMs <= nowMs && allowsCall(instance.breaker, nowMs);
   }
 
   begin(address: string): void {
     if (this.#byAddress.size >= 1_000) this.#forgetOld();
     let instance = this.#byAddress.get(address);
     if (!instance) {
-      instance = { pending: 0, breaker: CLOSED, restUntilMs: 0 };
+      instance = { pending: 0, breaker: CLOSED, backOffUntilMs: 0 };
       this.#byAddress.set(address, instance);
     }
     instance.pending++;
@@ -52,7 +52,7 @@ export class InstanceHealth {
     if (!instance) return;
     instance.pending--;
     if (outcome === 'answered' && instance.breaker === CLOSED && retryAfterMs === 0) {
-      instance.restUntilMs = 0;
+      instance.backOffUntilMs = 0;
       if (instance.pending === 0) this.#byAddress.delete(address);
       return;
     }
@@ -60,7 +60,7 @@ export class InstanceHealth {
     const before = instance.breaker.kind;
     instance.breaker = breakerAfterEnd(instance.breaker, outcome, nowMs);
     if (instance.breaker.kind === 'open' && before !== 'open') totals.breakersOpened++;
-    if (outcome === 'answered') instance.restUntilMs = retryAfterMs > 0 ? nowMs + retryAfterMs : 0;
+    if (outcome === 'answered') instance.backOffUntilMs = retryAfterMs > 0 ? nowMs + retryAfterMs : 0;
     if (mayForget(instance, nowMs)) this.#byAddress.delete(address);
   }
 
@@ -75,6 +75,6 @@ export class InstanceHealth {
   }
 }
 
-function mayForget({ pending, breaker, restUntilMs }: Instance, nowMs: number): boolean {
-  return pending === 0 && restUntilMs <= nowMs && hasNoRecentFailures(breaker, nowMs);
+function mayForget({ pending, breaker, backOffUntilMs }: Instance, nowMs: number): boolean {
+  return pending === 0 && backOffUntilMs <= nowMs && hasNoRecentFailures(breaker, nowMs);
 }

@@ -134,15 +134,15 @@ export class StreamAttempt extends CallAttempt {
     this.#connection.send(creditFrame(this.id, totalBytes));
   }
 
-  override replied(frame: Frame): void {
+  override onReply(frame: Frame): void {
     const fault = this.#stream.incoming.handleEnd(frame.number);
-    if (fault === undefined) return super.replied(frame);
+    if (fault === undefined) return super.onReply(frame);
     this.giveUp(typeof fault === 'string' ? new KuafuError('Unavailable', fault) : fault);
   }
 
-  override failed(frame: Frame): void {
+  override onFailure(frame: Frame): void {
     this.#stream.outgoing.detach();
-    super.failed(frame);
+    super.onFailure(frame);
   }
 
   #settleFault(fault: StreamFault): string | undefined {

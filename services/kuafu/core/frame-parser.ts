@@ -19,9 +19,9 @@ export type DropCause = 'unknown' | 'full';
  * `target` returns the buffer for its next bytes; the caller can read into it directly and then call `advance`, without a copy. An attachment's
  * buffer is allocated once with its final size, and belongs to the receiver of the frame.
  *
- * A header only claims a size, and sending 16 bytes is cheap. So memory for an incomplete frame is reserved in a budget (`account`) before it is
- * allocated: all at once if less than half of the budget is used, otherwise in growing steps, each copied to the next. A frame that does not fit is
- * read to its end and dropped; its sender gets an error, and the stream continues.
+ * A header only claims a size, and sending 16 bytes is cheap. So memory for an incomplete frame is reserved in a budget before it is allocated: all
+ * at once if less than half of the budget is used, otherwise in growing steps, each copied to the next. A frame that does not fit is read to its end
+ * and dropped; its sender gets an error, and the stream continues.
  *
  * Invariants: 1. `#heldBytes` is the size of the current buffers, and is reserved in the budget; 2. while a frame is being dropped, there are no
  * buffers; 3. an attachment has no buffer before its body is complete, so `target` never receives bytes of a body.
@@ -30,7 +30,7 @@ export type DropCause = 'unknown' | 'full';
  */
 export class FrameParser {
   /** Memory budget for incomplete frames; undefined for no limit. */
-  account: PartialFrameBudget | undefined;
+  budget: PartialFrameBudget | undefined;
   #limits: FrameLimits;
   readonly #onFrame: (frame: Frame) => void;
   readonly #onDropped: (header: FrameHeader, cause: DropCause) => void;
@@ -57,7 +57,7 @@ export class FrameParser {
     options: {
       limits?: FrameLimits;
       allocate?: (bytes: number) => Buffer;
-      account?: PartialFrameBudget;
+      budget?: PartialFrameBudget;
       onDropped?: (header: FrameHeader, cause: DropCause) => void;
     } = {},
   ) {
@@ -65,7 +65,7 @@ export class FrameParser {
     this.#onDropped = options.onDropped ?? (() => {});
     this.#limits = options.limits ?? FRAME_LIMITS;
     this.#allocate = options.allocate ?? Buffer.allocUnsafe;
-    this.account = options.account;
+    this.budget = options.budget;
   }
 
   /** Changes the limits, also for the current frame. Limits with `keptBytesMax` mean that the peer is not authenticated yet. */
@@ -74,9 +74,9 @@ export class FrameParser {
     const wasUnauthenticated = this.#unauthenticated;
     this.#limits = limits;
     if (held > 0 && wasUnauthenticated !== this.#unauthenticated) {
-      this.account?.release(held, wasUnauthenticated);
+      this.budget?.release(held, wasUnauthenticated);
       this.#heldBytes = 0;
-      if (!this.account || this.account.reserve(held, this.#unauthenticated)) this.#heldBytes = held;
+      if (!this.budget || this.budget.reserve(held, this.#unauthenticated)) this.#heldBytes = held;
       else this.#drop('full');
     }
     const header = this.#header;
@@ -195,9 +195,9 @@ export class FrameParser {
 
   /** Returns a larger buffer with the same content; EMPTY if there is no space, and then the frame is dropped. */
   #grown(full: Buffer, wholeBytes: number, allocate: (bytes: number) => Buffer): Buffer {
-    const atOnce = !this.account || this.account.canReserveUpFront(wholeBytes - full.length);
+    const atOnce = !this.budget || this.budget.canReserveUpFront(wholeBytes - full.length);
     const bytes = atOnce ? wholeBytes : Math.min(wholeBytes, Math.max(FIRST_BYTES, GROWTH * full.length));
-    if (this.account && !this.account.reserve(bytes - full.length, this.#unauthenticated)) {
+    if (this.budget && !this.budget.reserve(bytes - full.length, this.#unauthenticated)) {
       this.#drop('full');
       return EMPTY;
     }
@@ -249,7 +249,7 @@ export class FrameParser {
   }
 
   #releaseBuffers(): void {
-    this.account?.release(this.#heldBytes, this.#unauthenticated);
+    this.budget?.release(this.#heldBytes, this.#unauthenticated);
     this.#heldBytes = 0;
     this.#body = EMPTY;
     this.#bodyFilled = 0;

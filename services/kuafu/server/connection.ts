@@ -37,8 +37,8 @@ const UNROUTED = meterOf('server', '', '');
  *
  *   greeting --hello--> open --drain--> draining --last reply, peer closes--> closed
  *
- * A protocol violation (`violated`) closes the connection in any state, and affects no other connection. When a call is cancelled or fails early, the
- * frames that are still queued for it are dropped (`withdraw`).
+ * A protocol violation closes the connection in any state, and affects no other connection. When a call is cancelled or fails early, the frames that
+ * are still queued for it are dropped (`withdraw`).
  */
 export class ServerConnection implements ChannelEvents {
   readonly #channel: Channel;
@@ -63,7 +63,7 @@ export class ServerConnection implements ChannelEvents {
     this.#frameWatch = new StalledFrameDetector(channel);
     this.#replies = new ReplyLimiter(channel, shared.unsent);
     this.#wire = { send: (frame) => channel.send(frame), throttle: new SendThrottle(channel, shared.unsent) };
-    this.#helloTimeout = { atMs: shared.clock.monotonicMs() + HELLO_TIMEOUT_MS, due: () => this.violated('no hello in time') };
+    this.#helloTimeout = { atMs: shared.clock.monotonicMs() + HELLO_TIMEOUT_MS, due: () => this.onProtocolViolation('no hello in time') };
     const { admission, clock, alarm, log } = shared;
     if (!admission) return;
     const counted = (requests: number, bytes: number): void => {
@@ -117,7 +117,7 @@ export class ServerConnection implements ChannelEvents {
       default:
         if (isCompressed(frame)) {
           const unpacked = decompressFrame(frame);
-          return typeof unpacked === 'string' ? this.violated(unpacked) : this.frame(unpacked);
+          return typeof unpacked === 'string' ? this.onProtocolViolation(unpacked) : this.frame(unpacked);
         }
         switch (frame.kind) {
           case FRAME_KINDS.request:
@@ -136,12 +136,12 @@ export class ServerConnection implements ChannelEvents {
           case FRAME_KINDS.pong:
             return;
           default:
-            return this.violated(`a frame of kind ${frame.kind} from a caller`);
+            return this.onProtocolViolation(`a frame of kind ${frame.kind} from a caller`);
         }
     }
   }
 
-  violated(problem: string): void {
+  onProtocolViolation(problem: string): void {
     if (this.#state === 'closed') return;
     this.#shared.violations.record(problem.replaceAll(/\d+/g, 'n'), 'warn', { peer: this.#channel.peer, problem });
     this.#channel.send({ kind: FRAME_KINDS.goAway, id: 0, body: encodeBody({ reason: problem }) });
@@ -149,7 +149,7 @@ export class ServerConnection implements ChannelEvents {
   }
 
   /** Sends an error for a frame that was read but discarded. The cause `unknown` means that it was too large for an unauthenticated caller. */
-  dropped(header: FrameHeader, cause: DropCause): void {
+  onFrameDropped(header: FrameHeader, cause: DropCause): void {
     const { kind, id, number, bodyBytes, attachmentBytes } = header;
     const bytes = bodyBytes + attachmentBytes;
     if (this.#state === 'closed') return;
@@ -157,7 +157,7 @@ export class ServerConnection implements ChannelEvents {
       if (cause === 'unknown') return this.#refuseUnauthenticated(id, number, bytes);
       return this.#refuse(id, 'Overloaded', frameOverload(this.#shared, bytes), { retryAfterMs: this.#shared.retryAfterMs });
     }
-    if (kind !== FRAME_KINDS.data) return this.violated(`a frame of kind ${kind} and ${bytes} bytes had to be dropped`);
+    if (kind !== FRAME_KINDS.data) return this.onProtocolViolation(`a frame of kind ${kind} and ${bytes} bytes had to be dropped`);
     const call = this.#calls.get(id);
     if (call instanceof ServerStream) this.#failEarly(call, new KuafuError('Unavailable', frameOverload(this.#shared, bytes)));
     else if (this.#callers?.withdraw(id))
@@ -165,15 +165,15 @@ export class ServerConnection implements ChannelEvents {
   }
 
   checkFrame(): void {
-    if (this.#frameWatch.check()) this.violated('an incomplete frame has stalled');
+    if (this.#frameWatch.check()) this.onProtocolViolation('an incomplete frame has stalled');
   }
 
-  drained(): void {
+  onDrain(): void {
     this.#wire.throttle.flush();
     this.#replies.flush();
   }
 
-  closed(reason: string): void {
+  onClose(reason: string): void {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
     this.#shared.alarm.remove(this.#helloTimeout);
@@ -188,19 +188,19 @@ export class ServerConnection implements ChannelEvents {
   }
 
   #handleIdentify(frame: Frame): void {
-    if (!this.#callers) return this.violated('credentials for a server that asked for none');
+    if (!this.#callers) return this.onProtocolViolation('credentials for a server that asked for none');
     const body = tryDecodeBody(frame.body);
-    if (body.problem !== undefined) return this.violated(`credentials that are no MessagePack: ${body.problem}`);
+    if (body.problem !== undefined) return this.onProtocolViolation(`credentials that are no MessagePack: ${body.problem}`);
     const problem = this.#callers.identify(frame, body.value);
-    if (problem !== undefined) this.violated(problem);
+    if (problem !== undefined) this.onProtocolViolation(problem);
   }
 
   #handleHello(frame: Frame): void {
     if (frame.kind === FRAME_KINDS.goAway) return this.#handleRefusal(frame);
-    if (frame.kind !== FRAME_KINDS.hello) return this.violated('the first frame is no hello');
+    if (frame.kind !== FRAME_KINDS.hello) return this.onProtocolViolation('the first frame is no hello');
     const hello = tryDecodeBody(frame.body);
     const problem = hello.problem ?? helloProblem(hello.value);
-    if (problem !== undefined) return this.violated(problem);
+    if (problem !== undefined) return this.onProtocolViolation(problem);
     this.#windowBytes = windowOf(hello.value)!;
     this.#shared.alarm.remove(this.#helloTimeout);
     this.#updateFrameLimits();
@@ -229,12 +229,13 @@ export class ServerConnection implements ChannelEvents {
   #handleRequest(frame: Frame, waitedMs = 0): void {
     const shared = this.#shared;
     const { id } = frame;
-    if (id === 0) return this.violated('a request without an id');
-    if (frame.number !== 0 && !this.#callers) return this.violated('a request with credentials, to a server that asked for none');
+    if (id === 0) return this.onProtocolViolation('a request without an id');
+    if (frame.number !== 0 && !this.#callers)
+      return this.onProtocolViolation('a request with credentials, to a server that asked for none');
     if (this.#calls.has(id) || this.#callers?.isWaiting(id)) {
       // On a network that duplicates frames, the same call may arrive twice while it runs. It must run once.
       if (this.#channel.mayDuplicate) return;
-      return this.violated(`a request with the id ${id} of one that is under way`);
+      return this.onProtocolViolation(`a request with the id ${id} of one that is under way`);
     }
     const requestBytes = frame.body.length + frame.attachment.length;
     const inFlight = this.#calls.size + this.#failedEarly.size + (this.#callers?.waiting ?? 0);
@@ -244,7 +245,7 @@ export class ServerConnection implements ChannelEvents {
     if (callers?.maybeWait(frame)) return;
 
     const read = readRequest(frame.body);
-    if ('violation' in read) return this.violated(read.violation);
+    if ('violation' in read) return this.onProtocolViolation(read.violation);
     if ('refusal' in read) return this.#refuse(id, 'InvalidRequest', read.refusal);
     const [service, name, leftMs, rawRequest, trace] = read.request;
     const remainingMs = leftMs - waitedMs;
@@ -316,9 +317,9 @@ export class ServerConnection implements ChannelEvents {
     if (this.#callers?.maybeFollow(frame)) return;
     const call = this.#calls.get(frame.id);
     if (!call) return;
-    if (!(call instanceof ServerStream)) return this.violated(`a frame of kind ${frame.kind} for a call that is no stream`);
+    if (!(call instanceof ServerStream)) return this.onProtocolViolation(`a frame of kind ${frame.kind} for a call that is no stream`);
     const fault = call.streamed(frame);
-    if (typeof fault === 'string') this.violated(fault);
+    if (typeof fault === 'string') this.onProtocolViolation(fault);
     else if (fault) this.#failEarly(call, fault);
   }
 

@@ -63,8 +63,8 @@ export class FrameReader {
     this.#parser.limits = limits;
   }
 
-  set account(account: PartialFrameBudget | undefined) {
-    this.#parser.account = account;
+  set budget(budget: PartialFrameBudget | undefined) {
+    this.#parser.budget = budget;
   }
 
   /** Call it before the first read. */

@@ -28,10 +28,10 @@ export function hostTls(): TlsMaterial | undefined {
 
 const DEFAULTS: Transports = { tcp: tcpTransport, unix: unixTransport, mem: processNetwork.transport() };
 
-/** The transports of one client or server: the given ones, plus TLS from its certificates. `strangers`: accept peers without a certificate. */
-export function transportsWith(tls: TlsMaterial | undefined, transports: Transports = {}, strangers = false): Transports {
+/** The transports of one client or server: the given ones, plus TLS from its certificates. Anonymous peers have no certificate. */
+export function transportsWith(tls: TlsMaterial | undefined, transports: Transports = {}, allowsAnonymous = false): Transports {
   const material = tls ?? hostMaterial;
-  if (strangers && material && !transports.tls) return { ...transports, tls: tlsTransport(material, { strangers }) };
+  if (allowsAnonymous && material && !transports.tls) return { ...transports, tls: tlsTransport(material, { allowsAnonymous }) };
   return tls && !transports.tls ? { ...transports, tls: tlsTransport(tls) } : transports;
 }
 

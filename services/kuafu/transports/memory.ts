@@ -106,7 +106,7 @@ class MemoryChannel implements Channel {
     const early = this.#earlyFrames;
     this.#earlyFrames = [];
     for (const bytes of early) this.#receive(bytes);
-    if (this.#closedReason !== undefined) events.closed(this.#closedReason);
+    if (this.#closedReason !== undefined) events.onClose(this.#closedReason);
   }
 
   setLimits(limits: FrameLimits): void {
@@ -138,7 +138,7 @@ class MemoryChannel implements Channel {
     if (this.#closedReason !== undefined) return;
     this.#closedReason = reason;
     this.#all.delete(this);
-    this.#events?.closed(reason);
+    this.#events?.onClose(reason);
   }
 
   #deliver(bytes: Buffer, delays: number[]): void {
@@ -158,7 +158,7 @@ class MemoryChannel implements Channel {
     this.receivedBytes += bytes.length;
     // A new parser for each frame: if frames can be lost or reordered, there is no continuous stream.
     const problem = new FrameParser((frame: Frame) => this.#events!.frame(frame), { limits: this.#limits }).push(bytes);
-    if (problem !== undefined) this.#events.violated(problem);
+    if (problem !== undefined) this.#events.onProtocolViolation(problem);
   }
 }
 

@@ -63,11 +63,11 @@ export class SocketChannel implements Channel {
       },
       (problem) => {
         if (this.#closedReason !== undefined) return;
-        if (this.#events) this.#events.violated(problem);
+        if (this.#events) this.#events.onProtocolViolation(problem);
         else this.close(problem);
       },
       (header, cause) => {
-        if (this.#closedReason === undefined) this.#events?.dropped?.(header, cause);
+        if (this.#closedReason === undefined) this.#events?.onFrameDropped?.(header, cause);
       },
     );
     socket.on('drain', this.#drained);
@@ -93,12 +93,12 @@ export class SocketChannel implements Channel {
 
   start(events: ChannelEvents, accounts?: ChannelAccounts): void {
     this.#events = events;
-    this.#reader.account = accounts?.partialFrames;
+    this.#reader.budget = accounts?.partialFrames;
     this.#unsent = accounts?.unsent;
     const early = this.#framesBeforeStart;
     this.#framesBeforeStart = [];
     for (const frame of early) if (this.#closedReason === undefined) events.frame(frame);
-    if (this.#closedReason !== undefined) events.closed(this.#closedReason);
+    if (this.#closedReason !== undefined) events.onClose(this.#closedReason);
   }
 
   setLimits(limits: FrameLimits): void {
@@ -159,7 +159,7 @@ export class SocketChannel implements Channel {
 
   readonly #drained = (): void => {
     this.#flush();
-    this.#events?.drained?.();
+    this.#events?.onDrain?.();
   };
 
   #maybePause(): void {
@@ -201,6 +201,6 @@ export class SocketChannel implements Channel {
     this.#socket.resume();
     const linger = setTimeout(() => this.#socket.destroy(), LINGER_MS).unref();
     this.#socket.once('close', () => clearTimeout(linger));
-    this.#events?.closed(reason);
+    this.#events?.onClose(reason);
   }
 }

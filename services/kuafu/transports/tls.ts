@@ -15,8 +15,8 @@ import { connectChannel, KEEP_ALIVE, portOf, startListening } from './sockets.ts
  * Node could close the connection itself if a certificate is invalid, but then the peer would never learn why. So the handshake is completed, the
  * certificate is checked before any frame is read or sent, and a refused peer gets the reason in a go-away.
  *
- * One server of a cluster issues certificates to hosts that have none yet (option `strangers`). It accepts peers without a certificate, but not with
- * an invalid one. Since they lack the authority's certificate too, it sends its whole chain.
+ * One server of a cluster issues certificates to hosts that have none yet (option `allowsAnonymous`). It accepts peers without a certificate, but not
+ * with an invalid one. Since they lack the authority's certificate too, it sends its whole chain.
  *
  * Data is read directly into attachments, as with TCP, on both sides (frame-reader.ts): receiving 1 GB takes 0.7 s of CPU time, compared with 1.0 s
  * for a node:tls socket with `data` events.
@@ -30,10 +30,10 @@ const HANDSHAKE_TIMEOUT_MS = 5_000;
 /** Maximum number of certificates to read from a peer's chain: more than the chain of any cluster has. */
 const CHAIN_MAX = 4;
 
-export function tlsTransport(material: TlsMaterial, { strangers = false }: { strangers?: boolean } = {}): Transport {
+export function tlsTransport(material: TlsMaterial, { allowsAnonymous = false }: { allowsAnonymous?: boolean } = {}): Transport {
   const serverOptions = (): ReturnType<TlsMaterial['serverOptions']> => {
     const options = material.serverOptions();
-    return strangers ? { ...options, cert: [options.cert ?? [], options.ca ?? []].flat().join('\n') } : options;
+    return allowsAnonymous ? { ...options, cert: [options.cert ?? [], options.ca ?? []].flat().join('\n') } : options;
   };
   return {
     connect: (address, signal) => secureChannel(material, address, signal),
@@ -52,7 +52,7 @@ export function tlsTransport(material: TlsMaterial, { strangers = false }: { str
       server.on('secureConnection', (socket) => {
         const reader = new FrameReader();
         const peer = peerOf(socket);
-        const problem = strangers && !hasPeerCertificate(socket) ? undefined : certificateProblem(socket);
+        const problem = allowsAnonymous && !hasPeerCertificate(socket) ? undefined : certificateProblem(socket);
         const channel = new SocketChannel(socket, reader, peer, { pauses: true, binding: bindingOf(socket) });
         if (problem === undefined) {
           redirectReads(socket, reader);
@@ -94,7 +94,7 @@ export function secureChannel(material: TlsMaterial, address: string, signal: Ab
     },
     (connected) => {
       const socket = connected as TLSSocket;
-      const problem = material.problemOf ? material.problemOf(chainOf(socket)) : certificateProblem(socket);
+      const problem = material.verifyChain ? material.verifyChain(chainOf(socket)) : certificateProblem(socket);
       const channel = new SocketChannel(socket, reader, address, { pauses: false, binding: bindingOf(socket) });
       if (problem === undefined) {
         if (existingSocket) redirectReads(socket, reader);

@@ -54,7 +54,7 @@ export function followService(
   return keepFollowing(nuwa, directory, {
     signal,
     log,
-    take(update) {
+    onUpdate(update) {
       if (update.kind === 'snapshot') {
         const present = new Set(update.nodes.map(({ path }) => nameOf(path)));
         for (const instance of [...registrations.keys()]) if (!present.has(instance)) remove(instance);

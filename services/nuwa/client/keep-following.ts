@@ -7,27 +7,27 @@ interface FollowingOptions {
   /** Also reports the node at `path` itself. @default false */
   withSelf?: boolean;
   signal: AbortSignal;
-  take(changes: FollowUpdate): void;
+  onUpdate(changes: FollowUpdate): void;
 }
 
 /**
- * Follows the children of a directory, or with `recursive` all nodes below it, in the background, and calls `take` with the first snapshot and all
- * later changes. `follow` handles outages and compaction. A permanent error, such as BadPath or an error of `take`, ends the watch. The error goes to
- * `onError`; without that, it is thrown if it comes before the first snapshot, and logged if it comes later.
- * @returns after `take` has handled the first snapshot, or the watch has ended; `ended` resolves when the watch has ended.
+ * Follows the children of a directory, or with `recursive` all nodes below it, in the background, and calls `onUpdate` with the first snapshot and
+ * all later changes. `follow` handles outages and compaction. A permanent error, such as BadPath or an error of `onUpdate`, ends the watch. The error
+ * goes to `onError`; without that, it is thrown if it comes before the first snapshot, and logged if it comes later.
+ * @returns after `onUpdate` has handled the first snapshot, or the watch has ended; `ended` resolves when the watch has ended.
  */
 export function keepFollowing(
   nuwa: Pick<NuwaClient, 'follow'>,
   path: string,
   options: FollowingOptions & ({ log: Logger } | { onError(error: unknown): void }),
 ): Promise<{ ended: Promise<void> }> {
-  const { recursive = false, withSelf = false, signal, take } = options;
+  const { recursive = false, withSelf = false, signal, onUpdate } = options;
   return new Promise((resolve, reject) => {
     let hasSnapshot = false;
     const consume = async (): Promise<void> => {
       const followed = nuwa.follow(path, { recursive, signal });
       for await (const changes of withSelf ? followed : childrenOnly(followed, path)) {
-        take(changes);
+        onUpdate(changes);
         hasSnapshot = true;
         resolve({ ended });
       }

@@ -10,7 +10,7 @@ import type { TreeState } from './tree/state.ts';
  * not receive keep-alives, so that time does not count.
  *
  * The cost of a check depends on the sessions that are due or were silent for a TTL, not on all sessions. For this, the clock must be told about each
- * session that is opened (`touch`) or closed (`closed`). If the counts differ, it finds the missing ones with a full scan.
+ * session that is opened (`touch`) or closed (`onClosed`). If the counts differ, it finds the missing ones with a full scan.
  */
 export class SessionClock {
   readonly #entries = new Map<string, { deadlineMs: number; closing: boolean }>();
@@ -57,7 +57,7 @@ export class SessionClock {
   }
 
   /** Forgets a session that was closed. Also called if closing failed: the next check then finds the session and gives it its full TTL again. */
-  closed(id: string): void {
+  onClosed(id: string): void {
     this.#entries.delete(id);
     this.#deadlines.drop(id);
   }

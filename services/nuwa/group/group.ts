@@ -128,7 +128,7 @@ export class Group implements NuwaGroup {
   }
 
   /** Whether this server has had no leader for so long that the others probably have one without it. Clients should ask them instead. */
-  get cutOff(): boolean {
+  get isCutOff(): boolean {
     return this.#downReason !== undefined || this.#leaderlessTicks > CUT_OFF_TICKS;
   }
 

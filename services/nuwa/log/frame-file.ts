@@ -25,29 +25,29 @@ export class FrameFileReader {
   #readAhead: Promise<Buffer> | undefined;
   #readOffset = FILE_HEADER_BYTES;
   #offset = FILE_HEADER_BYTES;
-  readonly #zerosEnd: boolean;
+  readonly #allowsTrailingZeros: boolean;
 
-  /** Opens a file of the type `kind`, or throws LogDamage. `zerosEnd`: accept zeros between the last frame and the end of the file. */
-  static async open(files: FileSystem, path: string, kind: string, { zerosEnd = false } = {}): Promise<FrameFileReader> {
+  /** Opens a file of the type `kind`, or throws LogDamage. */
+  static async open(files: FileSystem, path: string, kind: string, { allowsTrailingZeros = false } = {}): Promise<FrameFileReader> {
     const file = await files.open(path, 'r');
     try {
       const header = Buffer.alloc(FILE_HEADER_BYTES);
       await readAll(file, header, 0);
       const salt = saltOf(header, kind);
       if (!salt) throw new LogDamage(path, 'its header is damaged');
-      return new FrameFileReader(path, file, (await file.stat()).size, salt, zerosEnd);
+      return new FrameFileReader(path, file, (await file.stat()).size, salt, allowsTrailingZeros);
     } catch (error) {
       await file.close();
       throw error;
     }
   }
 
-  private constructor(path: string, file: OpenFile, fileBytes: number, salt: Buffer, zerosEnd: boolean) {
+  private constructor(path: string, file: OpenFile, fileBytes: number, salt: Buffer, allowsTrailingZeros: boolean) {
     this.path = path;
     this.#file = file;
     this.fileBytes = fileBytes;
     this.#salt = salt;
-    this.#zerosEnd = zerosEnd;
+    this.#allowsTrailingZeros = allowsTrailingZeros;
   }
 
   get offset(): number {
@@ -60,7 +60,7 @@ export class FrameFileReader {
     if (left === 0) return undefined;
     await this.#fill(Math.min(left, FRAME_HEADER_BYTES));
     // Frames never start with a zero.
-    if (this.#zerosEnd && this.#buffered[0] === 0) return await this.#skipZeros();
+    if (this.#allowsTrailingZeros && this.#buffered[0] === 0) return await this.#skipZeros();
     if (left < FRAME_HEADER_BYTES) throw this.damage('it ends in the middle of a record');
     const payloadBytes = payloadBytesAt(this.#buffered, 0);
     if (payloadBytes === undefined) throw this.damage('it is damaged');

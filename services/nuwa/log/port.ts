@@ -52,7 +52,7 @@ export interface StorageOptions {
   /** A log segment ends at this size, even if no snapshot was made. @default 64 MiB */
   segmentBytesMax?: number;
   /** Number of zeros that are preallocated at the end of the open segment. @default 2 MiB */
-  aheadBytes?: number;
+  preallocatedBytes?: number;
   /** Opens the files of an incomplete restore too. @default false: they are refused */
   restoring?: boolean;
   /** Make a snapshot when the log since the last one exceeds this size, or the size of that snapshot if it is larger. @default 32 MiB */

@@ -60,7 +60,7 @@ async function* writtenEntries(
   segments: readonly number[],
 ): AsyncGenerator<{ entry: Entry; where: FrameFileReader }> {
   for (const segment of segments) {
-    const reader = await FrameFileReader.open(files, join(dir, segmentFile(segment)), SEGMENT_KIND, { zerosEnd: true });
+    const reader = await FrameFileReader.open(files, join(dir, segmentFile(segment)), SEGMENT_KIND, { allowsTrailingZeros: true });
     try {
       for (let payload = await reader.next(); payload; payload = await reader.next()) {
         for (const { entry } of decodeRecords(payload)) if (entry) yield { entry, where: reader };

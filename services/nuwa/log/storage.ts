@@ -36,8 +36,8 @@ const LOG_BYTES_MAX = 32 * 1024 * 1024;
 /** A segment is closed at this size even without a snapshot, because a starting server reads whole segments into memory. */
 const SEGMENT_BYTES_MAX = 2 * LOG_BYTES_MAX;
 /**
- * The open segment is preallocated with this many zeros (`aheadBytes`), in steps of a quarter, so only few writes pay for it. A sync is faster when
- * the file size does not change, because the file system's journal needs no update: 0.28 ms instead of 0.43 ms with three servers on one disk.
+ * The open segment is preallocated with this many zeros, in steps of a quarter, so only few writes pay for it. A sync is faster when the file size
+ * does not change, because the file system's journal needs no update: 0.28 ms instead of 0.43 ms with three servers on one disk.
  */
 const PREALLOCATED_BYTES = 2 * 1024 * 1024;
 
@@ -58,7 +58,13 @@ export async function openStorage(
   clock: Clock = systemClock,
   environment: StorageEnvironment = systemEnvironment,
 ): Promise<Storage> {
-  const { dir, initialConfig, logBytesMax = LOG_BYTES_MAX, segmentBytesMax = SEGMENT_BYTES_MAX, aheadBytes = PREALLOCATED_BYTES } = options;
+  const {
+    dir,
+    initialConfig,
+    logBytesMax = LOG_BYTES_MAX,
+    segmentBytesMax = SEGMENT_BYTES_MAX,
+    preallocatedBytes = PREALLOCATED_BYTES,
+  } = options;
   const { files } = environment;
   await makeDir(dir, files);
   const unlock = await environment.lock(dir);
@@ -86,7 +92,7 @@ export async function openStorage(
       host: environment,
       logBytesMax,
       segmentBytesMax,
-      aheadBytes,
+      preallocatedBytes,
       unlock,
       birth,
       loaded,
@@ -112,7 +118,7 @@ interface StorageInit {
   host: StorageEnvironment;
   logBytesMax: number;
   segmentBytesMax: number;
-  aheadBytes: number;
+  preallocatedBytes: number;
   unlock: () => Promise<void>;
   birth: BirthRecord;
   loaded: LoadedSnapshot;
@@ -127,7 +133,7 @@ class StorageFiles implements Storage {
   readonly #files: FileSystem;
   readonly #logBytesMax: number;
   readonly #segmentBytesMax: number;
-  readonly #aheadBytes: number;
+  readonly #preallocatedBytes: number;
   readonly #aheadStep: Uint8Array;
   readonly #unlock: () => Promise<void>;
   #loaded: LoadedSnapshot | undefined;
@@ -158,7 +164,7 @@ class StorageFiles implements Storage {
     host: environment,
     logBytesMax,
     segmentBytesMax,
-    aheadBytes,
+    preallocatedBytes,
     unlock,
     birth,
     loaded,
@@ -172,8 +178,8 @@ class StorageFiles implements Storage {
     this.#logBytesMax = logBytesMax;
     this.#segmentBytesMax = segmentBytesMax;
     this.#sealAtBytes = segmentBytesMax;
-    this.#aheadBytes = aheadBytes;
-    this.#aheadStep = new Uint8Array(aheadBytes / 4);
+    this.#preallocatedBytes = preallocatedBytes;
+    this.#aheadStep = new Uint8Array(preallocatedBytes / 4);
     this.#unlock = unlock;
     this.#loaded = loaded;
     this.#newest = { ...newest, term: loaded.mark.term, bytes: 0 };
@@ -349,7 +355,7 @@ class StorageFiles implements Storage {
   }
 
   async #preallocate(end: number): Promise<void> {
-    if (this.#zerosUpTo - end >= this.#aheadBytes) return;
+    if (this.#zerosUpTo - end >= this.#preallocatedBytes) return;
     const from = Math.max(this.#zerosUpTo, end);
     try {
       this.#zerosUpTo = await writeAll(this.#file, this.#aheadStep, from);

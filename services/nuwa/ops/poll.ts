@@ -26,14 +26,14 @@ export function pollHandler(nuwa: NuwaContext): ServiceHandlers<typeof nuwaServi
     if (afterRevision > group.events.revision) await readTree(nuwa, false, ({ revision }) => assertReached(revision, afterRevision));
     const immediate = group.events.after(afterRevision, path, recursive, BATCH_BYTES_MAX);
     if (immediate.events.length > 0) return immediate;
-    if (group.cutOff) throw groupUnreachableError(group);
+    if (group.isCutOff) throw groupUnreachableError(group);
     const waitedMs = Math.max(0, Math.min(waitMs, context.remainingMs() - MARGIN_MS));
     const unchangedTo = await watchers.wait(path, recursive, waitedMs, context.signal);
     // The buffer of recent events may have dropped changes of other paths meanwhile, which do not matter here.
     const fromRevision = Math.max(immediate.revision, Math.min(unchangedTo, group.events.revision));
     // If more changes arrived at once than that buffer can keep, the caller learns that with its next poll.
     const afterWait = group.events.reaches(fromRevision) ? group.events.after(fromRevision, path, recursive, BATCH_BYTES_MAX) : immediate;
-    if (afterWait.events.length === 0 && group.cutOff) throw groupUnreachableError(group);
+    if (afterWait.events.length === 0 && group.isCutOff) throw groupUnreachableError(group);
     return afterWait;
   };
 }

@@ -32,7 +32,7 @@ export function peerHandlers(receiver: PeerReceiver): ServiceHandlers<typeof nuw
     if (cluster === receiver.cluster && to === receiver.id) return;
     throw new KuafuError('InvalidRequest', `this is ${receiver.id} of ${receiver.cluster}, not ${to} of ${cluster}`);
   };
-  const assertTakesPart = (): void => {
+  const assertNotLeaving = (): void => {
     if (receiver.leaving.aborted) throw new KuafuError('Unavailable', `${receiver.id} no longer takes part`);
   };
   const receive = (from: ServerId, address: string, messages: Uint8Array, voter: boolean): void => {
@@ -56,14 +56,14 @@ export function peerHandlers(receiver: PeerReceiver): ServiceHandlers<typeof nuw
   return {
     async deliver({ cluster, from, to, address, messages, voter = false }) {
       assertAddressee(cluster, to);
-      assertTakesPart();
+      assertNotLeaving();
       receive(from, address, messages, voter);
       return {};
     },
 
     async pipe({ cluster, from, to, address }, context) {
       assertAddressee(cluster, to);
-      assertTakesPart();
+      assertNotLeaving();
       await Promise.race([untilEnded(context.signal), readPipe(context, (messages, voter) => receive(from, address, messages, voter))]);
       return {};
     },
@@ -76,14 +76,14 @@ export function peerHandlers(receiver: PeerReceiver): ServiceHandlers<typeof nuw
 
     async consent({ cluster, to }) {
       assertAddressee(cluster, to);
-      assertTakesPart();
+      assertNotLeaving();
       await receiver.consent();
       return {};
     },
 
     async attend({ cluster, to }, { signal }) {
       assertAddressee(cluster, to);
-      assertTakesPart();
+      assertNotLeaving();
       await untilEnded(signal);
       return {};
     },

@@ -33,8 +33,8 @@ const IDENTITIES_MAX = 16;
  * are answered and the group has confirmed, after the read arrived, that the local state is current. A change waits for earlier reads. So a client
  * sees all its earlier changes, and never outdated data.
  *
- * Incoming packets renew the session (`group.touch`) and are buffered in `Intake`. All connections share one thread, so a scheduler (`slicer`) gives
- * each a time slice, in which `work` processes its packets.
+ * Incoming packets renew the session (`group.touch`) and are buffered in `Intake`. All connections share one thread, so each gets a time slice, in
+ * which `work` processes its packets.
  */
 export class Connection implements WatchingConnection, SlicedWorker {
   readonly #socket: Socket;
@@ -72,7 +72,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
     });
     this.#outbox = new Outbox(socket, shared.flow, () => {
       this.#requests.stalled = false;
-      this.#shared.slicer.schedule(this);
+      this.#shared.timeSlicer.schedule(this);
     });
     this.#intake = new Intake(socket, shared.flow, this.#requests);
     socket.on('data', (chunk) => this.#receive(chunk));
@@ -92,7 +92,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
     return this.#sessionHex;
   }
 
-  get greeting(): boolean {
+  get awaitsHandshake(): boolean {
     return this.#state === 'greeting';
   }
 
@@ -123,7 +123,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
     this.#reads = [];
     this.#localReads = [];
     this.#intake.end();
-    this.#shared.slicer.forget(this);
+    this.#shared.timeSlicer.forget(this);
     this.#shared.closed(this, why);
     this.#socket.end();
     const linger = setTimeout(() => this.#socket.destroy(), 1_000).unref();
@@ -135,7 +135,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
     this.#receivedAtMs = performance.now();
     this.#intake.push(chunk, this.#receivedAtMs);
     if (this.#session !== '') this.#shared.group.touch(this.#session);
-    const { slicer: shares } = this.#shared;
+    const { timeSlicer: shares } = this.#shared;
     shares.schedule(this);
     // The connection is queued for a time slice, so apply backpressure to the client.
     if (shares.has(this)) this.#intake.maybePause();
@@ -166,8 +166,8 @@ export class Connection implements WatchingConnection, SlicedWorker {
 
   #takeRequests(hasTime: () => boolean): void {
     while (this.#mayTake && hasTime()) {
-      if (this.greeting && this.#answerCommandWord()) return;
-      const packet = this.#intake.next(this.greeting ? CONNECT_BYTES_MAX : PACKET_BYTES_MAX, this.#receivedAtMs);
+      if (this.awaitsHandshake && this.#answerCommandWord()) return;
+      const packet = this.#intake.next(this.awaitsHandshake ? CONNECT_BYTES_MAX : PACKET_BYTES_MAX, this.#receivedAtMs);
       if (!packet) return;
       this.#packetBytes = packet.left + REQUEST_OVERHEAD_BYTES;
       this.received++;
@@ -250,7 +250,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
     this.#session = sessionNameOf(session.sessionHex);
     this.#state = 'open';
     this.#shared.opened(this);
-    this.#shared.slicer.schedule(this);
+    this.#shared.timeSlicer.schedule(this);
   }
 
   #handleRequest(xid: number, op: number, reader: Reader): void {
@@ -356,7 +356,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
         if (!ok) return this.close('the group cannot be reached');
         // Later reads in the queue will show a newer state, which is just as correct.
         for (const pending of reads) pending.ready = true;
-        this.#shared.slicer.schedule(this);
+        this.#shared.timeSlicer.schedule(this);
       });
   }
 
@@ -375,7 +375,7 @@ export class Connection implements WatchingConnection, SlicedWorker {
         if (reply.kind === 'refused' && reply.code === 'SessionMoved') return this.close('its session moved to another connection');
         if (answer) pending.answer = () => answer(reply);
         pending.ready = true;
-        this.#shared.slicer.schedule(this);
+        this.#shared.timeSlicer.schedule(this);
       });
     };
     this.#requests.submitReady();

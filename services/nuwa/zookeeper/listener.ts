@@ -18,7 +18,7 @@ export interface ListenerShared {
   /** Limits for the session timeout that clients may request. */
   readonly ttlMs: { readonly min: number; readonly max: number };
   readonly flow: FlowControl;
-  readonly slicer: TimeSlicer;
+  readonly timeSlicer: TimeSlicer;
   readonly latency: Latency;
   received: number;
   sent: number;
@@ -49,7 +49,7 @@ export interface ZookeeperListener {
 
 const CONNECTIONS_MAX = 20_000;
 const TTL_MS = { min: 1_000, max: 120_000 };
-/** A client must send its first packet within this time; until then its connection is in the state `greeting`. */
+/** A client must send its first packet within this time. */
 const GREETING_MS_MAX = 10_000;
 const CHECK_INTERVAL_MS = 500;
 /** A server without a leader for this long cannot renew sessions, so it disconnects its clients, which then move to other servers. */
@@ -68,7 +68,7 @@ export async function startZookeeperListener(options: ListenerOptions): Promise<
     localReads: reads === 'local',
     ttlMs: TTL_MS,
     flow: new FlowControl(options.flow),
-    slicer: new TimeSlicer(),
+    timeSlicer: new TimeSlicer(),
     latency: new Latency(),
     received: 0,
     sent: 0,
@@ -89,7 +89,7 @@ export async function startZookeeperListener(options: ListenerOptions): Promise<
     const connection = new Connection(socket, shared);
     connections.add(connection);
     setTimeout(() => {
-      if (connection.greeting) connection.close('it did not send its first packet in time');
+      if (connection.awaitsHandshake) connection.close('it did not send its first packet in time');
     }, GREETING_MS_MAX).unref();
   });
   await new Promise<void>((resolve, reject) => {

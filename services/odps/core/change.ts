@@ -39,10 +39,10 @@ export interface FunctionDefinition {
   isStrict: boolean;
 }
 
-/** A parsed DDL or DML statement. Table and function names are lowercase. `isLenient` means `if exists` or `if not exists`. */
+/** A parsed DDL or DML statement. Table and function names are lowercase. */
 export type Change =
-  | { kind: 'create table'; table: string; isLenient: boolean; columns: ColumnDefinition[]; partitionedBy: string[] }
-  | { kind: 'create table as'; table: string; isLenient: boolean; partitionedBy: string[]; query: SqlSpan }
+  | { kind: 'create table'; table: string; ifNotExists: boolean; columns: ColumnDefinition[]; partitionedBy: string[] }
+  | { kind: 'create table as'; table: string; ifNotExists: boolean; partitionedBy: string[]; query: SqlSpan }
   | {
       kind: 'insert';
       table: string;
@@ -58,19 +58,19 @@ export type Change =
   | { kind: 'delete'; table: string; alias?: string; where?: SqlSpan }
   | { kind: 'update'; table: string; alias?: string; set: { column: string; value: SqlSpan }[]; where?: SqlSpan }
   | { kind: 'truncate'; table: string }
-  | { kind: 'drop table'; table: string; isLenient: boolean }
-  | { kind: 'drop view'; table: string; isLenient: boolean }
-  | { kind: 'add column'; table: string; column: ColumnDefinition; isLenient: boolean }
-  | { kind: 'drop column'; table: string; column: string; isLenient: boolean }
+  | { kind: 'drop table'; table: string; ifExists: boolean }
+  | { kind: 'drop view'; table: string; ifExists: boolean }
+  | { kind: 'add column'; table: string; column: ColumnDefinition; ifNotExists: boolean }
+  | { kind: 'drop column'; table: string; column: string; ifExists: boolean }
   | { kind: 'rename column'; table: string; column: string; to: string }
   | { kind: 'rename table'; table: string; to: string }
-  | { kind: 'create view'; table: string; isLenient: boolean; replaces: boolean; query: SqlSpan }
+  | { kind: 'create view'; table: string; ifNotExists: boolean; replaces: boolean; query: SqlSpan }
   | ({ kind: 'copy to' } & ({ query: SqlSpan } | { table: string; columns?: string[] }) & CopyTarget)
   | { kind: 'copy from'; table: string; columns?: string[]; files: FileReading }
-  | { kind: 'create schema'; name: string; isLenient: boolean }
-  | { kind: 'drop schema'; name: string; isLenient: boolean }
+  | { kind: 'create schema'; name: string; ifNotExists: boolean }
+  | { kind: 'drop schema'; name: string; ifExists: boolean }
   | { kind: 'comment'; table: string; column?: string; text: string | null }
   | ({ kind: 'create function'; replaces: boolean } & FunctionDefinition)
-  | { kind: 'drop function'; name: string; isLenient: boolean };
+  | { kind: 'drop function'; name: string; ifExists: boolean };
 
 export type ChangeOf<Kind extends Change['kind']> = Extract<Change, { kind: Kind }>;

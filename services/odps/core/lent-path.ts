@@ -11,7 +11,7 @@ export const lentDirectory = (cluster: string, secret: string): string => `pangu
 const SECRET_AND_NAME = /^[0-9a-f]{32}\/[^/]+$/;
 
 /** Whether a path, as written in a query, names files of one upload. */
-export function isLent(cluster: string, path: string): boolean {
+export function isClientUpload(cluster: string, path: string): boolean {
   const prefix = lentDirectory(cluster, '');
   return path.startsWith(prefix) && SECRET_AND_NAME.test(path.slice(prefix.length));
 }

@@ -1,7 +1,6 @@
 /**
  * Parses `create`, `drop`, `alter` and `comment`, after their first keyword. Types and queries are not parsed here: `reader.part(what, ...ends)`
- * takes their text up to one of `ends`. `reader.sees` only peeks at the next token. A statement with `if exists` or `if not exists` is marked
- * `isLenient`.
+ * takes their text up to one of `ends`. `reader.sees` only peeks at the next token.
  */
 import type { Change, ColumnDefinition } from './change.ts';
 import { readDropFunction, readFunction } from './read-function.ts';
@@ -34,22 +33,22 @@ export function readCreate(reader: TokenReader): Change {
   if (reader.accept('function')) return { kind: 'create function', replaces, ...readFunction(reader) };
   if (!replaces && reader.accept('index')) return readIndex(reader);
   if (!replaces && reader.accept('schema'))
-    return { kind: 'create schema', isLenient: reader.accept('if', 'not', 'exists'), name: schemaName(reader) };
+    return { kind: 'create schema', ifNotExists: reader.accept('if', 'not', 'exists'), name: schemaName(reader) };
   refuseWord(reader, UNSUPPORTED_OBJECTS);
   const isView = reader.accept('view');
   if (!isView) reader.expect('table');
   if (replaces && !isView) reader.refuse('only views can be replaced: use insert overwrite, or drop the table first');
-  const isLenient = reader.accept('if', 'not', 'exists');
+  const ifNotExists = reader.accept('if', 'not', 'exists');
   const table = tableName(reader);
   if (isView) {
     reader.expect('as');
-    return { kind: 'create view', table, isLenient, replaces, query: reader.part('a query') };
+    return { kind: 'create view', table, ifNotExists, replaces, query: reader.part('a query') };
   }
   const columns = reader.sees('(') ? reader.list(() => readColumn(reader)) : undefined;
   const partitionedBy = reader.accept('partitioned', 'by') ? reader.list(() => readPartitionColumn(reader, columns)) : [];
-  if (columns) return { kind: 'create table', table, isLenient, columns, partitionedBy };
+  if (columns) return { kind: 'create table', table, ifNotExists, columns, partitionedBy };
   if (!reader.accept('as')) reader.fail(partitionedBy.length > 0 ? 'as and a query' : 'a list of columns, or as and a query');
-  return { kind: 'create table as', table, isLenient, partitionedBy, query: reader.part('a query') };
+  return { kind: 'create table as', table, ifNotExists, partitionedBy, query: reader.part('a query') };
 }
 
 /** Accepts `create index`, because pandas runs it for each table that it writes. */
@@ -81,15 +80,15 @@ function readPartitionColumn(reader: TokenReader, columns: ColumnDefinition[] | 
 export function readDrop(reader: TokenReader): Change {
   if (reader.accept('function')) return readDropFunction(reader);
   if (reader.accept('schema')) {
-    const change: Change = { kind: 'drop schema', isLenient: reader.accept('if', 'exists'), name: schemaName(reader) };
+    const change: Change = { kind: 'drop schema', ifExists: reader.accept('if', 'exists'), name: schemaName(reader) };
     if (reader.sees('cascade')) reader.refuse('only an empty schema can be dropped: drop its tables first');
     return change;
   }
   refuseWord(reader, UNSUPPORTED_OBJECTS);
   const isView = reader.accept('view');
   if (!isView) reader.expect('table');
-  const isLenient = reader.accept('if', 'exists');
-  return { kind: isView ? 'drop view' : 'drop table', table: tableName(reader), isLenient };
+  const ifExists = reader.accept('if', 'exists');
+  return { kind: isView ? 'drop view' : 'drop table', table: tableName(reader), ifExists };
 }
 
 export function readAlter(reader: TokenReader): Change {
@@ -104,13 +103,13 @@ export function readAlter(reader: TokenReader): Change {
   }
   if (reader.accept('add')) {
     reader.accept('column');
-    const isLenient = reader.accept('if', 'not', 'exists');
-    return { kind: 'add column', table, isLenient, column: readColumn(reader) };
+    const ifNotExists = reader.accept('if', 'not', 'exists');
+    return { kind: 'add column', table, ifNotExists, column: readColumn(reader) };
   }
   if (!reader.accept('drop')) reader.fail('add, drop or rename');
   reader.accept('column');
-  const isLenient = reader.accept('if', 'exists');
-  return { kind: 'drop column', table, isLenient, column: reader.columnName() };
+  const ifExists = reader.accept('if', 'exists');
+  return { kind: 'drop column', table, ifExists, column: reader.columnName() };
 }
 
 /** A new name without a schema keeps the table in its current schema. */

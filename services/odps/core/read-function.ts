@@ -34,13 +34,13 @@ export function readFunction(reader: TokenReader): FunctionDefinition {
   };
 }
 
-/** Parses the rest of `drop function`. `isLenient` means IF EXISTS. */
+/** Parses the rest of `drop function`. */
 export function readDropFunction(reader: TokenReader): Change {
-  const isLenient = reader.accept('if', 'exists');
+  const ifExists = reader.accept('if', 'exists');
   const name = functionName(reader);
   // Functions can't be overloaded, so Postgres' list of parameter types is not needed.
   if (reader.sees('(')) reader.refuse('name the function without its parameters');
-  return { kind: 'drop function', name, isLenient };
+  return { kind: 'drop function', name, ifExists };
 }
 
 /** The name must be an identifier, because the user's code defines a function of the same name. */

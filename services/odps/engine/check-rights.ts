@@ -1,6 +1,6 @@
 /** Checks a SQL user's rights on files, tables, schemas, functions and quota groups. The `check` functions throw PermissionDenied. */
 import { messageOf } from '../../base/errors.ts';
-import { isShared, pathOnNode } from '../../datasets/client.ts';
+import { isSharedDirectoryPath, pathOnNode } from '../../datasets/client.ts';
 import { DEFAULT_GROUP } from '../../fuxi/groups-contract.ts';
 import { quotaResource } from '../../fuxi/master-contract.ts';
 import { resourceOf } from '../../kuafu/resource-contract.ts';
@@ -9,7 +9,7 @@ import { OTS_SERVICE } from '../../ots/contract.ts';
 import { pathResource } from '../../pangu/client.ts';
 import { coveringCapability } from '../../zhongkui/client.ts';
 import { ODPS_SERVICE, SqlError } from '../contract.ts';
-import { isLent } from '../core/lent-path.ts';
+import { isClientUpload } from '../core/lent-path.ts';
 import { splitTableName } from '../core/table-name.ts';
 import type { SqlUser } from '../session-contract.ts';
 import type { NamedFiles } from './name-tables.ts';
@@ -17,9 +17,9 @@ import type { NamedFiles } from './name-tables.ts';
 const WILDCARD = /[*?[{\\]/;
 const OBJECTS = /^oss:\/\/([^/]*)\/?/;
 
-/** Throws PermissionDenied unless the user may read all that the path pattern can match. A client's own uploads (`isLent`) need no right. */
+/** Throws PermissionDenied unless the user may read all that the path pattern can match. A client's own uploads need no right. */
 export function checkMayRead(user: SqlUser, { path, position }: Pick<NamedFiles, 'path' | 'position'>, cluster: string): void {
-  if (isLent(cluster, path)) return;
+  if (isClientUpload(cluster, path)) return;
   const resource = resourceAt(path, position, cluster);
   if (!may(user, 'read', resource))
     throw new SqlError('PermissionDenied', `${user.name} may not read ${path}`, { details: { position, resource } });
@@ -87,7 +87,7 @@ type TableOperation = 'read' | 'write';
 const may = (user: SqlUser, operation: TableOperation | 'run', resource: string): boolean =>
   user.may?.(operation, resource) ?? coveringCapability(user.capabilities, operation, resource) !== undefined;
 
-/** The resource to check for a path: in Pangu, OSS, or a directory on all nodes (`isShared`). A pattern counts as the directory before its wildcard. */
+/** The resource to check for a path: in Pangu, OSS, or a directory on all nodes. A pattern counts as the directory before its wildcard. */
 function resourceAt(path: string, position: number, cluster: string): string {
   const wildcardAt = path.search(WILDCARD);
   return resourceOfPath(wildcardAt < 0 ? path : path.slice(0, path.lastIndexOf('/', wildcardAt) + 1), cluster, { position });
@@ -95,7 +95,7 @@ function resourceAt(path: string, position: number, cluster: string): string {
 
 function resourceOfPath(path: string, cluster: string, details: Record<string, unknown> = {}): string {
   try {
-    if (isShared(path)) return resourceOf('fuxi', cluster, 'files', ...pathOnNode(path).split('/').filter(Boolean));
+    if (isSharedDirectoryPath(path)) return resourceOf('fuxi', cluster, 'files', ...pathOnNode(path).split('/').filter(Boolean));
     const [start, bucket] = OBJECTS.exec(path) ?? [];
     return bucket === undefined ? pathResource(path, cluster) : keyResource(cluster, bucket, path.slice(start!.length));
   } catch (error) {

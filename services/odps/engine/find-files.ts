@@ -1,6 +1,6 @@
-/** Resolves a statement's path to one file, all below a directory, or all that match a pattern. `isShared`: in a directory that all nodes mount. */
+/** Resolves a statement's path to one file, all below a directory, or all that match a pattern. */
 import { hasCode } from '../../base/errors.ts';
-import { findFiles as findIn, findObjects, hiddenFileTest, isShared, SharedFiles } from '../../datasets/client.ts';
+import { findFiles as findIn, findObjects, hiddenFileTest, isSharedDirectoryPath, SharedFiles } from '../../datasets/client.ts';
 import { versionOf } from '../../datasets/files-contract.ts';
 import type { ServiceClient } from '../../kuafu/contract.ts';
 import type { ossFilesService } from '../../oss/files-contract.ts';
@@ -36,7 +36,7 @@ export async function findFiles(services: FileServices, { path, position }: Pick
 
 async function find({ pangu, objects, sharedDirectories = [] }: FileServices, pattern: string): Promise<FoundFile[]> {
   if (pattern.startsWith('oss://')) return (await findObjects(objects, pattern)).map((object) => ({ ...object, isFixed: true }));
-  if (isShared(pattern)) {
+  if (isSharedDirectoryPath(pattern)) {
     const found = await findIn(new SharedFiles(sharedDirectories), pattern);
     return found.map((file) => ({ path: file.path, size: file.size, version: versionOf(file) }));
   }

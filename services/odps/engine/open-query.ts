@@ -126,7 +126,7 @@ export async function openQuery(
     await Promise.all([used.end(), rm(directory, { recursive: true, force: true })]);
   };
   try {
-    const facts = mergeAnalyses(
+    const analysis = mergeAnalyses(
       await Promise.all([statement.edited.sql, ...views.map(({ query }) => query)].map((each) => analyzeQuery(connection, each))),
     );
     const tables: QueryTable[] = [];
@@ -139,12 +139,19 @@ export async function openQuery(
           services,
           connection,
           { ...source, ...files },
-          { facts, types: suggestedTypes[source.name], directory: dedicated, fetching, used },
+          { analysis, types: suggestedTypes[source.name], directory: dedicated, fetching, used },
         ),
       );
     }
     if (otsSources.length > 0) {
-      const options = { connection, facts, directory, bytesMax: services.inputBytesMax, limit: await services.limitOf(quotaGroup), signal };
+      const options = {
+        connection,
+        analysis,
+        directory,
+        bytesMax: services.inputBytesMax,
+        limit: await services.limitOf(quotaGroup),
+        signal,
+      };
       tables.push(...(await readOtsTables(await requireOts(services), otsSources, options)));
     }
     const otsNotes = tables.filter(isOtsTable).flatMap((table) => table.notes ?? []);

@@ -1,4 +1,4 @@
-/** Opens a set of files as one table of a query. `facts` is the query's static analysis; `used` records which cached local files it uses. */
+/** Opens a set of files as one table of a query. `used` records which cached local files the query uses. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import {
   type analyzeQuery,
@@ -80,7 +80,7 @@ export interface SourceServices extends Pick<QueryServices, 'storage' | 'inputBy
 }
 
 interface SourceOptions {
-  facts: Awaited<ReturnType<typeof analyzeQuery>>;
+  analysis: Awaited<ReturnType<typeof analyzeQuery>>;
   types: Readonly<Record<string, string>> | undefined;
   directory: string;
   fetching: FetchSignal;
@@ -92,7 +92,7 @@ export async function openSource(
   { storage, inputBytesMax, files: { sharedDirectories = [] } }: SourceServices,
   connection: DuckDBConnection,
   from: Source,
-  { facts, types, directory, fetching, used }: SourceOptions,
+  { analysis, types, directory, fetching, used }: SourceOptions,
 ): Promise<QueryTable> {
   const { name, files: found, columns } = from;
   const format = from.format ?? formatOf(from);
@@ -106,15 +106,15 @@ export async function openSource(
     // A catalogue table's files are immutable.
     return { ...file, version: columns ? 'table' : isFixed ? `${version} ${size}` : undefined };
   });
-  const expectedNames = new Set([...facts.columns, ...(from.named ?? [])]);
+  const expectedNames = new Set([...analysis.columns, ...(from.named ?? [])]);
   const knownReading = from.reading ?? (columns && { columns });
   const table: TableReading = knownReading
     ? structuredClone(knownReading)
     : await planReading(connection, from, { format: format as FileFormat, files: parquet, named: expectedNames, types, directory, used });
-  const partitioned = findPartitions(from, table, facts.columns);
+  const partitioned = findPartitions(from, table, analysis.columns);
   const skipped = new Set<number>();
   const isFixed = columns !== undefined || found.every((file) => file.isFixed);
-  const source: TableSource = { format, files, versions, isFixed, sizes, reading: table, isStar: facts.isStar, skipped };
+  const source: TableSource = { format, files, versions, isFixed, sizes, reading: table, isStar: analysis.isStar, skipped };
   const { notes = [] } = table;
   if (format === 'parquet') {
     const described = parquet.map((file, i) => ({
@@ -130,7 +130,7 @@ export async function openSource(
     yield* input.pieces({ ...plan, instances: [ranges.filter(([i]) => !skipped.has(i))] }, 0);
   }
   const pieces = withLimits(neededBlocks(), inputBytesMax, fetching);
-  const opened = await openTable(connection, name, { kind: 'files', format: { kind: format }, pieces }, plan, facts, directory);
+  const opened = await openTable(connection, name, { kind: 'files', format: { kind: format }, pieces }, plan, analysis, directory);
   return { ...opened!, source, partitioned, notes };
 }
 

@@ -23,7 +23,7 @@ const STORED_FACTOR = 4;
 
 interface ReadOptions {
   connection: DuckDBConnection;
-  facts: QueryAnalysis;
+  analysis: QueryAnalysis;
   directory: string;
   bytesMax: number;
   limit: QueryLimit | undefined;
@@ -86,11 +86,11 @@ async function beginCopies(tables: readonly OtsTableSummary[], { directory, byte
 const tooMuch = (what: string, bytesMax: number): SqlError =>
   new SqlError('TooLarge', tooLarge(what, bytesMax).reason, { details: { hint: EXPORT_HINT } });
 
-function tableOf(name: string, copy: LocalCopy, { connection, facts }: ReadOptions): QueryTable {
+function tableOf(name: string, copy: LocalCopy, { connection, analysis }: ReadOptions): QueryTable {
   const attributes = copy.attributes.all;
   const all = columnsOf(attributes);
   const used = all.filter(
-    (column) => facts.isStar || [column.name, column.attribute].some((each) => facts.columns.has(each.toLowerCase())),
+    (column) => analysis.isStar || [column.name, column.attribute].some((each) => analysis.columns.has(each.toLowerCase())),
   );
   const columns = all.map(({ name, type }) => ({ name, type }));
   const readOptions = `format = 'newline_delimited', records = true, hive_partitioning = false, maximum_object_size = ${copy.lineBytesMax + 2 ** 20}`;
@@ -110,7 +110,7 @@ function tableOf(name: string, copy: LocalCopy, { connection, facts }: ReadOptio
       isFixed: false,
       sizes: [copy.bytes],
       reading: { columns },
-      isStar: facts.isStar,
+      isStar: analysis.isStar,
       skipped: new Set(),
     },
   };

@@ -8,11 +8,11 @@ import { EXPORT_HINT } from './attributes.ts';
 const USE_INSTEAD =
   'Change tables and items with "feitian ots" or a DynamoDB client. For a copy that SQL can change: create table t as from ots.NAME';
 
-/** Refuses changes to OTS tables, but not to tables of a real schema `ots` that users created. `isLenient`: `if exists`. Errors: InvalidSql. */
+/** Refuses changes to OTS tables, but not to tables of a real schema `ots` that users created. Errors: InvalidSql. */
 export async function refuseOtsChange(store: TableStore, change: Change): Promise<void> {
   if (!('table' in change) || change.kind === 'copy to') return;
   const isNew = ['create table', 'create table as', 'create view'].includes(change.kind);
-  const mayBeMissing = isNew || ((change.kind === 'drop table' || change.kind === 'drop view') && change.isLenient);
+  const mayBeMissing = isNew || ((change.kind === 'drop table' || change.kind === 'drop view') && change.ifExists);
   const named = [
     { name: change.table, mayBeMissing },
     ...(change.kind === 'rename table' ? [{ name: change.to, mayBeMissing: true }] : []),

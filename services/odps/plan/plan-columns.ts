@@ -1,3 +1,4 @@
+/** Works out the columns of the operators in DuckDB's logical plan. */
 import { columnsIn } from './expression-sql.ts';
 import type { Join, Operator } from './plan-format.ts';
 

@@ -31,7 +31,7 @@ export interface QueryToPlan {
   /** User-defined functions that the query calls. They must be declared in the planner's DuckDB. */
   functions?: readonly string[];
   /** Whether a single instance must produce the whole result. */
-  hasOneEnd?: boolean;
+  endsInOneInstance?: boolean;
 }
 
 export interface PlannedStages extends SplitQuery {
@@ -48,14 +48,14 @@ export async function planStages(planner: Planner, query: QueryToPlan): Promise<
       stubs.set(table.name, stub);
       await connection.run(`create temp view ${quotedName(table.name)} as ${stub.sql}`);
     }
-    const { sql, partitions, functions = [], hasOneEnd = false } = query;
+    const { sql, partitions, functions = [], endsInOneInstance = false } = query;
     const statement = await connection.prepare(sql);
     const columns = Array.from({ length: statement.columnCount }, (_, i) => ({
       name: statement.columnName(i),
       type: statement.columnType(i),
     }));
     const described = await connection.runAndReadAll(`select json_serialize_plan(${quoted(sql)}, optimize := true)::varchar`);
-    const whole = { sql, columns: columns.map(({ name }) => name), tables: [...stubs.keys()], partitions, functions, hasOneEnd };
+    const whole = { sql, columns: columns.map(({ name }) => name), tables: [...stubs.keys()], partitions, functions, endsInOneInstance };
     const split = splitPlan(String(described.getRows()[0]![0]), {
       ...whole,
       tableOf: ({ function_data: data }) => [...stubs.values()].find(({ path }) => path === data?.files?.[0]),

@@ -30,7 +30,7 @@ export interface PlannedQuery {
   partitions: number;
   functions?: readonly string[];
   /** A single instance must produce the whole result. */
-  hasOneEnd?: boolean;
+  endsInOneInstance?: boolean;
 }
 
 export interface SplitQuery {
@@ -52,7 +52,7 @@ export function splitPlan(plan: string, query: PlannedQuery): SplitQuery {
     };
     const needed = neededColumns(root);
     const result = splitOperator(root, { needed, partitions: query.partitions, stages, tableOf, notes, ctes: new Map() });
-    const last = lastStage(query.hasOneEnd && result.spread.kind !== 'whole' ? stages.broadcast(result) : result, query, stages);
+    const last = lastStage(query.endsInOneInstance && result.spread.kind !== 'whole' ? stages.broadcast(result) : result, query, stages);
     return { stages: mergeStages([...stages.drafts, last]).map(stageOf), notes: [...notes] };
   } catch (error) {
     if (!(error instanceof CannotSplit)) throw error;

@@ -35,12 +35,12 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
   /** Incremented whenever the contents of this catalogue's DuckDB change. */
   #version = 0;
 
-  constructor(engine: SqlSession, facts: FixedInfo, settings: () => ConnectionInfo['settings']) {
+  constructor(engine: SqlSession, fixedInfo: FixedInfo, settings: () => ConnectionInfo['settings']) {
     this.#engine = engine;
-    this.#fixedInfo = facts;
+    this.#fixedInfo = fixedInfo;
     this.#currentSettings = settings;
     this.#settings = settings();
-    this.#definitions = catalogueDefinitions({ ...facts, settings: this.#settings });
+    this.#definitions = catalogueDefinitions({ ...fixedInfo, settings: this.#settings });
   }
 
   /** Whether a query targets the catalogue. If it names a user's table that starts with `pg_`, preparing fails here and the engine answers. */

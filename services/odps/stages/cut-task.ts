@@ -43,7 +43,7 @@ const singleInstance = (reason: string): TaskStages => ({ notes: [`one instance 
 async function cutTask(services: SourceServices, planner: Planner, request: TaskQuery): Promise<TaskStages> {
   const { connection, directory } = planner;
   const options = {
-    facts: await analyzeQuery(connection, request.sql),
+    analysis: await analyzeQuery(connection, request.sql),
     types: undefined,
     directory,
     fetching: { signal: new AbortController().signal },

@@ -14,11 +14,11 @@ export interface StagedQuery {
   columns: ResultColumn[];
 }
 
-/** Splits a query into stages of up to `partitions` instances, and assigns the tables' data to them. `hasOneEnd`: the last stage has one instance. */
+/** Splits a query into stages of up to `partitions` instances, and assigns the tables' data to them. */
 export async function splitQuery(
   { sql, views, tables, functions, needed, planner }: Pick<OpenQuery, 'sql' | 'views' | 'tables' | 'functions' | 'needed' | 'planner'>,
   partitions: number,
-  hasOneEnd = false,
+  endsInOneInstance = false,
 ): Promise<StagedQuery> {
   const otsTable = tables.find(isOtsTable);
   if (otsTable) throw cannotBeJob(otsTable.name);
@@ -26,7 +26,7 @@ export async function splitQuery(
   const { stages, notes, columns } = await planStages(await planner(), {
     sql: inlineViews(sql, views),
     partitions,
-    hasOneEnd,
+    endsInOneInstance,
     functions: functions.map(({ name }) => name),
     tables: tables.map(({ name, columns }) => {
       const { rows, plan } = assigned.get(name)!;

@@ -26,17 +26,17 @@ export interface PolicyRequest {
   readonly action: string;
   /** `bucket` or `bucket/key`. */
   readonly resource: string;
-  readonly facts: ConditionValues;
+  readonly conditionValues: ConditionValues;
 }
 
-export function evaluatePolicy(policy: Policy, { caller, action, resource, facts }: PolicyRequest): 'allow' | 'deny' | undefined {
+export function evaluatePolicy(policy: Policy, { caller, action, resource, conditionValues }: PolicyRequest): 'allow' | 'deny' | undefined {
   let decision: 'allow' | undefined;
   for (const { allows, principals, actions, resources, conditions } of policy.statements) {
     if (allows && decision) continue;
     if (!principals.some((principal) => principal === '*' || principal === caller)) continue;
     if (!actions.some((pattern) => matchesWildcards(pattern, action))) continue;
     if (!resources.some((pattern) => matchesWildcards(pattern, resource))) continue;
-    if (!conditions.every((condition) => conditionHolds(condition, facts))) continue;
+    if (!conditions.every((condition) => conditionHolds(condition, conditionValues))) continue;
     if (!allows) return 'deny';
     decision = 'allow';
   }

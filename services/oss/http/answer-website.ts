@@ -77,8 +77,8 @@ const redirect = ({ status, location }: Redirect): S3Response => ({ status, head
 
 export function errorPage({ code, message, status, details, headers }: S3Error, { id, method }: S3Request): S3Response {
   const title = `${status} ${STATUS_CODES[status]}`;
-  const facts = Object.entries({ Code: code, Message: message, ...details, RequestId: id });
-  const lines = facts.map(([name, value]) => `<li>${name}: ${escapeXml(value)}</li>`);
+  const errorFields = Object.entries({ Code: code, Message: message, ...details, RequestId: id });
+  const lines = errorFields.map(([name, value]) => `<li>${name}: ${escapeXml(value)}</li>`);
   return {
     status,
     headers: { allow: headers.allow, 'content-type': 'text/html; charset=utf-8' },

@@ -59,8 +59,8 @@ function hasCapability({ caller, query }: Request, cluster: string, action: stri
 function decideByPolicy(request: Request, action: string, bucket: Bucket, key?: string): 'allow' | 'deny' | undefined {
   const policy = bucketPolicy(bucket);
   if (!policy) return undefined;
-  const facts = conditionValuesOf(request, Date.now());
-  return evaluatePolicy(policy, { caller: request.caller?.accessKeyId, action, resource: resourceOf(bucket, key), facts });
+  const conditionValues = conditionValuesOf(request, Date.now());
+  return evaluatePolicy(policy, { caller: request.caller?.accessKeyId, action, resource: resourceOf(bucket, key), conditionValues });
 }
 
 const resourceOf = ({ name }: Bucket, key?: string): string => (key === undefined ? name : `${name}/${key}`);

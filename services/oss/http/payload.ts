@@ -33,21 +33,21 @@ export function payloadKind(incoming: Incoming): string | undefined {
  */
 export async function bodyOf(incoming: Incoming, signing?: ChunkSigning): Promise<Body> {
   const kind = (incoming.headers['x-amz-content-sha256'] as string | undefined) ?? UNSIGNED;
-  const isObject = carriesObject(incoming);
-  if (kind.startsWith('STREAMING-')) return chunkedBody(incoming, kind, isObject, signing);
+  const isObjectData = carriesObject(incoming);
+  if (kind.startsWith('STREAMING-')) return chunkedBody(incoming, kind, isObjectData, signing);
   const { headers } = incoming;
   const body = createBody(bytesOf(incoming), {
-    size: isObject ? uploadSize(headers) : contentLength(headers),
+    size: isObjectData ? uploadSize(headers) : contentLength(headers),
     sha256: kind === UNSIGNED ? undefined : kind.toLowerCase(),
     md5: headers['content-md5'] as string | undefined,
     checksum: hasChecksum(incoming) ? parseChecksumHeaders(headers) : undefined,
   });
-  return signing && !isObject && incoming.method !== 'GET' && incoming.method !== 'HEAD' ? checkDocument(body) : body;
+  return signing && !isObjectData && incoming.method !== 'GET' && incoming.method !== 'HEAD' ? checkDocument(body) : body;
 }
 
-function chunkedBody(incoming: Incoming, kind: string, isObject: boolean, signing: ChunkSigning | undefined): Body {
+function chunkedBody(incoming: Incoming, kind: string, isObjectData: boolean, signing: ChunkSigning | undefined): Body {
   const { headers } = incoming;
-  if (!isObject) throw new S3Error('InvalidRequest', 'The value of x-amz-content-sha256 header is invalid.');
+  if (!isObjectData) throw new S3Error('InvalidRequest', 'The value of x-amz-content-sha256 header is invalid.');
   if (!signing && kind !== UNSIGNED_CHUNKS)
     throw new S3Error(
       'InvalidRequest',

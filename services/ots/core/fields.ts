@@ -1,6 +1,6 @@
 /**
- * Reads and validates the fields of a DynamoDB request. A wrong type throws at once. Constraint violations are collected, and `check` throws them
- * together, as DynamoDB does. So read the simple fields first, then call `check`, and only then use them.
+ * Reads and validates the fields of a DynamoDB request. A wrong type throws at once. Constraint violations are collected, and `throwIfInvalid` throws
+ * them together, as DynamoDB does. So read the simple fields first, then call `throwIfInvalid`, and only then use them.
  */
 import { EarlyValidationError, violationsText } from './errors.ts';
 import { asBoolean, asList, asNumber, asObject, asText, type JsonObject } from './json.ts';
@@ -41,8 +41,8 @@ export class Fields {
   }
 
   /** Records a violation for each of these fields that is missing. */
-  need(...names: string[]): this {
-    for (const name of names) if (!this.has(name)) this.violate(name, null, 'Member must not be null');
+  require(...names: string[]): this {
+    for (const name of names) if (!this.has(name)) this.addViolation(name, null, 'Member must not be null');
     return this;
   }
 
@@ -67,7 +67,7 @@ export class Fields {
   oneOf<const Choice extends string>(name: string, choices: readonly Choice[]): Choice | undefined {
     const text = this.text(name) as Choice | undefined;
     if (text !== undefined && !choices.includes(text))
-      this.violate(name, text, `Member must satisfy enum value set: [${choices.join(', ')}]`);
+      this.addViolation(name, text, `Member must satisfy enum value set: [${choices.join(', ')}]`);
     return text;
   }
 
@@ -75,7 +75,7 @@ export class Fields {
   name(name: string): string | undefined {
     if (!this.has(name)) return undefined;
     const text = tableNameIn(asText(this.raw(name)));
-    if (!NAME.test(text)) this.violate(name, text, 'Member must satisfy regular expression pattern: [a-zA-Z0-9_.-]+');
+    if (!NAME.test(text)) this.addViolation(name, text, 'Member must satisfy regular expression pattern: [a-zA-Z0-9_.-]+');
     this.#checkBounds(name, text, 'length', text.length, { min: 3, max: 255 });
     return text;
   }
@@ -101,17 +101,17 @@ export class Fields {
     return Object.entries(asObject(this.raw(name))).map(([key, each]) => [asText(key), new Fields(each, at(key), this.#violations)]);
   }
 
-  violate(name: string, value: string | null, constraint: string): void {
-    this.note(
+  addViolation(name: string, value: string | null, constraint: string): void {
+    this.addViolationText(
       `Value ${value === null ? 'null' : `'${value.slice(0, SHOWN_MAX)}'`} at '${this.#pathOf(name)}' failed to satisfy constraint: ${constraint}`,
     );
   }
 
-  note(violation: string): void {
+  addViolationText(violation: string): void {
     if (this.#violations.length < VIOLATIONS_MAX) this.#violations.push(violation);
   }
 
-  check(): void {
+  throwIfInvalid(): void {
     if (this.#violations.length > 0) throw new EarlyValidationError(violationsText(this.#violations));
   }
 
@@ -120,7 +120,7 @@ export class Fields {
   }
 
   #checkBounds(name: string, shown: string, what: 'length' | 'value', actual: number, { min, max }: Bounds): void {
-    if (min !== undefined && actual < min) this.violate(name, shown, `Member must have ${what} greater than or equal to ${min}`);
-    if (max !== undefined && actual > max) this.violate(name, shown, `Member must have ${what} less than or equal to ${max}`);
+    if (min !== undefined && actual < min) this.addViolation(name, shown, `Member must have ${what} greater than or equal to ${min}`);
+    if (max !== undefined && actual > max) this.addViolation(name, shown, `Member must have ${what} less than or equal to ${max}`);
   }
 }

@@ -50,11 +50,11 @@ export const isTransientFailure = (error: unknown): boolean => isDatabaseUnavail
 /** Does not wait for an RDS database, which may start later than the frontend. While it is down, calls get ServiceUnavailable. */
 export async function followLocation(
   { cluster, nuwa, host, own, log, pangu }: LocationServices,
-  { countRefusal, onConnected }: { countRefusal(limit: Limit): void; onConnected(): void },
+  { countThrottled, onConnected }: { countThrottled(limit: Limit): void; onConnected(): void },
 ): Promise<LocationFollower> {
   const bindingFor = (db: Database, archive: DatabaseBinding['archive']): DatabaseBinding => ({
     store: withFenceCheck(openStore(db), () => loop.wake()),
-    limits: new RequestLimits(db, systemClock, countRefusal),
+    limits: new RequestLimits(db, systemClock, countThrottled),
     archive,
   });
   const ownDatabase = bindingFor(own.db, () => ownArchive(host, { cluster, ...own }));
@@ -104,14 +104,14 @@ export async function followLocation(
     name: 'ots.follow_place',
     intervalMs: RDS_POLL_MS,
     firstMs: 0,
-    isPassing: isTransientFailure,
+    isTransient: isTransientFailure,
     clock: systemClock,
     log,
     round: (): Promise<number> => refresh().then(() => (current === ownDatabase ? OWN_DATABASE_POLL_MS : RDS_POLL_MS)),
   });
   const stopping = new AbortController();
   const onError = (error: unknown): void => log.error({ error: messageOf(error) }, 'ots.setting_not_followed');
-  void keepFollowing(nuwa, TABLES_LOCATION_PATH, { withSelf: true, signal: stopping.signal, take: () => loop.wake(), onError });
+  void keepFollowing(nuwa, TABLES_LOCATION_PATH, { withSelf: true, signal: stopping.signal, onUpdate: () => loop.wake(), onError });
   return {
     get current() {
       return current;

@@ -1,7 +1,7 @@
 /**
- * DynamoDB's calls `BatchGetItem` and `BatchWriteItem`. Each first validates the request: `Fields` collects errors (`need`, `note`, `violate`) until
- * `check` throws them. Then `tablesForItemCall` finds each entry's table and checks the caller's `right` on it, and the items are read or written by
- * address (table id and key). The response reports the consumed capacity if `ReturnConsumedCapacity` asks for it (`capacityMode`).
+ * DynamoDB's calls `BatchGetItem` and `BatchWriteItem`. Each first validates the request. Then `tablesForItemCall` finds each entry's table and
+ * checks the caller's `right` on it, and the items are read or written by address (table id and key). The response reports the consumed capacity if
+ * `ReturnConsumedCapacity` asks for it.
  */
 import type { Item } from '../contract.ts';
 import { type Charge, consumedCapacity, readUnits, writeCharges } from '../core/capacity.ts';
@@ -11,7 +11,7 @@ import { project } from '../core/expressions/path.ts';
 import { Fields, isName, tableNameIn } from '../core/fields.ts';
 import { asList, asObject, type JsonObject } from '../core/json.ts';
 import { parseItem } from '../core/parse-value.ts';
-import { capacityMode, onlyProjectionOf, wantsCollectionSizes } from '../core/requests/common.ts';
+import { returnCapacityOf, standaloneProjectionOf, wantsCollectionSizes } from '../core/requests/common.ts';
 import { parseWholeItem } from '../core/requests/item-write.ts';
 import { itemBytes } from '../core/value.ts';
 import { addressOf, areDistinct } from '../store/keys.ts';
@@ -29,7 +29,7 @@ function requestsByTable(fields: Fields): [given: string, json: unknown][] {
   const parts = Object.entries(asObject(fields.raw('RequestItems') ?? {}));
   const wrong = parts.find(([given]) => !isName(tableNameIn(given)));
   if (wrong)
-    fields.violate(
+    fields.addViolation(
       'RequestItems',
       `{${wrong[0]}=[...]}`,
       'Map keys must satisfy constraint: [Member must have length less than or equal to 255, Member must have length greater than or equal to 3, Member must satisfy regular expression pattern: [a-zA-Z0-9_.-]+]',
@@ -44,7 +44,7 @@ export const batchGetItem: Operation = async (call, fields) => {
     keys: new Fields(json).list('Keys') ?? [],
   }));
   const noteLength = (at: string, bound: string): void =>
-    fields.note(`Value at '${at}' failed to satisfy constraint: Member must have length ${bound}`);
+    fields.addViolationText(`Value at '${at}' failed to satisfy constraint: Member must have length ${bound}`);
   if (parts.length === 0) noteLength('RequestItems', 'greater than or equal to 1');
   let count = 0;
   for (const { given, keys } of parts) {
@@ -52,8 +52,8 @@ export const batchGetItem: Operation = async (call, fields) => {
     if (keys.length === 0) noteLength(`RequestItems.${given}.member.Keys`, 'greater than or equal to 1');
     if (count > GETS_MAX) noteLength(`RequestItems.${given}.member.Keys`, `less than or equal to ${GETS_MAX}`);
   }
-  const mode = capacityMode(fields);
-  fields.check();
+  const mode = returnCapacityOf(fields);
+  fields.throwIfInvalid();
   const gets = parts.flatMap(({ given, json, keys }) => {
     const part = new Fields(json);
     const common = {
@@ -61,7 +61,7 @@ export const batchGetItem: Operation = async (call, fields) => {
       json,
       tableName: tableNameIn(given),
       right: 'read',
-      projection: onlyProjectionOf(part),
+      projection: standaloneProjectionOf(part),
       isConsistent: part.boolean('ConsistentRead'),
     } as const;
     return keys.map((key) => ({ ...common, key: parseItem(key) }));
@@ -98,13 +98,13 @@ export const batchWriteItem: Operation = async (call, fields) => {
   const parts = requestsByTable(fields).map(([given, json]) => ({ tableName: tableNameIn(given), requests: asList(json) }));
   if (parts.length === 0) throw invalid('The requestItems parameter is required for BatchWriteItem');
   if (parts.some(({ requests }) => requests.length === 0) || parts.reduce((sum, { requests }) => sum + requests.length, 0) > WRITES_MAX)
-    fields.violate(
+    fields.addViolation(
       'RequestItems',
       `{${parts.map(({ tableName, requests }) => `${tableName}=[${requests.length > 0 ? '...' : ''}]`).join(', ')}}`,
       `Map value must satisfy constraint: [Member must have length less than or equal to ${WRITES_MAX}, Member must have length greater than or equal to 1]`,
     );
-  const [mode, wantsSizes] = [capacityMode(fields), wantsCollectionSizes(fields)];
-  fields.check();
+  const [mode, wantsSizes] = [returnCapacityOf(fields), wantsCollectionSizes(fields)];
+  fields.throwIfInvalid();
   const parsed = parts.flatMap(({ tableName, requests }) =>
     requests.map((json) => ({ tableName, right: 'write', ...parseRequest(json) }) as const),
   );
@@ -129,8 +129,8 @@ export const batchWriteItem: Operation = async (call, fields) => {
 
 function parseRequest(json: unknown): { item: Item; isPut: boolean } {
   const fields = new Fields(json);
-  const [put, remove] = [fields.object('PutRequest')?.need('Item'), fields.object('DeleteRequest')?.need('Key')];
-  fields.check();
+  const [put, remove] = [fields.object('PutRequest')?.require('Item'), fields.object('DeleteRequest')?.require('Key')];
+  fields.throwIfInvalid();
   if (put && !remove) return { item: parseWholeItem(put.raw('Item'), 'batch'), isPut: true };
   if (remove && !put) return { item: parseItem(remove.raw('Key'), 'batch'), isPut: false };
   throw invalid('Supplied AttributeValue has more than one datatypes set, must contain exactly one of the supported datatypes');

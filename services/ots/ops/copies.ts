@@ -45,7 +45,7 @@ export async function startOnce<State extends CopyState>(
 ): Promise<Task<State>> {
   const { caller, store } = call;
   const token = fields.text('ClientToken', { min: 1, max: 1_000 });
-  fields.check();
+  fields.throwIfInvalid();
   const fingerprint = hash('sha256', JSON.stringify(request));
   for (let generation = 0; ; generation++) {
     const id = hash('sha256', JSON.stringify([kind, caller.accessKeyId ?? caller.name, token ?? randomUUID(), generation])).slice(0, 20);
@@ -63,11 +63,11 @@ export async function startOnce<State extends CopyState>(
   }
 }
 
-/** Finds the task named in `DescribeExport` or `DescribeImport`. `fields.need` records a missing field; `fields.check` throws what was recorded. */
+/** Finds the task named in `DescribeExport` or `DescribeImport`. */
 export async function findCopy<State extends CopyState>(call: Call, kind: CopyKind, fields: Fields): Promise<Task<State>> {
   const field = `${NAMES[kind]}Arn`;
-  const arn = fields.need(field).text(field);
-  fields.check();
+  const arn = fields.require(field).text(field);
+  fields.throwIfInvalid();
   const named = parseCopyArn(kind, arn!);
   if (!named) throw invalid(`Invalid ${NAMES[kind]} ARN`);
   requireRight(call, VIEW_RIGHTS, named.tableName);
@@ -84,7 +84,7 @@ export async function listCopies<State extends CopyState>(
   sizeField: string,
 ): Promise<{ page: Task<State>[]; NextToken: string | undefined }> {
   const [size = PAGE_MAX, after] = [fields.integer(sizeField, { min: 1, max: PAGE_MAX }), fields.text('NextToken')];
-  fields.check();
+  fields.throwIfInvalid();
   const only = fields.has('TableArn') ? tableNameOfArn(fields, 'TableArn') : undefined;
   if (only !== undefined) requireRight(call, VIEW_RIGHTS, only);
   const isShown = ({ state: { table } }: Task<State>): boolean => (only ?? table.name) === table.name && may(call, VIEW_RIGHTS, table.name);

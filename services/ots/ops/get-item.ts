@@ -2,22 +2,21 @@ import { consumedCapacity, readUnits } from '../core/capacity.ts';
 import { checkKey } from '../core/check-keys.ts';
 import { project } from '../core/expressions/path.ts';
 import { parseItem } from '../core/parse-value.ts';
-import { capacityMode, itemCallTableName, onlyProjectionOf } from '../core/requests/common.ts';
+import { itemCallTableName, returnCapacityOf, standaloneProjectionOf } from '../core/requests/common.ts';
 import { itemBytes } from '../core/value.ts';
 import { addressOf } from '../store/keys.ts';
 import { type Operation, tableForItemCall } from './call.ts';
 
 /**
- * DynamoDB's `GetItem`. `fields` reads the request: `need` records a missing field and returns `fields`, and `check` throws what was recorded.
- * `capacityMode` reads `ReturnConsumedCapacity`, and `onlyProjectionOf` the projection of a request without other expressions. An "item call" is a
- * call on items rather than tables; `tableForItemCall` checks the caller's right and charges the rate limits.
+ * DynamoDB's `GetItem`. An "item call" is a call on items rather than tables; `tableForItemCall` checks the caller's right and charges the rate
+ * limits.
  */
 export const getItem: Operation = async (call, fields) => {
-  const [name, mode] = [itemCallTableName(fields), capacityMode(fields.need('Key'))];
-  fields.check();
+  const [name, mode] = [itemCallTableName(fields), returnCapacityOf(fields.require('Key'))];
+  fields.throwIfInvalid();
   const [key, projection, isConsistent = false] = [
     parseItem(fields.raw('Key')),
-    onlyProjectionOf(fields),
+    standaloneProjectionOf(fields),
     fields.boolean('ConsistentRead'),
   ];
   const table = await tableForItemCall(call, 'read', name);

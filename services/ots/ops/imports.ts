@@ -40,8 +40,8 @@ const importTable: Operation = async (call, fields) => {
   const define = (parameters: Fields) => defineTable(parameters, { uuid: randomUUID(), nowMs: call.nowMs() });
   // With `LikeExport`, a Feitian extension, the keys and indexes come from the export's manifest instead of the request's `own` definition.
   const own = creation.boolean('LikeExport') ? undefined : define(creation);
-  const name = own?.name ?? creation.need('TableName').name('TableName')!;
-  creation.check();
+  const name = own?.name ?? creation.require('TableName').name('TableName')!;
+  creation.throwIfInvalid();
   const problem = own && source.header && headerProblem(own.definition, source.header);
   if (problem) throw invalid(`In HeaderList, ${problem}`);
   requireRight(call, ['admin'], name);

@@ -64,10 +64,10 @@ async function answerPage(call: Call, request: PageRequest, source: Source): Pro
   const { filter, projection, select, limit } = request;
   const { seen, bytes, isCut } = await readPage(call, { ...source, range: startingAt(source, request.start) }, limit);
   // A local index fetches unprojected attributes from the table.
-  const available = ({ item, shown }: ScannedItem): Item => (index?.kind === 'local' ? item : shown);
+  const available = ({ item, projected }: ScannedItem): Item => (index?.kind === 'local' ? item : projected);
   const passed = filter ? seen.filter((each) => conditionHolds(filter, available(each))) : seen;
   const selected = (each: ScannedItem): Item =>
-    projection ? project(available(each), projection) : select === 'ALL_ATTRIBUTES' ? each.item : each.shown;
+    projection ? project(available(each), projection) : select === 'ALL_ATTRIBUTES' ? each.item : each.projected;
   const charge = (read: number, index?: Index) => ({ table: table.name, index, units: readUnits(read, request.isConsistent) });
   const fetchesFromTable = select === 'ALL_ATTRIBUTES' && index !== undefined && index.projection.ProjectionType !== 'ALL';
   const charges = () => [
@@ -93,7 +93,7 @@ function startingAt({ table, index, range, isForward }: Source, start: Item | un
 interface ScannedItem {
   readonly item: Item;
   /** The index's projection of the item. */
-  readonly shown: Item;
+  readonly projected: Item;
 }
 
 /** Reads the items of one page, before filtering. `isCut`: a limit ended the page, even if no item follows. */
@@ -109,11 +109,11 @@ async function readPage(
     const remaining = limit - seen.length;
     const { found, rest } = await readRange(store.db, { tableId: table.id, indexId: index?.id, range, isForward, limit: remaining });
     for (const { item, bytes: wholeSize } of found) {
-      const shown = index ? projectToIndex(index, table, item)! : item;
-      const projectedSize = shown === item ? wholeSize : itemBytes(shown);
+      const projected = index ? projectToIndex(index, table, item)! : item;
+      const projectedSize = projected === item ? wholeSize : itemBytes(projected);
       // Items are read whole even if the index projects little of them. The second limit bounds the memory and time of such a page.
       if (bytes + projectedSize > PAGE_BYTES_MAX || wholeBytes + wholeSize > 16 * PAGE_BYTES_MAX) return { seen, bytes, isCut: true };
-      seen.push({ item, shown });
+      seen.push({ item, projected });
       bytes += projectedSize;
       wholeBytes += wholeSize;
     }

@@ -68,10 +68,10 @@ const describeContinuousBackups: Operation = async (call, fields) =>
 
 const updateContinuousBackups: Operation = async (call, fields) => {
   const name = tableNameOf(fields);
-  const given = fields.need('PointInTimeRecoverySpecification').object('PointInTimeRecoverySpecification');
-  const isEnabled = given?.need('PointInTimeRecoveryEnabled').boolean('PointInTimeRecoveryEnabled');
+  const given = fields.require('PointInTimeRecoverySpecification').object('PointInTimeRecoverySpecification');
+  const isEnabled = given?.require('PointInTimeRecoveryEnabled').boolean('PointInTimeRecoveryEnabled');
   const days = given?.integer('RecoveryPeriodInDays', { min: 1, max: 35 });
-  fields.check();
+  fields.throwIfInvalid();
   await existingTable(call, ['admin'], name);
   const setRecoverySince = (sinceMs: (table: Table) => number | undefined): Promise<Table> =>
     changeTableAsAdmin(call, name, (table) => ({ ...table, recoverySinceMs: sinceMs(table) }));
@@ -89,20 +89,22 @@ const updateContinuousBackups: Operation = async (call, fields) => {
 };
 
 const restoreTableToPointInTime: Operation = async (call, fields) => {
-  const { source, target, moment: wanted, overrides } = parseRestore(fields);
+  const { source, target, targetTime, overrides } = parseRestore(fields);
   requireRight(call, ['read', 'admin'], source);
   requireRight(call, ['admin'], target);
   const { store } = call;
   const nameTakenError = (): OtsError => new OtsError('TableAlreadyExistsException', `Table already exists: ${target}`);
   if (await store.findTable(target)) throw nameTakenError();
   const sourceTable = await store.findTable(source);
-  if (!sourceTable && wanted === 'latest')
+  if (!sourceTable && targetTime === 'latest')
     throw new OtsError('TableNotFoundException', `Table not found: ${source}. To restore a deleted table, give a time before its deletion`);
-  if (wanted !== 'latest' && wanted > call.nowMs())
-    throw new OtsError('InvalidRestoreTimeException', `${new Date(wanted).toISOString()} is in the future`);
+  if (targetTime !== 'latest' && targetTime > call.nowMs())
+    throw new OtsError('InvalidRestoreTimeException', `${new Date(targetTime).toISOString()} is in the future`);
   if ((await listOpenTasks(store.db)).filter(({ kind }) => kind === 'restore').length >= RESTORES_MAX)
     throw new OtsError('LimitExceededException', `${RESTORES_MAX} tables are being restored. Wait until one of them is done`);
-  const restorePoint = await withArchive(call, 'PointInTimeRecoveryUnavailableException', (archive) => pinRestorePoint(archive, wanted));
+  const restorePoint = await withArchive(call, 'PointInTimeRecoveryUnavailableException', (archive) =>
+    pinRestorePoint(archive, targetTime),
+  );
   // Only the replay of the WAL shows which keys and indexes the table had. Until then, the new table has the source's current keys.
   const identity = { uuid: randomUUID(), createdAtMs: call.nowMs() };
   const definition = {

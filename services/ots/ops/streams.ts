@@ -1,6 +1,6 @@
 /**
  * The calls of DynamoDB Streams. A stream has one shard. An iterator is the stream's ARN and the last sequence number read, so it never expires. A
- * stream has the records after the sequence number `trimmed`, up to `last`. `fields` reads the request, and `check` throws its violations.
+ * stream has the records after the sequence number `trimmed`, up to `last`.
  */
 import { and, eq } from 'drizzle-orm';
 import { OtsError } from '../contract.ts';
@@ -48,7 +48,7 @@ async function checkPosition(call: Call, stream: Stream, after: number): Promise
 export const listStreams: Operation = async (call, fields) => {
   const [name, after] = [fields.name('TableName'), fields.text('ExclusiveStartStreamArn')];
   const limit = fields.integer('Limit', { min: 1, max: STREAMS_MAX }) ?? STREAMS_MAX;
-  fields.check();
+  fields.throwIfInvalid();
   const all = await call.store.db
     .select()
     .from(streams)
@@ -61,7 +61,7 @@ export const listStreams: Operation = async (call, fields) => {
 };
 
 export const describeStream: Operation = async (call, fields) => {
-  fields.need('StreamArn').check();
+  fields.require('StreamArn').throwIfInvalid();
   const stream = await streamFor(call, fields.text('StreamArn')!);
   const { trimmed, last, endedAt } = stream;
   // An ending number tells readers that the shard is closed.
@@ -82,10 +82,10 @@ export const describeStream: Operation = async (call, fields) => {
 };
 
 export const getShardIterator: Operation = async (call, fields) => {
-  fields.need('StreamArn', 'ShardId', 'ShardIteratorType');
+  fields.require('StreamArn', 'ShardId', 'ShardIteratorType');
   const type = fields.oneOf('ShardIteratorType', ['AFTER_SEQUENCE_NUMBER', 'LATEST', 'AT_SEQUENCE_NUMBER', 'TRIM_HORIZON']);
   const number = fields.text('SequenceNumber', { min: 21, max: 40 });
-  fields.check();
+  fields.throwIfInvalid();
   const stream = await streamFor(call, fields.text('StreamArn')!);
   if (fields.text('ShardId') !== shardOf(stream)) throw notFound('Shard does not exist');
   if (type === 'LATEST' || type === 'TRIM_HORIZON') {
@@ -104,8 +104,8 @@ export const getShardIterator: Operation = async (call, fields) => {
 };
 
 export const getRecords: Operation = async (call, fields) => {
-  const limit = fields.need('ShardIterator').integer('Limit', { min: 1, max: RECORDS_MAX }) ?? RECORDS_MAX;
-  fields.check();
+  const limit = fields.require('ShardIterator').integer('Limit', { min: 1, max: RECORDS_MAX }) ?? RECORDS_MAX;
+  fields.throwIfInvalid();
   const [, arn, position] = ITERATOR.exec(fields.text('ShardIterator')!) ?? [];
   if (!arn) throw invalid('Invalid shard iterator');
   const [stream, after] = [await streamFor(call, arn), Number(position)];

@@ -1,4 +1,4 @@
-/** DynamoDB's calls that manage tables. `isCreating`: an import or a restore is still filling the table. `fields.check` throws validation errors. */
+/** DynamoDB's calls that manage tables. `isCreating`: an import or a restore is still filling the table. */
 import { randomUUID } from 'node:crypto';
 import { inTransaction } from '../../base/database.ts';
 import { OtsError } from '../contract.ts';
@@ -29,7 +29,7 @@ export const describeTable: Operation = async (call, fields) => {
 
 export const listTables: Operation = async (call, fields) => {
   const [after, limit = NAMES_MAX] = [fields.name('ExclusiveStartTableName'), fields.integer('Limit', { min: 1, max: NAMES_MAX })];
-  fields.check();
+  fields.throwIfInvalid();
   const names = (await readTables(call.store.db, after)).map(({ name }) => name).filter((name) => may(call, ANY_RIGHT, name));
   // This lookup throws if OTS's tables have moved to another database, in which case an empty list would be wrong.
   if (names.length === 0) await call.store.findTable('');

@@ -5,14 +5,14 @@ import { ANY_RIGHT, type Operation, tableFor } from './call.ts';
 import { changeTableAsAdmin } from './tables.ts';
 
 /**
- * DynamoDB's UpdateTimeToLive. A table's TTL setting is a hidden index on the expiry attribute, so this adds or removes that index. `need` records a
- * missing request field, and `check` throws what was recorded. The index `isFilled` once it covers all existing items.
+ * DynamoDB's UpdateTimeToLive. A table's TTL setting is a hidden index on the expiry attribute, so this adds or removes that index. The index
+ * `isFilled` once it covers all existing items.
  */
 export const updateTimeToLive: Operation = async (call, fields) => {
   const name = tableNameOf(fields);
-  const given = fields.need('TimeToLiveSpecification').object('TimeToLiveSpecification')?.need('AttributeName', 'Enabled');
+  const given = fields.require('TimeToLiveSpecification').object('TimeToLiveSpecification')?.require('AttributeName', 'Enabled');
   const [AttributeName, Enabled] = [given?.text('AttributeName', { min: 1, max: 255 }), given?.boolean('Enabled')];
-  fields.check();
+  fields.throwIfInvalid();
   await changeTableAsAdmin(call, name, (table) => {
     if (!Enabled) return { ...table, indexes: visibleIndexes(table) };
     const present = expiryIndex(table)?.sort[0]?.name;

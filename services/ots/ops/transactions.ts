@@ -10,7 +10,7 @@ import { checkKey } from '../core/check-keys.ts';
 import { invalid } from '../core/errors.ts';
 import { project } from '../core/expressions/path.ts';
 import { parseItem } from '../core/parse-value.ts';
-import { capacityMode, onlyProjectionOf, wantsCollectionSizes } from '../core/requests/common.ts';
+import { returnCapacityOf, standaloneProjectionOf, wantsCollectionSizes } from '../core/requests/common.ts';
 import { applyWrite, checkWrite } from '../core/requests/item-write.ts';
 import { canonicalJson, parseTransaction, readActions, runAllOrCancel } from '../core/requests/transaction.ts';
 import type { Table } from '../core/table.ts';
@@ -32,12 +32,17 @@ const readCharges = (tables: readonly Table[], items: readonly (Item | undefined
   tables.map(({ name }, i) => ({ table: name, units: TRANSACTION_FACTOR * readUnits(itemBytes(items[i]), true) }));
 
 export const transactGetItems: Operation = async (call, fields) => {
-  const parts = readActions(fields).map((action) => action.need('Get').object('Get')?.need('TableName', 'Key'));
-  const [names, mode] = [parts.map((part) => part?.name('TableName')), capacityMode(fields)];
-  fields.check();
+  const parts = readActions(fields).map((action) => action.require('Get').object('Get')?.require('TableName', 'Key'));
+  const [names, mode] = [parts.map((part) => part?.name('TableName')), returnCapacityOf(fields)];
+  fields.throwIfInvalid();
   const gets = parts.map(
     (part, i) =>
-      ({ tableName: names[i]!, right: 'read', key: parseItem(part!.raw('Key'), 'batch'), projection: onlyProjectionOf(part!) }) as const,
+      ({
+        tableName: names[i]!,
+        right: 'read',
+        key: parseItem(part!.raw('Key'), 'batch'),
+        projection: standaloneProjectionOf(part!),
+      }) as const,
   );
   const tables = await tablesForItemCall(call, gets);
   runAllOrCancel(gets, ({ key }, i) => checkKey(tables[i]!, key));
@@ -54,7 +59,7 @@ export const transactGetItems: Operation = async (call, fields) => {
 export const transactWriteItems: Operation = async (call, fields) => {
   const [token, mode, wantsSizes] = [
     fields.text('ClientRequestToken', { min: 1, max: 36 }),
-    capacityMode(fields),
+    returnCapacityOf(fields),
     wantsCollectionSizes(fields),
   ];
   const writes = parseTransaction(fields);

@@ -6,7 +6,7 @@ import type { Item } from '../contract.ts';
 import { consumedCapacity, writeCharges } from '../core/capacity.ts';
 import { withViolationPrefix } from '../core/errors.ts';
 import { type Path, project } from '../core/expressions/path.ts';
-import { capacityMode, itemCallTableName, wantsCollectionSizes } from '../core/requests/common.ts';
+import { itemCallTableName, returnCapacityOf, wantsCollectionSizes } from '../core/requests/common.ts';
 import { applyWrite, checkWrite, type ItemWrite, parseWrite, validateWriteFields } from '../core/requests/item-write.ts';
 import { addressOf } from '../store/keys.ts';
 import { type Operation, tableForItemCall } from './call.ts';
@@ -19,12 +19,15 @@ export const writeItem =
   async (call, fields) => {
     const name = itemCallTableName(fields);
     validateWriteFields(kind, fields);
-    const [mode, returns = 'NONE'] = [capacityMode(fields), fields.text('ReturnValues')];
+    const [mode, returns = 'NONE'] = [returnCapacityOf(fields), fields.text('ReturnValues')];
     if (!RETURNS.includes(returns))
-      fields.note('Failed to satisfy constraint: Member must satisfy enum value set: [ALL_OLD, UPDATED_OLD, ALL_NEW, UPDATE_NEW, NONE]');
-    else if (kind !== 'Update' && returns !== 'NONE' && returns !== 'ALL_OLD') fields.note('ReturnValues can only be ALL_OLD or NONE');
+      fields.addViolationText(
+        'Failed to satisfy constraint: Member must satisfy enum value set: [ALL_OLD, UPDATED_OLD, ALL_NEW, UPDATE_NEW, NONE]',
+      );
+    else if (kind !== 'Update' && returns !== 'NONE' && returns !== 'ALL_OLD')
+      fields.addViolationText('ReturnValues can only be ALL_OLD or NONE');
     const wantsSizes = wantsCollectionSizes(fields);
-    fields.check();
+    fields.throwIfInvalid();
     const write = withViolationPrefix(() => parseWrite(kind, fields, 'single'));
     const table = await tableForItemCall(call, 'write', name);
     checkWrite(table, write);

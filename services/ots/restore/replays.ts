@@ -23,7 +23,7 @@ interface Replay {
 }
 
 export interface ReplayRequest {
-  readonly moment: RestorePoint;
+  readonly restorePoint: RestorePoint;
   archive(): Promise<TableArchive>;
   isOver(): Promise<boolean>;
 }
@@ -80,12 +80,18 @@ export class Replays {
     return replay;
   }
 
-  async #open({ moment, ...request }: ReplayRequest, signal: AbortSignal): Promise<OpenDatabase> {
+  async #open({ restorePoint, ...request }: ReplayRequest, signal: AbortSignal): Promise<OpenDatabase> {
     const archive = await request.archive();
     const { username, pathname } = new URL(archive.adminUrl);
     const login = { user: decodeURIComponent(username), database: decodeURIComponent(pathname.slice(1)) };
-    const span = await pinnedSpanOf(archive, moment);
-    return this.#host.openReplay({ store: archive.store, span, moment: moment.isLatest ? 'latest' : moment.ms, ...login, signal });
+    const span = await pinnedSpanOf(archive, restorePoint);
+    return this.#host.openReplay({
+      store: archive.store,
+      span,
+      targetTime: restorePoint.isLatest ? 'latest' : restorePoint.ms,
+      ...login,
+      signal,
+    });
   }
 
   async #watch(task: string, replay: Replay, { isOver }: ReplayRequest): Promise<void> {

@@ -35,11 +35,11 @@ export interface WriteResult {
   readonly after: readonly MaybeItem[];
 }
 
-/** A locked item: its stored value, and its value after the requests applied so far (`present`). */
+/** A locked item: its stored value, and its value after the requests applied so far. */
 interface LockedItem extends ItemAddress {
   readonly stored: MaybeItem;
   readonly storedBytes: number;
-  present: MaybeItem;
+  current: MaybeItem;
 }
 
 const columnsOf = (addresses: readonly ItemAddress[]) =>
@@ -81,14 +81,14 @@ export async function writeInTransaction(tx: Queryable, writes: readonly Write[]
   const apply = ({ addresses, decide, isExpiry }: Write): WriteResult => {
     if (addresses.some(({ tableId }) => !tables.has(tableId))) throw notFound();
     const targets = addresses.map((address) => locked.get(idOf(address))!);
-    const before = targets.map(({ present }) => present);
+    const before = targets.map(({ current }) => current);
     const after = decide(
       before,
       addresses.map(({ tableId }) => tables.get(tableId)!),
     );
     for (const [i, each] of targets.entries()) {
       if (isSameItem(before[i], after[i])) continue;
-      each.present = after[i];
+      each.current = after[i];
       const table = tables.get(each.tableId)!;
       if (table.stream) records.push({ tableId: table.id, record: { ...recordOf(table, table.stream, before[i], after[i]), isExpiry } });
     }
@@ -125,18 +125,18 @@ async function lockItems(tx: Queryable, addresses: readonly ItemAddress[]): Prom
   return new Map(
     found.map(({ tableId, key, item, bytes }) => {
       const stored = item === '' ? undefined : (JSON.parse(item) as Item);
-      return [idOf({ tableId, key }), { tableId, key, stored, storedBytes: bytes, present: stored }];
+      return [idOf({ tableId, key }), { tableId, key, stored, storedBytes: bytes, current: stored }];
     }),
   );
 }
 
 async function storeItems(tx: Queryable, locked: readonly LockedItem[], tables: ReadonlyMap<number, Table>): Promise<void> {
-  const changed = locked.filter(({ stored, present }) => stored !== present).map((each) => ({ ...each, bytes: itemBytes(each.present) }));
-  const [kept, absent] = [changed.filter(({ present }) => present), locked.filter(({ present }) => !present)];
+  const changed = locked.filter(({ stored, current }) => stored !== current).map((each) => ({ ...each, bytes: itemBytes(each.current) }));
+  const [kept, absent] = [changed.filter(({ current }) => current), locked.filter(({ current }) => !current)];
   if (kept.length > 0)
     await tx.execute(
       sql`update ots.items i set item = u.item, bytes = u.bytes
-          from unnest(${columnsOf(kept)}, ${textArray(kept.map(({ present }) => JSON.stringify(present)))}, ${intArray(kept.map(({ bytes }) => bytes))})
+          from unnest(${columnsOf(kept)}, ${textArray(kept.map(({ current }) => JSON.stringify(current)))}, ${intArray(kept.map(({ bytes }) => bytes))})
             as u(table_id, key, item, bytes)
           where i.table_id = u.table_id and i.key = decode(u.key, 'hex')`,
     );
@@ -146,19 +146,19 @@ async function storeItems(tx: Queryable, locked: readonly LockedItem[], tables: 
     );
   faultPoint('ots.write.items-stored');
   const [removed, added]: [IndexEntry[], IndexEntry[]] = [[], []];
-  for (const { tableId, key, stored, present } of changed) {
+  for (const { tableId, key, stored, current } of changed) {
     const table = tables.get(tableId)!;
     for (const index of table.indexes) {
-      const [old, current] = [indexEntryOf(table, index, key, stored), indexEntryOf(table, index, key, present)];
-      if (old?.key === current?.key && old?.bytes === current?.bytes) continue;
-      if (old) removed.push(old);
-      if (current) added.push(current);
+      const [oldEntry, newEntry] = [indexEntryOf(table, index, key, stored), indexEntryOf(table, index, key, current)];
+      if (oldEntry?.key === newEntry?.key && oldEntry?.bytes === newEntry?.bytes) continue;
+      if (oldEntry) removed.push(oldEntry);
+      if (newEntry) added.push(newEntry);
     }
   }
-  const itemDeltas = changed.map(({ tableId, stored, storedBytes, present, bytes }) => ({
+  const itemDeltas = changed.map(({ tableId, stored, storedBytes, current, bytes }) => ({
     tableId,
     indexId: 0,
-    items: Number(present !== undefined) - Number(stored !== undefined),
+    items: Number(current !== undefined) - Number(stored !== undefined),
     bytes: bytes - storedBytes,
   }));
   await addUsage(tx, [...itemDeltas, ...(await removeEntries(tx, removed)), ...(await addEntries(tx, added))]);

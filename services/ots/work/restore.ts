@@ -56,7 +56,7 @@ export const restoreTable: Work = {
 };
 
 const replayOf = (frontend: Frontend, id: string, { moment }: RestoreState) => ({
-  moment,
+  restorePoint: moment,
   archive: async () => (await frontend.archive?.()) ?? Promise.reject(restoreError('the database of the tables is no longer archived')),
   isOver: async () => (await findTask(frontend.store.db, 'restore', id))?.endedAt !== null,
 });

@@ -157,7 +157,7 @@ export class ChunkStore {
    * Runs `work` on a sealed chunk, with its current disk; returns undefined if the chunk cannot be moved now. `work` calls `switchTo` with the new
    * disk. That succeeds only if the chunk has no other user, and the next user then opens it there.
    */
-  async useToMove<T>(
+  async withChunkToMove<T>(
     chunk: string,
     work: (from: ChunkDisk, length: number, switchTo: (to: ChunkDisk) => boolean) => Promise<T>,
   ): Promise<T | undefined> {

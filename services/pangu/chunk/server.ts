@@ -62,18 +62,18 @@ export interface ChunkServerOptions {
 
 /**
  * Starts a node's chunk server: its two chunk stores (`random` is for random-access files), its RPC methods (chunk-contract.ts; `mark` writes the
- * storage mark to the disks), its registration in Nuwa and its background loops. Their cleanups are registered with `closing`, and run at shutdown.
+ * storage mark to the disks), its registration in Nuwa and its background loops.
  */
 export async function startChunkServer(config: RoleConfig, options: ChunkServerOptions = {}): Promise<RunningRole> {
   if (!config.node) throw new Error('role pangu-chunk needs a node');
   const { id: node, machine = node } = config.node;
   const log = options.log ?? createLogger({ role: CHUNK_SERVICE, node });
   const { cluster, dataDir, disks } = config;
-  return runRole(config, { service: CHUNK_SERVICE, instance: node, log }, async ({ kuafu, closing }) => {
+  return runRole(config, { service: CHUNK_SERVICE, instance: node, log }, async ({ kuafu, addCleanup }) => {
     const store = await ChunkStore.open({ node, cluster, dataDir, disks, log, calls: options.calls });
-    closing(() => store.close());
+    addCleanup(() => store.close());
     const random = await RandomStore.open(join(dataDir, 'random'), { log });
-    closing(() => random.close());
+    addCleanup(() => random.close());
     const draining = await Draining.open(dataDir);
     const announced = await spaceAttributes({ store, random });
     const registered: Attributes = { ...announced, machine, draining: draining.on };
@@ -101,7 +101,7 @@ export async function startChunkServer(config: RoleConfig, options: ChunkServerO
     };
     const handle = handlerFor(context);
     const reporter = registerChunkServerMetrics(store, random);
-    closing(() => reporter.stop());
+    addCleanup(() => reporter.stop());
     return {
       implementations: [
         implement(chunkServerService, {
@@ -148,7 +148,7 @@ export async function startChunkServer(config: RoleConfig, options: ChunkServerO
             scrub: options.scrub,
           }),
         ];
-        closing(() => Promise.all(loops.map((loop) => loop.stop())));
+        addCleanup(() => Promise.all(loops.map((loop) => loop.stop())));
         return {};
       },
     };

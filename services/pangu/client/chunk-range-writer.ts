@@ -242,7 +242,7 @@ export class ChunkRangeWriter {
     const shouldSkip = (node: string): boolean =>
       failedNodes.includes(node) && !DATA_KEPT_CODES.includes(causeOf(error) ?? '') && attempt.replicas.length > failedNodes.length;
     const candidates = attempt.replicas.filter(({ node }) => !shouldSkip(node));
-    let { sealed, mayCome: mayRecover } = await this.#seal(attempt, length, candidates);
+    let { sealed, mayRecover } = await this.#seal(attempt, length, candidates);
     for (let tries = 0; sealed.length === 0; tries++) {
       if (tries > 0) {
         if (!mayRecover || tries === RESTART_TRIES || this.#stopped)
@@ -251,15 +251,15 @@ export class ChunkRangeWriter {
       }
       // Throws if the file has another writer by now, which is then the error to report.
       const { replicas } = await this.#owner.refreshAllocation(attempt.index);
-      ({ sealed, mayCome: mayRecover } = await this.#seal(attempt, length, replicas));
+      ({ sealed, mayRecover } = await this.#seal(attempt, length, replicas));
     }
     const lost = attempt.replicas.filter(({ node }) => !sealed.includes(node)).map(({ node }) => node);
     this.#owner.wrote({ chunk: attempt.chunk, offset: attempt.base, length, state: 'sealed', lost: [...attempt.absent, ...lost] }, true);
     return sealed.length;
   }
 
-  /** Seals these replicas. `mayCome`: a server did not answer, so it may still have the bytes. */
-  async #seal(attempt: Attempt, length: number, replicas: readonly Replica[]): Promise<{ sealed: string[]; mayCome: boolean }> {
+  /** Seals these replicas. `mayRecover`: a server did not answer, so it may still have the bytes. */
+  async #seal(attempt: Attempt, length: number, replicas: readonly Replica[]): Promise<{ sealed: string[]; mayRecover: boolean }> {
     const { context, durable } = this.#owner;
     const { chunk } = attempt;
     let mayRecover = false;
@@ -280,7 +280,7 @@ export class ChunkRangeWriter {
         }
       }),
     );
-    return { sealed: sealed.flat(), mayCome: mayRecover };
+    return { sealed: sealed.flat(), mayRecover };
   }
 
   #ioError(attempt: Attempt, reason: string, cause: unknown): PanguError {

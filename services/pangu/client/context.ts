@@ -9,7 +9,7 @@ import type { WriterLease } from './lease.ts';
 import type { LocalChunks } from './local-chunks.ts';
 import type { Masters } from './masters.ts';
 
-/** Shared by all parts of a Pangu client. `hedges`: hedged reads. `local`: direct reads from this node's disks. `presence`: the writer's lease. */
+/** Shared by all parts of a Pangu client. `hedges`: hedged reads. `local`: direct reads from this node's disks. */
 export interface ClientContext {
   readonly masters: Masters;
   chunkServerAt(address: string): ServiceClient<ChunkServerContract>;
@@ -23,5 +23,5 @@ export interface ClientContext {
   readonly slow: NodeFailures;
   readonly hedges: HedgedReads;
   readonly local: LocalChunks;
-  readonly presence: WriterLease;
+  readonly writerLease: WriterLease;
 }

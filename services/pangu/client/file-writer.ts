@@ -86,7 +86,7 @@ export class FileWriter implements PanguFile, ChunkRangeOwner {
     const { preferNode = context.node } = options;
     const fileOptions = checkNewFile(options);
     const file = newId('f');
-    const writer = await context.presence.writer();
+    const writer = await context.writerLease.writer();
     const { epoch, chunkBytes, ...allocation } = await retryWhileNoServer(context, () =>
       context.masters.create({ file, path, mode, ...fileOptions, preferNode, writer }),
     );
@@ -97,7 +97,7 @@ export class FileWriter implements PanguFile, ChunkRangeOwner {
   }
 
   static async append(context: ClientContext, path: string, options: WriteOptions = {}): Promise<FileWriter> {
-    const writer = await context.presence.writer();
+    const writer = await context.writerLease.writer();
     for (let tries = 1; ; tries++) {
       try {
         return new FileWriter(context, path, await context.masters.openForWrite({ requestId: newId(), path, writer }), options, 'a');

@@ -1,7 +1,7 @@
 import { quantity } from '../../base/units.ts';
 import type { KuafuClient } from '../../kuafu/contract.ts';
 import { severityOf } from '../core/fsck.ts';
-import type { FsckPage, FsckProblem } from '../healing-contract.ts';
+import type { FsckPage, FsckProblem } from '../repair-contract.ts';
 import { connectMasters } from './masters.ts';
 
 export interface FsckOptions {

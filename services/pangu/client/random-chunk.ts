@@ -66,8 +66,8 @@ export class RandomChunkWriter {
   readonly #index: number;
   #location: RandomLocation | undefined;
   #recovering: Promise<void> | undefined;
-  /** Failed replicas of the current version, by node. `guilty`: the replica is broken, not just unreachable. */
-  readonly #failedReplicas = new Map<string, { guilty: boolean }>();
+  /** Failed replicas of the current version, by node. One that is not broken is just unreachable. */
+  readonly #failedReplicas = new Map<string, { isBroken: boolean }>();
   #ticketRefused = false;
   #running = 0;
   /** The highest stamps that were sent, acknowledged, and acknowledged on disk. */
@@ -228,7 +228,7 @@ export class RandomChunkWriter {
     if (hasCode(error, 'BadRange', 'InvalidRequest')) throw error;
     if (hasCode(error, 'NoTicket')) this.#ticketRefused = true;
     // StaleVersion is no failure of the replica: a master updates a replica that has another version or is stale.
-    else if (!hasCode(error, 'StaleVersion')) this.#failedReplicas.set(node, { guilty: hasCode(error, ...BROKEN_REPLICA_CODES) });
+    else if (!hasCode(error, 'StaleVersion')) this.#failedReplicas.set(node, { isBroken: hasCode(error, ...BROKEN_REPLICA_CODES) });
     this.#owner.context.log.warn(
       { chunk: location.chunk, node, version: location.version, error: messageOf(error) },
       'random.write.failed',
@@ -244,15 +244,15 @@ export class RandomChunkWriter {
         return;
       }
       await this.#keepRestarted(location);
-      for (const [node, { guilty }] of this.#failedReplicas) {
+      for (const [node, { isBroken }] of this.#failedReplicas) {
         context.failures.note(node, context.clock.monotonicMs());
-        if (!guilty) this.#owner.suspect(node);
+        if (!isBroken) this.#owner.suspect(node);
       }
       const giveUpAtMs = context.clock.monotonicMs() + patienceMs;
       let current = location;
       let survivors = location.replicas.map(({ node }) => node).filter((node) => !this.#failedReplicas.has(node));
       // Several unresponsive servers suggest an outage that may also affect those that just answered, so probe all of them again.
-      if ([...this.#failedReplicas.values()].filter(({ guilty }) => !guilty).length > 1) survivors = [];
+      if ([...this.#failedReplicas.values()].filter(({ isBroken }) => !isBroken).length > 1) survivors = [];
       for (;;) {
         if (survivors.length < Math.max(1, minReplicas) && !(await this.#awaitOthers(current, survivors)))
           throw this.#tooFewReplicas(error);
@@ -278,7 +278,7 @@ export class RandomChunkWriter {
 
   /** Clears the failure of a server that is back at another address, so that it keeps its replica. The master checks that the replica is complete. */
   async #keepRestarted(location: RandomLocation): Promise<void> {
-    const unreachable = location.replicas.filter(({ node }) => this.#failedReplicas.get(node)?.guilty === false);
+    const unreachable = location.replicas.filter(({ node }) => this.#failedReplicas.get(node)?.isBroken === false);
     if (unreachable.length === 0) return;
     const { replicas } = await this.#owner.allocate(this.#index);
     for (const { node, address } of unreachable)
@@ -292,7 +292,7 @@ export class RandomChunkWriter {
    */
   async #awaitOthers(location: RandomLocation, survivors: string[]): Promise<boolean> {
     const { context, minReplicas, patienceMs } = this.#owner;
-    const isAwaited = ({ node }: { node: string }): boolean => !survivors.includes(node) && !this.#failedReplicas.get(node)?.guilty;
+    const isAwaited = ({ node }: { node: string }): boolean => !survivors.includes(node) && !this.#failedReplicas.get(node)?.isBroken;
     let giveUpAtMs = context.clock.monotonicMs() + patienceMs;
     let isEnough = false;
     for (;;) {
@@ -324,7 +324,7 @@ export class RandomChunkWriter {
       const before = this.#unsynced.get(node);
       return before === undefined || before === boot;
     } catch (error) {
-      if (hasCode(error, ...BROKEN_REPLICA_CODES)) this.#failedReplicas.set(node, { guilty: true });
+      if (hasCode(error, ...BROKEN_REPLICA_CODES)) this.#failedReplicas.set(node, { isBroken: true });
       return hasCode(error, 'StaleVersion');
     }
   }

@@ -91,7 +91,7 @@ export class RandomFile implements PanguFile, RandomOwner {
 
   static async create(context: ClientContext, path: string, mode: 'w' | 'wx', options: Options = {}): Promise<RandomFile> {
     const request = checkNewFile(options);
-    const writer = await context.presence.writer();
+    const writer = await context.writerLease.writer();
     const file = newId('f');
     const opened = await context.masters.randomCreate({ file, path, mode, ...request, writer });
     return new RandomFile(context, path, opened, options, true);
@@ -99,7 +99,7 @@ export class RandomFile implements PanguFile, RandomOwner {
 
   /** Opens an existing file: EBUSY while another writer has it open. */
   static async open(context: ClientContext, path: string, options: Options = {}): Promise<RandomFile> {
-    const writer = await context.presence.writer();
+    const writer = await context.writerLease.writer();
     return new RandomFile(context, path, await context.masters.randomOpen({ requestId: newId(), path, writer }), options, false);
   }
 
@@ -335,14 +335,14 @@ export class RandomFile implements PanguFile, RandomOwner {
 
   /**
    * Runs a write, and fails the file if the write fails. The write may have reached only some replicas, and readers must not see it appear and
-   * disappear. So no more writes are accepted, and closing triggers recovery, which makes the replicas equal. `harmless`: errors that change no
+   * disappear. So no more writes are accepted, and closing triggers recovery, which makes the replicas equal. `harmlessCodes`: errors that change no
    * replica.
    */
-  async #failIfTorn(write: () => Promise<unknown>, harmless: readonly string[] = ['ENOSPC', 'EDQUOT']): Promise<void> {
+  async #failIfTorn(write: () => Promise<unknown>, harmlessCodes: readonly string[] = ['ENOSPC', 'EDQUOT']): Promise<void> {
     try {
       await write();
     } catch (error) {
-      if (!hasCode(error, ...harmless)) {
+      if (!hasCode(error, ...harmlessCodes)) {
         this.#torn = true;
         this.failed(error);
       }

@@ -3,7 +3,7 @@ import type { NodeMoves, Work, WorkKind, WorkPhase, WorkPlan, WorkProgress, Work
 
 const NO_MOVES: NodeMoves = { replicas: 0, bytes: 0, replicasLeft: 0, bytesLeft: 0, waiting: '' };
 
-/** The progress of a workflow that repairs, rebalances or drains Pangu's replicas. `planned` and `stepped` add the results of its activities. */
+/** The progress of a workflow that repairs, rebalances or drains Pangu's replicas. */
 export class WorkState extends LongWorkState<WorkPhase> {
   readonly kind: WorkKind;
   plan: WorkPlan | undefined;
@@ -25,7 +25,7 @@ export class WorkState extends LongWorkState<WorkPhase> {
     if (this.plan) this.#remaining.set('all', { replicas: this.plan.replicas, bytes: this.plan.bytes, waiting: '' });
   }
 
-  planned(plan: WorkPlan): void {
+  recordPlan(plan: WorkPlan): void {
     this.plan = plan;
     this.enter('running');
     this.#remaining.set('all', { replicas: plan.replicas, bytes: plan.bytes, waiting: '' });
@@ -36,7 +36,7 @@ export class WorkState extends LongWorkState<WorkPhase> {
     }
   }
 
-  stepped(scope: string, step: WorkStep): void {
+  recordStep(scope: string, step: WorkStep): void {
     const { replicas, bytes, replicasLeft, bytesLeft, waiting, arrived = {} } = step;
     this.enter('running');
     this.#replicas += replicas;
@@ -55,8 +55,8 @@ export class WorkState extends LongWorkState<WorkPhase> {
     this.#nodes.set(node, { ...before, ...left, replicas: before.replicas + replicas, bytes: before.bytes + bytes });
   }
 
-  override ended(...[phase, message, nowMs]: Parameters<LongWorkState<WorkPhase>['ended']>): void {
-    super.ended(phase, message, nowMs);
+  override finish(...[phase, message, nowMs]: Parameters<LongWorkState<WorkPhase>['finish']>): void {
+    super.finish(phase, message, nowMs);
     if (phase === 'done') this.#remaining.clear();
   }
 

@@ -20,7 +20,7 @@ export interface ChunkServerInfo extends PlacementNode {
   /** When this master first saw the current registration, by `performance.now()`. */
   upSinceMs?: number;
   /** Orders servers by their last registration, in the same way on all masters. */
-  registration?: number;
+  registrationOrder?: number;
 }
 
 /** The chunk servers that are registered now. */
@@ -38,7 +38,7 @@ export interface MasterContext {
   readonly chunkServers: ChunkServers;
   chunkServerAt(address: string): ServiceClient<ChunkServerContract>;
   /** Counts a replica that was dropped because of wrong checksums. */
-  replicaDropped?(): void;
+  countDroppedReplica?(): void;
   /** The connection to Nuwa. Absent if the operations only need Postgres. */
   readonly nuwa?: NuwaClient;
   /** Signs clients' permissions for chunks. Absent if callers are not authenticated. */

@@ -14,7 +14,7 @@ import { setChunkBytes, setOwner, setReplicas, setTimes } from './ops/change-ino
 import { abandon, commit } from './ops/commit.ts';
 import { confirmLogChunk } from './ops/confirm-log-chunk.ts';
 import { continueLog } from './ops/continue-log.ts';
-import { claimRepair, controlState, healingSettings, lacking, setHealingSettings } from './ops/control.ts';
+import { claimRepair, controlState, getRepairSettings, lacking, setRepairSettings } from './ops/control.ts';
 import { create } from './ops/create.ts';
 import { findChunk } from './ops/find-chunk.ts';
 import { fsckChunks, fsckFiles } from './ops/fsck.ts';
@@ -43,7 +43,7 @@ import { emptyTrash, setTrashRetention, trashSettings } from './ops/trash.ts';
 import { unknownChunks } from './ops/unknown-chunks.ts';
 import { usage } from './ops/usage.ts';
 import { randomHandlers } from './random-handlers.ts';
-import { quotaRefusal } from './tree/quotas.ts';
+import { asQuotaError } from './tree/quotas.ts';
 
 /**
  * Maps each RPC method of a master to its operation, with permission checks and chunk tickets. The local `guard` translates Postgres errors. The less
@@ -59,7 +59,7 @@ export function masterHandlers(context: MasterContext): ServiceHandlers<MasterCo
   const guard = <Request, Reply>(work: (request: Request) => Promise<Reply>) =>
     mapPostgresOutage((request: Request) =>
       work(request).catch((error) => {
-        throw quotaRefusal(error) ?? textRefusal(error) ?? error;
+        throw asQuotaError(error) ?? asInvalidTextError(error) ?? error;
       }),
     );
   const handle = <Request, Reply>(op: (context: MasterContext, request: Request) => Promise<Reply>) =>
@@ -136,14 +136,14 @@ export function masterHandlers(context: MasterContext): ServiceHandlers<MasterCo
     holdDeletions: handle(holdDeletions),
     findChunk: withReadTicket(context)(handle(findChunk)),
     controlState: handle(controlState),
-    healingSettings: handle(healingSettings),
-    setHealing: handle(setHealingSettings),
+    healingSettings: handle(getRepairSettings),
+    setHealing: handle(setRepairSettings),
     ...randomHandlers(context, { handle, handleAs, handleFile }),
   };
 }
 
 /** Postgres cannot store NUL in text (22021) or JSON (22P05). */
-function textRefusal(error: unknown): PanguError | undefined {
+function asInvalidTextError(error: unknown): PanguError | undefined {
   if (!['22021', '22P05'].includes(sqlState(error) ?? '')) return undefined;
   return new PanguError('EINVAL', 'a text contains NUL, or is not well-formed Unicode', { cause: error });
 }

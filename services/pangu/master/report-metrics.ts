@@ -6,18 +6,18 @@ import type { ChunkServers } from './context.ts';
 
 export interface MasterMetrics {
   outcomes: RpcOutcomeCounter;
-  replicaDropped(): void;
+  countDroppedReplica(): void;
   stop(): void;
 }
 
-/** Registers a Pangu master's Prometheus metrics: its own operations, and the cluster's statistics (`figures`). */
-export function registerMasterMetrics(from: { figures(): ClusterStats | undefined; chunkServers: ChunkServers }): MasterMetrics {
+/** Registers a Pangu master's Prometheus metrics: its own operations, and the cluster's statistics. */
+export function registerMasterMetrics(from: { stats(): ClusterStats | undefined; chunkServers: ChunkServers }): MasterMetrics {
   const metrics = createMetrics(PANGU_MASTER_METRICS);
   const outcomes = new RpcOutcomeCounter(metrics.operations);
-  const reportStat = (metric: Parameters<typeof collectOnScrape>[0], read: (figures: ClusterStats) => number) =>
+  const reportStat = (metric: Parameters<typeof collectOnScrape>[0], read: (stats: ClusterStats) => number) =>
     collectOnScrape(metric, () => {
-      const figures = from.figures();
-      return figures ? [{ value: read(figures) }] : [];
+      const stats = from.stats();
+      return stats ? [{ value: read(stats) }] : [];
     });
   const unregister = [
     outcomes.stop,
@@ -26,10 +26,10 @@ export function registerMasterMetrics(from: { figures(): ClusterStats | undefine
     reportStat(metrics.underReplicated, ({ underReplicated }) => underReplicated),
     reportStat(metrics.unavailable, ({ unavailable }) => unavailable),
     collectOnScrape(metrics.chunks, () =>
-      Object.entries(from.figures()?.chunksByState ?? {}).map(([state, value]) => ({ labels: { state }, value })),
+      Object.entries(from.stats()?.chunksByState ?? {}).map(([state, value]) => ({ labels: { state }, value })),
     ),
     collectOnScrape(metrics.replicas, () =>
-      Object.entries(from.figures()?.replicasByNode ?? {}).map(([node, value]) => ({ labels: { node }, value })),
+      Object.entries(from.stats()?.replicasByNode ?? {}).map(([node, value]) => ({ labels: { node }, value })),
     ),
     collectOnScrape(metrics.chunkServers, () => {
       const servers = from.chunkServers.list();
@@ -42,7 +42,7 @@ export function registerMasterMetrics(from: { figures(): ClusterStats | undefine
   ];
   return {
     outcomes,
-    replicaDropped: () => metrics.badReplicas.inc(),
+    countDroppedReplica: () => metrics.badReplicas.inc(),
     stop: () => {
       for (const stop of unregister) stop();
     },

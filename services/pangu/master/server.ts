@@ -34,19 +34,19 @@ export interface MasterOptions {
 /** Starts a Pangu master, whose tables must already be migrated. `tickets` signs chunk permissions; `measuring` polls statistics for metrics. */
 export function startMaster(config: RoleConfig, options: MasterOptions = {}): Promise<RunningRole & { address: string }> {
   const log = options.log ?? createLogger({ role: MASTER_SERVICE });
-  return runRole(config, { service: MASTER_SERVICE, log }, async ({ instance, nuwa, kuafu, openDatabase, closing }) => {
+  return runRole(config, { service: MASTER_SERVICE, log }, async ({ instance, nuwa, kuafu, openDatabase, addCleanup }) => {
     const db = await openDatabase();
     const chunkServers = await watchChunkServers(nuwa, log);
-    closing(() => chunkServers.stop());
+    addCleanup(() => chunkServers.stop());
     const writers = await watchWriters(nuwa, log);
-    closing(() => writers.stop());
+    addCleanup(() => writers.stop());
     const tickets = config.guard && new Tickets();
     if (tickets) {
       const ticketKeys = await followTicketKeys({ db, tickets, clock: systemClock, log });
-      closing(() => ticketKeys.stop());
+      addCleanup(() => ticketKeys.stop());
     }
     const unbatched = {
-      replicaDropped: () => reporter.replicaDropped(),
+      countDroppedReplica: () => reporter.countDroppedReplica(),
       cluster: config.cluster,
       db,
       ...(tickets ? { tickets } : {}),
@@ -58,12 +58,12 @@ export function startMaster(config: RoleConfig, options: MasterOptions = {}): Pr
       log,
     } satisfies MasterContext;
     const batchDatabase = await openBatchDatabase(config.databaseUrl!);
-    closing(() => batchDatabase.close());
+    addCleanup(() => batchDatabase.close());
     const context: MasterContext = { ...unbatched, batched: batchOperations(unbatched, batchDatabase.db) };
     const measuring = startMeasuring(context, options.measure);
-    closing(() => measuring.stop());
-    const reporter = registerMasterMetrics({ figures: measuring.figures, chunkServers });
-    closing(() => reporter.stop());
+    addCleanup(() => measuring.stop());
+    const reporter = registerMasterMetrics({ stats: measuring.stats, chunkServers });
+    addCleanup(() => reporter.stop());
     const connectControl = () =>
       connectNuwa({ addresses: config.nuwa, cluster: config.cluster, creator: `control of ${instance}`, identity: config.identity, log });
     return {
@@ -75,7 +75,7 @@ export function startMaster(config: RoleConfig, options: MasterOptions = {}): Pr
           startLeaseLoop(context, writers, options.leases),
           ...(options.control === 'off' ? [] : [startControl(context, { name: instance, connect: connectControl }, options.control)]),
         ];
-        closing(() => Promise.all(loops.map((loop) => loop.stop())));
+        addCleanup(() => Promise.all(loops.map((loop) => loop.stop())));
         return {};
       },
     };

@@ -1,6 +1,6 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
-import { HEALING_DEFAULTS, type HealingSettings, healingSchema } from '../core/healing.ts';
+import { REPAIR_DEFAULTS, type RepairSettings, repairSettingsSchema } from '../core/repair-settings.ts';
 import { TRASH_RETENTION_MS_DEFAULT } from '../core/trash.ts';
 
 /** Names a row of `pangu.settings`. Settings are stored in the database, because all masters must use the same values. */
@@ -18,25 +18,25 @@ export async function setTrashRetentionMs(db: Queryable, retentionMs: number): P
     on conflict (name) do update set value = excluded.value`);
 }
 
-const HEALING = 'healing';
+const REPAIR_SETTINGS_KEY = 'healing';
 
-/** The cluster's settings for repair and cleanup (core/healing.ts). */
-export async function readHealingSettings(db: Queryable): Promise<HealingSettings> {
-  const [row] = await rows<{ value: string }>(db, sql`select value from pangu.settings where name = ${HEALING}`);
-  return healingFrom(row?.value);
+/** The cluster's settings for repair and cleanup (core/repair-settings.ts). */
+export async function readRepairSettings(db: Queryable): Promise<RepairSettings> {
+  const [row] = await rows<{ value: string }>(db, sql`select value from pangu.settings where name = ${REPAIR_SETTINGS_KEY}`);
+  return parseRepairSettings(row?.value);
 }
 
 /** Changes only the given settings. */
-export async function setHealing(db: Queryable, changed: Partial<HealingSettings>): Promise<HealingSettings> {
+export async function updateRepairSettings(db: Queryable, changed: Partial<RepairSettings>): Promise<RepairSettings> {
   const [row] = await rows<{ value: string }>(
     db,
     sql`
-      insert into pangu.settings (name, value) values (${HEALING}, ${JSON.stringify(changed)})
+      insert into pangu.settings (name, value) values (${REPAIR_SETTINGS_KEY}, ${JSON.stringify(changed)})
       on conflict (name) do update set value = (settings.value::jsonb || excluded.value::jsonb)::text returning value`,
   );
-  return healingFrom(row!.value);
+  return parseRepairSettings(row!.value);
 }
 
-function healingFrom(value = '{}'): HealingSettings {
-  return healingSchema.parse({ ...HEALING_DEFAULTS, ...JSON.parse(value) });
+function parseRepairSettings(value = '{}'): RepairSettings {
+  return repairSettingsSchema.parse({ ...REPAIR_DEFAULTS, ...JSON.parse(value) });
 }

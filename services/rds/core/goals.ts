@@ -10,10 +10,10 @@ export type Goal =
   /** The upgrade on this node has ended, successfully or not. */
   | { kind: 'upgraded'; node: string };
 
-/** Why a goal is not reached. `isWork`: work that scales with the data is in progress. `isProblem`: a step has failed and is being retried. */
+/** Why a goal is not reached. Data work is work whose duration scales with the data. `isProblem`: a step has failed and is being retried. */
 export interface WaitReason {
   why: string;
-  isWork?: boolean;
+  isDataWork?: boolean;
   isProblem?: boolean;
 }
 
@@ -78,11 +78,11 @@ function waitingForStandby(
   if (instance?.state !== 'standby') return instanceWaitReason(node, instance);
   const standby = primary.standbys?.find((each) => each.node === node);
   if (!standby || instance.revision < revision) return { why: `${node} does not follow the primary` };
-  return standby.lagBytes > LAG_BYTES_MAX ? { why: `${node} is catching up`, isWork: true } : undefined;
+  return standby.lagBytes > LAG_BYTES_MAX ? { why: `${node} is catching up`, isDataWork: true } : undefined;
 }
 
 function instanceWaitReason(node: string, instance: DatabaseInstance | undefined): WaitReason {
   if (!instance) return { why: `${node} does not answer` };
   if (instance.problem !== undefined) return { why: `${node}: ${instance.problem}`, isProblem: true };
-  return { why: `${node} is ${instance.state}`, isWork: instance.state === 'copying' || instance.state === 'upgrading' };
+  return { why: `${node} is ${instance.state}`, isDataWork: instance.state === 'copying' || instance.state === 'upgrading' };
 }

@@ -217,7 +217,7 @@ export class InstanceBackups {
       await assertSpaceForCopy(home, database().version);
       const span = await findSpan(store, 'latest');
       this.#checkedBaseAtMs = span.fromMs;
-      await restoreInto(files, { store, span, moment: 'latest' }, settings, verifyCopy);
+      await restoreInto(files, { store, span, targetTime: 'latest' }, settings, verifyCopy);
     } catch (error) {
       signal.throwIfAborted();
       problem = reasonOf(error);

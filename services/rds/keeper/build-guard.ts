@@ -5,7 +5,7 @@
  * no reads.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { adoptCollations, hasOtherVersions } from '../../archive/client.ts';
+import { hasOtherVersions, reindexChangedCollations } from '../../archive/client.ts';
 import { reasonOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import { ADMIN, type Database } from '../contract.ts';
@@ -108,7 +108,7 @@ export class BuildGuard {
     if (!this.#needsAdoption) return !this.isClosed;
     this.#needsAdoption = false;
     try {
-      const indexes = await adoptCollations(inDatabaseAt(socket), () => pause(nodes.length > 1 ? STANDBYS_CLOSE_MS : 0, signal));
+      const indexes = await reindexChangedCollations(inDatabaseAt(socket), () => pause(nodes.length > 1 ? STANDBYS_CLOSE_MS : 0, signal));
       this.rebuiltIndexes += indexes;
       context.log.info({ indexes }, 'collations.adopted');
       await this.check('primary');

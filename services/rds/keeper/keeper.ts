@@ -202,7 +202,7 @@ export class Keeper {
     const source = store && {
       store,
       span: await findSpan(store, origin.moment),
-      moment: origin.moment,
+      targetTime: origin.moment,
       build: await storedBuild(store, version),
     };
     const build = await this.#builds.choose(version, isReplicated, source?.build);

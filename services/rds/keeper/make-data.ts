@@ -3,7 +3,7 @@
  * `<version>.new`. That directory is renamed to `<version>` only when it is complete.
  */
 import { rename } from 'node:fs/promises';
-import { adoptCollations, replayLog, type Span, unpackBase } from '../../archive/client.ts';
+import { reindexChangedCollations, replayLog, type Span, unpackBase } from '../../archive/client.ts';
 import type { BackupStore } from '../../backup/contract.ts';
 import { hasCode } from '../../base/errors.ts';
 import { syncDirectory } from '../../base/replace-file.ts';
@@ -41,7 +41,7 @@ export async function runInitdb(files: DataDirectory, version: number): Promise<
 export interface RestoreSource {
   store: BackupStore;
   span: Span;
-  moment: number | 'latest';
+  targetTime: number | 'latest';
   /** The Postgres binaries that the source last ran with this major version, if its backups record them. */
   build?: BuildRecord | undefined;
 }
@@ -107,11 +107,11 @@ export async function createDataDirectory(
   await commitDataDirectory(newDirectory, version);
 }
 
-/** Adapts restored data to this node's Postgres (`adoptCollations` rebuilds indexes) and to the new database. @returns notes for the user */
+/** Adapts restored data to this node's Postgres and to the new database. @returns notes for the user */
 async function adaptRestoredData(
   socket: PostgresSocket,
   database: Database,
-  { moment: pointInTime, build }: RestoreSource,
+  { targetTime, build }: RestoreSource,
   key: string,
 ): Promise<string[]> {
   const { name, version, origin } = database;
@@ -124,9 +124,9 @@ async function adaptRestoredData(
   const slots = build?.inventory.logicalSlots.join(', ');
   const unlogged = build?.inventory.unloggedTables.join(', ');
   return [
-    ...notesOnRebuild(await adoptCollations(inDatabaseAt(socket))),
+    ...notesOnRebuild(await reindexChangedCollations(inDatabaseAt(socket))),
     ...(await renameCopy(socket, database, origin!.name, key)),
-    ...(await detachSubscriptions(socket, replacesSource(name, origin!) && pointInTime === 'latest')),
+    ...(await detachSubscriptions(socket, replacesSource(name, origin!) && targetTime === 'latest')),
     ...(unlogged ? [`Backups lack the rows of unlogged tables, so these are empty: ${unlogged}`] : []),
     ...(slots ? [`Backups have no replication slots, so it lacks these: ${slots}`] : []),
   ];

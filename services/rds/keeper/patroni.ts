@@ -58,7 +58,7 @@ export async function startPatroni(context: KeeperContext, database: Database, b
   void keepFollowing(nuwa, `${GUESTS_PATH}/${patroniScopeOf(database)}/sync`, {
     withSelf: true,
     signal: stopWatching.signal,
-    take(update) {
+    onUpdate(update) {
       const value = update.kind === 'snapshot' ? update.nodes[0]?.value : update.event.value;
       const { leader, sync_standby } = JSON.parse(Buffer.from(value ?? []).toString() || '{}') as {
         leader?: string;

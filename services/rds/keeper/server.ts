@@ -1,8 +1,8 @@
 /**
  * Entry point of a keeper, the process that runs one Postgres instance. Dayu starts it, and gives it ports and a volume, which holds the instance's
  * directory (`home`). The keeper follows the database's record in Nuwa. A standby that needs WAL which the primary has removed (the event
- * `logIsGone`) is copied again. The process ends (`over`) if the record cannot be read, or if the guard dies: the watchdog process that kills
- * Postgres when the keeper exits. Steps registered with `closing` run at shutdown.
+ * `logIsGone`) is copied again. The process ends if the record cannot be read, or if the guard dies: the watchdog process that kills Postgres when
+ * the keeper exits.
  */
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -39,7 +39,7 @@ export async function startKeeper(config: RoleConfig, start: KeeperStart & { pro
   return await runRole(
     config,
     { service: KEEPER_SERVICE, instance: keeperName(id, node), log },
-    async ({ nuwa, kuafu, openPangu, closing }) => {
+    async ({ nuwa, kuafu, openPangu, addCleanup }) => {
       const database = await new DatabaseRecords(nuwa).get(name);
       if (database.id !== id) throw new RdsError('UnknownDatabase', `the database ${name} with the id ${id} was removed`);
       const home = await openHome(join(env.VOLUME_DATA!, id), await programs.runAs());
@@ -62,7 +62,7 @@ export async function startKeeper(config: RoleConfig, start: KeeperStart & { pro
         },
       };
       const keeper = new Keeper({ context, pangu: await openPangu(), keepers: new Keepers({ nuwa, kuafu }) }, database);
-      closing(() => keeper.stop());
+      addCleanup(() => keeper.stop());
       // Postgres gets this signal too, and must not be restarted while the rest of this process stops.
       process.once('SIGTERM', () => void keeper.stop());
       const count = reportMetrics(keeper);
@@ -72,15 +72,15 @@ export async function startKeeper(config: RoleConfig, start: KeeperStart & { pro
       };
 
       const following = new AbortController();
-      closing(() => following.abort());
+      addCleanup(() => following.abort());
       const unfollowed = new Promise<string>((resolve) => {
-        const take = (update: FollowUpdate): void => {
+        const onUpdate = (update: FollowUpdate): void => {
           const value = update.kind === 'snapshot' ? update.nodes[0]?.value : update.event.value;
           const now = value && parseRecord(value);
           keeper.follow(now?.id === id ? now : undefined);
         };
         const onError = (error: unknown): void => resolve(`the record can't be read: ${messageOf(error)}`);
-        void keepFollowing(nuwa, recordPath(name), { withSelf: true, signal: following.signal, take, onError });
+        void keepFollowing(nuwa, recordPath(name), { withSelf: true, signal: following.signal, onUpdate, onError });
       });
 
       return {
@@ -91,7 +91,7 @@ export async function startKeeper(config: RoleConfig, start: KeeperStart & { pro
             if (!existsSync(home.sockets)) response.statusCode = 500;
             else if (keeper.database.nodes.length === 1) response.setHeader(KILL_AFTER_HEADER, LONE_KEEPER_HANG_MS_MAX);
           });
-          return { over: Promise.race([unfollowed, home.lost.then(() => 'the guard of Postgres was killed')]) };
+          return { exitReason: Promise.race([unfollowed, home.lost.then(() => 'the guard of Postgres was killed')]) };
         },
       };
     },

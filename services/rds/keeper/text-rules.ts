@@ -1,5 +1,11 @@
 /** Compares the collation and Unicode versions ("text rules") across pg_upgrade, whose new catalog has the new versions and so hides a change. */
-import { adoptCollations, type Collation, collationsInUse, invalidateCollations, rebuildForUnicode } from '../../archive/client.ts';
+import {
+  type Collation,
+  collationsInUse,
+  invalidateCollations,
+  rebuildForUnicode,
+  reindexChangedCollations,
+} from '../../archive/client.ts';
 import { inDatabaseAt, inEachDatabase, type PostgresSocket, withSql } from './connect.ts';
 
 export interface TextRules {
@@ -26,5 +32,5 @@ export async function adoptTextRules(socket: PostgresSocket, before: TextRules):
     await invalidateCollations(sql, before.collations.get(database)?.filter((each) => !isKept(each)) ?? []);
     return before.unicode === undefined || before.unicode === now.unicode ? 0 : await rebuildForUnicode(sql, database);
   });
-  return counts.reduce((sum, count) => sum + count, await adoptCollations(inDatabaseAt(socket)));
+  return counts.reduce((sum, count) => sum + count, await reindexChangedCollations(inDatabaseAt(socket)));
 }

@@ -7,10 +7,10 @@ import { passwordOf, verifierOf } from '../passwords.ts';
 import { inEachDatabase, type PostgresSocket, type Sql, withSql } from './connect.ts';
 import { grantToReaders, READERS, readersOf } from './readers.ts';
 
-/** Prefix of the comment (`mark`) on each role that the keeper manages, so that it knows which roles to change and to remove. */
+/** Prefix of the comment on each role that the keeper manages, so that it knows which roles to change and to remove. */
 const COMMENT_PREFIX = 'feitian rds user: ';
 
-export async function applyUsers(socket: PostgresSocket, database: Database, key: string): Promise<void> {
+export async function applyUsers(socket: PostgresSocket, database: Database, passwordKey: string): Promise<void> {
   const owner = quotedName(database.name);
   const wanted = new Map<string, string>([
     [ADMIN, 'admin'],
@@ -19,26 +19,26 @@ export async function applyUsers(socket: PostgresSocket, database: Database, key
   ]);
   const readers = readersOf(database);
   const removed = await withSql(socket, async (sql) => {
-    const roles = await sql`select rolname as name, rolpassword as verifier, shobj_description(oid, 'pg_authid') as mark from pg_authid`;
+    const roles = await sql`select rolname as name, rolpassword as verifier, shobj_description(oid, 'pg_authid') as comment from pg_authid`;
     if (!roles.some(({ name }) => name === READERS)) await sql.unsafe(`create role ${READERS}`);
     for (const [name, access] of wanted) {
       const found = roles.find((role) => role.name === name);
-      if (found && !found.mark?.startsWith(COMMENT_PREFIX) && access !== 'admin' && access !== 'owner')
+      if (found && !found.comment?.startsWith(COMMENT_PREFIX) && access !== 'admin' && access !== 'owner')
         throw new Error(`a role ${name} was made by SQL; choose another name, or drop that role`);
-      const verifier = verifierOf(passwordOf(key, database, name));
-      const [user, mark] = [quotedName(name), `${COMMENT_PREFIX}${access} of ${database.name}`];
+      const verifier = verifierOf(passwordOf(passwordKey, database, name));
+      const [user, comment] = [quotedName(name), `${COMMENT_PREFIX}${access} of ${database.name}`];
       const statements = [
         ...(found ? [] : [`create role ${user}`]),
         ...(found?.verifier === verifier ? [] : [`alter role ${user} password '${verifier}'`]),
-        ...(found?.mark?.startsWith(`${COMMENT_PREFIX}read `) && access !== 'read' ? [`alter role ${user} nobypassrls`] : []),
-        ...(found?.mark === mark ? [] : [...rightsOf(access, user, owner), `comment on role ${user} is '${mark}'`]),
+        ...(found?.comment?.startsWith(`${COMMENT_PREFIX}read `) && access !== 'read' ? [`alter role ${user} nobypassrls`] : []),
+        ...(found?.comment === comment ? [] : [...rightsOf(access, user, owner), `comment on role ${user} is '${comment}'`]),
       ];
       // Several statements in one query run as one transaction.
       if (statements.length > 0) await sql.unsafe(statements.join('; '));
       // Open sessions would keep their old privileges.
-      if (found?.mark?.startsWith(COMMENT_PREFIX) && found.mark !== mark) await endSessions(sql, name);
+      if (found?.comment?.startsWith(COMMENT_PREFIX) && found.comment !== comment) await endSessions(sql, name);
     }
-    return roles.filter(({ name, mark }) => mark?.startsWith(COMMENT_PREFIX) && !wanted.has(name)).map(({ name }) => name as string);
+    return roles.filter(({ name, comment }) => comment?.startsWith(COMMENT_PREFIX) && !wanted.has(name)).map(({ name }) => name as string);
   });
   for (const name of removed) await removeUser(socket, name, owner);
   if (readers.length === 0) return;

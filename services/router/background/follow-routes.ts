@@ -19,7 +19,7 @@ export async function followRoutes(
     if (what === 'ports') services.setPorts(application!, parseSetting(routerPortsSchema, value) ?? {});
     if (what === 'domains') services.setDomains(application!, parseSetting(namesSchema, value) ?? []);
   };
-  const take = (update: FollowUpdate): void => {
+  const onUpdate = (update: FollowUpdate): void => {
     if (update.kind === 'event') applySetting(update.event.path, update.event.value);
     else {
       services.clearRoutes();
@@ -27,7 +27,7 @@ export async function followRoutes(
     }
     onChange();
   };
-  return keepFollowing(nuwa, ROUTES_PATH, { recursive: true, signal, log, take });
+  return keepFollowing(nuwa, ROUTES_PATH, { recursive: true, signal, log, onUpdate });
 }
 
 function parseSetting<T>(schema: z.ZodType<T>, value: Uint8Array | undefined): T | undefined {

@@ -27,7 +27,7 @@ export async function followServices(nuwa: Pick<NuwaClient, 'follow'>, following
     recursive: true,
     signal,
     log,
-    take: (update) => void (applyUpdate(services, update) && onChange()),
+    onUpdate: (update) => void (applyUpdate(services, update) && onChange()),
   });
 }
 

@@ -4,19 +4,16 @@ import type { Logger } from '../../base/log.ts';
 import { CLOSED_PORTS_PATH, type ClosedPort } from '../../dayu/contract.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 
-/**
- * Tells Dayu's master that this router cannot open a TCP port, by an ephemeral Nuwa node (`present`) that lasts until `over` resolves: when the port
- * is open or no longer wanted.
- */
+/** Tells Dayu's master that this router cannot open a TCP port, by an ephemeral Nuwa node that lasts until the port is open or no longer wanted. */
 export async function reportClosedPort(
   nuwa: Pick<NuwaClient, 'present'>,
   found: Omit<ClosedPort, 'host'>,
-  { over, log }: { over: Promise<unknown>; log: Logger },
+  { resolved, log }: { resolved: Promise<unknown>; log: Logger },
 ): Promise<void> {
   const closed: ClosedPort = { ...found, host: hostname() };
   try {
     const presence = await nuwa.present(`${CLOSED_PORTS_PATH}/${newId()}`, Buffer.from(JSON.stringify(closed)));
-    await over;
+    await resolved;
     await presence.unregister();
   } catch (error) {
     log.warn({ error, ...closed }, 'router.closed_port_not_reported');

@@ -15,9 +15,9 @@ const RATE_MS_MIN = 1_000;
 
 export interface LoadReporter {
   /** Reports at once that a request waits for the first instance of a service. */
-  waits(service: Service): void;
+  onRequestWaiting(service: Service): void;
   /** Call this when the set of autoscaled services may have changed. */
-  changed(): void;
+  onServicesChanged(): void;
   stop(): Promise<void>;
 }
 
@@ -42,10 +42,10 @@ export function reportLoad(nuwa: Pick<NuwaClient, 'set' | 'create'>, { services,
   };
   const loop = startLoop({ name: 'load', intervalMs: REPORT_EVERY_MS, clock: systemClock, log, round });
   return {
-    waits(service) {
+    onRequestWaiting(service) {
       if (service.isScaled && !seen.get(service)?.underWay) loop.wake();
     },
-    changed: loop.wake,
+    onServicesChanged: loop.wake,
     stop: () => loop.stop(),
   };
 }

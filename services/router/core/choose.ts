@@ -4,8 +4,8 @@ import type { Instance, Service } from './services.ts';
 const AVOID_MS = 1_000;
 
 /**
- * Load balancing: picks the instance with the fewest requests in flight (`underWay`), then the least recently used. `tried` has the instances that
- * failed this request. `isMeant` tests for the version that the traffic split chose; if that has no healthy instance, any other is used.
+ * Load balancing: picks the instance with the fewest requests in flight, then the least recently used. `tried` has the instances that failed this
+ * request. `isMeant` tests for the version that the traffic split chose; if that has no healthy instance, any other is used.
  */
 export function chooseInstance(
   { instances }: Pick<Service, 'instances'>,
@@ -21,5 +21,5 @@ function isBetter(a: Instance, b: Instance, nowMs: number, isMeant: ((version: s
   const [aFailed, bFailed] = [a, b].map(({ failedAtMs }) => nowMs - failedAtMs < AVOID_MS);
   if (aFailed !== bFailed) return bFailed!;
   if (isMeant && isMeant(a.version) !== isMeant(b.version)) return isMeant(a.version);
-  return a.underWay === b.underWay ? a.lastRequest < b.lastRequest : a.underWay < b.underWay;
+  return a.inFlight === b.inFlight ? a.lastRequest < b.lastRequest : a.inFlight < b.inFlight;
 }

@@ -18,7 +18,7 @@ export interface InstanceRegistration {
 
 export interface Instance extends InstanceRegistration {
   /** Requests in flight. */
-  underWay: number;
+  inFlight: number;
   /** The router's request counter at this instance's last request, for least-recently-used selection. */
   lastRequest: number;
   /** When the instance last refused or broke a connection. */
@@ -124,7 +124,7 @@ export class Services {
       this.#serviceOf(existing.application, existing.role).instances.delete(existing);
     }
     if (registered) {
-      const instance = { ...registered, underWay: 0, lastRequest: 0, failedAtMs: Number.NEGATIVE_INFINITY };
+      const instance = { ...registered, inFlight: 0, lastRequest: 0, failedAtMs: Number.NEGATIVE_INFINITY };
       this.#byPath.set(path, instance);
       this.#serviceOf(registered.application, registered.role).instances.add(instance);
     }

@@ -1,7 +1,7 @@
 /**
  * Notifications of failed or late jobs wait in an outbox table. This loop sends each to its team (the recipients of a quota group), at least once. A
  * message's row stays locked while it is sent, so no other process sends it too. If this process dies after the receiver has accepted the message, it
- * is sent again with the same id. The loop treats an unavailable database as a transient error (`isPassing`).
+ * is sent again with the same id. The loop treats an unavailable database as a transient error.
  */
 import { sql } from 'drizzle-orm';
 import type { Clock } from '../../base/clock.ts';
@@ -24,7 +24,7 @@ export function sendMessages({ db, log, ...timing }: { db: Database; log: Logger
     await db.execute(sql`delete from shennong.messages where created_at < now() - make_interval(days => ${KEPT_DAYS})`);
     while (!signal.aborted && (await sendNext(db, log)));
   };
-  return startLoop({ name: 'messages.send', intervalMs: POLL_MS, firstMs: 0, isPassing: isDatabaseUnavailable, log, ...timing, round });
+  return startLoop({ name: 'messages.send', intervalMs: POLL_MS, firstMs: 0, isTransient: isDatabaseUnavailable, log, ...timing, round });
 }
 
 /** @returns whether a message was due */

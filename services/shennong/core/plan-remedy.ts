@@ -1,10 +1,10 @@
 /**
  * Plans the remedy (automatic repair) for an alert, and decides whether it is safe without approval: it must lose no data and leave enough capacity.
- * A cluster-wide fault must not make the cluster drain itself, node by node. A `Trouble` is the alert with its node, disk or process.
+ * A cluster-wide fault must not make the cluster drain itself, node by node. A `RemedyTarget` is the alert with its node, disk or process.
  */
-import type { RemedyPlan, Trouble } from '../remedy-contract.ts';
+import type { RemedyPlan, RemedyTarget } from '../remedy-contract.ts';
 
-export interface RemedyFacts {
+export interface ClusterHealth {
   /** Nodes that are up. `problem`: why the node gets no new work. */
   nodes: readonly { id: string; problem?: string | undefined }[];
   /** Disks of the affected node. */
@@ -12,24 +12,24 @@ export interface RemedyFacts {
   /** Whether a launcher supervises the affected process, and would restart it. */
   isSupervised: boolean;
   /** The alerts that fire now. */
-  firing: readonly Trouble[];
+  firing: readonly RemedyTarget[];
 }
 
 const WORKING_SHARE_MIN = 2 / 3;
 /** The fraction of the node's other disks that must stay free after they have taken over a slow disk's chunks. */
 const FREE_SHARE_MIN = 0.2;
 
-export function planRemedy(trouble: Trouble, facts: RemedyFacts): RemedyPlan {
-  switch (trouble.alert) {
+export function planRemedy(target: RemedyTarget, health: ClusterHealth): RemedyPlan {
+  switch (target.alert) {
     case 'NodeSick':
-      return remedyForSickNode(trouble.node, facts);
+      return remedyForSickNode(target.node, health);
     case 'DiskSlow':
-      return remedyForSlowDisk(trouble.node, trouble.disk, facts);
+      return remedyForSlowDisk(target.node, target.disk, health);
     case 'DiskAlmostFull':
-      return { action: { kind: 'cleanLogs', node: trouble.node }, text: `delete the logs on ${trouble.node} that are older than a day` };
+      return { action: { kind: 'cleanLogs', node: target.node }, text: `delete the logs on ${target.node} that are older than a day` };
     case 'ProcessHangs': {
-      const { role, pid, host } = trouble;
-      if (facts.isSupervised) return { action: { kind: 'restart', pid }, text: `kill ${role} (process ${pid}), so that it starts again` };
+      const { role, pid, host } = target;
+      if (health.isSupervised) return { action: { kind: 'restart', pid }, text: `kill ${role} (process ${pid}), so that it starts again` };
       return noRemedy(`no launcher runs ${role}. A unit of "feitian run --systemd" restarts it; otherwise kill process ${pid} on ${host}`);
     }
   }
@@ -37,7 +37,7 @@ export function planRemedy(trouble: Trouble, facts: RemedyFacts): RemedyPlan {
 
 const noRemedy = (text: string): RemedyPlan => ({ action: { kind: 'none' }, text });
 
-function remedyForSickNode(node: string, { nodes, firing }: RemedyFacts): RemedyPlan {
+function remedyForSickNode(node: string, { nodes, firing }: ClusterHealth): RemedyPlan {
   const affected = nodes.find(({ id }) => id === node);
   if (!affected) return noRemedy(`${node} is not up`);
   if (affected.problem?.startsWith('drained:')) return noRemedy(`${node} is drained already`);
@@ -47,7 +47,7 @@ function remedyForSickNode(node: string, { nodes, firing }: RemedyFacts): Remedy
   return { action: { kind: 'drainJobs', node }, text: `drain ${node}, until: feitian fuxi undrain ${node}`, ...risk };
 }
 
-function remedyForSlowDisk(node: string, path: string, { disks, firing }: RemedyFacts): RemedyPlan {
+function remedyForSlowDisk(node: string, path: string, { disks, firing }: ClusterHealth): RemedyPlan {
   const affected = disks.find((disk) => disk.path === path);
   if (affected?.state !== 'healthy') return noRemedy(`the disk ${path} of ${node} takes no chunks any more`);
   const isSlow = (disk: string): boolean => firing.some((each) => each.alert === 'DiskSlow' && each.node === node && each.disk === disk);

@@ -6,7 +6,7 @@ import { fingerprintOf } from './encodings.ts';
 
 /**
  * TLS for a host that is joining. It has no certificate yet, and knows the authority only by the fingerprints in its join token. The server's
- * certificate chain must end at one of these roots, which `problemOf` verifies. Any host of the cluster may answer, because the answer itself is
+ * certificate chain must end at one of these roots, which `verifyChain` verifies. Any host of the cluster may answer, because the answer itself is
  * signed by the authority (see answer.ts). So TLS only hides who is joining, and allows calls to a cluster that accepts nothing but TLS.
  */
 export function pinnedTls({ cluster, roots }: Pick<JoinToken, 'cluster' | 'roots'>, nowMs: () => number): TlsMaterial {
@@ -14,7 +14,7 @@ export function pinnedTls({ cluster, roots }: Pick<JoinToken, 'cluster' | 'roots
     clientOptions: () => ({ ca: [], checkServerIdentity: () => undefined }),
     serverOptions: () => ({}),
     onRenewed: () => () => {},
-    problemOf(chain) {
+    verifyChain(chain) {
       const [leaf, root, ...more] = chain.map((der) => new X509Certificate(der));
       if (!leaf || !root || more.length > 0 || !roots.includes(fingerprintOf(root.raw)))
         return `was not issued by the authority of ${cluster}, which the join token names: either the token belongs to another cluster, or somebody intercepts the connection`;

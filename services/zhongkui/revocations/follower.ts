@@ -54,7 +54,7 @@ export function followRevocations({ nuwa, log, signal, clock = systemClock }: Fo
   const following = keepFollowing(nuwa, REVOCATIONS_PATH, {
     withSelf: true, // the copy must reach the directory's own revision to be confirmed
     signal,
-    take: (update) => copy.take(update),
+    onUpdate: (update) => copy.apply(update),
     onError(error) {
       // The copy is no longer updated. When it is too old, the guard rejects all callers, as intended.
       if (!signal.aborted) log.error({ problem: messageOf(error) }, 'zhongkui.revocations.ended');
@@ -113,7 +113,7 @@ class LocalCopy implements RevocationView {
     return this.#entries;
   }
 
-  take(update: FollowUpdate): void {
+  apply(update: FollowUpdate): void {
     if (update.kind === 'snapshot') {
       this.#entries.clear();
       for (const { path, value } of update.nodes) this.#put(path, value);

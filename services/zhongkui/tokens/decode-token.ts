@@ -26,7 +26,7 @@ export function joinLinks(texts: readonly string[]): string {
   return texts.join(SEPARATOR);
 }
 
-/** Errors: TokenMalformed, TokenForged, TokenWidened (a link allows more than its parent, or too many links). The last two mean manipulation. */
+/** Errors: TokenMalformed, TokenForged, TokenWidened (a link allows more than its parent, or too many links). The last two mean tampering. */
 export function decodeToken(token: unknown): DecodedToken {
   if (typeof token !== 'string' || token === '') throw malformed('there is none');
   if (token.length > TOKEN_BYTES_MAX) throw malformed(`it is longer than ${TOKEN_BYTES_MAX} bytes`);

@@ -202,7 +202,7 @@ test('after all that the archive brings back everything', async () => {
   const { clusterDir, store } = database;
   await database.startArchiver();
   await database.stopAll();
-  await restoreToPointInTime({ clusterDir, store, moment: 'latest' });
+  await restoreToPointInTime({ clusterDir, store, targetTime: 'latest' });
   await database.startServer({});
   expect(await database.notes()).toEqual(notes);
 });

@@ -21,9 +21,9 @@ async function backUp(): Promise<number> {
   return database.status.moments![0]!.fromMs;
 }
 
-async function restore(moment: number): Promise<void> {
+async function restore(targetTime: number): Promise<void> {
   await database.stopAll();
-  await restoreToPointInTime({ clusterDir: database.clusterDir, store: database.store, moment });
+  await restoreToPointInTime({ clusterDir: database.clusterDir, store: database.store, targetTime });
   await database.startServer({});
 }
 
@@ -35,11 +35,11 @@ test('a database that was dropped after the time is whole, with or without a com
   const committed = await database.write('before');
   await database.sql`drop database orders`;
   await database.archivedTo(await database.write('after'));
-  for (const [moment, notes] of [
+  for (const [targetTime, notes] of [
     [committed, ['before']],
     [backedUp, []],
   ] as const) {
-    await restore(moment);
+    await restore(targetTime);
     expect([await inOrders('select n from items'), await database.notes()]).toEqual([[{ n: 42 }], notes]);
   }
 });
@@ -71,9 +71,9 @@ test('indexes that another version of ICU has sorted are rebuilt', async () => {
     (await database.sql`select pg_relation_filenode('names_pkey') as names, pg_relation_filenode('plain') as plain`)[0]!;
   const before = await files();
   await backUp();
-  const moment = await database.write('first');
-  await database.archivedTo(moment);
-  await restore(moment);
+  const targetTime = await database.write('first');
+  await database.archivedTo(targetTime);
+  await restore(targetTime);
   const after = await files();
   expect([after.names === before.names, after.plain === before.plain]).toEqual([false, true]);
   expect(await database.sql`select from pg_collation where collversion <> pg_collation_actual_version(oid)`).toHaveLength(0);

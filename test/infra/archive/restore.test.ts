@@ -22,10 +22,10 @@ beforeAll(async () => {
 afterAll(() => database.remove());
 
 /** Restores and reads what is there. */
-async function notesAt(moment: number | 'latest'): Promise<string[]> {
+async function notesAt(targetTime: number | 'latest'): Promise<string[]> {
   const { clusterDir, store } = database;
-  const { lastTransactionMs } = await restoreToPointInTime({ clusterDir, store, moment });
-  if (moment !== 'latest') expect(lastTransactionMs).toBeLessThanOrEqual(moment);
+  const { lastTransactionMs } = await restoreToPointInTime({ clusterDir, store, targetTime });
+  if (targetTime !== 'latest') expect(lastTransactionMs).toBeLessThanOrEqual(targetTime);
   await database.startServer({});
   const notes = await database.notes();
   await database.stopAll();
@@ -45,20 +45,20 @@ test('a point in time after the last commit brings back all, also where the data
 
 test('the database that was there is kept', async () => {
   const { clusterDir, store } = database;
-  const { before } = await restoreToPointInTime({ clusterDir, store, moment: 'latest' });
+  const { before } = await restoreToPointInTime({ clusterDir, store, targetTime: 'latest' });
   expect(await readdir(before!)).toContain('PG_VERSION');
 });
 
 test('a point in time that the archive does not have is refused before anything changes', async () => {
   const { clusterDir, store } = database;
   const names = await readdir(clusterDir);
-  for (const moment of [first - 3_600_000, third + 3_600_000])
-    await expect(restoreToPointInTime({ clusterDir, store, moment })).rejects.toThrow(
+  for (const targetTime of [first - 3_600_000, third + 3_600_000])
+    await expect(restoreToPointInTime({ clusterDir, store, targetTime })).rejects.toThrow(
       /^NoMoment: .* cannot be restored\. The archive has 20/,
     );
   const [series] = await readSeries(store);
   const { lastSegment } = series!.bases[0]!;
   await store.remove(series!.log.get(nextSegment(lastSegment, SEGMENT_BYTES))!.name);
-  await expect(restoreToPointInTime({ clusterDir, store, moment: third })).rejects.toThrow(/^NoMoment: .* is missing/);
+  await expect(restoreToPointInTime({ clusterDir, store, targetTime: third })).rejects.toThrow(/^NoMoment: .* is missing/);
   expect(await readdir(clusterDir)).toEqual(names);
 });

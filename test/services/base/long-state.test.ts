@@ -6,8 +6,13 @@ test('a pause hides the phase until it is over, and does not outlast the work', 
   state.paused = true;
   state.enter('checking');
   expect([state.phase, state.unpausedPhase]).toEqual(['paused', 'checking']);
-  state.ended('done', 'all is there', 5_000);
-  expect(state).toMatchObject({ phase: 'done', over: true, message: 'all is there', times: { startedAtMs: 1_000, finishedAtMs: 5_000 } });
+  state.finish('done', 'all is there', 5_000);
+  expect(state).toMatchObject({
+    phase: 'done',
+    hasEnded: true,
+    message: 'all is there',
+    times: { startedAtMs: 1_000, finishedAtMs: 5_000 },
+  });
 });
 
 test('steps grow, so that days of work need fewer than ten thousand events', () => {

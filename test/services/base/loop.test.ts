@@ -21,7 +21,7 @@ test('a round says when the next one starts, a failed one leaves that to the int
     firstMs: 0,
     clock,
     log: logger as unknown as Logger,
-    isPassing: (error) => (error as Error).message === 'away',
+    isTransient: (error) => (error as Error).message === 'away',
     async round(): Promise<number> {
       rounds.push(clock.nowMs());
       return await results[rounds.length - 1]!();

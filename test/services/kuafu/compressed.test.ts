@@ -32,8 +32,8 @@ async function greet(address: string): Promise<{ channel: Channel; frames: Frame
   const closed = new Promise<void>((resolve) =>
     channel.start({
       frame: (frame) => void frames.push({ ...frame, body: Buffer.from(frame.body) }),
-      violated() {},
-      closed: () => resolve(),
+      onProtocolViolation() {},
+      onClose: () => resolve(),
     }),
   );
   channel.setLimits(FRAME_LIMITS);

@@ -23,8 +23,8 @@ async function dial() {
   let closed: string | undefined;
   channel.start({
     frame: ({ kind, id, body }: Frame) => frames.push({ kind, id, body: decodeBody(Buffer.from(body)) }),
-    violated: () => {},
-    closed: (reason) => {
+    onProtocolViolation: () => {},
+    onClose: (reason) => {
       closed = reason;
     },
   });

@@ -78,7 +78,7 @@ describe('priorities', () => {
     await once(socket, 'connect');
     const near = new SocketChannel(socket, nearReader, 'far', { pauses: false });
     cleanups.push(() => near.close('done'));
-    near.start({ frame() {}, violated() {}, closed() {} });
+    near.start({ frame() {}, onProtocolViolation() {}, onClose() {} });
 
     const bulk = (id: number, flags: number): void =>
       near.send({ kind: FRAME_KINDS.request, id, flags, body: Buffer.alloc(0), attachment: Buffer.alloc(8 << 20) });

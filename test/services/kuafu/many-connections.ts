@@ -50,8 +50,8 @@ export class Caller {
         channel.setLimits(FRAME_LIMITS);
         this.#onFrame();
       },
-      violated() {},
-      closed: () => this.#onFrame(),
+      onProtocolViolation() {},
+      onClose: () => this.#onFrame(),
     });
     channel.send({ kind: FRAME_KINDS.hello, id: 0, body: encodeBody({ magic: MAGIC, version: VERSION, windowBytes: WINDOW_BYTES }) });
   }

@@ -63,8 +63,8 @@ test('a server that is closing says so to whom is still there', async () => {
   const answers: unknown[] = [];
   channel.start({
     frame: ({ kind, body }: Frame) => kind === FRAME_KINDS.hello || answers.push(decodeBody(Buffer.from(body))),
-    violated: () => {},
-    closed: () => {},
+    onProtocolViolation: () => {},
+    onClose: () => {},
   });
   channel.send({ kind: FRAME_KINDS.hello, id: 0, body: encodeBody({ magic: MAGIC, version: VERSION, windowBytes: 65_536 }) });
   await turns(6);

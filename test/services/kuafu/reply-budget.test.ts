@@ -50,8 +50,8 @@ test('a caller that asks for much at once and reads nothing has some of it made,
         }
         if (kind === FRAME_KINDS.reply) replies++;
       },
-      violated() {},
-      closed() {},
+      onProtocolViolation() {},
+      onClose() {},
     }),
   );
   channel.send({ kind: FRAME_KINDS.hello, id: 0, body: encodeBody({ magic: MAGIC, version: VERSION, windowBytes: WINDOW_BYTES }) });

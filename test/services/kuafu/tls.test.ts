@@ -148,7 +148,7 @@ test('both ends of a connection, and nobody else, know its binding', async () =>
   const accepted: Channel[] = [];
   let onAccepted: () => void = () => {};
   const listener = await transport.listen('tls://127.0.0.1:0', (channel) => {
-    channel.start({ frame() {}, violated() {}, closed() {} });
+    channel.start({ frame() {}, onProtocolViolation() {}, onClose() {} });
     accepted.push(channel);
     onAccepted();
   });
@@ -160,7 +160,7 @@ test('both ends of a connection, and nobody else, know its binding', async () =>
     });
     const near = await transport.connect(listener.address, new AbortController().signal);
     cleanups.push(() => near.close('done'));
-    near.start({ frame() {}, violated() {}, closed() {} });
+    near.start({ frame() {}, onProtocolViolation() {}, onClose() {} });
     await wasAccepted;
     expect(near.binding).toHaveLength(32);
     expect(Buffer.from(near.binding!).equals(accepted[i]!.binding!)).toBe(true);

@@ -39,7 +39,7 @@ let one: LocationFollower;
 let two: LocationFollower;
 let made = 0;
 
-const follow = () => followLocation(parts, { countRefusal() {}, onConnected() {} });
+const follow = () => followLocation(parts, { countThrottled() {}, onConnected() {} });
 const urlOf = (name: string): string => `postgres://${name}@127.0.0.1:${new URL(server.url).port}/${name}`;
 
 async function addDatabase(name: string): Promise<void> {

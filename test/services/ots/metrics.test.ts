@@ -62,7 +62,7 @@ test('open tasks are counted by kind', async () => {
 });
 
 test('while Postgres hangs or is away, a scrape has the counters and no figures of tables', async () => {
-  watched.countRefusal({ kind: 'table', name: TableName, reads: 1, writes: null });
+  watched.countThrottled({ kind: 'table', name: TableName, reads: 1, writes: null });
   const expectOnlyCounters = async (): Promise<void> => {
     const lines = await scrape();
     expect(lines).toContain('feitian_ots_limited_requests_total{kind="table",name="carts"} 1');

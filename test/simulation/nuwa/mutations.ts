@@ -109,7 +109,7 @@ export const MUTATIONS: readonly Mutation[] = [
     name: 'keep-alives are answered by a leader that may lead no more',
     file: `${MEMBER}/member.ts`,
     find: "this.#stepRaft({ kind: 'read', id: askId, nowMs: this.#now.monotonicMs });",
-    replace: 'this.#reads.answered(askId, 0, undefined);',
+    replace: 'this.#reads.recordAnswer(askId, 0, undefined);',
     from: 15,
   },
   {

@@ -12,15 +12,15 @@ export class RouterLoads {
   readonly #closing = new AbortController();
   readonly #following: Promise<void>;
 
-  /** `onNews` is called when a router's report changes. */
-  constructor(nuwa: Pick<NuwaClient, 'follow'>, { onNews, log }: { onNews(): void; log: Logger }) {
+  /** `onChange` is called when a router's report changes. */
+  constructor(nuwa: Pick<NuwaClient, 'follow'>, { onChange, log }: { onChange(): void; log: Logger }) {
     this.#following = keepFollowing(nuwa, LOAD_PATH, {
       recursive: true,
       signal: this.#closing.signal,
-      take: (update) => {
+      onUpdate: (update) => {
         if (update.kind === 'snapshot') this.#byRouter.clear();
         for (const { path, value } of update.kind === 'snapshot' ? update.nodes : [update.event]) this.#note(path, value);
-        onNews();
+        onChange();
       },
       onError: (error) => log.error({ error }, 'load.following_ended'),
     }).then(({ ended }) => ended);

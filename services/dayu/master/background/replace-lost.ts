@@ -57,7 +57,7 @@ export function replaceLost(context: MasterContext, clock = systemClock): Loop {
     if (lost.length < down.length) return URGENT_MS;
     return attempts.size > 0 || lost.length > 0 ? PENDING_MS : IDLE_MS;
   };
-  return startLoop({ name: 'lost-instances', intervalMs: URGENT_MS, clock, log: context.log, isPassing: isDatabaseUnavailable, round });
+  return startLoop({ name: 'lost-instances', intervalMs: URGENT_MS, clock, log: context.log, isTransient: isDatabaseUnavailable, round });
 }
 
 /**

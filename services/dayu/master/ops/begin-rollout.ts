@@ -1,7 +1,7 @@
 import { and, count, eq, gt, ne, sql } from 'drizzle-orm';
 import { inTransaction, type Queryable } from '../../../base/database.ts';
 import { KuafuError } from '../../../kuafu/contract.ts';
-import { DayuError, type Descriptor, type PlanFacts, type Rollout } from '../../contract.ts';
+import { DayuError, type Descriptor, type PlannerInput, type Rollout } from '../../contract.ts';
 import { isAutomatic, isStaleAutomaticRollout } from '../../core/automatic-rollouts.ts';
 import { assertScalable, wantedInstances } from '../../core/instances.ts';
 import { plan } from '../../core/planner.ts';
@@ -9,7 +9,7 @@ import { rolesWithHealthPath } from '../../core/rollout.ts';
 import { applications, placementHistory, rollouts } from '../../tables.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { isStopped } from '../describe-application.ts';
-import { isHeldSinceRestore } from '../desired-state.ts';
+import { isUnstartedSinceRestore } from '../desired-state.ts';
 import {
   assertApplication,
   configurationOf,
@@ -24,34 +24,39 @@ import { endIfDead, type RolloutRun } from './end-dead-rollout.ts';
 
 /** The lock is the application's row in `rollouts` with state `running`. Each attempt to take it removes one dead holder; there are never many. */
 const HOLDERS_MAX = 8;
+/** Key of the Postgres advisory lock that keeps two applications from taking the same router port. */
+const ROUTER_PORTS_LOCK = 7203690;
 
 /**
- * Locks the application for one workflow run and returns the planner's input (`PlanFacts`). The rollout is checked before the lock is taken, so a
- * refusal changes nothing. Temporal is asked about the current lock holder outside the transaction, because that may be slow.
+ * Locks the application for one workflow run and returns the planner's input. The rollout is checked before the lock is taken, so a refusal changes
+ * nothing. Temporal is asked about the current lock holder outside the transaction, because that may be slow.
  */
 export async function beginRollout(context: MasterContext, request: Request<'beginRollout'>): Promise<Reply<'beginRollout'>> {
   const { rollout, workflowId, runId } = request;
   const nodes = await context.nodes();
   for (let round = 1; round <= HOLDERS_MAX; round++) {
-    const begun = await inTransaction(context.db, (tx) => begin(context, tx, request, nodes));
-    if ('facts' in begun) {
+    const outcome = await inTransaction(context.db, (tx) => tryLock(context, tx, request, nodes));
+    if ('input' in outcome) {
       context.log.info({ application: rollout.application, version: rollout.version, workflowId, runId }, 'rollout.begun');
-      return begun.facts;
+      return outcome.input;
     }
-    await releaseDeadHolder(context, rollout, begun.holder);
+    await releaseDeadHolder(context, rollout, outcome.holder);
   }
   throw new KuafuError('Unavailable', `${rollout.application} was locked by other runs ${HOLDERS_MAX} times in a row`);
 }
 
 type Holder = RolloutRun & { version: string };
 
-/** Takes the lock, or returns its holder. An automatic rollout is refused if it is outdated, or if nobody has started the service since a restore. */
-async function begin(
+/**
+ * Takes the lock, or returns its holder. Masters start automatic rollouts to replace lost instances or to follow a scaling rule. Such a rollout is
+ * refused if a newer one has made it stale, or if nobody has started the application since the cluster was restored from a backup.
+ */
+async function tryLock(
   context: MasterContext,
   tx: Queryable,
   request: Request<'beginRollout'>,
-  nodes: PlanFacts['nodes'],
-): Promise<{ facts: PlanFacts } | { holder: Holder }> {
+  nodes: PlannerInput['nodes'],
+): Promise<{ input: PlannerInput } | { holder: Holder }> {
   const { rollout, workflowId, runId } = request;
   const { application, version, user } = rollout;
   await assertApplication(tx, application, { lock: true });
@@ -59,31 +64,35 @@ async function begin(
     .select()
     .from(rollouts)
     .where(and(eq(rollouts.workflowId, workflowId), eq(rollouts.runId, runId)));
-  if (thisRun?.state === 'running') return { facts: thisRun.facts };
+  if (thisRun?.state === 'running') return { input: thisRun.facts };
   if (thisRun) throw new DayuError('RolloutInProgress', `this run has already ended: ${thisRun.state}`, { details: { workflowId } });
 
-  const facts = await gatherFacts(tx, rollout, nodes);
+  const input = await readPlannerInput(tx, rollout, nodes);
   if (isAutomatic({ workflowId, user })) {
     const current = await readApplication(tx, application);
-    if (isStaleAutomaticRollout({ workflowId, user }, current.rollout) || (await isHeldSinceRestore(tx, current, context.restoredAtMs)))
+    if (
+      isStaleAutomaticRollout({ workflowId, user }, current.rollout) ||
+      (await isUnstartedSinceRestore(tx, current, context.restoredAtMs))
+    )
       throw new DayuError('InvalidRollout', `${application} has changed since this automatic rollout was started`);
-    facts.failedStarts = await failedStartsOf(tx, application);
+    input.failedStarts = await countRollbacksByNode(tx, application);
   }
-  if (rollout.gate.health?.startsWith('/') && rolesWithHealthPath(facts.deployment.release.descriptor).length === 0)
+  if (rollout.gate.health?.startsWith('/') && rolesWithHealthPath(input.deployment.release.descriptor).length === 0)
     throw new DayuError('InvalidRollout', `gate.health names a path, but no role of ${application} ${version} has a port named "http"`);
-  if (!facts.wanted) plan(rollout, facts); // only to validate: throws the errors that planning in the workflow would
+  const runsOnEveryNode = input.wanted === undefined; // no instance counts
+  if (runsOnEveryNode) plan(rollout, input); // only to validate: throws the errors that planning in the workflow would
   const [holder] = await tx
     .select()
     .from(rollouts)
     .where(and(eq(rollouts.application, application), eq(rollouts.state, 'running')));
   if (holder) return { holder };
-  if (rollout.routerPorts) await setRouterPorts(context, tx, facts.deployment.release.descriptor, rollout.routerPorts);
-  await tx.insert(rollouts).values({ workflowId, runId, application, version, user, state: 'running', document: rollout, facts });
-  return { facts };
+  if (rollout.routerPorts) await setRouterPorts(context, tx, input.deployment.release.descriptor, rollout.routerPorts);
+  await tx.insert(rollouts).values({ workflowId, runId, application, version, user, state: 'running', document: rollout, facts: input });
+  return { input };
 }
 
-/** Reads the planner's input. `wanted`: instance counts by role, absent if each node runs one. `earlier`: the placed deployments, for a rollback. */
-async function gatherFacts(tx: Queryable, rollout: Rollout, nodes: PlanFacts['nodes']): Promise<PlanFacts> {
+/** The input includes the deployments that the nodes run now, for a rollback. */
+async function readPlannerInput(tx: Queryable, rollout: Rollout, nodes: PlannerInput['nodes']): Promise<PlannerInput> {
   const { application, version, instances } = rollout;
   const releases = await releasesOf(tx, application);
   if (!releases.some((release) => release.version === version)) throw unknownVersion(application, version, releases);
@@ -95,15 +104,19 @@ async function gatherFacts(tx: Queryable, rollout: Rollout, nodes: PlanFacts['no
   const [deployment] = await deploymentsOf(tx, application, [{ version, configuration }]);
   const { descriptor } = deployment!.release;
   if (instances) assertScalable(descriptor, instances);
-  const wanted = wantedInstances(descriptor, { ...(await scaleOf(tx, application)), ...instances });
-  const earlier = await deploymentsOf(tx, application, placements);
-  const facts = { nodes, placements, deployment: deployment!, earlier };
-  if (rollout.stop) return facts;
-  return { ...facts, ...((await isStopped(tx, application)) ? { stopped: true } : {}), ...(wanted ? { wanted } : {}) };
+  const instanceCounts = wantedInstances(descriptor, { ...(await scaleOf(tx, application)), ...instances });
+  const currentDeployments = await deploymentsOf(tx, application, placements);
+  const input = { nodes, placements, deployment: deployment!, earlier: currentDeployments };
+  if (rollout.stop) return input;
+  return {
+    ...input,
+    ...((await isStopped(tx, application)) ? { stopped: true } : {}),
+    ...(instanceCounts ? { wanted: instanceCounts } : {}),
+  };
 }
 
-/** How often each node was the reason for a rollback in the last hour. */
-async function failedStartsOf(tx: Queryable, application: string): Promise<Record<string, number>> {
+/** Counts the rollbacks that each node caused in the last hour. The history names that node only in the text of `why`. */
+async function countRollbacksByNode(tx: Queryable, application: string): Promise<Record<string, number>> {
   const { node, why, at } = placementHistory;
   const isCause = sql`starts_with(${why}, 'rolled back: ') and strpos(${why}, ' ' || ${node} || ': ') > 0`;
   const rows = await tx
@@ -138,10 +151,9 @@ async function setRouterPorts(
   for (const [role, port] of Object.entries(changes)) {
     if (port === null) ports.delete(role);
     else if (Object.keys(roles[role]?.ports ?? {}).length > 0) ports.set(role, port);
-    else throw new DayuError('InvalidRollout', `${name} has no role ${role} with a port, so no port of the router can lead there`);
+    else throw new DayuError('InvalidRollout', `${name} has no role ${role} with a port, so the router cannot forward to it`);
   }
-  // A global lock, so that two applications can't take the same port.
-  await tx.execute(sql`select pg_advisory_xact_lock(7203690)`);
+  await tx.execute(sql`select pg_advisory_xact_lock(${ROUTER_PORTS_LOCK})`);
   const taken = new Set(ports.values());
   if (taken.size < ports.size) throw new DayuError('InvalidRollout', `two roles of ${name} cannot have the same port of the router`);
   for (const other of await tx.select({ name: applications.name }).from(applications).where(ne(applications.name, name)))

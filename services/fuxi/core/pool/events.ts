@@ -1,7 +1,7 @@
 /**
  * How FuxiMaster's state, the pool, reacts to events. The pool has nodes, quota groups, containers and requesters (one per TaskMaster, waiting in a
- * queue called a "line"). `applyPoolEvent` updates it, and `schedule` (schedule.ts) then assigns free resources to waiting requesters. Both return
- * the effects wanted and do no I/O: the same events in the same order give the same effects.
+ * queue). `applyPoolEvent` updates it, and `schedule` (schedule.ts) then assigns free resources to waiting requesters. Both return the effects wanted
+ * and do no I/O: the same events in the same order give the same effects.
  *
  * The pool is only in memory. Each exchange (a TaskMaster's message) lists all that it wants and holds (`holding`), and the last grant that it has
  * seen (`grantSeen`). So a restarted FuxiMaster, which has a new epoch, rebuilds the pool from exchanges. Pool and exchange can disagree on a
@@ -19,7 +19,7 @@ import type { GroupSettings } from '../../groups-contract.ts';
 import type { ContainersLostSignal, exchangeSchema, GiveBackSignal, GrantSignal } from '../../master-contract.ts';
 import { containerOrigin } from './container-id.ts';
 import { loadOf } from './groups.ts';
-import { leaveLine, updateLine } from './lines.ts';
+import { dequeue, updateQueue } from './queues.ts';
 import {
   addContainer,
   changeDrained,
@@ -112,11 +112,11 @@ function handleExchange(pool: Pool, exchange: FullExchange): PoolEffect[] {
   if (exchange.epoch === epochName(pool)) trackRecovery(pool, exchange);
   if (exchange.sequence <= requester.sequence) return []; // late or duplicate
   const { sequence, user, priority, jobStartedAtMs, resources, labels, gang, want, avoid, prefer } = exchange;
-  leaveLine(requester);
+  dequeue(requester);
   Object.assign(requester, { sequence, user, priority, jobStartedAtMs, resources, labels, gang, want, avoid, prefer });
   requester.load = loadOf(resources);
   requester.preferred = Object.keys(prefer);
-  updateLine(pool, requester);
+  updateQueue(pool, requester);
 
   const effects: PoolEffect[] = [];
   for (const container of exchange.holding) {
@@ -135,7 +135,7 @@ function handleEnded(pool: Pool, key: string): void {
   const requester = pool.requesters.get(key);
   if (!requester) return;
   Object.assign(requester, { sequence: Number.MAX_SAFE_INTEGER, want: 0 });
-  updateLine(pool, requester);
+  updateQueue(pool, requester);
   for (const container of [...requester.containers.values()]) removeContainer(pool, container);
 }
 
@@ -175,7 +175,7 @@ function ensureRequester(pool: Pool, exchange: FullExchange): Requester {
     },
     group: pool.groups.leafOf(quotaGroup),
     load: loadOf(resources),
-    line: undefined,
+    queue: undefined,
     containers: new Map(),
   };
   pool.requesters.set(key, requester);

@@ -4,7 +4,7 @@
  */
 import type { Explanation, Forecast } from '../../groups-contract.ts';
 import { applyPoolEvent, type FullExchange } from './events.ts';
-import { constraintsOf, missingContainersOf, waitingRequesters } from './lines.ts';
+import { constraintsOf, missingContainersOf, waitingRequesters } from './queues.ts';
 import { fits } from './resources.ts';
 import { schedule } from './schedule.ts';
 import { nodeAllows } from './shapes.ts';

@@ -5,7 +5,7 @@
  */
 import type { Resources } from '../../contract.ts';
 import { type Amounts, DEFAULT_GROUP, type GroupSettings } from '../../groups-contract.ts';
-import type { Line } from './lines.ts';
+import type { RequestQueue } from './queues.ts';
 import { hasLabels, type Labels, type Shape } from './shapes.ts';
 import type { Requester } from './state.ts';
 
@@ -27,11 +27,11 @@ export class Group {
   /** The groups from the top of the tree down to this group. */
   readonly path: readonly Group[];
   readonly settings: GroupSettings;
-  /** Names of the groups in `path` for which nodes are reserved. This is unrelated to the quota reservation in `savesFor`. */
-  readonly reserving: readonly string[];
+  /** Names of the groups in `path` for which nodes are reserved. */
+  readonly nodeReservations: readonly string[];
   readonly used = new Map<string, number>();
   /** The group's queues of waiting requests, one per shape (container size and allowed nodes). Only leaf groups have any. */
-  readonly lines = new Map<Shape, Line>();
+  readonly queues = new Map<Shape, RequestQueue>();
   /** Requests of TaskMasters that hold containers, in the order of their first grant. Only leaf groups have any. */
   readonly holders = new Set<Requester>();
   /**
@@ -42,7 +42,7 @@ export class Group {
   /** When the group last received a container. Among groups of equal rank, the one with the smallest value is served next. */
   turn = 0;
   /** A request that waits because the group is near its maximum. Freed quota is reserved for it, so later requests get nothing meanwhile. */
-  savesFor: Requester | undefined;
+  quotaReservedFor: Requester | undefined;
   readonly #min: Load;
   readonly #max: Load;
   readonly #capacity: Load;
@@ -51,7 +51,7 @@ export class Group {
     this.name = name;
     this.path = [...(parent?.path ?? []), this];
     this.settings = settings;
-    this.reserving = this.path.flatMap((group) => (hasNodes(group.settings) ? [group.name] : []));
+    this.nodeReservations = this.path.flatMap((group) => (hasNodes(group.settings) ? [group.name] : []));
     this.#min = new Map([...inThousandths(settings.min)].filter(([, amount]) => amount > 0));
     this.#max = inThousandths(settings.max);
     this.#capacity = capacity;
@@ -155,7 +155,7 @@ export class GroupTree {
   }
 
   /** The groups for which a node is reserved. */
-  ownersOf(labels: Labels = {}): readonly string[] {
+  reservingGroupsOf(labels: Labels = {}): readonly string[] {
     return [...this.settings].flatMap(([name, settings]) => (hasNodes(settings) && hasLabels(labels, settings.nodes!) ? [name] : []));
   }
 

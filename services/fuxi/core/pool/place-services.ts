@@ -1,6 +1,6 @@
 /**
  * Chooses nodes for the instances of a service that Dayu deploys, spreading them over racks first and then over nodes. Running instances stay where
- * they are, even on a drained node, unless the node leaves the cluster. Nodes reserved for quota groups (`owners`) get no new instances.
+ * they are, even on a drained node, unless the node leaves the cluster. Nodes reserved for quota groups get no new instances.
  *
  * Jobs are ignored: if an instance needs their resources, their containers are preempted (take-back.ts).
  */
@@ -84,13 +84,13 @@ export function placeServices(
 
 const resourcesOf = ({ cpu, memoryMiB }: Pick<Resources, 'cpu' | 'memoryMiB'>): Resources => ({ cpu, memoryMiB, virtual: {} });
 
-/** The node's total resources (`services.whole`) minus those that other services use. */
+/** The node's total resources minus those that other services use. */
 function availableOn({ capacity, services }: NodeAllocations, present: PresentInstances | undefined): Resources {
   if (!services) return capacity;
   const { cpu = 0, memoryMiB = 0 } = present ?? {};
   // The node may not have reported the newest instances yet.
   const others = { cpu: Math.max(0, services.cpu - cpu), memoryMiB: Math.max(0, services.memoryMiB - memoryMiB) };
-  return subtractResources(services.whole, resourcesOf(others));
+  return subtractResources(services.nodeTotal, resourcesOf(others));
 }
 
 const hasCapacity = (candidate: Candidate, role: ServiceRole): boolean =>
@@ -103,7 +103,7 @@ function bestCandidate(candidates: readonly Candidate[], role: ServiceRole): Can
   const inRacks = new Map<string, number>();
   for (const candidate of candidates) inRacks.set(candidate.node.rack, (inRacks.get(candidate.node.rack) ?? 0) + countOf(candidate, role));
   const eligible = candidates.filter(
-    (candidate) => isSchedulable(candidate.node) && candidate.node.owners.length === 0 && hasCapacity(candidate, role),
+    (candidate) => isSchedulable(candidate.node) && candidate.node.reservedFor.length === 0 && hasCapacity(candidate, role),
   );
   const needsPreemption = ({ node }: Candidate): number => (fits(resourcesOf(role), node.free) ? 0 : 1);
   return minBy(

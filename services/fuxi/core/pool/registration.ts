@@ -35,12 +35,12 @@ export const attributesOfServices = ({ cpu, memoryMiB }: ServicesUsage): Record<
 export type ServicesUsage = Pick<Resources, 'cpu' | 'memoryMiB'>;
 
 /**
- * What services leave for jobs of the node's `whole` capacity. CPU is rounded up, because jobs can use the rest of a core that a service partly uses.
+ * What services leave for jobs of the node's total capacity. CPU is rounded up, because jobs can use the rest of a core that a service partly uses.
  * Otherwise a small service would keep a one-cpu container off a single-core node.
  */
-export function capacityForJobs(whole: Resources, services: ServicesUsage): Resources {
-  const left = subtractResources(whole, { ...services, virtual: {} });
-  return { ...left, cpu: Math.min(whole.cpu, Math.max(0, Math.ceil(left.cpu - TOLERANCE))), memoryMiB: Math.max(0, left.memoryMiB) };
+export function capacityForJobs(nodeTotal: Resources, services: ServicesUsage): Resources {
+  const left = subtractResources(nodeTotal, { ...services, virtual: {} });
+  return { ...left, cpu: Math.min(nodeTotal.cpu, Math.max(0, Math.ceil(left.cpu - TOLERANCE))), memoryMiB: Math.max(0, left.memoryMiB) };
 }
 
 /** Converts a registration to the scheduler's node, or returns a string that says why it is invalid. `incarnation` identifies this start of Tubo. */
@@ -54,14 +54,14 @@ export function nodeOfRegistration({ instance, node, rack, attributes }: TuboReg
     if (name.startsWith(VIRTUAL) && typeof value === 'number') virtual[name.slice(VIRTUAL.length)] = value;
     if (name.startsWith(LABEL)) labels[name.slice(LABEL.length)] = String(value);
   }
-  const whole = { cpu, memoryMiB, virtual };
+  const nodeTotal = { cpu, memoryMiB, virtual };
   const services = { cpu: numberOf(attributes[`${SERVICES}cpu`]), memoryMiB: numberOf(attributes[`${SERVICES}memoryMiB`]) };
   return {
     id: node ?? instance,
     rack: rack ?? '',
     incarnation,
-    capacity: capacityForJobs(whole, services),
-    ...(services.memoryMiB > 0 ? { services: { ...services, whole } } : {}),
+    capacity: capacityForJobs(nodeTotal, services),
+    ...(services.memoryMiB > 0 ? { services: { ...services, nodeTotal } } : {}),
     labels,
     leaving: leaving === true,
     ...(typeof problem === 'string' ? { problem } : {}),

@@ -38,10 +38,10 @@ export function sumResources(parts: Iterable<Resources>): Resources {
   return sum;
 }
 
-/** `whole` minus `taken`. It is negative where more was taken than there is. */
-export function subtractResources(whole: Resources, taken: Resources): Resources {
+/** `total` minus `taken`. It is negative where more was taken than there is. */
+export function subtractResources(total: Resources, taken: Resources): Resources {
   const virtual: Record<string, number> = {};
-  for (const name of new Set([...Object.keys(whole.virtual), ...Object.keys(taken.virtual)]))
-    virtual[name] = (whole.virtual[name] ?? 0) - (taken.virtual[name] ?? 0);
-  return { cpu: whole.cpu - taken.cpu, memoryMiB: whole.memoryMiB - taken.memoryMiB, virtual };
+  for (const name of new Set([...Object.keys(total.virtual), ...Object.keys(taken.virtual)]))
+    virtual[name] = (total.virtual[name] ?? 0) - (taken.virtual[name] ?? 0);
+  return { cpu: total.cpu - taken.cpu, memoryMiB: total.memoryMiB - taken.memoryMiB, virtual };
 }

@@ -1,10 +1,10 @@
 /**
  * FuxiMaster's scheduler: grants free resources to requesters (TaskMasters that wait for containers), in the order of their quota groups (groups.ts)
- * and of their queue (`Line`, lines.ts). Each queue has a *shape*: an index of the nodes that fit its resources and constraints. A request that fits
- * on no node is skipped, so that small requests can backfill the gaps. That could starve a large request. So once `PASSED_OVER_MAX` containers have
- * gone to requests behind it, a node is reserved (*kept*) for it until it fits there; other nodes are *open*. A request that needs most of its
- * group's maximum quota could starve too, so the group reserves (*saves*) quota for it, by granting nothing to others. A *gang* is a task that needs
- * all its containers at once. Quotas count a container's resources as its `load`.
+ * and of their queue (queues.ts). Each queue has a *shape*: an index of the nodes that fit its resources and constraints. A request that fits on no
+ * node is skipped, so that small requests can backfill the gaps. That could starve a large request. So once `PASSED_OVER_MAX` containers have gone to
+ * requests behind it, a node is reserved (*kept*) for it until it fits there; other nodes are *open*. A request that needs most of its group's
+ * maximum quota could starve too, so the group reserves quota for it, by granting nothing to others. A *gang* is a task that needs all its containers
+ * at once. Quotas count a container's resources as its `load`.
  *
  * Containers with the highest `age` are preempted first. One that replaces a preempted container (counted in `killed`) gets a negative age.
  */
@@ -12,7 +12,16 @@ import type { Container } from '../../contract.ts';
 import { containerId } from './container-id.ts';
 import type { PoolEffect } from './events.ts';
 import { type Group, mayGrow } from './groups.ts';
-import { allLines, compareRequesters, endTurn, grantSizeOf, isWithinMinimum, type Line, missingContainersOf, savedFor } from './lines.ts';
+import {
+  allQueues,
+  blockingReservationOf,
+  compareRequesters,
+  endTurn,
+  grantSizeOf,
+  isWithinMinimum,
+  missingContainersOf,
+  type RequestQueue,
+} from './queues.ts';
 import { fits, TOLERANCE } from './resources.ts';
 import { isSchedulable } from './shapes.ts';
 import {
@@ -55,7 +64,7 @@ export function schedule(pool: Pool, nowMs: number): { effects: PoolEffect[]; wa
   const localityWaits: LocalityWaits = new Map();
   for (const node of pool.freed) node.freedAtMs = nowMs;
   pool.freed.clear();
-  stopSaving(pool);
+  endQuotaReservations(pool);
   useKeptNodes(pool, granted);
   useOpenNodes(pool, granted, localityWaits, nowMs);
   let stuck = stuckRequests(pool);
@@ -69,7 +78,7 @@ export function schedule(pool: Pool, nowMs: number): { effects: PoolEffect[]; wa
     countPassedOver(requester, granted);
     if (mayKeepNode(pool, requester)) maybeKeepNode(pool, requester);
   }
-  for (const { lines } of pool.groups.groups) for (const line of lines.values()) maybeSave(line, granted);
+  for (const { queues } of pool.groups.groups) for (const queue of queues.values()) maybeReserveQuota(queue, granted);
   const preemption = runPreemption(pool, stuck, nowMs);
   const grants = [...granted].map(([requester, containers]): PoolEffect => {
     const { taskWorkflowId, taskRunId, task } = requester;
@@ -126,7 +135,7 @@ function mayKeepNode(pool: Pool, requester: Requester): boolean {
 
 /** Reserves the node with the most free cpu, among those that are large enough. */
 function maybeKeepNode(pool: Pool, requester: Requester): void {
-  const { largeNodes } = requester.line!.shape;
+  const { largeNodes } = requester.queue!.shape;
   const hasMoreCpu = (a: NodeAllocations, b: NodeAllocations) => a.free.cpu > b.free.cpu || (a.free.cpu === b.free.cpu && a.id < b.id);
   const best = bestOf(rotated(pool, largeNodes), (node) => mayBeKept(node, requester), hasMoreCpu);
   if (best) keepFor(pool, best, requester);
@@ -135,42 +144,43 @@ function maybeKeepNode(pool: Pool, requester: Requester): void {
 // ---- groups that reserve quota for a request ----
 
 /** If the head of a queue is blocked by a group's maximum and was passed over too often, that group stops granting to later requests. */
-function maybeSave({ group, load, requesters }: Line, granted: Granted): void {
+function maybeReserveQuota({ group, load, requesters }: RequestQueue, granted: Granted): void {
   const requester = requesters[0]!;
   const grantSize = grantSizeOf(requester);
   const groupAtMaximum = group.path.find((ancestor) => !ancestor.mayHave(load, grantSize));
-  if (!groupAtMaximum || groupAtMaximum.savesFor || !group.path.every((ancestor) => ancestor.couldHave(load, grantSize))) return;
+  if (!groupAtMaximum || groupAtMaximum.quotaReservedFor || !group.path.every((ancestor) => ancestor.couldHave(load, grantSize))) return;
   countPassedOver(requester, granted, groupAtMaximum);
-  if (requester.passedOver >= PASSED_OVER_MAX) groupAtMaximum.savesFor = requester;
+  if (requester.passedOver >= PASSED_OVER_MAX) groupAtMaximum.quotaReservedFor = requester;
 }
 
 /** A group stops reserving quota once the request has its containers or has been withdrawn. */
-function stopSaving({ groups }: Pool): void {
+function endQuotaReservations({ groups }: Pool): void {
   for (const group of groups.groups)
-    if (group.savesFor && (!group.savesFor.line || group.savesFor.passedOver < PASSED_OVER_MAX)) group.savesFor = undefined;
+    if (group.quotaReservedFor && (!group.quotaReservedFor.queue || group.quotaReservedFor.passedOver < PASSED_OVER_MAX))
+      group.quotaReservedFor = undefined;
 }
 
 // ---- all other nodes ----
 
 function useOpenNodes(pool: Pool, granted: Granted, localityWaits: LocalityWaits, nowMs: number): void {
-  let openLines = [...allLines(pool)].map((line) => ({ line, skipped: 0 }));
+  let openQueues = [...allQueues(pool)].map((queue) => ({ queue, skipped: 0 }));
   for (;;) {
-    openLines = openLines.filter(
-      ({ line: { requesters, shape, group, load }, skipped }) =>
-        requesters.length > skipped && shape.freeCount > 0 && mayGrow(group, load) && !savedFor(requesters[skipped]!),
+    openQueues = openQueues.filter(
+      ({ queue: { requesters, shape, group, load }, skipped }) =>
+        requesters.length > skipped && shape.freeCount > 0 && mayGrow(group, load) && !blockingReservationOf(requesters[skipped]!),
     );
-    const next = firstOf(openLines);
+    const next = firstOf(openQueues);
     if (!next) return;
     // Skip a request that avoids the free nodes, waits for locality, or is a gang that doesn't fit. Later ones may fit.
-    if (!grantTo(pool, next.line.requesters[next.skipped]!, granted, (requester) => nodeOrWait(pool, requester, localityWaits, nowMs)))
+    if (!grantTo(pool, next.queue.requesters[next.skipped]!, granted, (requester) => nodeOrWait(pool, requester, localityWaits, nowMs)))
       next.skipped++;
   }
 }
 
-function firstOf(openLines: { line: Line; skipped: number }[]): { line: Line; skipped: number } | undefined {
-  let first = openLines[0];
-  for (const other of openLines)
-    if (compareRequesters(other.line.requesters[other.skipped]!, first!.line.requesters[first!.skipped]!) < 0) first = other;
+function firstOf(openQueues: { queue: RequestQueue; skipped: number }[]): { queue: RequestQueue; skipped: number } | undefined {
+  let first = openQueues[0];
+  for (const other of openQueues)
+    if (compareRequesters(other.queue.requesters[other.skipped]!, first!.queue.requesters[first!.skipped]!) < 0) first = other;
   return first;
 }
 
@@ -202,9 +212,9 @@ function mayWait({ nodes }: Pool, requester: Requester): boolean {
 
 /** Finds a free node on which the requester has fewer containers than instances that prefer the node. */
 function nodeWithInput(pool: Pool, requester: Requester): NodeAllocations | undefined {
-  const { avoid, prefer, preferred, line } = requester;
+  const { avoid, prefer, preferred, queue } = requester;
   if (preferred.length === 0) return undefined;
-  const { shape } = line!;
+  const { shape } = queue!;
   // Scan the shorter list: a full cluster has few free nodes, and in an empty one most preferred nodes are free.
   const nodes = preferred.length < shape.nodes.length ? nodesOf(pool, preferred) : rotated(pool, shape.nodes, PREFERRED_MAX);
   const isLocal = (node: NodeAllocations) =>
@@ -215,10 +225,10 @@ function nodeWithInput(pool: Pool, requester: Requester): NodeAllocations | unde
 /** Picks among all free nodes: first one reserved for the request's group, then the emptiest, then the lowest id. */
 function anyNode(
   pool: Pool,
-  { avoid, line }: Requester,
+  { avoid, queue }: Requester,
   isIdle: (node: NodeAllocations) => boolean = () => true,
 ): NodeAllocations | undefined {
-  return bestOf(rotated(pool, line!.shape.nodes), (node) => !avoid.includes(node.id) && isIdle(node), isBetter);
+  return bestOf(rotated(pool, queue!.shape.nodes), (node) => !avoid.includes(node.id) && isIdle(node), isBetter);
 }
 
 function* nodesOf(pool: Pool, ids: readonly string[]): Generator<NodeAllocations> {
@@ -249,7 +259,7 @@ function bestOf(
 }
 
 function isBetter(a: NodeAllocations, b: NodeAllocations): boolean {
-  if (a.owners.length > 0 !== b.owners.length > 0) return a.owners.length > 0;
+  if (a.reservedFor.length > 0 !== b.reservedFor.length > 0) return a.reservedFor.length > 0;
   return Math.abs(a.freeShare - b.freeShare) > TOLERANCE ? a.freeShare > b.freeShare : a.id < b.id;
 }
 
@@ -262,7 +272,9 @@ function containersOn({ key }: Requester, node: NodeAllocations): number {
 // ---- requests ----
 
 const mayHaveMore = (requester: Requester): boolean =>
-  missingContainersOf(requester) > 0 && mayGrow(requester.group, requester.load, grantSizeOf(requester)) && !savedFor(requester);
+  missingContainersOf(requester) > 0 &&
+  mayGrow(requester.group, requester.load, grantSizeOf(requester)) &&
+  !blockingReservationOf(requester);
 
 /** Grants one container, or all missing ones to a gang. @returns false if they don't fit */
 function grantTo(
@@ -299,9 +311,9 @@ function grantTo(
 /** Up to two stuck requests per group: the first that is blocked only by a lack of capacity, and the first within the group's minimum. */
 function stuckRequests(pool: Pool): Set<Requester> {
   const firsts = new Set<Requester>();
-  for (const { lines } of pool.groups.groups) {
+  for (const { queues } of pool.groups.groups) {
     let [first, withinMinimum]: (Requester | undefined)[] = [];
-    for (const { requesters, shape, group, load } of lines.values()) {
+    for (const { requesters, shape, group, load } of queues.values()) {
       if (!mayGrow(group, load)) continue;
       const next = requesters.find((requester) => mayHaveMore(requester) && shape.idleCount >= (requester.gang ? requester.want : 1));
       if (!next) continue;

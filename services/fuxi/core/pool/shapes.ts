@@ -11,7 +11,7 @@ export type Labels = Readonly<Record<string, string>>;
 export interface NodeConstraints {
   readonly labels: Labels;
   /** Quota groups whose reserved nodes the request can use. */
-  readonly reserving: readonly string[];
+  readonly nodeReservations: readonly string[];
 }
 
 /** How many nodes are indexed for new shapes per scheduling decision, about a millisecond's work. An incomplete shape uses the nodes indexed so far. */
@@ -47,8 +47,8 @@ export class Shape {
   freeCount = 0;
   /** Number of containers that would fit if all nodes were idle. */
   idleCount = 0;
-  /** Number of request queues ("lines") that use this shape. A shape without any may be evicted. */
-  lines = 0;
+  /** Number of request queues that use this shape. A shape without any may be evicted. */
+  queueCount = 0;
   /** Number of containers that fit on each node, by the node's slot. */
   readonly #freeCountOn: number[] = [];
   readonly #idleCountOn: number[] = [];
@@ -109,9 +109,11 @@ export function hasLabels(labels: Labels, wanted: Labels): boolean {
   return true;
 }
 
-/** Whether the node's labels and reservations allow the request. `owners` are the quota groups for which the node is reserved. */
-export function nodeAllows({ labels = {}, owners }: NodeAllocations, access: NodeConstraints): boolean {
-  return hasLabels(labels, access.labels) && (owners.length === 0 || owners.some((owner) => access.reserving.includes(owner)));
+/** Whether the node's labels and reservations allow the request. */
+export function nodeAllows({ labels = {}, reservedFor }: NodeAllocations, access: NodeConstraints): boolean {
+  return (
+    hasLabels(labels, access.labels) && (reservedFor.length === 0 || reservedFor.some((owner) => access.nodeReservations.includes(owner)))
+  );
 }
 
 export class Shapes {
@@ -120,13 +122,13 @@ export class Shapes {
   readonly #unindexed = new Map<Shape, Iterator<NodeAllocations>>();
 
   /** Returns the shape for a request, creating it if needed. `nodes` iterates over all nodes, for indexing a new shape. */
-  find(resources: Resources, { labels, reserving }: NodeConstraints, nodes: Iterator<NodeAllocations>): Shape {
+  find(resources: Resources, { labels, nodeReservations }: NodeConstraints, nodes: Iterator<NodeAllocations>): Shape {
     const { cpu, memoryMiB, virtual } = resources;
-    const key = JSON.stringify([cpu, memoryMiB, sorted(virtual), sorted(labels), reserving]);
+    const key = JSON.stringify([cpu, memoryMiB, sorted(virtual), sorted(labels), nodeReservations]);
     const known = this.#shapes.get(key);
     if (known) return known;
     if (this.#shapes.size >= SHAPES_KEPT_MAX) this.#forgetUnused();
-    const shape = new Shape(resources, { labels, reserving });
+    const shape = new Shape(resources, { labels, nodeReservations });
     this.#shapes.set(key, shape);
     this.#unindexed.set(shape, nodes);
     return shape;
@@ -157,7 +159,7 @@ export class Shapes {
 
   #forgetUnused(): void {
     for (const [key, shape] of this.#shapes) {
-      if (shape.lines > 0) continue;
+      if (shape.queueCount > 0) continue;
       this.#shapes.delete(key);
       this.#unindexed.delete(shape);
     }

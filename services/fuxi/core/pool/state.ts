@@ -3,7 +3,7 @@
  * FuxiMaster; containers from an earlier epoch are *adopted*. A group is a quota group. Invariants:
  * - a container is listed in exactly one node and exactly one requester, as the same object;
  * - containers granted in this epoch never exceed their node's capacity; only adopted ones can, and those that a new service displaces;
- * - a requester is in a line (a queue of waiting requests) exactly when it wants more than it holds;
+ * - a requester is in a queue exactly when it wants more than it holds;
  * - a requester's `sequence` and `grants`, and the pool's counters `serial` and `turn`, only increase.
  */
 import { assertInvariant } from '../../../base/assert.ts';
@@ -12,7 +12,7 @@ import type { GroupSettings } from '../../groups-contract.ts';
 import type { GrantSignal } from '../../master-contract.ts';
 import { type Group, GroupTree, type Load, loadOf, useLoad } from './groups.ts';
 import { LargeMap } from './large-map.ts';
-import { constraintsOf, isWithinMinimum, type Line, leaveLine, updateLine } from './lines.ts';
+import { constraintsOf, dequeue, isWithinMinimum, type RequestQueue, updateQueue } from './queues.ts';
 import type { ServicesUsage } from './registration.ts';
 import { fits, subtractResources, sumResources } from './resources.ts';
 import { isSchedulable, type Labels, nodeAllows, Shapes } from './shapes.ts';
@@ -25,8 +25,8 @@ export interface PoolNode {
   incarnation: string;
   /** Resources available to jobs. */
   capacity: Resources;
-  /** Set if services run on the node: their resources, and in `whole` the node's total. */
-  services?: ServicesUsage & { whole: Resources };
+  /** Set if services run on the node: their resources, and the node's total. */
+  services?: ServicesUsage & { nodeTotal: Resources };
   labels?: Labels;
   /** The node is being removed: its containers may finish, and no new ones are granted. @default false */
   leaving?: boolean;
@@ -100,7 +100,7 @@ export interface Requester extends TaskMasterRun {
   /** The search for containers to preempt, while one is in progress. */
   search?: Search | undefined;
   /** The queue that the request is waiting in, if any. */
-  line: Line | undefined;
+  queue: RequestQueue | undefined;
   containers: Map<string, PoolContainer>;
 }
 
@@ -119,7 +119,7 @@ export interface NodeAllocations extends PoolNode {
   keptFor: Requester | undefined;
   isGone: boolean;
   /** Groups for which the node is reserved. Empty if any group may use it. */
-  owners: readonly string[];
+  reservedFor: readonly string[];
   containers: Map<string, PoolContainer>;
 }
 
@@ -194,12 +194,12 @@ export function putNode(pool: Pool, node: PoolNode): NodeAllocations {
     freedAtMs: Number.NEGATIVE_INFINITY,
     keptFor: undefined,
     isGone: false,
-    owners: [],
+    reservedFor: [],
     reported: undefined,
     containers: new Map(),
   };
   Object.assign(nodeState, { labels: undefined, services: undefined, leaving: false, problem: undefined }, node, {
-    owners: pool.groups.ownersOf(node.labels),
+    reservedFor: pool.groups.reservingGroupsOf(node.labels),
     reported: node.problem,
     problem: problemOf(pool, node.id, node.problem),
   });
@@ -277,29 +277,29 @@ export function restoreRequester(pool: Pool, requester: Requester): void {
     ...requester,
     group: pool.groups.leafOf(requester.quotaGroup),
     kept: [],
-    line: undefined,
+    queue: undefined,
     search: undefined,
     containers: new Map(),
   };
   pool.requesters.set(copy.key, copy);
   for (const { askedBack: _asked, ...container } of requester.containers.values()) addContainer(pool, container);
-  updateLine(pool, copy);
+  updateQueue(pool, copy);
 }
 
 export function dropRequester(pool: Pool, requester: Requester): void {
   for (const container of [...requester.containers.values()]) removeContainer(pool, container);
   for (const node of requester.kept) stopKeeping(pool, node);
-  leaveLine(requester);
+  dequeue(requester);
   pool.requesters.delete(requester.key);
 }
 
 /** Rebuilds the group tree from new settings. All requests and containers carry over. */
 export function changeGroups(pool: Pool, settings: Iterable<[string, GroupSettings]>): void {
-  for (const requester of pool.requesters.values()) leaveLine(requester);
+  for (const requester of pool.requesters.values()) dequeue(requester);
   pool.groups = new GroupTree(settings);
   for (const node of pool.nodes.values()) {
     pool.groups.changeCapacity(loadOf(node.capacity), 1);
-    node.owners = pool.groups.ownersOf(node.labels);
+    node.reservedFor = pool.groups.reservingGroupsOf(node.labels);
     pool.shapes.refreshCapacity(node);
   }
   for (const requester of pool.requesters.values()) {
@@ -307,7 +307,7 @@ export function changeGroups(pool: Pool, settings: Iterable<[string, GroupSettin
     requester.search = undefined;
     for (const { load } of requester.containers.values()) useLoad(requester.group, load, 1);
     if (requester.containers.size > 0) requester.group.holders.add(requester);
-    updateLine(pool, requester);
+    updateQueue(pool, requester);
   }
 }
 
@@ -322,7 +322,7 @@ export function addContainer(pool: Pool, container: PoolContainer): void {
   requester.containers.set(container.id, container);
   requester.group.holders.add(requester);
   useLoad(requester.group, container.load, 1);
-  updateLine(pool, requester);
+  updateQueue(pool, requester);
   refreshFree(pool, node);
 }
 
@@ -336,7 +336,7 @@ export function removeContainer(pool: Pool, container: PoolContainer): void {
   requester.containers.delete(container.id);
   if (requester.containers.size === 0) requester.group.holders.delete(requester);
   useLoad(requester.group, container.load, -1);
-  updateLine(pool, requester);
+  updateQueue(pool, requester);
   refreshFree(pool, node);
   pool.freed.add(node);
 }

@@ -14,7 +14,7 @@
 import type { Resources } from '../../contract.ts';
 import type { PoolEffect } from './events.ts';
 import { divergenceDepth, type Group, type Load, useLoad } from './groups.ts';
-import { constraintsOf, isWithinMinimum, missingContainersOf } from './lines.ts';
+import { constraintsOf, isWithinMinimum, missingContainersOf } from './queues.ts';
 import { fits, subtractResources, sumResources } from './resources.ts';
 import { nodeAllows } from './shapes.ts';
 import { keepFor, mayBeKept, type NodeAllocations, type Pool, type PoolContainer, type Requester, removeContainer } from './state.ts';
@@ -64,10 +64,10 @@ const FOR_SERVICE = 'a service on its node needs the resources';
 const newestFirst = (node: NodeAllocations): PoolContainer[] => [...node.containers.values()].sort((a, b) => b.age - a.age);
 
 function whyVacate(node: NodeAllocations, owner: Requester): string | undefined {
-  const { id, leaving, problem, owners } = node;
+  const { id, leaving, problem, reservedFor } = node;
   if (leaving) return `${id} is leaving the cluster`;
   if (problem !== undefined) return `${id} gets no new work: ${problem}`;
-  return nodeAllows(node, constraintsOf(owner)) ? undefined : `${id} is reserved for the group ${owners.join(', ')}`;
+  return nodeAllows(node, constraintsOf(owner)) ? undefined : `${id} is reserved for the group ${reservedFor.join(', ')}`;
 }
 
 type Claim = 'minimum' | 'share' | 'priority';

@@ -1,12 +1,12 @@
 /**
  * Explains to users why FuxiMaster does not grant a TaskMaster's request for containers. A request is limited by the maximum quota of its group and
- * of each ancestor (`group.path`), and waits if one of them reserves its remaining quota for another request (`savedFor`). It also needs a node with
- * enough `capacity`, which is the node's total (`services.whole`) minus what Dayu's services use. A gang needs all its containers at once.
+ * of each ancestor (`group.path`), and waits if one of them reserves its remaining quota for another request. It also needs a node with enough
+ * `capacity`, which is the node's total minus what Dayu's services use. A gang needs all its containers at once.
  */
 import { quantity } from '../../../base/units.ts';
 import type { Resources } from '../../contract.ts';
 import type { Group } from './groups.ts';
-import { constraintsOf, grantSizeOf, savedFor, waitingRequesters } from './lines.ts';
+import { blockingReservationOf, constraintsOf, grantSizeOf, waitingRequesters } from './queues.ts';
 import { countFitting, fits, shortages } from './resources.ts';
 import { hasLabels, isSchedulable, type Labels, nodeAllows } from './shapes.ts';
 import type { NodeAllocations, Pool, Requester } from './state.ts';
@@ -46,7 +46,7 @@ export function whyWaiting(pool: Pool, requester: Requester, position: number): 
   const groupAtMaximum = requester.group.path.find((group) => !group.mayHave(requester.load, grantSizeOf(requester)));
   if (groupAtMaximum)
     return `${holdsText}${needs}${requester.gang ? ` for each of ${requester.want} instances at once` : ''}; ${maximumOf(groupAtMaximum)}, and has less than that left`;
-  const favoredRequester = savedFor(requester);
+  const favoredRequester = blockingReservationOf(requester);
   if (favoredRequester)
     return `${holdsText}${needs}; its group first gives ${favoredRequester.taskWorkflowId} what that needs of the maximum`;
   const largeNodes = nodes.filter((node) => fits(requester.resources, node.capacity) && nodeAllows(node, constraintsOf(requester)));
@@ -87,7 +87,7 @@ export function whyNeverFits(pool: Pool, requester: Requester): string | undefin
   const nodes = labelled.filter((node) => nodeAllows(node, access));
   if (nodes.length === 0)
     return `${needs}, but ${formatNames(labelled.map(({ id }) => id))} ${labelled.length === 1 ? 'is' : 'are'} reserved for other groups`;
-  if (nodes.some(({ services }) => services && fits(resources, services.whole)))
+  if (nodes.some(({ services }) => services && fits(resources, services.nodeTotal)))
     return `${needs}, but services take too much of each node that is large enough; see: feitian dayu ps`;
   return `${needs}: more than any node has, so it can never start here (${describeClosestNodes(requester, nodes, capacityOf)})`;
 }

@@ -26,7 +26,7 @@ export async function watchSettings<T>(
   return keepFollowing(nuwa, parent, {
     signal,
     log,
-    take(update) {
+    onUpdate(update) {
       if (update.kind === 'snapshot') {
         settings.clear();
         for (const { path, value } of update.nodes) put(path, value);

@@ -1,5 +1,5 @@
 import type { FullExchange } from '../../core/pool/events.ts';
-import { missingContainersOf } from '../../core/pool/lines.ts';
+import { missingContainersOf } from '../../core/pool/queues.ts';
 import { epochName, requesterKey } from '../../core/pool/state.ts';
 import { whyNeverFits } from '../../core/pool/why.ts';
 import type { GrantSignal } from '../../master-contract.ts';

@@ -1,5 +1,5 @@
 import { amountsOf } from '../../core/pool/groups.ts';
-import { missingContainersOf } from '../../core/pool/lines.ts';
+import { missingContainersOf } from '../../core/pool/queues.ts';
 import type { GroupState } from '../../groups-contract.ts';
 import type { FuxiMaster } from '../master.ts';
 

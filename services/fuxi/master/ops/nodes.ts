@@ -4,13 +4,13 @@ import type { FuxiMaster } from '../master.ts';
 
 /**
  * FuxiMaster's method `nodes`: lists each node's total and used resources, and the waiting TaskMasters with their reasons. `capacity` is only what
- * jobs may use; if services run on the node, `services.whole` has its total. `owners` are the quota groups for which the node is reserved.
+ * jobs may use, which is less than the total if services run on the node.
  */
-export function createNodes({ pool }: FuxiMaster) {
+export function createListNodes({ pool }: FuxiMaster) {
   return async () => {
-    const nodes = [...pool.nodes.values()].map(({ id, rack, capacity, services, containers, problem, owners }) => {
+    const nodes = [...pool.nodes.values()].map(({ id, rack, capacity, services, containers, problem, reservedFor }) => {
       const used = sumResources([...containers.values()].map((container) => container.resources));
-      const { cpu, memoryMiB } = services?.whole ?? capacity;
+      const { cpu, memoryMiB } = services?.nodeTotal ?? capacity;
       return {
         id,
         rack,
@@ -21,7 +21,7 @@ export function createNodes({ pool }: FuxiMaster) {
         containers: containers.size,
         ...(services ? { services: { cpu: services.cpu, memoryMiB: services.memoryMiB } } : {}),
         ...(problem ? { problem } : {}),
-        ...(owners.length > 0 ? { reservedFor: [...owners] } : {}),
+        ...(reservedFor.length > 0 ? { reservedFor: [...reservedFor] } : {}),
       };
     });
     nodes.sort((a, b) => (a.id < b.id ? -1 : 1));

@@ -9,15 +9,15 @@ export class AdminRequests {
   #changes: { id: WaitId; index: number }[] = [];
   #transfer: { id: WaitId; to: ServerId; sinceTick: number } | undefined;
 
-  changing(id: WaitId, index: number): void {
+  trackChange(id: WaitId, index: number): void {
     this.#changes.push({ id, index });
   }
 
-  transferring(id: WaitId, to: ServerId, tick: number): void {
+  trackTransfer(id: WaitId, to: ServerId, tick: number): void {
     this.#transfer = { id, to, sinceTick: tick };
   }
 
-  applied(index: number, effects: MemberEffects): void {
+  onApplied(index: number, effects: MemberEffects): void {
     if (this.#changes.length === 0) return;
     for (const { id } of this.#changes.filter((each) => each.index <= index)) effects.done.push({ id });
     this.#changes = this.#changes.filter((each) => each.index > index);

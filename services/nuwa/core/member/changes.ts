@@ -4,16 +4,18 @@ import { decodeHead, encodeBatch } from './batch.ts';
 import type { WaitId } from './types.ts';
 
 /**
- * The changes that this Nuwa server accepted from its clients and that have no reply yet, in batches. Each batch becomes one Raft log entry.
+ * The changes (commands for the tree) that this Nuwa server accepted from its clients and that have no reply yet, in batches. Each batch becomes one
+ * Raft log entry.
  *
  *   held --a leader is known--> sent --found in the log--> answered
  *     \--no leader in time          \--the leader changed or did not reply--> lost
  *
  * A held change has certainly not happened, so it can be sent to the next leader. A sent change may have happened, or may still happen through a
- * leader that nobody can reach any more. So this server never sends it again. Its client does, with the same request number, so that it is applied
- * only once.
+ * leader that nobody can reach any more. So this server never sends it again. Its client does, with the same client-chosen request number, so that it
+ * is applied only once.
  */
 export interface PendingBatch {
+  /** This server's id for the first command, by which it finds the caller that waits for the reply. The following ids count up from it. */
   readonly firstId: WaitId;
   readonly commands: readonly Command[];
   /** Tick at which the batch was received, or sent to the leader. */
@@ -26,6 +28,7 @@ const BATCH_COMMANDS_MAX = 1_024;
 const BATCH_BYTES_MAX = 512 * 1024;
 
 export class PendingChanges {
+  /** This server's id and boot number. Each batch carries it, so that the server recognizes its own entries in the log. */
   readonly #origin: string;
   readonly #batches = new Map<WaitId, PendingBatch>();
   #held = 0;
@@ -35,7 +38,6 @@ export class PendingChanges {
   }
 
   add(firstId: WaitId, commands: readonly Command[], tick: number): void {
-    // The server's own commands have negative ids, one each; nobody waits for them individually.
     for (let from = 0; from < commands.length; ) {
       const to = batchEnd(commands, from);
       const batch = from === 0 && to === commands.length ? commands : commands.slice(from, to);
@@ -59,7 +61,7 @@ export class PendingChanges {
     return encodeBatch({ origin: this.#origin, firstId, commands });
   }
 
-  sent(batch: PendingBatch, to: ServerId, tick: number): void {
+  markSent(batch: PendingBatch, to: ServerId, tick: number): void {
     batch.sentTo = to;
     batch.sinceTick = tick;
     this.#held--;

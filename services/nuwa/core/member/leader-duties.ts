@@ -20,9 +20,9 @@ export class LeaderDuties {
     return this.#clock.touch(state, session, now.monotonicMs);
   }
 
-  applied(state: TreeState, command: Command, now: Now): void {
+  onApplied(state: TreeState, command: Command, now: Now): void {
     if (command.kind === 'openSession') this.#clock.touch(state, command.session, now.monotonicMs);
-    else if (command.kind === 'closeSession') this.#clock.closed(command.session);
+    else if (command.kind === 'closeSession') this.#clock.onClosed(command.session);
   }
 
   dueSessions(state: TreeState, now: Now, everyMs: number): Command[] {
@@ -38,10 +38,10 @@ export class LeaderDuties {
   }
 
   /** Called when commands of `dueSessions` or `dueNodes` were applied or failed. Failed ones become due again later. */
-  ended(commands: readonly Command[]): void {
+  onCommandsEnded(commands: readonly Command[]): void {
     for (const command of commands) {
       if (command.kind === 'reap') this.#reaping = false;
-      else if (command.kind === 'closeSession') this.#clock.closed(command.session);
+      else if (command.kind === 'closeSession') this.#clock.onClosed(command.session);
     }
   }
 }

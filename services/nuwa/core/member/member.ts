@@ -170,6 +170,7 @@ export class Member {
   /** Submits the leader's own commands, which expire sessions and remove nodes. */
   #propose(commands: readonly Command[]): void {
     if (commands.length === 0) return;
+    // The server's own commands have negative ids, one each; nobody waits for them individually.
     this.#nextOwnId -= commands.length;
     this.#changes.add(this.#nextOwnId, commands, this.#tick);
   }
@@ -201,7 +202,7 @@ export class Member {
             batchId: batch.firstId,
             batch: this.#changes.encode(batch),
           });
-          this.#changes.sent(batch, this.#leader!, this.#tick);
+          this.#changes.markSent(batch, this.#leader!, this.#tick);
         }
       }
     }
@@ -210,20 +211,20 @@ export class Member {
 
   #proposeHeld(held: readonly PendingBatch[]): void {
     const payloads = held.map((batch) => this.#changes.encode(batch));
-    for (const batch of held) this.#changes.sent(batch, this.id, this.#tick);
+    for (const batch of held) this.#changes.markSent(batch, this.id, this.#tick);
     const { refused } = this.#stepRaft({ kind: 'propose', timeMs: this.#now.wallMs, payloads });
     // If Raft refuses, this server is transferring its leadership or has lost it. The changes have certainly not happened, so keep them for the next
     // leader.
     if (refused === undefined) return;
     for (const { firstId, commands } of held) {
       if (this.#changes.remove(firstId) === undefined) continue;
-      if (firstId < 0) this.#duties?.ended(commands);
+      if (firstId < 0) this.#duties?.onCommandsEnded(commands);
       else this.#changes.add(firstId, commands, this.#tick);
     }
   }
 
   #reportLost({ firstId, commands }: PendingBatch): void {
-    if (firstId < 0) return this.#duties?.ended(commands);
+    if (firstId < 0) return this.#duties?.onCommandsEnded(commands);
     for (let i = 0; i < commands.length; i++) this.#effects.lost.push(firstId + i);
   }
 
@@ -241,19 +242,19 @@ export class Member {
         for (let i = 0; i < applied.length; i++) replies.push({ id: ownBatch.firstId + i, reply: applied[i]!.reply });
       const duties = this.#duties;
       if (!duties) continue;
-      for (const command of commands) duties.applied(this.state, command, this.#now);
+      for (const command of commands) duties.onApplied(this.state, command, this.#now);
       if (!ownBatch || ownBatch.firstId >= 0) continue;
-      duties.ended(commands);
+      duties.onCommandsEnded(commands);
       if (commands[0]!.kind === 'closeSession') this.sessionsExpired += commands.length;
     }
-    this.#adminRequests.applied(this.state.index, this.#effects);
+    this.#adminRequests.onApplied(this.state.index, this.#effects);
   }
 
   // ---- reads ----
 
   #requestReadIndex(ask: ReadIndexRequest): void {
     const askId = this.#nextAskId++;
-    this.#reads.asked(askId, ask);
+    this.#reads.markAsked(askId, ask);
     const sessions = ask.keepAlives.map(({ session }) => session);
     if (!this.#duties) return this.#send(this.#leader!, { kind: 'ask', term: this.#leaderTerm, askId, sessions });
     // Renew the sessions before the leadership is confirmed. If another leader is elected later, it gives every session its full TTL after that.
@@ -304,9 +305,9 @@ export class Member {
       case 'ask':
         return this.#handlePeerRead({ from, askId: message.askId, sessions: message.sessions }, message.term);
       case 'answer':
-        return this.#reads.answered(message.askId, message.index, message.gone);
+        return this.#reads.recordAnswer(message.askId, message.index, message.gone);
       case 'noAnswer':
-        return this.#reads.unanswered(message.askId);
+        return this.#reads.requeue(message.askId);
       case 'touched':
         return this.#duties?.touch(this.state, message.sessions, this.#now);
       default:
@@ -346,14 +347,14 @@ export class Member {
 
   #handleChangeMembers(id: WaitId, raftEffects: RaftEffects): void {
     if (raftEffects.refused !== undefined) this.#effects.done.push({ id, problem: raftEffects.refused });
-    else this.#adminRequests.changing(id, raftEffects.proposed!.firstIndex);
+    else this.#adminRequests.trackChange(id, raftEffects.proposed!.firstIndex);
   }
 
   #handleTransfer(id: WaitId, to: ServerId): void {
     if (to === this.id && this.#duties) return void this.#effects.done.push({ id });
     const { refused } = this.#stepRaft({ kind: 'transfer', to });
     if (refused !== undefined) this.#effects.done.push({ id, problem: refused });
-    else this.#adminRequests.transferring(id, to, this.#tick);
+    else this.#adminRequests.trackTransfer(id, to, this.#tick);
   }
 
   // ---- Raft ----
@@ -366,11 +367,12 @@ export class Member {
     for (const { to, message } of raftEffects.afterWrite) effects.afterWrite.push({ to, message: { kind: 'raft', message } });
     if (raftEffects.fetchSnapshot) effects.fetchSnapshot = raftEffects.fetchSnapshot;
     if (raftEffects.committed.length > 0) this.#apply(raftEffects.committed);
-    for (const { id, index } of raftEffects.readable) if (!this.#peerReads.confirmed(id, index)) this.#reads.answered(id, index, undefined);
+    for (const { id, index } of raftEffects.readable)
+      if (!this.#peerReads.confirmed(id, index)) this.#reads.recordAnswer(id, index, undefined);
     for (const { id } of raftEffects.readsLost) {
       const ask = this.#peerReads.unconfirmed(id);
       if (ask) this.#send(ask.from, { kind: 'noAnswer', askId: ask.askId });
-      else this.#reads.unanswered(id);
+      else this.#reads.requeue(id);
     }
     return raftEffects;
   }

@@ -40,19 +40,19 @@ export class PendingReads {
     return held;
   }
 
-  asked(askId: number, ask: ReadIndexRequest): void {
+  markAsked(askId: number, ask: ReadIndexRequest): void {
     this.#asked.set(askId, ask);
   }
 
   /** Records the leader's answer. Late or duplicate answers are ignored. */
-  answered(askId: number, index: number, endedSessions: readonly string[] | undefined): void {
+  recordAnswer(askId: number, index: number, endedSessions: readonly string[] | undefined): void {
     const ask = this.#asked.get(askId);
     if (!ask) return;
     this.#asked.delete(askId);
     this.#confirmed.push({ ask, index, endedSessions });
   }
 
-  unanswered(askId: number): void {
+  requeue(askId: number): void {
     const ask = this.#asked.get(askId);
     if (!ask) return;
     this.#asked.delete(askId);

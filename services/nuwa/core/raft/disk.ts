@@ -37,7 +37,7 @@ export class Disk {
     return seq;
   }
 
-  written(seq: number): void {
+  markWritten(seq: number): void {
     assertInvariant(seq <= this.issuedSeq, `write ${seq} is done, the last issued is ${this.issuedSeq}`);
     while (this.#inFlight.length > 0 && this.#inFlight[0]!.seq <= seq) {
       const { index } = this.#inFlight.shift()!;

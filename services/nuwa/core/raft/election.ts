@@ -14,8 +14,8 @@ import type { RaftMessage, ServerId } from './types.ts';
  * (`force`). In return, a leader that loses contact with a majority steps down (6.2, checkQuorum), so that nobody waits for a leader without
  * followers.
  *
- * A broken connection is stronger evidence than silence (`peerLost`): a follower that loses its leader this way stops refusing votes, and campaigns
- * after a short random delay. The pre-vote keeps this safe: if the others still hear from the leader, they refuse and nothing happens.
+ * A broken connection is stronger evidence than silence (`handlePeerLost`): a follower that loses its leader this way stops refusing votes, and
+ * campaigns after a short random delay. The pre-vote keeps this safe: if the others still hear from the leader, they refuse and nothing happens.
  */
 
 /** Followers that lost the connection to their leader campaign within this fraction of an election timeout, at random times to avoid split votes. */

@@ -18,12 +18,12 @@ export class Lease {
   #untilMs = Number.NEGATIVE_INFINITY;
   #givenUp = false;
 
-  began(round: number, atMs: number): void {
+  onRoundStarted(round: number, atMs: number): void {
     this.#openRounds.push({ round, atMs });
     if (this.#openRounds.length > ROUNDS_MAX) this.#openRounds.shift();
   }
 
-  answered(round: number, leaseMs: number): void {
+  onRoundAnswered(round: number, leaseMs: number): void {
     while (this.#openRounds.length > 0 && this.#openRounds[0]!.round <= round) this.#untilMs = this.#openRounds.shift()!.atMs + leaseMs;
   }
 
@@ -47,5 +47,5 @@ export function usesLeases({ timing }: Server): boolean {
 export function renewLease(server: Server, leading: LeaderState): void {
   if (!usesLeases(server)) return;
   const round = reachedByMajority(server.voters, (id) => (id === server.id ? leading.round : leading.progress.get(id)!.ackedRound));
-  leading.lease.answered(round, server.timing.leaseMs!);
+  leading.lease.onRoundAnswered(round, server.timing.leaseMs!);
 }

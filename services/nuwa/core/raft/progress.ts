@@ -60,7 +60,7 @@ export class Progress {
     return this.state === 'replicate' && this.appendsInFlight < inflightMax;
   }
 
-  sent(lastIndex: number): void {
+  markSent(lastIndex: number): void {
     if (this.state === 'probe') {
       this.#probing = true;
       return;

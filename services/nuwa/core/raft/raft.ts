@@ -75,7 +75,7 @@ function handle(server: Server, event: RaftEvent): void {
       handleRead(server, event);
       return;
     case 'written':
-      server.disk.written(event.seq);
+      server.disk.markWritten(event.seq);
       countOwnVote(server);
       advanceCommit(server);
       return;

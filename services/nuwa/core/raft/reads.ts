@@ -57,7 +57,7 @@ function isConfirmed(server: Server, { progress }: LeaderState, { confirmedBy, r
 export function beginHeartbeatRound(server: Server, leading: LeaderState, nowMs?: number): void {
   leading.heartbeatElapsedTicks = 0;
   leading.round++;
-  if (nowMs !== undefined && usesLeases(server)) leading.lease.began(leading.round, nowMs);
+  if (nowMs !== undefined && usesLeases(server)) leading.lease.onRoundStarted(leading.round, nowMs);
   for (const read of leading.reads) if (read.round === NO_ROUND) read.round = leading.round;
   for (const [id, progress] of leading.progress) sendHeartbeat(server, id, progress);
 }

@@ -19,7 +19,7 @@ export function sendAppends(server: Server, to: ServerId, progress: Progress): v
     const first = progress.nextIndex;
     const entries = log.sliceOfBytes(first, limits.appendBytesMax);
     sendAppend(server, to, progress, first - 1, entries);
-    progress.sent(first - 1 + entries.length);
+    progress.markSent(first - 1 + entries.length);
   }
 }
 

@@ -7,7 +7,7 @@ import { storableColumns } from '../new-columns.ts';
 import { resultColumns } from '../save-result.ts';
 import { type ChangeContext, findWritableTable, type PreparedChange } from './context.ts';
 
-/** Prepares `alter table … add column`; existing rows get null. DuckDB parses the type, in a query without rows. `isLenient` is `if not exists`. */
+/** Prepares `alter table … add column`; existing rows get null. DuckDB parses the type, in a query without rows. */
 export async function prepareAddColumn(context: ChangeContext, change: ChangeOf<'add column'>): Promise<PreparedChange> {
   const { name, type, isRequired } = change.column;
   if (isRequired) throw new SqlError('InvalidSql', `${name} can't be not null, because the rows of the table have no value for it`);
@@ -17,7 +17,7 @@ export async function prepareAddColumn(context: ChangeContext, change: ChangeOf<
     close,
     async run(values, signal) {
       const { id, columns } = await findWritableTable(context, change.table);
-      if (!findColumn(columns, name) || !change.isLenient) {
+      if (!findColumn(columns, name) || !change.ifNotExists) {
         const query = await run(values, signal);
         const [column] = await storableColumns(query, await resultColumns(query));
         await context.services.store.alter(id, addColumn({ name, type: column!.type }));

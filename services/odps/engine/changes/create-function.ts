@@ -66,12 +66,12 @@ function withoutTypes(name: string, code: string): string {
   }
 }
 
-/** Runs `drop function` (`isLenient`: `if exists`). Views that call the function will fail afterwards. */
+/** Runs `drop function`. Views that call the function will fail afterwards. */
 export async function dropFunction(
   { services, user }: ChangeContext,
-  { name, isLenient }: ChangeOf<'drop function'>,
+  { name, ifExists }: ChangeOf<'drop function'>,
 ): Promise<ChangeAnswer> {
   checkFunctionRight(user, 'write', name, services.cluster);
-  if (!(await services.store.functions.drop(name)) && !isLenient) throw new SqlError('InvalidSql', `there is no function ${name}`);
+  if (!(await services.store.functions.drop(name)) && !ifExists) throw new SqlError('InvalidSql', `there is no function ${name}`);
   return { command: 'DROP FUNCTION' };
 }

@@ -13,13 +13,13 @@ import { type ChangeContext, countRows, type PreparedChange } from './context.ts
 
 type Create = ChangeOf<'create table' | 'create table as'>;
 
-/** Prepares `create table` (`isLenient`: `if not exists`). `run` saves the query's rows locally, uploads them to Pangu, then creates the table. */
+/** Prepares `create table`. `run` saves the query's rows locally, uploads them to Pangu, then creates the table. */
 export async function prepareCreate(context: ChangeContext, change: Create): Promise<PreparedChange> {
   const { services, user } = context;
   const exists = async (): Promise<boolean> => {
     checkTableRight(user, 'write', change.table, services.cluster);
     const [existing] = await services.store.read([change.table]);
-    if (existing && !change.isLenient) throw tableExists(change.table);
+    if (existing && !change.ifNotExists) throw tableExists(change.table);
     return existing !== undefined;
   };
   await exists();

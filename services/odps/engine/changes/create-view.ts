@@ -6,12 +6,12 @@ import { checkTableRight } from '../check-rights.ts';
 import type { ChangeContext, PreparedChange } from './context.ts';
 
 /**
- * Prepares `create view` (`isLenient`: `if not exists`). A view is stored as the text of its query, which must be valid now, but is not run.
- * `lentDirectory` holds temporary uploads of clients' local files. `first` is the prepared query, and `stored` the tables and views that it reads.
+ * Prepares `create view`. A view is stored as the text of its query, which must be valid now, but is not run. `lentDirectory` holds temporary uploads
+ * of clients' local files. `first` is the prepared query, and `stored` the tables and views that it reads.
  */
 export async function prepareView(context: ChangeContext, change: ChangeOf<'create view'>): Promise<PreparedChange> {
   const { services, user } = context;
-  const { table: name, replaces, isLenient } = change;
+  const { table: name, replaces, ifNotExists } = change;
   checkTableRight(user, 'write', name, services.cluster);
   const query = new ComposedSql(context.sql).add(change.query);
   if (query.sql.includes(lentDirectory(services.cluster, '')))
@@ -25,7 +25,7 @@ export async function prepareView(context: ChangeContext, change: ChangeOf<'crea
     parameters: [],
     close: () => {},
     async run() {
-      const exists = isLenient && (await services.store.read([name])).length > 0;
+      const exists = ifNotExists && (await services.store.read([name])).length > 0;
       if (!exists) await services.store.createView({ name, owner: user.name, columns, query: query.sql }, replaces);
       return { command: 'CREATE VIEW' };
     },

@@ -1,4 +1,4 @@
-/** Runs the statements that embed no query: drops, renames, comments, schemas and `truncate`. `isLenient`: the statement has `if [not] exists`. */
+/** Runs the statements that embed no query: drops, renames, comments, schemas and `truncate`. */
 import { hasCode } from '../../../base/errors.ts';
 import { SqlError } from '../../contract.ts';
 import { dropColumn, knownColumn, renameColumn } from '../../core/alter-columns.ts';
@@ -29,11 +29,11 @@ const DEFINITIONS: { readonly [Kind in Definition]: Work<Kind> } = {
   truncate: (context, { table }) => truncate(context, table),
   'drop table': drop,
   'drop view': drop,
-  async 'drop column'(context, { table: name, column, isLenient }) {
+  async 'drop column'(context, { table: name, column, ifExists }) {
     const { id, columns, partitionedBy } = await findWritableTable(context, name);
     const dropped = findColumn(columns, column);
     if (dropped && partitionedBy.includes(dropped.id)) throw new SqlError('InvalidSql', `the table ${name} is partitioned by ${column}`);
-    if (dropped || !isLenient) await context.services.store.alter(id, dropColumn(column));
+    if (dropped || !ifExists) await context.services.store.alter(id, dropColumn(column));
     return ALTERED;
   },
   async 'rename column'(context, { table, column, to }) {
@@ -55,16 +55,16 @@ const DEFINITIONS: { readonly [Kind in Definition]: Work<Kind> } = {
     await findWritableTable(context, table);
     return { command: 'CREATE INDEX', notes: [`nothing was made, because ${NO_INDEXES}`] };
   },
-  async 'create schema'({ services, user }, { name, isLenient }) {
+  async 'create schema'({ services, user }, { name, ifNotExists }) {
     checkSchemaRight(user, name, services.cluster);
     const isNew = await services.store.schemas.create(name, user.name);
-    if (!isNew && !isLenient) throw new SqlError('TableExists', `there is a schema ${name} already`);
+    if (!isNew && !ifNotExists) throw new SqlError('TableExists', `there is a schema ${name} already`);
     const notes = isNew && name === OTS_SCHEMA ? ['a table in this schema hides the table of OTS with the same name'] : [];
     return { command: 'CREATE SCHEMA', notes };
   },
-  async 'drop schema'({ services, user }, { name, isLenient }) {
+  async 'drop schema'({ services, user }, { name, ifExists }) {
     checkSchemaRight(user, name, services.cluster);
-    if (!(await services.store.schemas.drop(name)) && !isLenient) throw noSchema(name);
+    if (!(await services.store.schemas.drop(name)) && !ifExists) throw noSchema(name);
     return { command: 'DROP SCHEMA' };
   },
 };
@@ -79,14 +79,14 @@ export function prepareDefinition(context: ChangeContext, change: ChangeOf<Defin
 
 async function drop(
   { services, user }: ChangeContext,
-  { kind, table: name, isLenient }: ChangeOf<'drop table' | 'drop view'>,
+  { kind, table: name, ifExists }: ChangeOf<'drop table' | 'drop view'>,
 ): Promise<ChangeAnswer> {
   checkTableRight(user, 'write', name, services.cluster);
   const [found] = await services.store.read([name]);
   const [what, other] = kind === 'drop table' ? ['table', 'view'] : ['view', 'table'];
   if (found && (found.query === null) !== (what === 'table')) throw new SqlError('InvalidSql', `${name} is a ${other}: use drop ${other}`);
   const existed = found !== undefined && (await services.store.drop(name));
-  if (!existed && !isLenient) throw new SqlError('UnknownTable', `there is no ${what} ${name}`);
+  if (!existed && !ifExists) throw new SqlError('UnknownTable', `there is no ${what} ${name}`);
   return { command: kind.toUpperCase() };
 }
 

@@ -1,4 +1,4 @@
-/** Parses `ExportTableToPointInTime` and `ImportTable`, whose buckets are in OSS. Invalid fields are collected until `fields.check` throws. */
+/** Parses `ExportTableToPointInTime` and `ImportTable`, whose buckets are in OSS. */
 import { invalid } from '../errors.ts';
 import type { Fields } from '../fields.ts';
 import { asNumber, asText } from '../json.ts';
@@ -34,8 +34,8 @@ const [KEY_BYTES_MAX, EXPORT_PREFIX_BYTES_MAX] = [1_024, 900];
 const NO_ION = 'Feitian does not support the format ION. Use DYNAMODB_JSON';
 
 function readLocation(fields: Fields, prefixField: string, bytesMax: number): ObjectLocation {
-  const [bucket, prefix = ''] = [fields.need('S3Bucket').text('S3Bucket', { max: 255 }), fields.text(prefixField)];
-  fields.check();
+  const [bucket, prefix = ''] = [fields.require('S3Bucket').text('S3Bucket', { max: 255 }), fields.text(prefixField)];
+  fields.throwIfInvalid();
   if (!BUCKET.test(bucket!)) throw invalid(`S3Bucket is not the name of a bucket: ${bucket}`);
   if (prefix.includes('\0') || Buffer.byteLength(prefix) > bytesMax)
     throw invalid(`${prefixField} can have up to ${bytesMax} bytes, and no NUL`);
@@ -43,7 +43,7 @@ function readLocation(fields: Fields, prefixField: string, bytesMax: number): Ob
 }
 
 export function parseExport(fields: Fields): ExportRequest {
-  const format = fields.need('TableArn').oneOf('ExportFormat', ['DYNAMODB_JSON', 'ION']);
+  const format = fields.require('TableArn').oneOf('ExportFormat', ['DYNAMODB_JSON', 'ION']);
   const type = fields.oneOf('ExportType', ['FULL_EXPORT', 'INCREMENTAL_EXPORT']);
   const location = readLocation(fields, 'S3Prefix', EXPORT_PREFIX_BYTES_MAX);
   if (format === 'ION') throw invalid(NO_ION);
@@ -58,13 +58,13 @@ export function parseExport(fields: Fields): ExportRequest {
 
 /** Parses all of `ImportTable` except `TableCreationParameters`. */
 export function parseImportSource(fields: Fields): ImportSource {
-  fields.need('S3BucketSource', 'InputFormat', 'TableCreationParameters');
+  fields.require('S3BucketSource', 'InputFormat', 'TableCreationParameters');
   const format = fields.oneOf('InputFormat', ['DYNAMODB_JSON', 'ION', 'CSV'])!;
   const compression = fields.oneOf('InputCompressionType', ['GZIP', 'ZSTD', 'NONE']) ?? 'NONE';
   const csv = fields.object('InputFormatOptions')?.object('Csv');
   const delimiter = csv?.oneOf('Delimiter', [',', ';', ':', '|', '\t', ' ']);
   const header = csv?.list('HeaderList', { min: 1, max: 255 })?.map(asText);
-  fields.check();
+  fields.throwIfInvalid();
   if (format === 'ION') throw invalid(`${NO_ION} or CSV`);
   if (csv && format !== 'CSV') throw invalid('InputFormatOptions can only be given for the format CSV');
   const source = fields.object('S3BucketSource')!;

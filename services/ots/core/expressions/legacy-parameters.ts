@@ -44,7 +44,7 @@ export function legacyCondition(fields: Fields, field: string): Condition | unde
 export function legacyTests(fields: Fields, field: string): Condition[] {
   return (fields.entries(field) ?? []).map(([name, each]) => {
     if (field === 'Expected') return expectation(name, each);
-    each.need('ComparisonOperator').check();
+    each.require('ComparisonOperator').throwIfInvalid();
     return comparison(name, each.text('ComparisonOperator')!, valuesOf(each) ?? []);
   });
 }
@@ -110,7 +110,7 @@ export function legacyActions(fields: Fields): Action[] {
 /** Translates `AttributesToGet`. */
 export function legacyProjection(fields: Fields): Path[] | undefined {
   const names = fields.list('AttributesToGet', { min: 1 })?.map(asText);
-  fields.check();
+  fields.throwIfInvalid();
   const seen = new Set<string>();
   return names?.map((name) => {
     if (seen.has(name)) throw invalidParameter(`Duplicate value in attribute name: ${name}`);

@@ -1,4 +1,4 @@
-/** Parses and applies DynamoDB's `UpdateTable`: settings and global indexes. `need` records a missing field; `check` throws what was recorded. */
+/** Parses and applies DynamoDB's `UpdateTable`: settings and global indexes. */
 import { invalid, invalidParameter, notFound } from '../errors.ts';
 import type { Fields } from '../fields.ts';
 import { type KeyAttribute, keyAttributes, keyNames, type Table, type Throughput, visibleIndexes } from '../table.ts';
@@ -14,7 +14,7 @@ type IndexChange =
 export function parseTableChange(fields: Fields, nowMs: number): (table: Table) => Table {
   const [settings, attributes] = [readSettings(fields), readAttributes(fields)];
   const changes = (fields.objects('GlobalSecondaryIndexUpdates') ?? []).flatMap(readIndexChanges);
-  fields.check();
+  fields.throwIfInvalid();
   if (changes.length === 0 && Object.values(settings).every((each) => each === undefined))
     throw invalid(
       'At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, GlobalSecondaryIndexUpdates or SSESpecification or ReplicaUpdates is required',
@@ -37,8 +37,8 @@ function readIndexChanges(fields: Fields): IndexChange[] {
       const index = readIndex(change, 'global');
       return [{ kind, name: index.name, index }];
     }
-    const name = change.need('IndexName').name('IndexName')!;
-    return [kind === 'Delete' ? { kind, name } : { kind, name, throughput: readThroughput(change.need('ProvisionedThroughput'))! }];
+    const name = change.require('IndexName').name('IndexName')!;
+    return [kind === 'Delete' ? { kind, name } : { kind, name, throughput: readThroughput(change.require('ProvisionedThroughput'))! }];
   });
   if (changes.length > 0) return changes;
   throw invalidParameter(

@@ -1,4 +1,4 @@
-/** Parsers for the fields that several calls of DynamoDB's API share. `need` and `note` collect violations, and `check` throws them together. */
+/** Parsers for the fields that several calls of DynamoDB's API share. */
 import { CAPACITY_MODES, type CapacityMode } from '../capacity.ts';
 import { invalid } from '../errors.ts';
 import { legacyProjection } from '../expressions/legacy-parameters.ts';
@@ -9,10 +9,10 @@ import { type Fields, isName, tableNameIn } from '../fields.ts';
 
 /** Reads `TableName` in calls on items, such as `GetItem`, whose error messages are shorter than those of other calls. */
 export function itemCallTableName(fields: Fields): string {
-  const text = fields.need('TableName').text('TableName');
+  const text = fields.require('TableName').text('TableName');
   if (text === '') {
-    fields.note("Value at 'TableName' failed to satisfy constraint: Member must have length greater than or equal to 1");
-    fields.check();
+    fields.addViolationText("Value at 'TableName' failed to satisfy constraint: Member must have length greater than or equal to 1");
+    fields.throwIfInvalid();
   }
   if (text !== undefined && text.length < 3) fields.text('TableName', { min: 3 });
   else fields.name('TableName');
@@ -26,7 +26,7 @@ export function tableNameOf(fields: Fields): string {
   const { length } = tableNameIn(text);
   if (length < 3 || length > 255) throw invalid('TableName must be at least 3 characters long and at most 255 characters long');
   const name = fields.name('TableName')!;
-  fields.check();
+  fields.throwIfInvalid();
   return name;
 }
 
@@ -39,7 +39,7 @@ export function tableNameOfArn(fields: Fields, field = 'ResourceArn'): string {
   return name;
 }
 
-export const capacityMode = (fields: Fields): CapacityMode | undefined => fields.oneOf('ReturnConsumedCapacity', CAPACITY_MODES);
+export const returnCapacityOf = (fields: Fields): CapacityMode | undefined => fields.oneOf('ReturnConsumedCapacity', CAPACITY_MODES);
 
 export const wantsCollectionSizes = (fields: Fields): boolean => fields.oneOf('ReturnItemCollectionMetrics', ['SIZE', 'NONE']) === 'SIZE';
 
@@ -50,7 +50,7 @@ export function projectionOf(fields: Fields, placeholders: Placeholders): Path[]
 }
 
 /** Like `projectionOf`, for requests that have no other expression. */
-export function onlyProjectionOf(fields: Fields): Path[] | undefined {
+export function standaloneProjectionOf(fields: Fields): Path[] | undefined {
   checkNoMixedParameters(fields, ['AttributesToGet'], ['ProjectionExpression']);
   const placeholders = new Placeholders(fields, 'single');
   const projection = projectionOf(fields, placeholders);

@@ -6,7 +6,7 @@ import type { Index, KeyAttribute, KeySchema, Throughput } from '../table.ts';
 
 export interface KeyElement {
   readonly name: string;
-  readonly role: 'HASH' | 'RANGE';
+  readonly keyType: 'HASH' | 'RANGE';
 }
 
 export type IndexRequest = Pick<Index, 'name' | 'kind' | 'throughput'> & {
@@ -19,34 +19,33 @@ export const INDEXES_MAX = { global: 20, local: 5 } as const;
 const ATTRIBUTES_MAX = 4;
 const ATTRIBUTE_NAME = { min: 1, max: 255 };
 
-/** `fields` reads a request: `need` marks fields as required, and `violate` records an error, which is thrown later with all the others. */
 export function readAttributes(fields: Fields): KeyAttribute[] {
   return (fields.objects('AttributeDefinitions') ?? []).map((each) => ({
-    name: each.need('AttributeName', 'AttributeType').text('AttributeName', ATTRIBUTE_NAME)!,
+    name: each.require('AttributeName', 'AttributeType').text('AttributeName', ATTRIBUTE_NAME)!,
     type: each.oneOf('AttributeType', ['B', 'N', 'S'])!,
   }));
 }
 
 export function readKeys(fields: Fields, keysMax = 2): KeyElement[] {
-  const keys = (fields.need('KeySchema').objects('KeySchema', { min: 1 }) ?? []).map((each) => ({
-    name: each.need('AttributeName', 'KeyType').text('AttributeName', ATTRIBUTE_NAME)!,
-    role: each.oneOf('KeyType', ['HASH', 'RANGE'])!,
+  const keys = (fields.require('KeySchema').objects('KeySchema', { min: 1 }) ?? []).map((each) => ({
+    name: each.require('AttributeName', 'KeyType').text('AttributeName', ATTRIBUTE_NAME)!,
+    keyType: each.oneOf('KeyType', ['HASH', 'RANGE'])!,
   }));
-  const shown = `[${keys.map(({ name, role }) => `KeySchemaElement(attributeName=${name}, keyType=${role})`).join(', ')}]`;
-  if (keys.length > keysMax) fields.violate('KeySchema', shown, `Member must have length less than or equal to ${keysMax}`);
+  const shown = `[${keys.map(({ name, keyType }) => `KeySchemaElement(attributeName=${name}, keyType=${keyType})`).join(', ')}]`;
+  if (keys.length > keysMax) fields.addViolation('KeySchema', shown, `Member must have length less than or equal to ${keysMax}`);
   return keys;
 }
 
 export function readThroughput(fields: Fields): Throughput | undefined {
   const given = fields.object('ProvisionedThroughput');
   if (!given) return undefined;
-  const units = (name: string): number => given.need(name).integer(name, { min: 1 })!;
+  const units = (name: string): number => given.require(name).integer(name, { min: 1 })!;
   return { WriteCapacityUnits: units('WriteCapacityUnits'), ReadCapacityUnits: units('ReadCapacityUnits') };
 }
 
 export function readIndex(fields: Fields, kind: 'global' | 'local'): IndexRequest {
   const keys = readKeys(fields, kind === 'global' ? 2 * ATTRIBUTES_MAX : 2);
-  const given = fields.need('Projection', 'IndexName').object('Projection');
+  const given = fields.require('Projection', 'IndexName').object('Projection');
   const projection = {
     ProjectionType: given?.oneOf('ProjectionType', ['ALL', 'INCLUDE', 'KEYS_ONLY']),
     NonKeyAttributes: given?.list('NonKeyAttributes', { min: 1, max: 20 })?.map(asText),
@@ -63,19 +62,21 @@ export function toKeySchema(keys: readonly KeyElement[], attributes: readonly Ke
     throw invalidParameter(
       `Some index key attributes are not defined in AttributeDefinitions. Keys: [${names.join(', ')}], AttributeDefinitions: [${attributes.map(({ name }) => name).join(', ')}]`,
     );
-  if (keys[0]!.role !== 'HASH') throw invalid('Invalid KeySchema: The first KeySchemaElement is not a HASH key type');
+  if (keys[0]!.keyType !== 'HASH') throw invalid('Invalid KeySchema: The first KeySchemaElement is not a HASH key type');
   if (keys.length === 2 && names[0] === names[1])
     throw invalid('Both the Hash Key and the Range Key element in the KeySchema have the same name');
   if (new Set(names).size < names.length) throw invalid('The KeySchema contains multiple key attributes with the same name');
-  if (!allowsMultiple && keys[1]?.role === 'HASH') throw invalid('Invalid KeySchema: The second KeySchemaElement is not a RANGE key type');
-  if (keys.some(({ role }, i) => role === 'HASH' && keys[i - 1]?.role === 'RANGE'))
+  if (!allowsMultiple && keys[1]?.keyType === 'HASH')
+    throw invalid('Invalid KeySchema: The second KeySchemaElement is not a RANGE key type');
+  if (keys.some(({ keyType }, i) => keyType === 'HASH' && keys[i - 1]?.keyType === 'RANGE'))
     throw invalidParameter('All HASH key attributes must precede RANGE key attributes in the KeySchema');
-  const withRole = (role: KeyElement['role']): KeyAttribute[] => {
-    const some = keys.filter((each) => each.role === role).map(({ name }) => definitionOf(name)!);
-    if (some.length > ATTRIBUTES_MAX) throw invalidParameter(`The KeySchema exceeds the maximum allowed number of ${role} key attributes`);
+  const withKeyType = (keyType: KeyElement['keyType']): KeyAttribute[] => {
+    const some = keys.filter((each) => each.keyType === keyType).map(({ name }) => definitionOf(name)!);
+    if (some.length > ATTRIBUTES_MAX)
+      throw invalidParameter(`The KeySchema exceeds the maximum allowed number of ${keyType} key attributes`);
     return some;
   };
-  return { partition: withRole('HASH'), sort: withRole('RANGE') };
+  return { partition: withKeyType('HASH'), sort: withKeyType('RANGE') };
 }
 
 export function toIndex({ keys, projection, ...request }: IndexRequest, attributes: readonly KeyAttribute[], id: number): Index {

@@ -1,4 +1,4 @@
-/** Parses DynamoDB's `CreateTable` into a table's definition. `fields` is the request: `need` marks a field as required, `check` throws violations. */
+/** Parses DynamoDB's `CreateTable` into a table's definition. */
 import { invalid, invalidParameter } from '../errors.ts';
 import type { Fields } from '../fields.ts';
 import { type Definition, type Index, type KeyAttribute, type KeySchema, keyNames } from '../table.ts';
@@ -10,14 +10,14 @@ const LIST_NAMES = { global: 'GlobalSecondaryIndexes', local: 'LocalSecondaryInd
 export function defineTable(fields: Fields, { uuid, nowMs }: { uuid: string; nowMs: number }): { name: string; definition: Definition } {
   const name = fields.name('TableName');
   if (name === undefined) throw invalid("The parameter 'TableName' is required but was not present in the request");
-  fields.check();
+  fields.throwIfInvalid();
   const settings = readSettings(fields);
   const keys = readKeys(fields);
-  const attributes = readAttributes(fields.need('AttributeDefinitions'));
+  const attributes = readAttributes(fields.require('AttributeDefinitions'));
   const indexesOf = (kind: 'global' | 'local'): IndexRequest[] =>
     fields.objects(LIST_NAMES[kind])?.map((each) => readIndex(each, kind)) ?? [];
   const [global, local] = [indexesOf('global'), indexesOf('local')];
-  fields.check();
+  fields.throwIfInvalid();
   if (settings.billing === 'PROVISIONED' && !settings.throughput)
     throw invalidParameter('ReadCapacityUnits and WriteCapacityUnits must both be specified when BillingMode is PROVISIONED');
 

@@ -30,7 +30,7 @@ export interface ItemWrite {
 
 /** Collects errors about missing or invalid simple fields in `fields`, without throwing. Call `fields.check` after this, and then `parseWrite`. */
 export function validateWriteFields(kind: WriteKind, fields: Fields): void {
-  fields.need(kind === 'Put' ? 'Item' : 'Key').oneOf('ReturnValuesOnConditionCheckFailure', ['ALL_OLD', 'NONE']);
+  fields.require(kind === 'Put' ? 'Item' : 'Key').oneOf('ReturnValuesOnConditionCheckFailure', ['ALL_OLD', 'NONE']);
 }
 
 /** `wording` selects the error texts, because DynamoDB words a few errors differently in a batch or a transaction. */

@@ -1,6 +1,6 @@
 /**
  * Parses and checks the parameters that DynamoDB's `Query` and `Scan` share. Each call reads one page of items. DynamoDB reports constraint
- * violations together, so `fields` collects them until `fields.check` throws. `ReturnConsumedCapacity` is parsed into `capacity`.
+ * violations together, so `fields` collects them until `throwIfInvalid`. `ReturnConsumedCapacity` is parsed into `capacity`.
  */
 import type { Item } from '../../contract.ts';
 import type { CapacityMode } from '../capacity.ts';
@@ -14,7 +14,7 @@ import { checkNoMixedParameters, Placeholders } from '../expressions/placeholder
 import type { Bounds, Fields } from '../fields.ts';
 import { parseItem } from '../parse-value.ts';
 import { allKeyNames, type Index, keyAttributes, keyNames, type Table, visibleIndexes } from '../table.ts';
-import { capacityMode, itemCallTableName, projectionOf } from './common.ts';
+import { itemCallTableName, projectionOf, returnCapacityOf } from './common.ts';
 import { type KeyTest, keyTestsOf } from './key-condition.ts';
 
 const SELECTIONS = ['SPECIFIC_ATTRIBUTES', 'COUNT', 'ALL_ATTRIBUTES', 'ALL_PROJECTED_ATTRIBUTES'] as const;
@@ -39,15 +39,15 @@ export function boundedInteger(fields: Fields, name: string, { min = 0, max = Nu
   const number = fields.integer(name);
   const bound =
     number === undefined ? '' : number < min ? `greater than or equal to ${min}` : number > max ? `less than or equal to ${max}` : '';
-  if (bound) fields.note(`Value at '${name}' failed to satisfy constraint: Member must have value ${bound}`);
+  if (bound) fields.addViolationText(`Value at '${name}' failed to satisfy constraint: Member must have value ${bound}`);
   return number;
 }
 
 export function parsePageRequest(call: 'Query' | 'Scan', fields: Fields): PageRequest {
   const limit = boundedInteger(fields, 'Limit', { min: 1 });
-  const [tableName, capacity] = [itemCallTableName(fields), capacityMode(fields)];
+  const [tableName, capacity] = [itemCallTableName(fields), returnCapacityOf(fields)];
   const [indexName, select] = [fields.name('IndexName'), fields.oneOf('Select', SELECTIONS)];
-  fields.check();
+  fields.throwIfInvalid();
   const queryOnly = (name: string): string[] => (call === 'Query' ? [name] : []);
   const withValues = ['FilterExpression', ...queryOnly('KeyConditionExpression')];
   checkNoMixedParameters(

@@ -1,7 +1,4 @@
-/**
- * Parses the request `RestoreTableToPointInTime`, and defines the restored table. The point in time (`moment`) is in ms since 1970. Reading the
- * request's `fields` only collects violations, such as a missing field that is required (`need`); `check` then throws them.
- */
+/** Parses the request `RestoreTableToPointInTime`, and defines the restored table. The target time is in ms since 1970. */
 import { invalid, invalidParameter } from '../errors.ts';
 import { Fields } from '../fields.ts';
 import { asNumber } from '../json.ts';
@@ -20,24 +17,25 @@ export interface Overrides {
 export interface RestoreRequest {
   readonly source: string;
   readonly target: string;
-  readonly moment: number | 'latest';
+  readonly targetTime: number | 'latest';
   readonly overrides: Overrides;
 }
 
 export function parseRestore(fields: Fields): RestoreRequest {
-  const [target, named] = [fields.need('TargetTableName').name('TargetTableName')!, fields.name('SourceTableName')];
+  const [target, named] = [fields.require('TargetTableName').name('TargetTableName')!, fields.name('SourceTableName')];
   const indexesOf = (field: string, kind: 'global' | 'local') => fields.objects(field)?.map((each) => readIndex(each, kind));
   const [global, local] = [indexesOf('GlobalSecondaryIndexOverride', 'global'), indexesOf('LocalSecondaryIndexOverride', 'local')];
-  fields.check();
+  fields.throwIfInvalid();
   if ((named !== undefined) === fields.has('SourceTableArn'))
     throw invalid('Invalid Request: Exactly one of SourceTableName and SourceTableArn must be given');
   const isLatest = fields.boolean('UseLatestRestorableTime') === true;
   if (isLatest === fields.has('RestoreDateTime'))
     throw invalid('Invalid Request: Exactly one of RestoreDateTime and UseLatestRestorableTime must be given');
-  const moment = isLatest ? 'latest' : Math.round(asNumber(fields.raw('RestoreDateTime')) * 1_000);
-  if (moment !== 'latest' && Number.isNaN(new Date(moment).getTime())) throw invalid('Invalid Request: RestoreDateTime is not a time');
+  const targetTime = isLatest ? 'latest' : Math.round(asNumber(fields.raw('RestoreDateTime')) * 1_000);
+  if (targetTime !== 'latest' && Number.isNaN(new Date(targetTime).getTime()))
+    throw invalid('Invalid Request: RestoreDateTime is not a time');
   const source = named ?? tableNameOfArn(fields, 'SourceTableArn');
-  return { source, target, moment, overrides: { settings: readOverriddenSettings(fields), global, local } };
+  return { source, target, targetTime, overrides: { settings: readOverriddenSettings(fields), global, local } };
 }
 
 function readOverriddenSettings(fields: Fields): SettingsRequest {
@@ -47,7 +45,7 @@ function readOverriddenSettings(fields: Fields): SettingsRequest {
   const names = ['BillingMode', 'ProvisionedThroughput', 'OnDemandThroughput'];
   const given = new Fields(Object.fromEntries(names.map((name) => [name, fields.raw(`${name}Override`)])));
   const settings = readSettings(given);
-  given.check();
+  given.throwIfInvalid();
   if (settings.billing === 'PAY_PER_REQUEST' && settings.throughput) throw invalidParameter(NO_THROUGHPUT);
   if (settings.billing === 'PROVISIONED' && !settings.throughput)
     throw invalidParameter('ProvisionedThroughputOverride must be specified when BillingModeOverride is PROVISIONED');

@@ -27,7 +27,7 @@ export function readSettings(fields: Fields): SettingsRequest {
     if (fields.has(field)) throw invalid(`Feitian has no ${what}; leave out ${field}`);
   if (fields.object('SSESpecification')?.boolean('Enabled'))
     throw invalid('Feitian does not encrypt tables; leave out SSESpecification, and encrypt the disks of Postgres');
-  const [maximums, stream] = [fields.object('OnDemandThroughput'), fields.object('StreamSpecification')?.need('StreamEnabled')];
+  const [maximums, stream] = [fields.object('OnDemandThroughput'), fields.object('StreamSpecification')?.require('StreamEnabled')];
   const given = ['MaxReadRequestUnits', 'MaxWriteRequestUnits'].filter((name) => maximums?.has(name));
   return {
     billing: fields.oneOf('BillingMode', ['PROVISIONED', 'PAY_PER_REQUEST']),

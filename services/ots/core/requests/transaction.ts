@@ -9,10 +9,9 @@ import { type ItemWrite, parseWrite, validateWriteFields, WRITE_KINDS } from './
 const ACTIONS_MAX = 100;
 const BYTES_MAX = 4 * 2 ** 20;
 
-/** `fields` reads a request: `need` marks a field as required, and `check` throws the violations found so far. */
 export function readActions(fields: Fields): Fields[] {
-  const actions = fields.need('TransactItems').objects('TransactItems', { min: 1, max: ACTIONS_MAX });
-  fields.check();
+  const actions = fields.require('TransactItems').objects('TransactItems', { min: 1, max: ACTIONS_MAX });
+  fields.throwIfInvalid();
   return actions!;
 }
 
@@ -21,13 +20,13 @@ export function parseTransaction(fields: Fields): (ItemWrite & { tableName: stri
     const [kind, other] = WRITE_KINDS.filter((each) => action.has(each));
     if (!kind) throw invalid('Invalid Request: TransactWriteRequest should contain Delete or Put or Update request');
     if (other) throw invalid('TransactItems can only contain one of Check, Put, Update or Delete');
-    const part = action.object(kind)!.need('TableName');
+    const part = action.object(kind)!.require('TableName');
     validateWriteFields(kind, part);
-    if (kind === 'Update') part.need('UpdateExpression');
-    if (kind === 'ConditionCheck') part.need('ConditionExpression');
+    if (kind === 'Update') part.require('UpdateExpression');
+    if (kind === 'ConditionCheck') part.require('ConditionExpression');
     return { kind, part, tableName: part.name('TableName')! };
   });
-  fields.check();
+  fields.throwIfInvalid();
   const writes = parts.map(({ kind, part, tableName }) => ({ ...parseWrite(kind, part, 'batch'), tableName }));
   const givenBytes = ({ item, actions }: ItemWrite): number =>
     actions.reduce(

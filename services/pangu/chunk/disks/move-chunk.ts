@@ -31,8 +31,8 @@ export function createPace(bytesPerSecond: number, clock: Clock, signal: AbortSi
 export type MoveOutcome = 'moved' | 'notNow' | 'tooLarge';
 
 /**
- * Moves one chunk to another disk of the same server. `useToMove` supplies the chunk's disk, its length, and `switchTo` for step 3. A crash is safe
- * at any point:
+ * Moves one chunk to another disk of the same server. `withChunkToMove` supplies the chunk's disk, its length, and `switchTo` for step 3. A crash is
+ * safe at any point:
  *
  * 1. Copy to `moving/<chunk>`, verify and sync. After a crash, `recoverMoves` deletes this file.
  * 2. Hard-link it as `chunks/<chunk>` and sync. From here on both files are valid; `recoverMoves` keeps the new one.
@@ -47,7 +47,7 @@ export async function moveChunk(
   to: ChunkDisk,
   options: { bytesMax: number; pace: Pace },
 ): Promise<MoveOutcome> {
-  const outcome = await store.useToMove(chunk, async (from, length, switchTo) => {
+  const outcome = await store.withChunkToMove(chunk, async (from, length, switchTo) => {
     if (from === to) return 'notNow';
     if (length > options.bytesMax) return 'tooLarge';
     try {

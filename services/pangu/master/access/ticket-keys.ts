@@ -32,5 +32,5 @@ export async function followTicketKeys(options: { db: Database; tickets: Tickets
     tickets.setKeys(keys, current);
   };
   await round();
-  return startLoop({ name: 'ticket-keys', intervalMs: CHECK_MS, clock, log, isPassing: isDatabaseUnavailable, round });
+  return startLoop({ name: 'ticket-keys', intervalMs: CHECK_MS, clock, log, isTransient: isDatabaseUnavailable, round });
 }

@@ -44,7 +44,7 @@ export function startGarbageLoop(context: MasterContext, { graceMs = 30_000, pau
     return emptyRounds === 0 ? 0 : pauseMs * (emptyRounds < IDLE.afterRounds ? 1 : IDLE.factor);
   };
   const timing = { intervalMs: pauseMs, firstMs: 0, clock: systemClock };
-  return startLoop({ name: 'garbage', ...timing, log: context.log, isPassing: isDatabaseUnavailable, round });
+  return startLoop({ name: 'garbage', ...timing, log: context.log, isTransient: isDatabaseUnavailable, round });
 }
 
 /** Runs one round; returns true if there may be more to do at once. */

@@ -39,7 +39,7 @@ export function startLeaseLoop(context: MasterContext, writers: WatchedWriters, 
     await sealLogsUnderNewQuota(context);
     await context.db.execute(sql`delete from pangu.log_marks where at < now() - make_interval(hours => ${MARK_KEEP_HOURS})`);
   };
-  const loop = startLoop({ name: 'leases', intervalMs, clock: systemClock, log: context.log, isPassing: isDatabaseUnavailable, round });
+  const loop = startLoop({ name: 'leases', intervalMs, clock: systemClock, log: context.log, isTransient: isDatabaseUnavailable, round });
   writers.onGone(loop.wake);
   return loop;
 }

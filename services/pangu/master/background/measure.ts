@@ -20,11 +20,11 @@ const MEASURE_MS = 5_000;
 /** The pause is at least this many times the duration of the queries, so on a large cluster they use at most a twentieth of one core. */
 const PAUSE_FACTOR = 19;
 
-/** Queries the statistics periodically, so that scrapes need not wait for Postgres. `figures` has the last values, unless Postgres is down. */
+/** Queries the statistics periodically, so that scrapes need not wait for Postgres. `stats` has the last values, unless Postgres is down. */
 export function startMeasuring(
   context: MasterContext,
   { pauseMs = MEASURE_MS }: { pauseMs?: number } = {},
-): { figures(): ClusterStats | undefined; stop(): Promise<void> } {
+): { stats(): ClusterStats | undefined; stop(): Promise<void> } {
   const { db, chunkServers, log } = context;
   let stats: ClusterStats | undefined;
   const round = async (): Promise<number> => {
@@ -37,8 +37,8 @@ export function startMeasuring(
     return Math.max(pauseMs, (performance.now() - startedMs) * PAUSE_FACTOR);
   };
   const timing = { intervalMs: pauseMs, firstMs: 0, clock: systemClock };
-  const { stop } = startLoop({ name: 'measure', ...timing, log, isPassing: isDatabaseUnavailable, round });
-  return { figures: () => stats, stop };
+  const { stop } = startLoop({ name: 'measure', ...timing, log, isTransient: isDatabaseUnavailable, round });
+  return { stats: () => stats, stop };
 }
 
 /**

@@ -1,4 +1,7 @@
-/** Permanently deletes files whose retention time in the trash is over. Every master runs this loop; each trash directory is deleted once. */
+/**
+ * Permanently deletes files whose retention time in the trash is over. The trash has one directory per user for each ten minutes of deletions. Every
+ * master runs this loop, but only one of them deletes a given directory.
+ */
 import { systemClock } from '../../../base/clock.ts';
 import { isDatabaseUnavailable } from '../../../base/database.ts';
 import { type Loop, startLoop } from '../../../base/loop.ts';
@@ -7,7 +10,7 @@ import { trashRetentionMs } from '../settings.ts';
 import { emptyTrash } from '../tree/trash.ts';
 
 export interface TrashOptions {
-  /** Interval between checks. The default is a tenth of the ten minutes that each directory of the trash covers. @default 60_000 */
+  /** Interval between checks. The default is a tenth of the time that one directory covers. @default 60_000 */
   intervalMs?: number;
 }
 
@@ -17,5 +20,5 @@ export function startTrashLoop(context: MasterContext, { intervalMs = 60_000 }: 
     const emptied = await emptyTrash(context, { beforeMs: systemClock.nowMs() - (await trashRetentionMs(db)) });
     if (emptied > 0) log.info({ emptied }, 'trash.emptied');
   };
-  return startLoop({ name: 'trash', intervalMs, firstMs: 0, clock: systemClock, log, isPassing: isDatabaseUnavailable, round });
+  return startLoop({ name: 'trash', intervalMs, firstMs: 0, clock: systemClock, log, isTransient: isDatabaseUnavailable, round });
 }

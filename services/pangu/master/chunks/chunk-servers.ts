@@ -17,7 +17,7 @@ export async function watchChunkServers(nuwa: NuwaClient, log: Logger): Promise<
     log,
     up: (instance) => {
       const known = servers.get(instance.instance);
-      const upSinceMs = known?.registration === instance.registration ? known.upSinceMs : performance.now();
+      const upSinceMs = known?.registrationOrder === instance.registration ? known.upSinceMs : performance.now();
       servers.set(instance.instance, { ...infoOf(instance), upSinceMs });
     },
     down: (id) => void servers.delete(id),
@@ -31,7 +31,7 @@ function infoOf({ instance, rack = '', address, attributes, registration }: Serv
     id: instance,
     rack,
     address,
-    registration,
+    registrationOrder: registration,
     freeBytes: numberOf(freeBytes),
     totalBytes: numberOf(totalBytes),
     ...(typeof chunkRoomBytes === 'number' ? { chunkRoomBytes } : {}),

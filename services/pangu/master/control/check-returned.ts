@@ -19,11 +19,11 @@ const PAGE_PAUSE_MS = 1_000;
 const PARALLEL_MAX = 4;
 
 /**
- * The last check of a chunk server, with the server's Nuwa `registration` at that time. A repair may need another server that was down. So a check
+ * The last check of a chunk server, with the server's registration in Nuwa at that time. A repair may need another server that was down. So a check
  * that finds problems also stores the registrations of all `servers`, and is repeated whenever a server joins or leaves.
  */
 interface Check {
-  registration: number | undefined;
+  registrationOrder: number | undefined;
   servers?: string;
 }
 
@@ -41,14 +41,14 @@ export class ReturnedServerChecker {
 
   async check(control: ControlContext, mismatches: StorageMismatches): Promise<void> {
     const up = control.chunkServers.list();
-    const servers = up.map(({ registration }) => registration).join();
-    for (const { id: node, registration } of up) {
+    const servers = up.map(({ registrationOrder }) => registrationOrder).join();
+    for (const { id: node, registrationOrder } of up) {
       const last = this.#checks.get(node);
-      const isChecked = last !== undefined && last.registration === registration && (last.servers ?? servers) === servers;
+      const isChecked = last !== undefined && last.registrationOrder === registrationOrder && (last.servers ?? servers) === servers;
       if (isChecked || mismatches.all || mismatches.nodes.has(node)) continue;
       try {
         const hasProblems = await checkServer(control, node, this.#chunks);
-        this.#checks.set(node, { registration, servers: hasProblems ? servers : undefined });
+        this.#checks.set(node, { registrationOrder, servers: hasProblems ? servers : undefined });
       } catch (error) {
         control.ending.throwIfAborted();
         control.log.warn({ node, error: messageOf(error) }, 'server.not-checked');

@@ -1,7 +1,7 @@
 /**
  * Pangu's control loop: the tasks that only one master may run at a time. Nuwa elects this master (`/pangu/control`), and a row in the database
  * fences it (fence.ts). All state is in the database, so another master can continue. Each decision is checked again under the chunk's lock before it
- * is applied. The tasks, which read the cluster's repair settings through `healing`:
+ * is applied. The tasks:
  * - `mark` advances the storage mark, by which a database that was restored from an older copy is detected.
  * - `watch` detects missing chunk servers, and `check` examines those that have come back.
  * - `mend` repairs chunks with too few replicas (`lacking`), too many (`over`), or replicas in too few racks (`crowded`).
@@ -17,7 +17,7 @@ import { pause } from '../../../base/pause.ts';
 import type { NuwaClient } from '../../../nuwa/contract.ts';
 import { RateLimiter } from '../../core/pace.ts';
 import type { MasterContext } from '../context.ts';
-import { readHealingSettings } from '../settings.ts';
+import { readRepairSettings } from '../settings.ts';
 import { ReturnedServerChecker } from './check-returned.ts';
 import { repairClaim } from './claim.ts';
 import type { ControlContext } from './context.ts';
@@ -72,7 +72,7 @@ export function startControl(
           await takeControl(context.db, holder);
           repairMetrics.controls.set(1);
           log.info({ holder }, 'control.taken');
-          const control: ControlContext = { ...context, holder, ending, healing: () => readHealingSettings(context.db) };
+          const control: ControlContext = { ...context, holder, ending, repairSettings: () => readRepairSettings(context.db) };
           const tasks = controlTasks(control, { watchMs, repairMs, markMs });
           await Promise.all(tasks.map((duty) => repeat(control, duty, () => lost.abort())));
         } finally {
@@ -160,7 +160,7 @@ function controlTasks(control: ControlContext, { watchMs, repairMs, markMs }: Re
       name: 'sweep',
       run: async () => {
         // Read the setting each time, so that a new interval takes effect soon.
-        const { sweepMs } = await control.healing();
+        const { sweepMs } = await control.repairSettings();
         if (!mismatches) return watchMs;
         if (performance.now() < sweptAtMs + sweepMs) return Math.min(sweepMs, repairMs);
         await sweepOnce(control, unknownFiles, mismatches);
@@ -184,7 +184,7 @@ function repeat({ ending, log }: ControlContext, { name, run }: ControlTask, onL
     }
   };
   const timing = { intervalMs: RETRY_MS, firstMs: 0, clock: systemClock, signal: ending };
-  return startLoop({ name: 'control.duty', ...timing, log: log.child({ duty: name }), isPassing: isDatabaseUnavailable, round }).ended;
+  return startLoop({ name: 'control.duty', ...timing, log: log.child({ duty: name }), isTransient: isDatabaseUnavailable, round }).ended;
 }
 
 /** @returns how many chunk servers are missing */
@@ -229,7 +229,7 @@ async function removeSurplus(control: ControlContext, over: readonly string[]): 
 }
 
 async function sweepOnce(control: ControlContext, unknownFiles: UnknownFileTimes, mismatches: StorageMismatches): Promise<void> {
-  const { ledgerKeepMs } = await control.healing();
+  const { ledgerKeepMs } = await control.repairSettings();
   const { orphans, lost } = await sweepDisks(control, unknownFiles, mismatches);
   repairMetrics.orphansRemoved.inc(orphans);
   if (orphans + lost > 0) control.log.info({ orphans, lost }, 'disks.swept');

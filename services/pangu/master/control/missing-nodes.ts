@@ -13,7 +13,7 @@ import { assertControl } from './fence.ts';
  */
 export async function watchNodes(control: ControlContext): Promise<{ changed: boolean }> {
   const { db, chunkServers, log, holder } = control;
-  const { deadAfterMs } = await control.healing();
+  const { deadAfterMs } = await control.repairSettings();
   const up = JSON.stringify(chunkServers.list().map(({ id }) => id));
   const isUp = (column: SQL): SQL => sql`${column} in (select jsonb_array_elements_text(${up}::jsonb))`;
   const isOverdue = sql`dead_at is null and gone_at <= now() - make_interval(secs => ${deadAfterMs / 1000})`;

@@ -9,8 +9,8 @@ import { repairMetrics } from './repair-metrics.ts';
 import type { ReplicationProblems } from './replication-problems.ts';
 
 /**
- * Re-replicates under-replicated chunks, most urgent first and in parallel. The cluster's settings (`healing()`) limit the copies per node and their
- * total rate. Chunks that cannot be copied now are left to the next round. Stops when the signal `ending` aborts.
+ * Re-replicates under-replicated chunks, most urgent first and in parallel. The cluster's settings limit the copies per node and their total rate.
+ * Chunks that cannot be copied now are left to the next round. Stops when the signal `ending` aborts.
  * @returns the number of replicas made, and their bytes
  */
 export async function repairChunks(
@@ -19,7 +19,7 @@ export async function repairChunks(
   pace: RateLimiter,
 ): Promise<{ made: number; bytes: number }> {
   const { chunkServers, random, ending, log } = control;
-  const { copiesPerNode, repairBytesPerSecond } = await control.healing();
+  const { copiesPerNode, repairBytesPerSecond } = await control.repairSettings();
   pace.bytesPerSecond = repairBytesPerSecond;
   const atOnce = Math.floor((chunkServers.list().length * copiesPerNode) / 2);
   const { fitting: left, short } = splitByFreeSpace(underReplicated, chunkServers.list());

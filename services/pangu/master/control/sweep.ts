@@ -7,7 +7,7 @@
  * - If the disk does not belong to this database, its files are not checked at all (mark-storage.ts).
  * - If many files are unknown, all are left alone and an alert fires; `feitian fs adopt` restores them.
  * - If the file's chunk is in the tables, the file becomes a spare: it is kept until another replica is verified (background/spares.ts).
- * - Otherwise, after a grace period, the file is moved to the quarantine of its disk for some days. `control.healing()` has both durations.
+ * - Otherwise, after a grace period, the file is moved to the quarantine of its disk for some days. The repair settings have both durations.
  */
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
@@ -103,7 +103,7 @@ async function handleUnknown(
     control.log.error({ node, unknown: unknown.length, files }, 'sweep.unknown-chunks-left-alone');
     return 0;
   }
-  const { orphanGraceMs, quarantineMs: keepMs } = await control.healing();
+  const { orphanGraceMs, quarantineMs: keepMs } = await control.repairSettings();
   const nowMs = performance.now();
   const old = unknown.filter((chunk) => nowMs - suspects.get(`${node}/${chunk}`)! >= orphanGraceMs);
   for (let at = 0; at === 0 || at < old.length; at += DELETE_MAX) {

@@ -19,7 +19,7 @@ import { recordChunkDamaged } from '../chunks/damaged-chunks.ts';
 import { sealOnAllReplicas, truncateReplicas } from '../chunks/seal-replicas.ts';
 import type { MasterContext } from '../context.ts';
 import { stillDeadNodes } from '../replicas/dead-nodes.ts';
-import { quotaRefusal } from '../tree/quotas.ts';
+import { asQuotaError } from '../tree/quotas.ts';
 import { closeFile, recordChunks } from './close-file.ts';
 import {
   type ClaimedFile,
@@ -56,7 +56,7 @@ export async function recoverFile(
   try {
     return await finishRecovery(context, claimed, found);
   } catch (error) {
-    if (!quotaRefusal(error)) throw error;
+    if (!asQuotaError(error)) throw error;
     // The recovered bytes exceed a quota. Keep only the lengths that a master had recorded and counted; the rest was never acknowledged.
     return await finishRecovery(context, claimed, { ...found, chunks: found.chunks.map(asRecorded) });
   }

@@ -26,7 +26,7 @@ export async function watchWriters(nuwa: NuwaClient, log: Logger): Promise<Watch
   await keepFollowing(nuwa, WRITERS_PATH, {
     signal: stopping.signal,
     log,
-    take(update) {
+    onUpdate(update) {
       if (update.kind === 'snapshot') {
         present.clear();
         for (const { path } of update.nodes) present.add(idOf(path));

@@ -1,17 +1,17 @@
 import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
-import type { HealingSettings } from '../../core/healing.ts';
+import type { RepairSettings } from '../../core/repair-settings.ts';
 import type { MasterContext } from '../context.ts';
 import * as claims from '../control/claim.ts';
 import { controlHolder } from '../control/fence.ts';
 import { findReplicationProblems } from '../control/replication-problems.ts';
 import { readUnderReplication } from '../control/under-replication.ts';
-import { readHealingSettings, setHealing } from '../settings.ts';
+import { readRepairSettings, updateRepairSettings } from '../settings.ts';
 
 /**
  * RPC methods about the repair of under-replicated (`lacking`) chunks. The elected master repairs them in a loop, whose state is in Postgres, so any
  * master can answer. If more than `workflowBytesMin` must be copied, the state asks for a repair workflow (`repairWanted`). That workflow takes a
- * lease (`claim`), during which the loop copies nothing. The state also lists missing chunk servers (`missed`). "Healing" means repair.
+ * lease (`claim`), during which the loop copies nothing. The state also lists missing chunk servers (`missed`).
  */
 export async function lacking(context: MasterContext, { limit }: { limit: number }) {
   const { lacking, lackingChunks: chunks, lackingBytes: bytes } = await findReplicationProblems(context, limit);
@@ -33,7 +33,7 @@ export async function controlState({ db }: MasterContext) {
     controlHolder(db),
     readUnderReplication(db),
     claims.repairClaim(db),
-    readHealingSettings(db),
+    readRepairSettings(db),
   ]);
   return {
     holder,
@@ -44,10 +44,10 @@ export async function controlState({ db }: MasterContext) {
   };
 }
 
-export function healingSettings({ db }: MasterContext): Promise<HealingSettings> {
-  return readHealingSettings(db);
+export function getRepairSettings({ db }: MasterContext): Promise<RepairSettings> {
+  return readRepairSettings(db);
 }
 
-export function setHealingSettings({ db }: MasterContext, { settings }: { settings: Partial<HealingSettings> }): Promise<HealingSettings> {
-  return setHealing(db, settings);
+export function setRepairSettings({ db }: MasterContext, { settings }: { settings: Partial<RepairSettings> }): Promise<RepairSettings> {
+  return updateRepairSettings(db, settings);
 }

@@ -8,7 +8,7 @@ import { hasCode } from '../../../base/errors.ts';
 import { inParallel } from '../../../base/in-parallel.ts';
 import { type Finding, type FsckChunk, type FsckFile, findChunkProblems, findFileProblems, type ReplicaReport } from '../../core/fsck.ts';
 import { ROOT_ID } from '../../core/states.ts';
-import type { FsckPage, FsckProblem } from '../../healing-contract.ts';
+import type { FsckPage, FsckProblem } from '../../repair-contract.ts';
 import { WRITERS_PATH } from '../../write-contract.ts';
 import { MANAGED_BY_MASTERS, REPLICA_NODES } from '../chunks/chunks.ts';
 import { isDamaged } from '../chunks/damaged-chunks.ts';

@@ -1,6 +1,6 @@
 import { type SQL, sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
-import type { LedgerEntry } from '../../healing-contract.ts';
+import type { LedgerEntry } from '../../repair-contract.ts';
 import type { MasterContext, Request } from '../context.ts';
 
 /** Returns a page of the ledger, the log of replica losses and repairs, newest first (`feitian fs ledger`). */

@@ -46,8 +46,8 @@ export async function randomClonePrepare(
   });
   try {
     faultPoint('clone.inserted');
-    const progressed = () => renewClone(db, clone);
-    const lacking = await cloneReplicas(context, { path, chunks, minReplicas: source.minReplicas, progressed });
+    const onProgress = () => renewClone(db, clone);
+    const lacking = await cloneReplicas(context, { path, chunks, minReplicas: source.minReplicas, onProgress });
     faultPoint('clone.made');
     await inTransaction(db, async (tx) => {
       const now = await readSource(tx, file, path);

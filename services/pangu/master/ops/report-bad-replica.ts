@@ -45,7 +45,7 @@ export async function reportBadReplica(context: MasterContext, { chunk, node, re
     });
     if (dropped) {
       log.warn({ chunk, node, reason, good: other.node }, 'replica.dropped');
-      context.replicaDropped?.();
+      context.countDroppedReplica?.();
     }
     return { dropped };
   }

@@ -25,7 +25,7 @@ interface CloneRequest {
   chunks: readonly ClonedChunk[];
   minReplicas: number;
   /** Keep-alive callback, called after each request to a server. */
-  progressed(): Promise<void>;
+  onProgress(): Promise<void>;
 }
 
 /**
@@ -83,7 +83,7 @@ async function cloneOn(
       } catch (error) {
         serverFailure = messageOf(error);
       }
-      await clone.progressed();
+      await clone.onProgress();
     }
     if (serverFailure !== undefined) for (const { chunk } of chunks) failures.set(chunk, serverFailure);
   }

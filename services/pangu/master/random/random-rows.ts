@@ -41,7 +41,7 @@ export function withWriterStamp(row: RandomChunkRow, stamp = 0): RandomChunkRow 
 
 /** Locates a chunk. Rolling a disk back to a stale snapshot takes a restart, so the longest-running server is safest and comes first. */
 export function toRandomLocation(context: MasterContext, { chunk, index, version, stamp, wanted, nodes }: RandomChunkRow): RandomLocation {
-  const since = (node: string): number => context.chunkServers.get(node)?.registration ?? Number.MAX_SAFE_INTEGER;
+  const since = (node: string): number => context.chunkServers.get(node)?.registrationOrder ?? Number.MAX_SAFE_INTEGER;
   const ordered = [...nodes].sort().sort((a, b) => since(a) - since(b));
   return { chunk, index, version, stamp, wanted, replicas: ordered.map((node) => toReplica(context, node)) };
 }

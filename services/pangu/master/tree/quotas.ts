@@ -28,7 +28,7 @@ import { PanguError, type Quota } from '../../contract.ts';
 const OVER_QUOTA_STATE = 'PQ001';
 
 /** EDQUOT for an error of a transaction that exceeded a quota; undefined for other errors. */
-export function quotaRefusal(error: unknown): PanguError | undefined {
+export function asQuotaError(error: unknown): PanguError | undefined {
   if (sqlState(error) !== OVER_QUOTA_STATE) return undefined;
   for (let at = error; at instanceof Error; at = at.cause) {
     const { code, detail } = at as { code?: unknown; detail?: unknown };

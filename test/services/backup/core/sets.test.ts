@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { isSetName, setName, setsToRemove } from '../../../../services/backup/core/sets.ts';
 
 const sets = (text: string) =>
-  text.split(' ').map((state, i) => ({ set: `set-${i + 1}`, finished: state !== 'unfinished', whole: state === 'whole' }));
+  text.split(' ').map((state, i) => ({ set: `set-${i + 1}`, finished: state !== 'unfinished', hasAllFiles: state === 'whole' }));
 
 it.each([
   ['whole whole whole', 2, ['set-1']],

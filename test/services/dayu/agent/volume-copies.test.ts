@@ -32,7 +32,7 @@ afterAll(async () => {
   await rm(root, { recursive: true, force: true });
 });
 
-const copy = (name: string, before: Manifest = NO_COPY) => copyVolume({ pangu: cluster.pangu, directory, to, before, name, signal });
+const copy = (name: string, previous: Manifest = NO_COPY) => copyVolume({ pangu: cluster.pangu, directory, to, previous, name, signal });
 async function restore(manifest: Manifest): Promise<string> {
   const into = `${directory}.restored`;
   await rm(into, { recursive: true, force: true });

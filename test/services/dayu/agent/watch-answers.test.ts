@@ -5,8 +5,8 @@ import { watchResponses } from '../../../../services/dayu/agent/watch-answers.ts
 import { ANSWERS_WANTED_PATH, ROUTERS_PATH } from '../../../../services/dayu/answers-contract.ts';
 import { joinCluster } from '../../../../services/nuwa/client.ts';
 import type { NuwaClient } from '../../../../services/nuwa/contract.ts';
-import { reportAnswers } from '../../../../services/router/background/report-answers.ts';
-import type { RecentResponses } from '../../../../services/router/core/recent-answers.ts';
+import { reportResponses } from '../../../../services/router/background/report-responses.ts';
+import type { RecentResponses } from '../../../../services/router/core/recent-responses.ts';
 import { Harness } from '../../nuwa/harness.ts';
 
 const WEB = {
@@ -35,8 +35,8 @@ afterEach(async () => {
 });
 
 async function startRouter(report: object[]): Promise<void> {
-  const answers = { of: () => report } as unknown as RecentResponses;
-  await reportAnswers(await harness.client(address), { answers, signal: over.signal, log: silentLogger });
+  const responses = { of: () => report } as unknown as RecentResponses;
+  await reportResponses(await harness.client(address), { responses, signal: over.signal, log: silentLogger });
 }
 
 async function expire({ session }: NuwaClient): Promise<void> {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type ClusterFacts, expandProblems, shrinkProblems } from '../../../../services/dayu/core/nodes-checks.ts';
+import { type ClusterState, expandProblems, shrinkProblems } from '../../../../services/dayu/core/nodes-checks.ts';
 import { nodesDetails } from '../../../../services/dayu/core/nodes-details.ts';
 import { parseExpand, parseShrink } from '../../../../services/dayu/core/nodes-documents.ts';
 import { NodesState } from '../../../../services/dayu/core/nodes-state.ts';
@@ -33,15 +33,15 @@ describe('the documents', () => {
 
 describe('nodes that may come or go', () => {
   const ids = ['node-1', 'node-2', 'node-3', 'node-4'];
-  const facts = (changed: Partial<ClusterFacts> = {}): ClusterFacts => ({
+  const facts = (changed: Partial<ClusterState> = {}): ClusterState => ({
     members: ids.map((id) => ({ id, rack: 'rack-a' })),
     servers: ids.map((node) => ({ node, up: true, draining: false })),
     replicasMax: 3,
     ...changed,
   });
-  const shrink = (nodes: string[], changed?: Partial<ClusterFacts>, holder?: string) =>
+  const shrink = (nodes: string[], changed?: Partial<ClusterState>, holder?: string) =>
     shrinkProblems({ nodes, user: 'u' }, facts(changed), holder).map(({ message }) => message);
-  const expand = (id: string, changed?: Partial<ClusterFacts>) =>
+  const expand = (id: string, changed?: Partial<ClusterState>) =>
     expandProblems({ nodes: [{ id, rack: 'r' }], user: 'u', balance: true }, facts(changed)).map(({ message }) => message);
 
   test('come under a name that nobody has', () => {
@@ -88,8 +88,8 @@ describe('how it stands', () => {
   test('adds up what was moved, and tells what is waited for as long as that is so', () => {
     const shrinking = state();
     shrinking.set('node-5', { state: 'draining' });
-    shrinking.moved('node-5', step);
-    shrinking.moved('node-5', step);
+    shrinking.recordMove('node-5', step);
+    shrinking.recordMove('node-5', step);
     expect(shrinking.progress().nodes['node-5']).toMatchObject({
       replicasMoved: 4,
       bytesMoved: 4_096,
@@ -97,7 +97,7 @@ describe('how it stands', () => {
       message: step.waiting,
     });
     expect(nodesDetails(shrinking.progress(), undefined)).toContain('- **node-5**: 1 replica: is being written to');
-    shrinking.moved('node-5', { ...step, waiting: '' });
+    shrinking.recordMove('node-5', { ...step, waiting: '' });
     expect(shrinking.progress().nodes['node-5']).not.toHaveProperty('message');
   });
 
@@ -110,14 +110,14 @@ describe('how it stands', () => {
     shrinking.aborting = false;
     shrinking.enter('leaving');
     expect(() => shrinking.assertCanAbort()).toThrow('too late to abort');
-    shrinking.ended('done', '', 2_000);
+    shrinking.finish('done', '', 2_000);
     expect(() => shrinking.assertCanAbort()).toThrow('already done');
     expect(shrinking.result('done', 0).nodes).toEqual({ 'node-5': { rack: 'rack-a', replicasMoved: 0, bytesMoved: 0 } });
   });
 
   test('says that it was cancelled, and that the node stays', () => {
     const shrinking = state();
-    shrinking.ended('cancelled', 'cancelled; the nodes stay', 2_000);
+    shrinking.finish('cancelled', 'cancelled; the nodes stay', 2_000);
     expect(shrinking.progress()).toMatchObject({ phase: 'cancelled', nodes: { 'node-5': { state: 'kept' } } });
     expect(() => shrinking.assertCanAbort()).toThrow('already cancelled');
   });

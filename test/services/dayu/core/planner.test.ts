@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type Random, seededRandom } from '../../../../services/base/random.ts';
-import type { PlanFacts, Rollout } from '../../../../services/dayu/contract.ts';
+import type { PlannerInput, Rollout } from '../../../../services/dayu/contract.ts';
 import { compareNames, plan } from '../../../../services/dayu/core/planner.ts';
 import { parseRollout, resolveCount } from '../../../../services/dayu/core/rollout.ts';
 import { RolloutState } from '../../../../services/dayu/core/rollout-state.ts';
@@ -12,7 +12,7 @@ const rollout = (more: object = {}): Rollout => {
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems));
   return parsed.rollout;
 };
-const shape = (facts: PlanFacts, more: object = {}) =>
+const shape = (facts: PlannerInput, more: object = {}) =>
   plan(rollout(more), facts).waves.map(({ kind, rack, steps }) => `${kind} ${rack}: ${steps.map(({ node }) => node).join(' ')}`);
 const facts = factsOf(RACKS, { from: '1.0.0', to: '2.0.0' });
 
@@ -48,7 +48,7 @@ describe('plan', () => {
 
   it('installs again what is missing where it should run', () => {
     const placements = facts.placements.map((each) => ({ ...each, version: '2.0.0' }));
-    const found = (...of: ('all' | 'some' | 'none' | undefined)[]): PlanFacts => ({
+    const found = (...of: ('all' | 'some' | 'none' | undefined)[]): PlannerInput => ({
       ...facts,
       placements: placements.map((each, i) => (of[i] ? { ...each, found: of[i] } : each)),
     });
@@ -179,7 +179,7 @@ describe('every plan', () => {
   /** Deployments end in any order, some fail and are tried again: never more than `maxUnavailable` nodes are out of service, and all end healthy. */
   function carryOut(rollout: Rollout, made: ReturnType<typeof plan>, random: Random): void {
     const state = new RolloutState(rollout, 0);
-    state.planned(made);
+    state.recordPlan(made);
     for (let wave = 1; wave <= made.waves.length; wave++) {
       state.beginWave(wave);
       state.enter('rolling', 0);
@@ -207,7 +207,7 @@ describe('every plan', () => {
   }
 });
 
-function randomWorld(random: Random): { rollout: Rollout; facts: PlanFacts } {
+function randomWorld(random: Random): { rollout: Rollout; facts: PlannerInput } {
   const racks = 1 + random.int(4);
   const nodes = Array.from({ length: 1 + random.int(24) }, (_, i) => ({ id: `node-${i + 1}`, rack: `rack-${random.int(racks)}` }));
   const some = nodes.filter(() => random.next() < 0.5);

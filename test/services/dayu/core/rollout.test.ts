@@ -64,7 +64,7 @@ describe('RolloutState', () => {
   const facts = factsOf({ 'rack-a': ['n1', 'n2', 'n3'] }, { from: '1.0.0', to: '2.0.0' });
   const begun = (): RolloutState => {
     const state = new RolloutState(parsed.rollout, 0);
-    state.planned(plan(parsed.rollout, facts));
+    state.recordPlan(plan(parsed.rollout, facts));
     state.beginWave(1);
     state.enter('rolling', 0);
     return state;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { chooseVolumeSet, takenSet, type VolumeFacts, type VolumeSet } from '../../../../services/dayu/core/volumes.ts';
+import { chooseVolumeSet, takenSet, type VolumeSet, type VolumeState } from '../../../../services/dayu/core/volumes.ts';
 
 const COPIES = { data: { name: '1-1', atMs: 0, bytes: 1, files: 1 } };
 const setOn = (node: string, more: Partial<VolumeSet> = {}): VolumeSet => ({
@@ -7,7 +7,7 @@ const setOn = (node: string, more: Partial<VolumeSet> = {}): VolumeSet => ({
   ...more,
 });
 /** An instance `web` on n1, while n1 and n2 are up. The sets have the numbers 1, 2, … */
-const facts = (sets: VolumeSet[], more: Partial<VolumeFacts> = {}): VolumeFacts => ({
+const facts = (sets: VolumeSet[], more: Partial<VolumeState> = {}): VolumeState => ({
   role: 'web',
   node: 'n1',
   instance: 'web',

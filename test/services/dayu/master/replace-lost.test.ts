@@ -2,7 +2,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import { createBeginRemoval } from '../../../../activities/dayu/begin-removal.ts';
 import type { Clock } from '../../../../services/base/clock.ts';
 import type { Loop } from '../../../../services/base/loop.ts';
-import { NOT_REMOVED, type PlanFacts, type RolloutDocument } from '../../../../services/dayu/contract.ts';
+import { NOT_REMOVED, type PlannerInput, type RolloutDocument } from '../../../../services/dayu/contract.ts';
 import { replaceLost } from '../../../../services/dayu/master/background/replace-lost.ts';
 import type { MasterContext } from '../../../../services/dayu/master/context.ts';
 import { masterHandlers } from '../../../../services/dayu/master/handlers.ts';
@@ -37,7 +37,7 @@ async function rollOut(
   document: object,
   places: Record<string, boolean>,
   { workflowId = `rollout-${runs}`, state = 'done' as 'done' | 'rolledBack' | 'failed', reason = '' } = {},
-): Promise<Pick<PlanFacts, 'failedStarts'>> {
+): Promise<Pick<PlannerInput, 'failedStarts'>> {
   const run = { workflowId, runId: `run-${++runs}` };
   const facts = await beginRollout(master.context, { ...run, rollout: rolloutOf(application, '1.0.0', document) });
   for (const [node, has] of Object.entries(places)) {

@@ -4,18 +4,18 @@ import { NodeHealth } from '../../../../services/fuxi/core/node-health.ts';
 describe('a node gets no new work', () => {
   test('for a minute after the attempts of several jobs failed, without any success', () => {
     const health = new NodeHealth();
-    for (let i = 0; i < 9; i++) health.ended(`job-${i % 3}`, false, 1_000);
+    for (let i = 0; i < 9; i++) health.recordOutcome(`job-${i % 3}`, false, 1_000);
     expect(health.problem(1_000)).toBeUndefined();
-    health.ended('job-0', false, 1_000);
+    health.recordOutcome('job-0', false, 1_000);
     expect(health.problem(1_000)).toContain('attempts on it failed');
     expect(health.problem(61_000)).toBeUndefined();
   });
 
   test('but not because of one job, or if some attempts succeed', () => {
     const health = new NodeHealth();
-    for (let i = 0; i < 50; i++) health.ended('job', false, 0);
+    for (let i = 0; i < 50; i++) health.recordOutcome('job', false, 0);
     expect(health.problem(0)).toBeUndefined();
-    for (let i = 0; i < 50; i++) health.ended(`job-${i}`, i % 5 === 0, 0);
+    for (let i = 0; i < 50; i++) health.recordOutcome(`job-${i}`, i % 5 === 0, 0);
     expect(health.problem(0)).toBeUndefined();
   });
 

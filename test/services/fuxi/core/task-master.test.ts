@@ -187,7 +187,7 @@ describe('TaskMaster', () => {
     expect(decided.lost).toEqual([{ task: 'map', instances: [3, 7] }]);
     expect(decided.start).toEqual([]);
     expect(task.decide(2_000)).toMatchObject({ lost: [], exchange: { want: 0, holding: [] } });
-    task.repaired(1);
+    task.onInputRepaired(1);
     const again = task.decide(3_000);
     expect(again.exchange).toMatchObject({ want: 1 });
     task.grant([container(9)]);
@@ -206,7 +206,7 @@ describe('TaskMaster', () => {
     task.finish(b!.id, [ok(b!.attempts[0]!)], 2_500);
     expect(task.decide(2_500)).toMatchObject({ start: [], wakeAtMs: 3_000 });
     expect(task.decide(3_000).exchange).toMatchObject({ want: 0, holding: [] });
-    task.repaired(1);
+    task.onInputRepaired(1);
     expect(task.decide(4_000).exchange).toMatchObject({ want: 3 });
   });
 
@@ -216,7 +216,7 @@ describe('TaskMaster', () => {
     const [a, b] = task.decide(0).start;
     task.finish(a!.id, [bad(a!.attempts[0]!, 'ShuffleLost', { lost: { task: 'map', instances: [1] } })], 10);
     expect(task.decide(10).lost).toEqual([{ task: 'map', instances: [1] }]);
-    task.repaired(1);
+    task.onInputRepaired(1);
     task.finish(b!.id, [bad(b!.attempts[0]!, 'ShuffleLost', { lost: { task: 'map', instances: [1] } })], 20);
     const decided = task.decide(20);
     expect(decided.lost).toEqual([]);

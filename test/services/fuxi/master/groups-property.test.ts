@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type Random, seededRandom } from '../../../../services/base/random.ts';
 import { mayGrow } from '../../../../services/fuxi/core/pool/groups.ts';
-import { allLines, compareRequesters, isWithinMinimum } from '../../../../services/fuxi/core/pool/lines.ts';
+import { allQueues, compareRequesters, isWithinMinimum } from '../../../../services/fuxi/core/pool/queues.ts';
 import { LOCALITY_WAIT_MS } from '../../../../services/fuxi/core/pool/schedule.ts';
 import type { Pool } from '../../../../services/fuxi/core/pool/state.ts';
 import { GRACE_MS } from '../../../../services/fuxi/core/pool/take-back.ts';
@@ -66,7 +66,7 @@ class Watch {
 
   check({ pool, nowMs }: SharedCluster): void {
     for (const group of pool.groups.groups) {
-      const first = [...group.lines.values()]
+      const first = [...group.queues.values()]
         .flatMap(({ requesters }) => requesters)
         .sort(compareRequesters)
         .find((each) => isWithinMinimum(each) && mayGrow(each.group, each.load));
@@ -85,7 +85,7 @@ class FitWatch {
 
   check({ pool, nowMs }: SharedCluster): void {
     const fitting = new Set<string>();
-    for (const { requesters, shape, group, load } of allLines(pool))
+    for (const { requesters, shape, group, load } of allQueues(pool))
       for (const { key, turn, gang } of requesters)
         if (shape.freeCount > 0 && mayGrow(group, load) && !gang) fitting.add(`container ${turn} of ${key}`);
     for (const what of this.#since.keys()) if (!fitting.has(what)) this.#since.delete(what);

@@ -62,7 +62,7 @@ describe('instances of a service', () => {
   });
 
   test('of a version that needs more are placed anew', () => {
-    const services = { cpu: 2, memoryMiB: 128, whole: { cpu: 2, memoryMiB: 2_048, virtual: {} } };
+    const services = { cpu: 2, memoryMiB: 128, nodeTotal: { cpu: 2, memoryMiB: 2_048, virtual: {} } };
     const pool = cluster({ id: 'a1', services });
     expect(placed(pool, web(2, { cpu: 2 }), { a1: running(2) })).toEqual({ a1: 1, b1: 1 });
   });

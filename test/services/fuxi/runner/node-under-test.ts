@@ -73,16 +73,16 @@ export interface BatchSpec {
 }
 
 export async function startNodeUnderTest(
-  options: { nodes?: { id: string; rack: string }[]; sharedDirectories?: string[]; fence?: boolean } = {},
+  options: { nodes?: { id: string; rack: string }[]; sharedDirectories?: string[]; useSandbox?: boolean } = {},
 ): Promise<NodeUnderTest> {
   // Containers as they are in a cluster: compiled once, which starts them in a third of the time.
   const compile = (await import('../../../../infra/bin/compile.mjs' as string)) as { compiledMain(): Promise<string> };
   process.env.FEITIAN_BUILD = dirname(await compile.compiledMain());
   const cluster = await startPanguCluster(options);
-  const { sharedDirectories = [], fence = false } = options;
+  const { sharedDirectories = [], useSandbox = false } = options;
   // Inside a sandbox, programs have a /tmp of their own.
-  const dataDir = await mkdtemp(join(fence ? '/var/tmp' : tmpdir(), 'feitian-test-tubo-'));
-  if (fence) await chmod(dataDir, 0o755);
+  const dataDir = await mkdtemp(join(useSandbox ? '/var/tmp' : tmpdir(), 'feitian-test-tubo-'));
+  if (useSandbox) await chmod(dataDir, 0o755);
   const told: NodeUnderTest['told'] = [];
   const workflows: WorkflowPort = {
     async signal(workflowId, _runId, name, payload) {
@@ -92,7 +92,7 @@ export async function startNodeUnderTest(
     },
     listRunning: async () => [],
   };
-  const tubo = await startTubo({ ...tuboConfig(cluster, dataDir), sharedDirectories, fence }, { workflows, log: silentLogger });
+  const tubo = await startTubo({ ...tuboConfig(cluster, dataDir), sharedDirectories, useSandbox }, { workflows, log: silentLogger });
   const { pangu } = cluster;
   const node: NodeUnderTest = {
     cluster,

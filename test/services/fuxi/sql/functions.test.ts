@@ -189,7 +189,7 @@ test('a function that hangs ends with its query', async () => {
 describe.skipIf(lacksRoot())('inside a sandbox', () => {
   let fenced: NodeUnderTest;
   beforeAll(async () => {
-    fenced = await startNodeUnderTest({ fence: true });
+    fenced = await startNodeUnderTest({ useSandbox: true });
   });
   afterAll(() => fenced?.stop());
 

@@ -8,7 +8,7 @@ const hasGroups = process.getuid?.() === 0 && (await openControlGroups()) !== un
 describe.skipIf(lacks('cgroup v2', hasGroups))('with control groups, inside a sandbox', () => {
   let node: NodeUnderTest;
   beforeAll(async () => {
-    node = await startNodeUnderTest({ fence: true });
+    node = await startNodeUnderTest({ useSandbox: true });
   });
   afterAll(() => node?.stop());
 

@@ -17,17 +17,17 @@ const running = (text: string): number => Number(spawnSync('pgrep', ['-fc', `^${
 describe.each([
   ['with a fence', true],
   ['without a fence', false],
-])('%s, a program', (_, fence) => {
+])('%s, a program', (_, useSandbox) => {
   let node: NodeUnderTest;
   beforeAll(async () => {
-    if (!fence || !lacksRoot()) node = await startNodeUnderTest({ fence });
+    if (!useSandbox || !lacksRoot()) node = await startNodeUnderTest({ useSandbox });
   });
   afterAll(() => node?.stop());
 
-  test.skipIf(fence && lacksRoot())(
+  test.skipIf(useSandbox && lacksRoot())(
     'that ignores SIGTERM and starts processes in sessions of their own is ended with all of them',
     async () => {
-      const seconds = fence ? 4_801 : 4_802;
+      const seconds = useSandbox ? 4_801 : 4_802;
       const job = await node.job();
       const abort = new AbortController();
       const script = `trap '' TERM HUP INT; for i in 1 2 3 4 5 6 7 8 9 10 11 12; do setsid sleep ${seconds} & done; wait`;
@@ -39,7 +39,7 @@ describe.each([
     },
   );
 
-  test.skipIf(fence && lacksRoot())('that writes without end to its log fills no disk, and its last words are told', async () => {
+  test.skipIf(useSandbox && lacksRoot())('that writes without end to its log fills no disk, and its last words are told', async () => {
     const job = await node.job();
     const script = 'yes loud | head -c 40000000 >&2; echo "the end" >&2; exit 1';
     expect(failureOf(await job.run({ task: 'loud', program: sh(script) })).message).toMatch(/^exit code 1: .*the end/);
@@ -53,7 +53,7 @@ describe.each([
 describe.skipIf(lacksRoot())('with a sandbox, a program', () => {
   let node: NodeUnderTest;
   beforeAll(async () => {
-    node = await startNodeUnderTest({ fence: true });
+    node = await startNodeUnderTest({ useSandbox: true });
   });
   afterAll(() => node?.stop());
 

@@ -23,7 +23,7 @@ describe.skipIf(lacksRoot())('in an image', () => {
       { path: 'config.json', content: JSON.stringify(config) },
       { path: 'layer.tar', content: await readFile(root) },
     );
-    node = await startNodeUnderTest({ fence: true });
+    node = await startNodeUnderTest({ useSandbox: true });
     await node.pangu.writeFile('/images/small.tar', image, { parents: true });
     await node.pangu.writeFile(
       '/images/package.tar',

@@ -52,7 +52,7 @@ test('a sandbox needs root, and directories that other users can reach', async (
 describe.skipIf(lacksRoot())('inside a sandbox', () => {
   let node: NodeUnderTest;
   beforeAll(async () => {
-    node = await startNodeUnderTest({ fence: true });
+    node = await startNodeUnderTest({ useSandbox: true });
   });
   afterAll(() => node?.stop());
 

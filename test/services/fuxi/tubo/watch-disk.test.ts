@@ -8,12 +8,12 @@ import { failureOf, type NodeUnderTest, okay, startNodeUnderTest } from '../runn
 describe.skipIf(lacksMounts()).each([
   ['without a fence', false],
   ['with a fence', true],
-])('%s', (_, fence) => {
+])('%s', (_, useSandbox) => {
   let node: NodeUnderTest;
   let disk: string;
 
   beforeAll(async () => {
-    node = await startNodeUnderTest({ fence });
+    node = await startNodeUnderTest({ useSandbox });
     disk = join(node.dataDir, 'containers');
     mountSmallDisk(disk, 400);
   });

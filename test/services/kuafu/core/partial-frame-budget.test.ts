@@ -24,67 +24,67 @@ function frameOf(body: Uint8Array, attachment: Uint8Array, id: number): Buffer {
 }
 
 test('headers alone take half of the bound at most, and memory beyond grows with what has come', () => {
-  const account = new PartialFrameBudget(64 * MIB);
+  const budget = new PartialFrameBudget(64 * MIB);
   const taken: number[] = [];
   const allocate = (bytes: number): Buffer => {
     taken.push(bytes);
     return Buffer.allocUnsafeSlow(bytes);
   };
-  const parsers = Array.from({ length: 100 }, () => new FrameParser(() => {}, { account, allocate }));
+  const parsers = Array.from({ length: 100 }, () => new FrameParser(() => {}, { budget, allocate }));
   for (const parser of parsers) expect(parser.push(headerOf(0, 30 * MIB))).toBeUndefined();
-  expect(account.bytes).toBeLessThanOrEqual(32 * MIB + 100 * 256 * 1024);
+  expect(budget.bytes).toBeLessThanOrEqual(32 * MIB + 100 * 256 * 1024);
   expect(Math.max(...taken.slice(1))).toBe(256 * 1024);
   for (const parser of parsers) parser.stop();
-  expect(account.bytes).toBe(0);
+  expect(budget.bytes).toBe(0);
 });
 
 test('strangers, however many, take no buffer space from those who were let in, nor from each other for good', () => {
-  const account = new PartialFrameBudget(8 * MIB);
-  const fromStranger = () => new FrameParser(() => {}, { account, limits: UNAUTHENTICATED_LIMITS });
+  const budget = new PartialFrameBudget(8 * MIB);
+  const fromStranger = () => new FrameParser(() => {}, { budget, limits: UNAUTHENTICATED_LIMITS });
   const strangers = Array.from({ length: 100 }, fromStranger);
   for (const parser of strangers) expect(parser.push(headerOf(60_000, 0))).toBeUndefined();
-  expect(account.bytes).toBeLessThanOrEqual(MIB);
-  const known = new FrameParser(() => {}, { account });
-  const dropped = new FrameParser(() => {}, { account, limits: UNAUTHENTICATED_LIMITS, onDropped: () => {} });
+  expect(budget.bytes).toBeLessThanOrEqual(MIB);
+  const known = new FrameParser(() => {}, { budget });
+  const dropped = new FrameParser(() => {}, { budget, limits: UNAUTHENTICATED_LIMITS, onDropped: () => {} });
   known.push(headerOf(0, 8 * MIB));
   expect(known.target(1)).toBeDefined();
-  expect(account.bytes).toBeGreaterThan(MIB);
+  expect(budget.bytes).toBeGreaterThan(MIB);
   // One of them is let in: what it has sent counts with the others', or goes where there is no buffer space for it.
   known.stop();
   strangers[0]!.limits = FRAME_LIMITS;
   for (const parser of strangers.slice(1)) parser.stop();
-  expect(account.bytes).toBe(60_000);
+  expect(budget.bytes).toBe(60_000);
   expect(dropped.push(headerOf(60_000, 0))).toBeUndefined();
-  expect(account.bytes).toBe(120_000);
+  expect(budget.bytes).toBe(120_000);
   for (const parser of [strangers[0]!, dropped]) parser.stop();
-  expect(account.bytes).toBe(0);
+  expect(budget.bytes).toBe(0);
 });
 
 test('a frame that finds no buffer space is read to its end, told, and the next one is whole', () => {
-  const account = new PartialFrameBudget(2 * MIB);
+  const budget = new PartialFrameBudget(2 * MIB);
   const frames: number[] = [];
   const dropped: [FrameHeader, string][] = [];
-  const parser = new FrameParser(({ id }) => frames.push(id), { account, onDropped: (header, cause) => dropped.push([header, cause]) });
+  const parser = new FrameParser(({ id }) => frames.push(id), { budget, onDropped: (header, cause) => dropped.push([header, cause]) });
   const stream = Buffer.concat([frameOf(Buffer.alloc(3), Buffer.alloc(5 * MIB), 7), frameOf(Buffer.alloc(3), Buffer.alloc(9), 8)]);
   for (let at = 0; at < stream.length; at += 65_536) {
     expect(parser.push(stream.subarray(at, at + 65_536))).toBeUndefined();
-    expect(account.bytes).toBeLessThanOrEqual(2 * MIB);
+    expect(budget.bytes).toBeLessThanOrEqual(2 * MIB);
   }
   expect(dropped.map(([{ id, attachmentBytes }, cause]) => [id, attachmentBytes, cause])).toEqual([[7, 5 * MIB, 'full']]);
   expect(frames).toEqual([8]);
-  expect(account.bytes).toBe(0);
+  expect(budget.bytes).toBe(0);
   expect(parser.atBoundary).toBe(true);
 });
 
 test('a frame under way is dropped when its sender turns out to be nobody, wherever its bytes are read to', () => {
-  const account = new PartialFrameBudget(64 * MIB);
+  const budget = new PartialFrameBudget(64 * MIB);
   const dropped: string[] = [];
   const frames: number[] = [];
-  const parser = new FrameParser(({ id }) => frames.push(id), { account, onDropped: (_, cause) => dropped.push(cause) });
+  const parser = new FrameParser(({ id }) => frames.push(id), { budget, onDropped: (_, cause) => dropped.push(cause) });
   parser.push(headerOf(0, MIB, 1));
   const place = parser.target(1)!;
   parser.limits = { ...FRAME_LIMITS, keptBytesMax: 65_536 };
-  expect(account.bytes).toBe(0);
+  expect(budget.bytes).toBe(0);
   parser.advance(place.length - 10); // read where it was told to before
   expect(parser.target(1)).toBeUndefined();
   parser.push(Buffer.concat([Buffer.alloc(10), frameOf(Buffer.alloc(1), Buffer.alloc(0), 2)]));
@@ -92,13 +92,13 @@ test('a frame under way is dropped when its sender turns out to be nobody, where
 });
 
 test('where there is no memory the stream ends with the reason', () => {
-  const account = new PartialFrameBudget();
+  const budget = new PartialFrameBudget();
   const allocate = (): Buffer => {
     throw new RangeError('Array buffer allocation failed');
   };
-  const parser = new FrameParser(() => {}, { account, allocate });
+  const parser = new FrameParser(() => {}, { budget, allocate });
   expect(parser.push(headerOf(0, 64 * MIB - HEADER_BYTES))).toMatch(/no memory/);
-  expect(account.bytes).toBe(0);
+  expect(budget.bytes).toBe(0);
 });
 
 test('the bytes of a body never go where its attachment belongs', () => {
@@ -121,7 +121,7 @@ test('whatever the pieces and the buffer space, each frame comes whole or is tol
       fc.integer({ min: 0, max: 3_000_000 }),
       fc.boolean(),
       (sizes, pieceBytes, room, direct) => {
-        const account = new PartialFrameBudget(room);
+        const budget = new PartialFrameBudget(room);
         const seen: [number, boolean][] = [];
         const parser = new FrameParser(
           ({ id, body, attachment }) => {
@@ -129,7 +129,7 @@ test('whatever the pieces and the buffer space, each frame comes whole or is tol
             expect(body.equals(Buffer.alloc(body.length, 1)) && attachment.equals(Buffer.alloc(attachment.length, 2))).toBe(true);
             seen.push([id, true]);
           },
-          { account, onDropped: ({ id }) => seen.push([id, false]) },
+          { budget, onDropped: ({ id }) => seen.push([id, false]) },
         );
         const stream = Buffer.concat(
           sizes.map(([body, attachment], id) => frameOf(Buffer.alloc(body, 1), Buffer.alloc(attachment, 2), id)),
@@ -142,10 +142,10 @@ test('whatever the pieces and the buffer space, each frame comes whole or is tol
             parser.advance(piece.length);
           } else parser.push(piece);
           at += piece.length;
-          if (account.bytes > room) throw new Error(`${account.bytes} of ${room}`);
+          if (budget.bytes > room) throw new Error(`${budget.bytes} of ${room}`);
         }
         expect(seen.map(([id]) => id)).toEqual(sizes.map((_, id) => id));
-        expect(account.bytes).toBe(0);
+        expect(budget.bytes).toBe(0);
       },
     ),
     { numRuns: 20 },

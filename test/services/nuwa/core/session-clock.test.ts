@@ -67,7 +67,7 @@ describe('sessions in time', () => {
   it('whose closing failed have a whole TTL again', () => {
     const clock = new SessionClock();
     expect(lookUntil(clock, 0, 5_000)).toEqual(['s1@5000', 's2@5000']);
-    clock.closed('s1');
+    clock.onClosed('s1');
     expect(clock.touch(state, 's2', 5_050)).toBe(false);
     expect(clock.touch(state, 's1', 5_050)).toBe(true);
     expect(lookUntil(clock, 5_100, 20_000)).toEqual(['s1@10100']);
@@ -78,7 +78,7 @@ describe('sessions in time', () => {
     const clock = new SessionClock();
     clock.due(script.state, 0, EVERY_MS);
     script.apply({ kind: 'closeSession', session: 's1', why: 'closed' });
-    clock.closed('s1');
+    clock.onClosed('s1');
     expect(clock.touch(script.state, 's1', 100)).toBe(false);
     const due: string[] = [];
     for (let nowMs = 100; nowMs <= 9_000; nowMs += EVERY_MS) due.push(...clock.due(script.state, nowMs, EVERY_MS));

@@ -51,7 +51,7 @@ describe('a server that lost its files', () => {
       expect(problems).toEqual([expect.stringMatching(/nuwa-3 is refused by nuwa-1: the group already exists.*members remove/)]);
       expect(part).toBe('refused');
     });
-    expect(await third.over).toMatch(/^nuwa-3 is refused by nuwa-1/);
+    expect(await third.exitReason).toMatch(/^nuwa-3 is refused by nuwa-1/);
     expect(third.group.leader).toBeUndefined();
   });
 

@@ -31,7 +31,12 @@ export const hostOf = (files: MemoryFiles): StorageEnvironment => ({
 });
 
 export function openOn(files: MemoryFiles, options: Partial<StorageOptions> = {}): Promise<Storage> {
-  return openStorage({ dir: DIR, initialConfig: CONFIG, aheadBytes: 512, ...options }, silentLogger, new ManualClock(), hostOf(files));
+  return openStorage(
+    { dir: DIR, initialConfig: CONFIG, preallocatedBytes: 512, ...options },
+    silentLogger,
+    new ManualClock(),
+    hostOf(files),
+  );
 }
 
 /** An entry that makes one node, named after its index, that holds its term. */

@@ -12,7 +12,7 @@ import { MemoryFiles } from './memory-files.ts';
 const SEGMENT_BYTES = 2_000;
 
 function openWith(files: MemoryFiles, host: Partial<StorageEnvironment>, clock = new ManualClock()): Promise<Storage> {
-  const options: StorageOptions = { dir: DIR, initialConfig: CONFIG, aheadBytes: 512, segmentBytesMax: SEGMENT_BYTES };
+  const options: StorageOptions = { dir: DIR, initialConfig: CONFIG, preallocatedBytes: 512, segmentBytesMax: SEGMENT_BYTES };
   return openStorage(options, silentLogger, clock, { ...hostOf(files), ...host });
 }
 

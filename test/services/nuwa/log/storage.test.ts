@@ -170,7 +170,7 @@ describe('the files of a server', () => {
   });
 
   test('a log that has lost its end, or all of it before there was a snapshot, is refused: it has forgotten votes and entries', async () => {
-    const small = () => openStorage({ dir, initialConfig: CONFIG, segmentBytesMax: 2_000, aheadBytes: 400 }, silentLogger);
+    const small = () => openStorage({ dir, initialConfig: CONFIG, segmentBytesMax: 2_000, preallocatedBytes: 400 }, silentLogger);
     let storage = await small();
     const logs = (): string[] => readdirSync(dir).filter((name) => name.startsWith('log-'));
     for (let index = 1; logs().length < 3; index++)

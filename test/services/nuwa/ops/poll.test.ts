@@ -10,7 +10,7 @@ const EVENTS_MAX = 10;
 function stage() {
   const events = new EventRing({ eventsMax: EVENTS_MAX, bytesMax: 1_000_000 });
   const watchers = new Watchers();
-  const ask = pollHandler({ group: { events, cutOff: false }, watchers } as unknown as NuwaContext);
+  const ask = pollHandler({ group: { events, isCutOff: false }, watchers } as unknown as NuwaContext);
   const context = { signal: new AbortController().signal, remainingMs: () => 60_000 } as CallContext;
   return {
     wait: (path: string, waitMs: number) => ask({ path, recursive: false, afterRevision: events.revision, waitMs }, context),

@@ -11,7 +11,7 @@ test.each([
     {
       kind: 'create table',
       table: 'my t',
-      isLenient: false,
+      ifNotExists: false,
       columns: [
         { name: 'a', type: 'bigint', isRequired: true },
         { name: 'b', type: 'decimal(10, 2)', isRequired: false },
@@ -25,7 +25,7 @@ test.each([
     {
       kind: 'create table',
       table: 't',
-      isLenient: true,
+      ifNotExists: true,
       columns: [
         { name: 'a', type: 'int', isRequired: false },
         { name: 'day', type: 'date', isRequired: false },
@@ -35,7 +35,7 @@ test.each([
   ],
   [
     'create table t partitioned by (a, b) as from x -- all',
-    { kind: 'create table as', table: 't', isLenient: false, partitionedBy: ['a', 'b'], query: 'from x' },
+    { kind: 'create table as', table: 't', ifNotExists: false, partitionedBy: ['a', 'b'], query: 'from x' },
   ],
   ['insert into t values (1)', { kind: 'insert', table: 't', overwrites: false, isByName: false, query: 'values (1)', rows: [['1']] }],
   [
@@ -76,15 +76,15 @@ test.each([
     { kind: 'delete', table: 't', alias: 'x', where: '(select true where true)' },
   ],
   ['truncate table t', { kind: 'truncate', table: 't' }],
-  ['drop view if exists v', { kind: 'drop view', table: 'v', isLenient: true }],
+  ['drop view if exists v', { kind: 'drop view', table: 'v', ifExists: true }],
   [
     'alter table t add b text',
-    { kind: 'add column', table: 't', isLenient: false, column: { name: 'b', type: 'text', isRequired: false } },
+    { kind: 'add column', table: 't', ifNotExists: false, column: { name: 'b', type: 'text', isRequired: false } },
   ],
-  ['alter table t drop column if exists b', { kind: 'drop column', table: 't', column: 'b', isLenient: true }],
+  ['alter table t drop column if exists b', { kind: 'drop column', table: 't', column: 'b', ifExists: true }],
   ['alter table t rename a to b', { kind: 'rename column', table: 't', column: 'a', to: 'b' }],
   ['alter table t rename to B', { kind: 'rename table', table: 't', to: 'b' }],
-  ['create or replace view v as select 1', { kind: 'create view', table: 'v', isLenient: false, replaces: true, query: 'select 1' }],
+  ['create or replace view v as select 1', { kind: 'create view', table: 'v', ifNotExists: false, replaces: true, query: 'select 1' }],
   ["comment on column t.a is 'it''s'", { kind: 'comment', table: 't', column: 'a', text: "it's" }],
   ['comment on table t is null', { kind: 'comment', table: 't', text: null }],
   [
@@ -116,7 +116,7 @@ test.each([
       isStrict: false,
     },
   ],
-  ['drop function if exists F', { kind: 'drop function', name: 'f', isLenient: true }],
+  ['drop function if exists F', { kind: 'drop function', name: 'f', ifExists: true }],
 ])('%s', (sql, expected) => {
   expect(read(sql)).toEqual(expected);
 });

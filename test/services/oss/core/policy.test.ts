@@ -17,7 +17,7 @@ const asked = (changes: Partial<PolicyRequest> = {}): PolicyRequest => ({
   caller: 'alice',
   action: 's3:GetObject',
   resource: 'b/a',
-  facts: () => undefined,
+  conditionValues: () => undefined,
   ...changes,
 });
 
@@ -65,7 +65,7 @@ describe('a policy', () => {
     ['NotIpAddress', { 'aws:SourceIp': '::/0' }, { 'aws:sourceip': '10.0.0.2' }, true],
   ])('can ask for %s %j', (operator, tests, facts, holds) => {
     const policy = policyOf(statement({ Action: 's3:ListBucket', Resource: 'arn:aws:s3:::b', Condition: { [operator]: tests } }));
-    expect(evaluatePolicy(policy, asked({ action: 's3:ListBucket', resource: 'b', facts: (key) => facts[key] }))).toBe(
+    expect(evaluatePolicy(policy, asked({ action: 's3:ListBucket', resource: 'b', conditionValues: (key) => facts[key] }))).toBe(
       holds ? 'allow' : undefined,
     );
   });

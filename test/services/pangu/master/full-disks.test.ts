@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { HEALING_DEFAULTS } from '../../../../services/pangu/core/healing.ts';
 import { RateLimiter } from '../../../../services/pangu/core/pace.ts';
+import { REPAIR_DEFAULTS } from '../../../../services/pangu/core/repair-settings.ts';
 import { repairChunks } from '../../../../services/pangu/master/control/repair-chunks.ts';
 import { findReplicationProblems } from '../../../../services/pangu/master/control/replication-problems.ts';
 import { fsckChunks } from '../../../../services/pangu/master/ops/fsck.ts';
@@ -20,7 +20,7 @@ it('a file that is written with fewer copies than it wants, as disks are full, i
   // Nobody answers for these servers.
   const { problems } = await fsckChunks(context, { path: '/', limit: 10, verify: false, silent: ['n1'] });
   expect(problems).toMatchObject([{ kind: 'under', path: '/one-copy', detail: '1 of 3 replicas, and no other server has enough space' }]);
-  const control = { ...context, holder: 'test', ending: new AbortController().signal, healing: async () => HEALING_DEFAULTS };
+  const control = { ...context, holder: 'test', ending: new AbortController().signal, repairSettings: async () => REPAIR_DEFAULTS };
   for (let look = 0; look < 2; look++) {
     const { lacking } = await findReplicationProblems(context, 10);
     expect(await repairChunks(control, lacking, new RateLimiter(1e9))).toEqual({ made: 0, bytes: 0 });

@@ -41,5 +41,5 @@ test('status names each build that does not fit, and subscriptions that ran with
 
 test('a workflow waits without a limit while a primary rebuilds indexes', () => {
   const instances = [standby('a'), standby('b', { state: 'upgrading', build: OTHER })];
-  expect(waitReasonFor({ kind: 'ready', nodes: ['a', 'b'] }, shop(), instances)).toMatchObject({ isWork: true });
+  expect(waitReasonFor({ kind: 'ready', nodes: ['a', 'b'] }, shop(), instances)).toMatchObject({ isDataWork: true });
 });

@@ -19,7 +19,7 @@ describe('a workflow that waits for a whole database', () => {
     [
       'waits without a limit for a copy',
       [primary(), standby('b'), standby('c', { state: 'copying' })],
-      { why: 'c is copying', isWork: true },
+      { why: 'c is copying', isDataWork: true },
     ],
     [
       'waits for a synchronous standby',

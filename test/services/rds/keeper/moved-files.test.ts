@@ -7,7 +7,7 @@ import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { postgresPrograms } from '../../../../infra/setup/postgres.ts';
 import { suitableBuildIn } from '../../../../infra/setup/postgres-builds.ts';
-import { adoptCollations } from '../../../../services/archive/client.ts';
+import { reindexChangedCollations } from '../../../../services/archive/client.ts';
 import { changedCollations } from '../../../../services/rds/core/build-mismatch.ts';
 import { settingsOf } from '../../../../services/rds/core/postgres-settings.ts';
 import { inDatabaseAt, type PostgresSocket } from '../../../../services/rds/keeper/connect.ts';
@@ -68,7 +68,7 @@ async function run(statements: string, database = 'shop', user = 'postgres'): Pr
 
 const age = (database?: string): Promise<unknown> => run(`update pg_collation set collversion = '1' where collprovider = 'i'`, database);
 const changed = async (): Promise<string[]> => changedCollations(await inventoryOf(socket));
-const adopt = (beforeRebuild?: () => Promise<void>): Promise<number> => adoptCollations(inDatabaseAt(socket), beforeRebuild);
+const adopt = (beforeRebuild?: () => Promise<void>): Promise<number> => reindexChangedCollations(inDatabaseAt(socket), beforeRebuild);
 
 describe('a changed collation', () => {
   test('that only the body of a function names is found, and other indexes are left alone', async () => {

@@ -67,7 +67,7 @@ test('requests are split in services that come before and after the shares', () 
 describe('the instance for a request', () => {
   const instance = (port: number, more: Partial<Instance> = {}): Instance => ({
     ...at('shop', 'web', port),
-    underWay: 0,
+    inFlight: 0,
     lastRequest: 0,
     failedAtMs: Number.NEGATIVE_INFINITY,
     ...more,
@@ -76,7 +76,7 @@ describe('the instance for a request', () => {
     chooseInstance({ instances: new Set(instances) }, { tried: new Set(tried) }, 10_000)?.port;
 
   test('has the fewest requests under way', () => {
-    expect(chosen([instance(1, { underWay: 2 }), instance(2, { underWay: 1 }), instance(3, { underWay: 3 })])).toBe(2);
+    expect(chosen([instance(1, { inFlight: 2 }), instance(2, { inFlight: 1 }), instance(3, { inFlight: 3 })])).toBe(2);
   });
 
   test('has waited longest, if several have as many', () => {
@@ -84,7 +84,7 @@ describe('the instance for a request', () => {
   });
 
   test('has not just failed, unless all have', () => {
-    const [failed, busy] = [instance(1, { failedAtMs: 9_500 }), instance(2, { underWay: 9 })];
+    const [failed, busy] = [instance(1, { failedAtMs: 9_500 }), instance(2, { inFlight: 9 })];
     expect(chosen([failed, busy])).toBe(2);
     expect(chosen([failed])).toBe(1);
     expect(chosen([{ ...failed, failedAtMs: 8_000 }, busy])).toBe(1);
@@ -92,7 +92,7 @@ describe('the instance for a request', () => {
 
   test('has the version that should get it, if such an instance is healthy', () => {
     const isMeant = (version: string): boolean => version === '2.0.0';
-    const [old, canary] = [instance(1), instance(2, { version: '2.0.0', underWay: 9 })];
+    const [old, canary] = [instance(1), instance(2, { version: '2.0.0', inFlight: 9 })];
     const of = (instances: Instance[], tried: Instance[] = []) =>
       chooseInstance({ instances: new Set(instances) }, { tried: new Set(tried), isMeant }, 10_000)?.port;
     expect(of([old, canary])).toBe(2);

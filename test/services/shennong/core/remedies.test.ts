@@ -1,13 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import { recordsOfEndedAlerts } from '../../../../services/shennong/core/ended-alerts.ts';
-import { planRemedy, type RemedyFacts } from '../../../../services/shennong/core/plan-remedy.ts';
-import { troubleOf } from '../../../../services/shennong/core/troubles.ts';
+import { type ClusterHealth, planRemedy } from '../../../../services/shennong/core/plan-remedy.ts';
+import { remedyTargetOf } from '../../../../services/shennong/core/remedy-targets.ts';
 
-const NOTHING: RemedyFacts = { nodes: [], disks: [], isSupervised: false, firing: [] };
+const NOTHING: ClusterHealth = { nodes: [], disks: [], isSupervised: false, firing: [] };
 
 describe('a sick node', () => {
   const sick = (node: string) => ({ alert: 'NodeSick', node }) as const;
-  const plan = (nodes: RemedyFacts['nodes'], firing: RemedyFacts['firing'] = []) => planRemedy(sick('a'), { ...NOTHING, nodes, firing });
+  const plan = (nodes: ClusterHealth['nodes'], firing: ClusterHealth['firing'] = []) =>
+    planRemedy(sick('a'), { ...NOTHING, nodes, firing });
   const three = [{ id: 'a' }, { id: 'b' }, { id: 'c' }];
 
   test('is drained if two thirds of the nodes go on', () => {
@@ -28,7 +29,7 @@ describe('a sick node', () => {
 describe('a slow disk', () => {
   const slow = (disk: string) => ({ alert: 'DiskSlow', node: 'a', disk }) as const;
   const disk = (path: string, freeBytes: number, state = 'healthy') => ({ path, state, freeBytes, totalBytes: 100 });
-  const plan = (disks: RemedyFacts['disks'], firing: RemedyFacts['firing'] = []) => {
+  const plan = (disks: ClusterHealth['disks'], firing: ClusterHealth['firing'] = []) => {
     const { action, risk } = planRemedy(slow('/1'), { ...NOTHING, disks, firing });
     return [action.kind, risk !== undefined];
   };
@@ -43,10 +44,10 @@ describe('a slow disk', () => {
 });
 
 test('a process that hangs is killed only if a launcher starts it again', () => {
-  const trouble = troubleOf({ alert: 'ProcessHangs', labels: { role: 'oss', host: 'm1', pid: '7', severity: 'critical' } })!;
+  const trouble = remedyTargetOf({ alert: 'ProcessHangs', labels: { role: 'oss', host: 'm1', pid: '7', severity: 'critical' } })!;
   expect(planRemedy(trouble, { ...NOTHING, isSupervised: true }).action).toEqual({ kind: 'restart', pid: 7 });
   expect(planRemedy(trouble, NOTHING)).toEqual({ action: { kind: 'none' }, text: expect.stringContaining('kill process 7 on m1') });
-  expect(troubleOf({ alert: 'NodeDown', labels: { node: 'a' } })).toBeUndefined();
+  expect(remedyTargetOf({ alert: 'NodeDown', labels: { node: 'a' } })).toBeUndefined();
 });
 
 test('a record has ended only if Prometheus has evaluated its rule, and has no such alert', () => {

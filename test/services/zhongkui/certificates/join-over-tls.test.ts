@@ -18,14 +18,14 @@ let address: string;
 let elsewhere: string;
 const undo: (() => unknown)[] = [];
 
-async function serving(of: AuthorityStage, strangers: boolean): Promise<string> {
+async function serving(of: AuthorityStage, allowsAnonymous: boolean): Promise<string> {
   const keeper = await openCertificateManager({ files: of.filesOf('m0') });
   const server = await serve({
     address: 'tls://127.0.0.1:0',
     implementations: [implement(joinService, of.ask)],
     guard: 'none',
     tls: keeper,
-    strangers,
+    allowsAnonymous,
     log: silentLogger,
   });
   undo.push(
@@ -128,7 +128,7 @@ test('who shows a certificate of another authority is turned away at the authori
     clientOptions: (host) => clientOptions.call(keeper, host),
     serverOptions: () => ({}),
     onRenewed: () => () => {},
-    problemOf: () => undefined,
+    verifyChain: () => undefined,
   };
   await expect(clientOf(blind).service(reflectionService, address).health({})).rejects.toThrow(/your certificate is of another authority/);
 });

@@ -7,9 +7,9 @@ test('entries count when their write is done, in order', () => {
   const first = disk.issue(5, false);
   const second = disk.issue(8, false);
   expect([disk.writtenIndex, disk.idle]).toEqual([3, false]);
-  disk.written(first);
+  disk.markWritten(first);
   expect(disk.writtenIndex).toBe(5);
-  disk.written(second);
+  disk.markWritten(second);
   expect([disk.writtenIndex, disk.idle]).toEqual([8, true]);
 });
 
@@ -17,8 +17,8 @@ test('one word may tell of several writes, and tell it twice', () => {
   const disk = new Disk(0);
   disk.issue(1, false);
   disk.issue(2, false);
-  disk.written(2);
-  disk.written(1);
+  disk.markWritten(2);
+  disk.markWritten(1);
   expect([disk.writtenIndex, disk.idle]).toEqual([2, true]);
 });
 
@@ -27,9 +27,9 @@ test('entries that were cut off while they were being written do not count when 
   const old = disk.issue(8, false);
   disk.truncatedFrom(6);
   const next = disk.issue(9, false);
-  disk.written(old);
+  disk.markWritten(old);
   expect(disk.writtenIndex).toBe(5);
-  disk.written(next);
+  disk.markWritten(next);
   expect(disk.writtenIndex).toBe(9);
 });
 
@@ -44,10 +44,10 @@ test('a snapshot that was loaded counts whatever the writes before it held', () 
   const old = disk.issue(8, true);
   disk.reset(20);
   expect([disk.writtenIndex, disk.hasHardState]).toEqual([20, false]);
-  disk.written(old);
+  disk.markWritten(old);
   expect([disk.writtenIndex, disk.hasHardState]).toEqual([20, true]);
 });
 
 test('a write that was never issued cannot be done', () => {
-  expect(() => new Disk(0).written(1)).toThrow('the last issued is 0');
+  expect(() => new Disk(0).markWritten(1)).toThrow('the last issued is 0');
 });

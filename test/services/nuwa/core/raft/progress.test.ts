@@ -12,7 +12,7 @@ describe('a probe (section 3.5)', () => {
   test('is one append at a time, and does not move on by itself', () => {
     const progress = new Progress(5, 0);
     expect(progress.maySend(9)).toBe(true);
-    progress.sent(8);
+    progress.markSent(8);
     expect([progress.maySend(9), progress.nextIndex]).toEqual([false, 5]);
   });
 
@@ -31,8 +31,8 @@ describe('a probe (section 3.5)', () => {
 describe('replication ahead of the answers (section 10.2.2)', () => {
   test('has a bounded number of appends under way', () => {
     const progress = replicating(0);
-    progress.sent(2);
-    progress.sent(4);
+    progress.markSent(2);
+    progress.markSent(4);
     expect([progress.maySend(2), progress.maySend(3), progress.nextIndex]).toEqual([false, true, 5]);
     expect(progress.accepted(1)).toBe(true);
     expect(progress.appendsInFlight).toBe(2);
@@ -44,8 +44,8 @@ describe('replication ahead of the answers (section 10.2.2)', () => {
 
   test('an answer that comes late or twice is no news and lowers nothing', () => {
     const progress = replicating(0);
-    progress.sent(2);
-    progress.sent(4);
+    progress.markSent(2);
+    progress.markSent(4);
     progress.accepted(4);
     expect([progress.accepted(2), progress.matchIndex, progress.nextIndex]).toEqual([false, 4, 5]);
   });
@@ -58,13 +58,13 @@ describe('replication ahead of the answers (section 10.2.2)', () => {
 
   test('refusals are news where something under way may be lost', () => {
     const progress = replicating(3);
-    progress.sent(5);
+    progress.markSent(5);
     expect([2, 3, 4, 5, 6].map((index) => progress.isRefusalNew(index))).toEqual([false, false, true, true, false]);
   });
 
   test('going back to a probe forgets what was under way', () => {
     const progress = replicating(3);
-    progress.sent(5);
+    progress.markSent(5);
     progress.becomeProbe(4);
     expect([progress.appendsInFlight, progress.maySend(1), progress.nextIndex]).toEqual([0, true, 4]);
   });

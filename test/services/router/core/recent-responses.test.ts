@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { RecentResponses } from '../../../../services/router/core/recent-answers.ts';
+import { RecentResponses } from '../../../../services/router/core/recent-responses.ts';
 
 const instance = (port: number) => ({
   application: 'shop',
@@ -7,7 +7,7 @@ const instance = (port: number) => ({
   version: '1',
   host: 'a',
   port,
-  underWay: 0,
+  inFlight: 0,
   lastRequest: 0,
   failedAtMs: 0,
 });

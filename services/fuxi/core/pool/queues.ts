@@ -1,5 +1,5 @@
 /**
- * The priority queues (`Line`) in which requests for containers wait at FuxiMaster. A `Requester` is the request of one TaskMaster.
+ * The priority queues in which requests for containers wait at FuxiMaster. A `Requester` is the request of one TaskMaster.
  *
  * Requests with the same container size and the same allowed nodes (the same `Shape`) fit in the same places. So each quota group has one queue per
  * shape, and the scheduler checks only the head of each queue: if the head doesn't fit, no request behind it does. Quotas are checked against the
@@ -9,7 +9,7 @@ import { compareGroups, type Group, type Load } from './groups.ts';
 import type { NodeConstraints, Shape } from './shapes.ts';
 import type { Pool, Requester } from './state.ts';
 
-export interface Line {
+export interface RequestQueue {
   readonly group: Group;
   readonly shape: Shape;
   readonly load: Load;
@@ -27,33 +27,37 @@ export const isWithinMinimum = (requester: Requester): boolean =>
   requester.group.path.some((group) => group.guarantees(requester.load, grantSizeOf(requester)));
 
 /**
- * A quota group at its maximum may reserve the quota that becomes free for one waiting request (`savesFor`), and later requests get nothing
- * meanwhile. Returns the earlier request, if any, whose reservation in this request's group or an ancestor blocks this one.
+ * A quota group at its maximum may reserve the quota that becomes free for one waiting request, and later requests get nothing meanwhile. Returns the
+ * earlier request, if any, whose reservation in this request's group or an ancestor blocks this one.
  */
-export const savedFor = (requester: Requester): Requester | undefined =>
-  requester.group.path.find(({ savesFor }) => savesFor && savesFor !== requester && compareRequesters(savesFor, requester) < 0)?.savesFor;
+export const blockingReservationOf = (requester: Requester): Requester | undefined =>
+  requester.group.path.find(
+    ({ quotaReservedFor }) => quotaReservedFor && quotaReservedFor !== requester && compareRequesters(quotaReservedFor, requester) < 0,
+  )?.quotaReservedFor;
 
-/** A request may use nodes with its labels. Nodes that are reserved for a quota group are allowed only if that group is in `reserving`. */
-export const constraintsOf = ({ labels, group }: Requester): NodeConstraints => ({ labels, reserving: group.reserving });
+/**
+ * A request may use nodes with its labels. Nodes that are reserved for a quota group are allowed only for requests of that group and its subgroups.
+ */
+export const constraintsOf = ({ labels, group }: Requester): NodeConstraints => ({ labels, nodeReservations: group.nodeReservations });
 
 /** Adds the request to its queue or removes it. Call after each change to what the request wants or holds. */
-export function updateLine(pool: Pool, requester: Requester): void {
-  const waits = missingContainersOf(requester) > 0;
-  if (waits && !requester.line) enterLine(pool, requester);
-  else if (!waits) leaveLine(requester);
+export function updateQueue(pool: Pool, requester: Requester): void {
+  const isWaiting = missingContainersOf(requester) > 0;
+  if (isWaiting && !requester.queue) enqueue(pool, requester);
+  else if (!isWaiting) dequeue(requester);
 }
 
-function enterLine(pool: Pool, requester: Requester): void {
+function enqueue(pool: Pool, requester: Requester): void {
   const { group, resources, load } = requester;
   const shape = pool.shapes.find(resources, constraintsOf(requester), pool.nodes.values());
-  let line = group.lines.get(shape);
-  if (!line) {
-    line = { group, shape, load, requesters: [] };
-    group.lines.set(shape, line);
-    shape.lines++;
+  let queue = group.queues.get(shape);
+  if (!queue) {
+    queue = { group, shape, load, requesters: [] };
+    group.queues.set(shape, queue);
+    shape.queueCount++;
   }
-  insert(line.requesters, requester);
-  requester.line = line;
+  insert(queue.requesters, requester);
+  requester.queue = queue;
 }
 
 function insert(requesters: Requester[], requester: Requester): void {
@@ -69,23 +73,23 @@ function insert(requesters: Requester[], requester: Requester): void {
 const remove = (requesters: Requester[], requester: Requester): void => void requesters.splice(requesters.indexOf(requester), 1);
 
 /** Removes the request from its queue. Call before changing any field that the sort order depends on. */
-export function leaveLine(requester: Requester): void {
-  const { line } = requester;
-  if (!line) return;
-  remove(line.requesters, requester);
-  requester.line = undefined;
-  if (line.requesters.length > 0) return;
-  line.group.lines.delete(line.shape);
-  line.shape.lines--;
+export function dequeue(requester: Requester): void {
+  const { queue } = requester;
+  if (!queue) return;
+  remove(queue.requesters, requester);
+  requester.queue = undefined;
+  if (queue.requesters.length > 0) return;
+  queue.group.queues.delete(queue.shape);
+  queue.shape.queueCount--;
 }
 
 /** Call when a request got a container. Stamps it and its groups with a rising counter, `turn`, which moves it behind its job's other tasks. */
 export function endTurn(pool: Pool, requester: Requester): void {
-  const { line } = requester;
-  if (line) remove(line.requesters, requester);
+  const { queue } = requester;
+  if (queue) remove(queue.requesters, requester);
   requester.turn = ++pool.turn;
   for (const group of requester.group.path) group.turn = pool.turn;
-  if (line) insert(line.requesters, requester);
+  if (queue) insert(queue.requesters, requester);
 }
 
 /** Higher priority goes first, then the older job, so that jobs finish one by one instead of all at the end. The tasks of one job take turns. */
@@ -95,11 +99,11 @@ const compareInGroup = (a: Requester, b: Requester): number =>
 /** Negative if `a` is served before `b`. */
 export const compareRequesters = (a: Requester, b: Requester): number => compareGroups(a.group, b.group) || compareInGroup(a, b);
 
-export function* allLines(pool: Pool): Generator<Line> {
-  for (const group of pool.groups.groups) yield* group.lines.values();
+export function* allQueues(pool: Pool): Generator<RequestQueue> {
+  for (const group of pool.groups.groups) yield* group.queues.values();
 }
 
 /** All waiting requests, the next one first. */
 export function waitingRequesters(pool: Pool): Requester[] {
-  return [...allLines(pool)].flatMap(({ requesters }) => requesters).sort(compareRequesters);
+  return [...allQueues(pool)].flatMap(({ requesters }) => requesters).sort(compareRequesters);
 }

@@ -46,14 +46,14 @@ for (my $ended = "";;) {
   $ended = "$? $errno\n";
 }`;
 
-export class Starter {
+export class ForkServer {
   readonly #onLost: () => void;
   #perl: ChildProcessByStdio<Writable, Readable, null> | undefined;
   #lines: AsyncIterator<string> | undefined;
   #isAvailable = process.platform === 'linux';
   #hasStarted = false;
 
-  /** `onLost` is called if the starter dies, because the exit status of its command is then lost. */
+  /** `onLost` is called if the fork server dies, because the exit status of its command is then lost. */
   constructor(onLost: () => void) {
     this.#onLost = onLost;
   }
@@ -79,7 +79,7 @@ export class Starter {
     return { pid, stdin, stdout: stdout!, stderr: stderr!, exited, kill: () => isOver || !pid || sendSignal(pid, 'SIGKILL') };
   }
 
-  /** @returns the runner's ends of stdout, stderr and stdin, or undefined if the starter is unavailable */
+  /** @returns the runner's ends of stdout, stderr and stdin, or undefined if the fork server is unavailable */
   async #openPipes(hasInput: boolean): Promise<number[] | undefined> {
     const opened: number[] = [];
     try {

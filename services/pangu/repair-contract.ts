@@ -1,11 +1,11 @@
-/** The part of `masterService` for redundancy ("healing"): the ledger (a log of replica losses and repairs), fsck, and running repairs. */
+/** The part of `masterService` for redundancy: the ledger (a log of replica losses and repairs), fsck, and running repairs. */
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
 import { ADMIN, ADMIN_PATH } from './access-contract.ts';
 import { bytesSchema, idSchema, nodeSchema, pathSchema } from './contract-fields.ts';
 import { FSCK_KINDS } from './core/fsck.ts';
-import { healingSchema } from './core/healing.ts';
 import { LEDGER_KINDS } from './core/ledger.ts';
+import { repairSettingsSchema } from './core/repair-settings.ts';
 
 export const LEDGER_LIMIT_MAX = 5_000;
 export const FSCK_LIMIT_MAX = 10_000;
@@ -59,7 +59,7 @@ export const lackingSchema = z.object({
 
 const claimSchema = z.object({ holder: z.string(), untilMs: z.number() });
 
-export const healingMethods = {
+export const repairMethods = {
   /** Entries of the ledger, newest first. `before`: only entries older than the one with this id. */
   ledger: idempotentMethod({
     request: z.object({
@@ -125,7 +125,11 @@ export const healingMethods = {
     }),
     access: ADMIN,
   }),
-  healingSettings: idempotentMethod({ response: healingSchema, access: ADMIN }),
+  healingSettings: idempotentMethod({ response: repairSettingsSchema, access: ADMIN }),
   /** Changes only the given settings. */
-  setHealing: idempotentMethod({ request: z.object({ settings: healingSchema.partial() }), response: healingSchema, access: ADMIN }),
+  setHealing: idempotentMethod({
+    request: z.object({ settings: repairSettingsSchema.partial() }),
+    response: repairSettingsSchema,
+    access: ADMIN,
+  }),
 };

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, describe, expect, test, vi } from 'vitest';
 import { type CommandProcess, type CommandStart, spawnCommand } from '../../../../services/fuxi/runner/command-process.ts';
-import { Starter } from '../../../../services/fuxi/runner/starter.ts';
+import { ForkServer } from '../../../../services/fuxi/runner/fork-server.ts';
 import { lacksLinux } from '../../../helpers/requirements.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'feitian-test-'));
@@ -18,11 +18,11 @@ async function run(start: Start, command: string[], { env = {}, input }: { env?:
   const [exit, stdout, stderr] = await Promise.all([child.exited.catch(({ code }) => ({ code })), text(child.stdout), text(child.stderr)]);
   return { ...exit, stdout, stderr };
 }
-const through = (starter: Starter): Start => starter.start.bind(starter);
+const through = (forkServer: ForkServer): Start => forkServer.start.bind(forkServer);
 
 describe.each<[string, Start]>([
   ['Node', (start) => spawnCommand(start)],
-  ['the starter', through(new Starter(() => {}))],
+  ['the fork server', through(new ForkServer(() => {}))],
 ])('a command that %s starts', (_, start) => {
   test('gets its words as they are, its directory, and only its own variables', async () => {
     const words = ['', 'a b', '$HOME;', '飞天\n', "'", ''];
@@ -64,12 +64,13 @@ describe.each<[string, Start]>([
   });
 });
 
-describe.skipIf(lacksLinux())('the starter', () => {
-  const parentOf = async (starter: Starter): Promise<number> => Number((await run(through(starter), ['sh', '-c', 'echo $PPID'])).stdout);
+describe.skipIf(lacksLinux())('the fork server', () => {
+  const parentOf = async (forkServer: ForkServer): Promise<number> =>
+    Number((await run(through(forkServer), ['sh', '-c', 'echo $PPID'])).stdout);
 
   test('is the parent of the commands, and reports its own death', async () => {
     const onLost = vi.fn();
-    const parent = await parentOf(new Starter(onLost));
+    const parent = await parentOf(new ForkServer(onLost));
     expect(parent).not.toBe(process.pid);
     process.kill(parent, 'SIGKILL');
     await vi.waitFor(() => expect(onLost).toHaveBeenCalledOnce());
@@ -77,6 +78,6 @@ describe.skipIf(lacksLinux())('the starter', () => {
 
   test('leaves the commands to Node if there is no Perl', async () => {
     vi.stubEnv('PATH', directory);
-    expect(await parentOf(new Starter(() => {})).finally(() => vi.unstubAllEnvs())).toBe(process.pid);
+    expect(await parentOf(new ForkServer(() => {})).finally(() => vi.unstubAllEnvs())).toBe(process.pid);
   });
 });

@@ -1,10 +1,10 @@
-/** Settings for re-replication and cleanup ("healing"), shared by all masters and stored in a table. */
+/** Settings for re-replication and cleanup, which `feitian fs healing` changes. They are shared by all masters and stored in a table. */
 import { z } from 'zod';
 import { LEDGER_KEEP_MS_DEFAULT } from './ledger.ts';
 
 const MIB = 1024 * 1024;
 
-export const healingSchema = z.object({
+export const repairSettingsSchema = z.object({
   // A shorter time re-replicates chunks that a restart would have brought back; a longer one leaves them with fewer replicas.
   deadAfterMs: z.int().min(0).describe('a chunk server that is down for this long counts as dead, and its chunks are copied'),
   // A higher rate repairs sooner, but slows down readers and writers.
@@ -24,9 +24,9 @@ export const healingSchema = z.object({
   sweepMs: z.int().min(1).describe('interval between checks of the files on the disks'),
   ledgerKeepMs: z.int().min(0).describe('how long "feitian fs ledger" keeps losses and repairs'),
 });
-export type HealingSettings = z.output<typeof healingSchema>;
+export type RepairSettings = z.output<typeof repairSettingsSchema>;
 
-export const HEALING_DEFAULTS: HealingSettings = {
+export const REPAIR_DEFAULTS: RepairSettings = {
   deadAfterMs: 10 * 60_000,
   repairBytesPerSecond: 64 * MIB,
   copiesPerNode: 2,
