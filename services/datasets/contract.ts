@@ -127,6 +127,8 @@ export interface SplitsFile {
   files: string[];
   /** The version of each file (`versionOf` in services/datasets/files-contract.ts). A reader fails if it finds another one. An empty version is not checked. */
   versions?: string[];
+  /** File sizes in bytes. Set if the ranges count something other than bytes. */
+  sizes?: number[];
   /** For a job that copies files (the operator `copy`): each file's name below the destination directory. */
   names?: string[];
   /** Tells runners of earlier versions to decompress. Current runners detect compression from each file's first bytes. */

@@ -10,7 +10,7 @@
  */
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
-import type { InputFormat, RecordFormat, Splits, TableFormat } from '../datasets/contract.ts';
+import type { InputFormat, RecordFormat, Splits, TableFormat, TextFormat } from '../datasets/contract.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import { resourceOf } from '../kuafu/resource-contract.ts';
 import type { SortOrder } from './core/sort-options.ts';
@@ -23,11 +23,14 @@ export const FUXI_CODES = [
   'InputCorrupt', // the input does not have the format that the job document declares
   'OutputExists', // the destination exists and `overwrite` is false
   'ProgramNotFound', // the command, module or package does not exist
+  'InstallFailed', // the libraries of a task could not be installed
+  'SecretNotFound', // a task names a secret, or binds a resource, that does not exist
+  'CheckFailed', // the rows of a task violate its `checks`
   'ProgramFailed', // non-zero exit code, killed by a signal, or the module threw an error; details.exitCode, details.stderr
   'ShuffleLost', // outputs of an earlier task can no longer be read; details.task, details.instances
   'StorageFailed', // Pangu could not read or write, for example for lack of space or replicas; the message has the cause
   'NodeLost', // the node or its Tubo failed during the attempt
-  'TimedOut', // the job's `timeout` has passed
+  'TimedOut', // the `timeout` of the job or of a task has passed
   'Killed', // stopped on purpose: cancelled, container revoked, or another attempt finished first
   'UnknownContainer',
   'SubmitterUnknown', // the cluster requires signed jobs, and the signature is missing or not valid
@@ -124,7 +127,11 @@ export interface ShuffleSource {
 
 export type TaskInput =
   | { kind: 'none' }
-  | { kind: 'files'; splits: Splits; format: InputFormat }
+  /**
+   * `isWhole`: the splits are planned for one instance, and every instance reads them all. `countsRows`: the ranges of these Parquet files are
+   * `[file index, first row, number of rows]`, and the splits have `sizes`.
+   */
+  | { kind: 'files'; splits: Splits; format: InputFormat; isWhole?: true; countsRows?: true }
   /** The source tasks' output, merged by key. `ranges` (range shuffles): the number of readers, and where they agree on boundaries. */
   | { kind: 'shuffle'; from: ShuffleSource[]; ranges?: { directory: string; count: number } };
 
@@ -135,7 +142,7 @@ export type TaskOutput = { kind: 'none' } | OneOutput | { kind: 'several'; outpu
 
 /** Lists the outputs of a task. Each output gets all of the task's records. The output to be published comes first. */
 export function outputsOf<One>(
-  output: { kind: 'none' } | { kind: 'several'; outputs: One[] } | (One & { kind: 'shuffle' | 'files' }),
+  output: { kind: 'none' } | { kind: 'several'; outputs: One[] } | (One & { kind: 'shuffle' | 'files' | 'table' }),
 ): One[] {
   if (output.kind === 'none') return [];
   return output.kind === 'several' ? output.outputs : [output];
@@ -148,17 +155,41 @@ export type OneOutput =
    * program's `combine` is not used. `verbatim`: a command reads them `one-to-one`, so a line keeps a `\r` or a tab at its end.
    */
   | { kind: 'shuffle'; directory: string; partitions: number; by?: Shuffle; asIs?: true; verbatim?: true }
-  /** One file per attempt at `attemptPath(directory, …)`, published when the job is done. `format`: the table format that SQL writes. @default lines */
-  | { kind: 'files'; directory: string; format?: TableFormat };
+  /**
+   * One file per attempt at `attemptPath(directory, …)`, published when the job is done. `format`: the table format, by default lines. `isTable`: the
+   * file is the task's table, which later tasks read. It is Parquet that keeps the exact column types, and is never published.
+   */
+  | { kind: 'files'; directory: string; format?: TableFormat; isTable?: true };
 
 export type Program =
-  | { command: string[] }
+  | CommandProgram
+  | FunctionProgram
   | { module: string }
   | { sql: string }
   | SortProgram
   | CopyProgram
   | PartitionProgram
   | QueryProgram;
+
+/** With `stdin` or `stdout`, the command reads or writes a table in that format, instead of lines or key-value records. */
+export interface CommandProgram {
+  command: string[];
+  stdin?: TextFormat;
+  stdout?: TextFormat;
+}
+
+/** A user's function or class that takes a table and returns one. */
+export interface FunctionProgram {
+  /** `<file>#<name>` */
+  function: string;
+  language: 'python' | 'typescript';
+  /** The function is called for each batch of at most this many rows. @default it is called once, with all rows */
+  batchRows?: number;
+}
+
+export type JsonValue = null | boolean | number | string | JsonValue[] | { [key: string]: JsonValue };
+/** The values that `forEach` gives to one instance, by name. */
+export type InstanceValues = Record<string, JsonValue>;
 
 /** The operator `sort` is two tasks: `sort` sorts the parts of the input, and `merge` merges them. */
 export interface SortProgram {
@@ -199,7 +230,7 @@ export interface Container {
 }
 
 export interface BatchRequest {
-  job: { workflowId: string; runId: string; name: string; user: string };
+  job: { workflowId: string; runId: string; name: string; user: string; quotaGroup?: string };
   task: string;
   /** The workflow that receives the `partial` signal. */
   taskWorkflowId: string;
@@ -212,12 +243,24 @@ export interface BatchRequest {
   package?: string;
   /** Like `package`, for a task without one: the files uploaded with the job. The node adds the files of its program directories. */
   programs?: string;
+  /** Pangu path of a `.tgz` with the document's `files`, unpacked after `package` or `programs`. */
+  files?: string;
   /** Pangu path of a tar with the root file system that the command runs in. */
   image?: string;
   /** The command can't reach any network. */
   network?: false;
   /** The date and the parameters of the job, for the environment of the program. */
   variables?: Record<string, string>;
+  /** The user's own environment variables. */
+  env?: Record<string, string>;
+  /** The names of secrets, by the environment variable that gets the value. */
+  secrets?: Record<string, string>;
+  /** The values of `forEach` by instance, or the Pangu path of a JSON file that has them. */
+  instanceValues?: InstanceValues[] | string;
+  /** An attempt that runs longer is killed. */
+  timeoutMs?: number;
+  /** Set for a gang of `size` instances. Each restart of the gang is a new `round`. */
+  gang?: { size: number; round: number };
   input: TaskInput;
   sideInputs?: SideInputs;
   output: TaskOutput;
@@ -235,7 +278,8 @@ export interface AttemptCounts {
 }
 
 export type AttemptResult =
-  | ({ instance: number; attempt: number; ok: true } & AttemptCounts)
+  /** `hasNoFiles`: the program returned neither rows nor columns, so the attempt wrote no output files. */
+  | ({ instance: number; attempt: number; ok: true; hasNoFiles?: true } & AttemptCounts)
   | {
       instance: number;
       attempt: number;
@@ -245,6 +289,7 @@ export type AttemptResult =
       message: string;
       /** The outputs that must be produced again after `ShuffleLost`. */
       lost?: { task: string; instances: number[] };
+      isOutOfMemory?: true;
     };
 
 /**

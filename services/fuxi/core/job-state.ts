@@ -331,6 +331,7 @@ function describeProgram({ program }: Task): string {
     return program.operator === 'query' ? `stage ${program.stage} of a query` : program.operator;
   }
   if ('module' in program) return program.module;
+  if ('function' in program) return program.function;
   if ('command' in program) return program.command.join(' ');
   const sql = program.sql.trim().replace(/\s+/g, ' ');
   return sql.length > SQL_SHOWN_MAX ? `${sql.slice(0, SQL_SHOWN_MAX)}…` : sql;

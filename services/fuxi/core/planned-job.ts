@@ -59,7 +59,10 @@ export interface FinishedTasks {
 export interface TaskPublication {
   task: string;
   directory: string;
-  overwrite: boolean;
+  /** `parts`: replace the directory only if it holds nothing but the parts that an earlier job wrote. */
+  overwrite: boolean | 'parts';
+  /** Appended to the names of the parts, such as `.csv`. */
+  ending?: string;
   useTrash?: true;
   winners: Winners;
 }

@@ -1,6 +1,6 @@
 /** The messages between Tubo and the runner (the process that runs a container's attempts), as JSON over the runner's IPC channel. */
 import type { SecurityConfig } from '../../zhongkui/contract.ts';
-import type { AttemptResult, BatchRequest } from '../contract.ts';
+import type { AttemptResult, BatchRequest, InstanceValues } from '../contract.ts';
 
 /** Tubo → runner: run this attempt. Only one at a time: the next assignment comes after the result of the previous one. */
 export interface AttemptAssignment
@@ -13,6 +13,12 @@ export interface AttemptAssignment
   image?: ImageOfTask;
   /** Set if the command can't reach any network. */
   network?: false;
+  /** The values of `forEach` for this instance. */
+  values?: InstanceValues;
+  /** More variables for the program: the user's own, secrets, libraries and devices. Only the program may get them, not what sets up its sandbox. */
+  env?: Record<string, string>;
+  /** The variables of `env` whose values are masked in logs and messages. */
+  secretVariables?: string[];
   /** File for standard error. */
   logFile: string;
   /** Absent if the cluster does not authenticate callers. */
