@@ -72,6 +72,8 @@ const sameModule: Rule = (target, from) => moduleOf(target) === moduleOf(from);
 const base: Rule = (target) => layerOf(target) === 'base';
 /** Fuxi's runner imports single files of `datasets`, so that it loads only what its task needs. */
 const datasetsForFuxi: Rule = (target, from) => moduleOf(from) === 'services/fuxi' && moduleOf(target) === 'services/datasets';
+/** Fuxi's runner imports the mask itself, so that it does not load the clients of Kuafu and Nuwa. */
+const maskForFuxi: Rule = (target, from) => moduleOf(from) === 'services/fuxi' && target === 'services/secrets/core/mask.ts';
 const path =
   (name: string): Rule =>
   (target) =>
@@ -103,7 +105,10 @@ const MAY_IMPORT: Record<Layer, { own: Rule; packages: Rule }> = {
     packages: anyOf(PURE_PACKAGES, types(packages('node:stream', 'node:tls', '@duckdb/node-api'))),
   },
   // Every module answers its calls through Kuafu's server.
-  shell: { own: anyOf(sameModule, datasetsForFuxi, isClient, isContract, base, path('services/kuafu/server.ts')), packages: () => true },
+  shell: {
+    own: anyOf(sameModule, datasetsForFuxi, maskForFuxi, isClient, isContract, base, path('services/kuafu/server.ts')),
+    packages: () => true,
+  },
   base: { own: base, packages: () => true },
   dashboards: {
     own: anyOf(sameTop, isMetrics, types(base)),

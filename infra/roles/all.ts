@@ -20,7 +20,7 @@ const ALL = [
   panguMasterRole,
   panguChunkRole,
   fuxiMasterRole,
-  dayuMasterRole,
+  { ...dayuMasterRole, load: async () => (await import('./dayu-master.ts')).start },
   tuboRole,
   workerRole,
   shennongRole,

@@ -1,9 +1,9 @@
 import type { Role } from '../roles/contract.ts';
 
-/** The role `dayu-master`, which records what each node should run. */
+/** The role `dayu-master`, which records what each node should run, and serves the secret store. */
 export const dayuMasterRole = {
   name: 'dayu-master',
-  about: 'which services run where, in which version',
+  about: 'which services run where, in which version; the secret store',
   needs: { nuwa: true, database: true, temporal: true },
   shutdownTier: 'work',
   resourceScheme: 'dayu',
@@ -11,6 +11,9 @@ export const dayuMasterRole = {
     { resource: uriOf('pangu'), operations: ['read', 'write'] },
     // The master queries the agents for the load of their instances.
     { resource: uriOf('dayu'), operations: ['read', 'peer'] },
+    // For bindings: to check that a bucket or a table exists, and to make an access key for it.
+    { resource: uriOf('oss'), operations: ['read'] },
+    { resource: uriOf('ots'), operations: ['read'] },
+    { resource: uriOf('zhongkui', 's3-key'), operations: ['read', 'write'] },
   ],
-  load: async () => (await import('./master/server.ts')).start,
-} as const satisfies Role;
+} as const satisfies Omit<Role, 'load'>;

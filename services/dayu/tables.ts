@@ -69,6 +69,20 @@ export const configurations = dayu.table(
   (table) => [primaryKey({ name: 'configurations_pkey', columns: [table.application, table.version] })],
 );
 
+/** The variables of applications that follow a quota group's secret. The newest configuration has that secret's current value. */
+export const boundSecrets = dayu.table(
+  'bound_secrets',
+  {
+    application: text('application')
+      .notNull()
+      .references(() => applications.name),
+    variable: text('variable').notNull(),
+    quotaGroup: text('quota_group').notNull(),
+    name: text('name').notNull(),
+  },
+  (table) => [primaryKey({ name: 'bound_secrets_pkey', columns: [table.application, table.variable] })],
+);
+
 export const placements = dayu.table(
   'placements',
   {

@@ -10,11 +10,11 @@ import { silentLogger } from '../../services/base/log.ts';
 import { DAYU_AGENT_SERVICE, DAYU_MASTER_SERVICE, dayuAgentService, dayuMasterService } from '../../services/dayu/contract.ts';
 import { masterHandlers } from '../../services/dayu/master/handlers.ts';
 import { Routes } from '../../services/dayu/master/routes.ts';
-import { ensureSecretKey } from '../../services/dayu/secrets/secret-key.ts';
 import { implement, serve } from '../../services/kuafu/server.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import { createPangu } from '../../services/pangu/client.ts';
+import { ensureSecretKey } from '../../services/secrets/client.ts';
 import { openStage, type Ran, runVerbs } from './cli-stage.ts';
 import { COMMAND } from './feitian.ts';
 

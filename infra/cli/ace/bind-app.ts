@@ -1,10 +1,10 @@
 /** `feitian app bind`: puts the URL of a database or service into a variable of an app. The URL points to the router, so instances may move. */
 import { hasCode, ignoreCodes, messageOf } from '../../../services/base/errors.ts';
-import { DatabaseRecords } from '../../../services/rds/client.ts';
+import { connectionUrl, DatabaseRecords } from '../../../services/rds/client.ts';
 import { type ClusterConnection, withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
 import { print, printJson } from '../../terminal/action.ts';
-import { connectionUrl, databaseLogin } from '../rds/address.ts';
+import { databaseLogin } from '../rds/address.ts';
 import type { VerbOptions } from '../shared/verb.ts';
 import { changeVariables, restartWithVariables } from './change-variables.ts';
 import { appUrl, requireApp } from './existing-app.ts';

@@ -1,19 +1,12 @@
 /** Builds the connection URLs and password files of an RDS database. Clients connect through the router. */
 import { existsSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { DatabaseRecords, passwordOf, readKey } from '../../../services/rds/client.ts';
-import { ADMIN, type Database } from '../../../services/rds/contract.ts';
+import { connectionUrl, DatabaseRecords, type Login, passwordOf, readKey } from '../../../services/rds/client.ts';
+import { ADMIN } from '../../../services/rds/contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { writePrivateFile } from '../../cluster/private-file.ts';
 import type { ClusterConnection } from '../../connect/cluster.ts';
 import type { VerbOptions } from '../shared/verb.ts';
-
-export interface Login {
-  database: Database;
-  host: string;
-  user: string;
-  password: string;
-}
 
 export function routerHost({ router }: ClusterInfo): string {
   if (!router)
@@ -28,9 +21,6 @@ export async function databaseLogin({ cluster, nuwa }: ClusterConnection, name: 
     throw new Error(`${name} has no user ${user}; its users are ${[...Object.keys(database.users), ADMIN].join(', ')}`);
   return { database, host: routerHost(cluster), user, password: passwordOf(await readKey(nuwa, database.id), database, user) };
 }
-
-export const connectionUrl = ({ database, host, user, password }: Login, port = database.port): string =>
-  `postgres://${user}:${password}@${host}:${port}/${database.name}`;
 
 export interface Address {
   name: string;

@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import type { Login } from '../../../services/rds/client.ts';
 import { VERSION_DEFAULT } from '../../../services/rds/contract.ts';
 import { databasePrograms } from '../../setup/database-programs.ts';
 import { onPath } from '../../setup/on-path.ts';
 import { say } from '../../terminal/action.ts';
-import type { Login } from './address.ts';
 
 /** Runs psql with the password in its environment, which unlike the command line only this user can read. @returns psql's exit code */
 export async function runPsql({ database, host, user, password }: Login, port: number, args: readonly string[]): Promise<number> {

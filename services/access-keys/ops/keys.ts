@@ -17,11 +17,14 @@ export async function keys({ db }: KeysContext, _request: object, caller: Caller
   return { keys: all.map(toAccessKey).filter((key) => mayManageKey(caller, key)) };
 }
 
+/** For operations that can be a part of the caller's transaction. */
+type TransactionContext = Omit<KeysContext, 'db'> & { readonly db: Queryable };
+
 const NAME = /^[\w.@-]{1,64}$/;
 
 /** Creates an access key, and returns its id and secret. Errors: InvalidName, InvalidRights, PermissionDenied. */
 export async function createKey(
-  context: KeysContext,
+  context: TransactionContext,
   { name, capabilities }: Pick<AccessKey, 'name' | 'capabilities'>,
   caller: Caller,
 ): Promise<KeyPair> {
@@ -72,7 +75,10 @@ export async function revokeKey(
   return {};
 }
 
-export async function checkKey({ db, clusterKey }: KeysContext, { accessKeyId, secretAccessKey }: KeyPair): Promise<{ works: boolean }> {
+export async function checkKey(
+  { db, clusterKey }: TransactionContext,
+  { accessKeyId, secretAccessKey }: KeyPair,
+): Promise<{ works: boolean }> {
   const given = Buffer.from(secretAccessKey);
   const expected = Buffer.from(secretOf(accessKeyId, clusterKey));
   if (given.length !== expected.length || !timingSafeEqual(given, expected)) return { works: false };

@@ -7,7 +7,9 @@ import { implement } from '../../kuafu/server.ts';
 import { followService } from '../../nuwa/client.ts';
 import { type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../../roles/config-contract.ts';
+import type { RoleConfig, RunningRole } from '../../roles/config-contract.ts';
+import { ensureSecretKey, implementSecrets, openSecretStore, type SecretsContext } from '../../secrets/client.ts';
+import type { Endpoints } from '../../secrets/contract.ts';
 import {
   DAYU_AGENT_SERVICE,
   DAYU_MASTER_SERVICE,
@@ -16,11 +18,12 @@ import {
   type PlannerInput,
   type RolloutPort,
 } from '../contract.ts';
-import { ensureSecretKey } from '../secrets/secret-key.ts';
 import { isUpgrading } from '../upgrade-mark.ts';
+import { applicationSecrets } from './application-secrets.ts';
 import { RouterLoads } from './background/follow-load.ts';
 import { replaceLost } from './background/replace-lost.ts';
 import { scaleByRule } from './background/scale-by-rule.ts';
+import { implementBindings } from './bindings.ts';
 import type { MasterContext } from './context.ts';
 import { masterHandlers } from './handlers.ts';
 import { reportMetrics } from './report-metrics.ts';
@@ -28,6 +31,8 @@ import { Routes } from './routes.ts';
 
 export interface DayuMasterPorts {
   workflows: RolloutPort;
+  /** Where clients reach the resources that jobs can bind. @default nowhere */
+  findEndpoints?(nuwa: NuwaClient): Promise<Endpoints>;
   log?: Logger;
 }
 
@@ -55,13 +60,27 @@ export function startDayuMaster(config: RoleConfig, ports: DayuMasterPorts): Pro
       routes: new Routes(nuwa),
       log,
     };
+    const secrets: SecretsContext = {
+      cluster: config.cluster,
+      db,
+      store: await openSecretStore(nuwa),
+      nuwa,
+      kuafu,
+      applications: applicationSecrets(context),
+      endpoints: async () => (await ports.findEndpoints?.(nuwa)) ?? {},
+      log,
+    };
     addCleanup(reportMetrics({ db, clock: systemClock, log }));
     let scaling: Loop | undefined;
     let replacing: Loop | undefined;
     const replaceNow = (): void => replacing?.wake();
     const scaleNow = (): void => scaling?.wake();
     return {
-      implementations: [implement(dayuMasterService, masterHandlers(context, { onRule: scaleNow, onChange: replaceNow }))],
+      implementations: [
+        implement(dayuMasterService, masterHandlers(context, { onRule: scaleNow, onChange: replaceNow })),
+        implementBindings(context, secrets),
+        await implementSecrets(secrets),
+      ],
       async begin() {
         replacing = replaceLost(context);
         const loads = new RouterLoads(nuwa, { onChange: scaleNow, log });
@@ -74,8 +93,6 @@ export function startDayuMaster(config: RoleConfig, ports: DayuMasterPorts): Pro
     };
   });
 }
-
-export const start: StartRole = async (config) => startDayuMaster(config, { workflows: await config.workflows!() });
 
 /** The nodes that are up: those whose Tubo is registered in Nuwa. Dayu's agent runs in Tubo's process, so it is up too. */
 async function listNodes(nuwa: NuwaClient): Promise<PlannerInput['nodes']> {

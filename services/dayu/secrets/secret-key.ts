@@ -1,22 +1,16 @@
 /**
- * The cluster's key for secrets. It is a value in Nuwa, below a path that only Feitian's processes and administrators can read, so each backup has it too.
- * Each node keeps a copy that only its own user can read: services must be able to restart while everything else is down.
+ * Each node keeps a copy of the cluster's key for secrets that only its own user can read: services must be able to restart while everything else is down.
  */
 import { mkdir, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { replaceFile } from '../../base/replace-file.ts';
-import { ensureSharedKey, readSharedKey } from '../../nuwa/client.ts';
+import { readSharedKey } from '../../nuwa/client.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
+import { SECRET_KEY_PATH } from '../../secrets/client.ts';
 import { DayuError, type Deployment } from '../contract.ts';
 import { unseal } from './seal.ts';
 
-/** Path of the key in Nuwa. The value is base64url. */
-export const SECRET_KEY_PATH = '/dayu/secret-key';
-
-type Nuwa = Pick<NuwaClient, 'get' | 'create'>;
-
-/** Returns the cluster's key for secrets, creating it on first use. Only the master needs this. */
-export const ensureSecretKey = (nuwa: Nuwa): Promise<Buffer> => ensureSharedKey(nuwa, SECRET_KEY_PATH);
+type Nuwa = Pick<NuwaClient, 'get'>;
 
 /**
  * The secrets of a deployment in plain text, for the environment of its processes. Errors: StartFailed; those of Nuwa and of the disk, if the node has no copy

@@ -11,7 +11,8 @@ import { registerRelease } from '../../../../services/dayu/master/ops/register-r
 import { Routes } from '../../../../services/dayu/master/routes.ts';
 import { deploymentsOf } from '../../../../services/dayu/master/store.ts';
 import { seal, unseal } from '../../../../services/dayu/secrets/seal.ts';
-import { decryptSecrets, ensureSecretKey, SECRET_KEY_PATH } from '../../../../services/dayu/secrets/secret-key.ts';
+import { decryptSecrets } from '../../../../services/dayu/secrets/secret-key.ts';
+import { ensureSecretKey, SECRET_KEY_PATH } from '../../../../services/secrets/client.ts';
 import { type AgentUnderTest, ask, startAgentUnderTest } from './agent-under-test.ts';
 
 const SECRET = 'correct horse; battery "staple"\n飞天';

@@ -1,0 +1,22 @@
+import { startDayuMaster } from '../../services/dayu/master/server.ts';
+import type { NuwaClient } from '../../services/nuwa/contract.ts';
+import { ossRole } from '../../services/oss/role.ts';
+import { REGION } from '../../services/ots/core/describe.ts';
+import type { StartRole } from '../../services/roles/config-contract.ts';
+import type { Endpoints } from '../../services/secrets/contract.ts';
+import { registeredProcesses } from '../cluster/registered-processes.ts';
+
+/** Starts the role `dayu-master`, whose secret store tells jobs where databases, buckets and tables are. */
+export const start: StartRole = async (config) => startDayuMaster(config, { workflows: await config.workflows!(), findEndpoints });
+
+async function findEndpoints(nuwa: NuwaClient): Promise<Endpoints> {
+  const processes = await registeredProcesses(nuwa);
+  const [router, oss, ots] = ['router', 'oss', 'ots'].map((role) => processes.find(({ addresses }) => addresses[role])?.addresses[role]);
+  const urlOf = ({ address, hasTls }: { address: string; hasTls: boolean }): string => `${hasTls ? 'https' : 'http'}://${address}`;
+  const { schema, variable } = ossRole.settings.region;
+  return {
+    routerHost: router?.address.replace(/:\d+$/, ''),
+    oss: oss && { endpoint: urlOf(oss), region: schema.parse(process.env[variable] || undefined) },
+    ots: ots && { endpoint: urlOf(ots), region: REGION },
+  };
+}

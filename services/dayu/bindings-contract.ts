@@ -1,0 +1,27 @@
+import { z } from 'zod';
+import { defineService, idempotentMethod } from '../kuafu/contract.ts';
+import { resourceOf } from '../kuafu/resource-contract.ts';
+import { bindingSchema, endpointsSchema, groupName, SecretsError, secretName } from '../secrets/contract.ts';
+import { applicationName } from './contract.ts';
+import { variable } from './data-contract.ts';
+
+const change = z.object({ application: applicationName, user: z.string() });
+const access = {
+  operation: 'write',
+  on: ({ application }: { application: string }, cluster: string) => resourceOf('dayu', cluster, application),
+};
+
+/** Calls of Dayu's master that give an application credentials from the secret store. The next rollout uses them. */
+export const dayuBindingsService = defineService('dayu-bindings', {
+  errors: SecretsError,
+  methods: {
+    /** Makes a variable follow a secret that the quota group sees. Also needs `run` on the group. Errors: UnknownSecret. */
+    bindSecret: idempotentMethod({ request: change.extend({ variable, group: groupName, name: secretName }), access }),
+    /** Sets the variables for a bucket or a table. Also needs `bindingPermissions`. Errors: UnknownResource, CannotBind. */
+    bindResources: idempotentMethod({
+      request: change.extend({ binding: bindingSchema.omit({ database: true }), endpoints: endpointsSchema }),
+      response: z.object({ variables: z.array(z.string()) }),
+      access,
+    }),
+  },
+});

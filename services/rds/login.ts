@@ -1,0 +1,11 @@
+import type { Database } from './contract.ts';
+
+export interface Login {
+  database: Database;
+  host: string;
+  user: string;
+  password: string;
+}
+
+export const connectionUrl = ({ database, host, user, password }: Login, port = database.port): string =>
+  `postgres://${user}:${password}@${host}:${port}/${database.name}`;

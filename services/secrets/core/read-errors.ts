@@ -1,0 +1,12 @@
+import { parseAppReference, SecretsError } from '../contract.ts';
+
+export function unknownSecrets(group: string, names: readonly string[]): SecretsError {
+  const ofApp = parseAppReference(names[0]!);
+  const groupFlag = group === 'default' ? '' : ` --group ${group}`;
+  const advice = `feitian secret set ${ofApp ? `${ofApp.name} --app ${ofApp.application}` : `${names[0]}${groupFlag}`}`;
+  const message = `the quota group ${group} has no secret ${names.join(', ')}; set it with: ${advice}`;
+  return new SecretsError('UnknownSecret', message, { details: { names } });
+}
+
+export const unreadableSecret = (name: string): SecretsError =>
+  new SecretsError('UnreadableSecret', `the cluster's key cannot decrypt ${name}; set it again with "feitian secret set"`);
