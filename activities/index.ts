@@ -38,6 +38,7 @@ import type { EcsServices } from './ecs/services.ts';
 import { createCheckAfter } from './fuxi/check-after.ts';
 import { createCleanupJob } from './fuxi/cleanup-job.ts';
 import { createExchange } from './fuxi/exchange.ts';
+import { createLoadTable } from './fuxi/load-table.ts';
 import { createPlanJob } from './fuxi/plan-job.ts';
 import { createPublishJob } from './fuxi/publish-job.ts';
 import { createReadFacts } from './fuxi/read-facts.ts';
@@ -79,7 +80,10 @@ export function createActivities(
     planJob: createPlanJob(services),
     readFacts: createReadFacts(services),
     exchange: createExchange(services),
+    loadTable: createLoadTable(services),
     publishJob: createPublishJob(services),
+    // The same under a name that older workers don't know. They would ignore `tables` and `ending`.
+    publishOutputs: createPublishJob(services),
     cleanupJob: createCleanupJob(services),
     checkAfter: createCheckAfter(services),
     recordJob: createRecordJob(services),

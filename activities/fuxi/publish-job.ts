@@ -1,41 +1,101 @@
-import { hasCode } from '../../services/base/errors.ts';
+import { Context } from '@temporalio/activity';
+import { hasCode, reasonOf } from '../../services/base/errors.ts';
+import { isPartName } from '../../services/base/part-names.ts';
 import { isOssPath, parseObjectPath } from '../../services/datasets/core/object-path.ts';
 import { attemptPath, partName, taskDirectory } from '../../services/fuxi/contract.ts';
 import type { TaskPublication } from '../../services/fuxi/core/planned-job.ts';
 import { winningAttempt } from '../../services/fuxi/core/winners.ts';
-import { asJobFailure, refuse } from './failures.ts';
+import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
+import type { PrefixPublication } from '../../services/oss/files-contract.ts';
+import { PanguError, type Publication } from '../../services/pangu/contract.ts';
+import { withHeartbeats } from '../heartbeats.ts';
+import { refuse } from './failures.ts';
+import { asLoadFailure } from './load-table.ts';
 import type { FuxiServices } from './services.ts';
 
-/** Timeout for publishing to OSS. Long enough for 100,000 files. */
-const PUBLISH_MS_MAX = 600_000;
+export interface PublishRequest {
+  runId: string;
+  publications: TaskPublication[];
+  tables?: LoadedTable[];
+}
 
 /**
- * The activity that makes a job's output visible, by moving the files of each instance's winning attempt to their destination: one commit for all
- * Pangu directories, and one per OSS destination. Idempotent. Failures: OutputExists, StorageFailed.
+ * The activity that makes a job's output visible: its directories, objects and SQL tables, all in one transaction of a Pangu master. The files of
+ * each instance's winning attempt move to their destination. After a failure, they are where they were. Idempotent. Failures: OutputExists,
+ * StorageFailed, InvalidJob (rows no longer fit their table).
  */
-export function createPublishJob({ pangu, ossFiles }: FuxiServices) {
-  return async function publishJob({ runId, publications }: { runId: string; publications: TaskPublication[] }): Promise<void> {
-    const destinations = publications.map(({ task, directory, overwrite, useTrash = false, winners }) => ({
-      directory,
-      overwrite,
-      useTrash,
-      files: Array.from({ length: winners.instances }, (_, instance) => ({
-        from: attemptPath(taskDirectory(runId, task), instance, winningAttempt(winners, instance)),
-        name: partName(instance),
-      })),
-    }));
-    try {
-      for (const { directory, overwrite, files } of destinations.filter((each) => isOssPath(each.directory))) {
-        const { bucket, key } = parseObjectPath(directory);
-        await ossFiles.publish({ id: `${runId} ${directory}`, bucket, prefix: `${key}/`, overwrite, files }, { timeoutMs: PUBLISH_MS_MAX });
+export function createPublishJob({ pangu, sqlTables }: Pick<FuxiServices, 'pangu' | 'sqlTables'>) {
+  async function publish({ runId, publications, tables = [] }: PublishRequest): Promise<void> {
+    const all = publications.map((publication) => withFiles(runId, publication));
+    const directories = all.filter(({ directory }) => !isOssPath(directory));
+    const objects = all.filter(({ directory }) => isOssPath(directory)).map((publication) => asObjects(runId, publication));
+    while (all.length + tables.length > 0) {
+      const changes = { ...(objects.length > 0 && { objects }), ...(tables.length > 0 && { tables: await sqlTables.change(tables) }) };
+      try {
+        return await pangu.publish(runId, directories, changes);
+      } catch (error) {
+        if (participantCode(error) !== 'Conflict') throw error;
       }
-      const directories = destinations.filter((each) => !isOssPath(each.directory));
-      if (directories.length > 0) await pangu.publish(runId, directories);
-    } catch (error) {
-      if (hasCode(error, 'EEXIST', 'ObjectExists'))
-        throw refuse('OutputExists', `a destination appeared while the job ran: ${(error as Error).message}`, { cause: error });
-      if (hasCode(error, 'NoSuchBucket', 'QuotaExceeded')) throw refuse('StorageFailed', `publishing: ${error.reason}`, { cause: error });
-      throw asJobFailure(error, 'publishing');
+      // Somebody else has created or altered a table since it was loaded.
+      await sqlTables.reload(tables, Context.current().cancellationSignal);
     }
+  }
+
+  return function publishJob(request: PublishRequest): Promise<void> {
+    return withHeartbeats(() => publish(request)).catch((error) => {
+      if (hasCode(error, 'EEXIST') || participantCode(error) === 'ObjectExists')
+        throw refuse('OutputExists', `a destination appeared while the job ran: ${reasonOf(error)}`, { cause: error });
+      if (participantCode(error) !== undefined) throw refuse('StorageFailed', `publishing: ${reasonOf(error)}`, { cause: error });
+      throw asLoadFailure(error, 'publishing');
+    });
   };
+}
+
+const participantCode = (error: unknown): unknown => (error instanceof PanguError ? error.details.participantCode : undefined);
+
+/** An instance whose winning attempt has the number 0 has no file. */
+function withFiles(runId: string, { task, directory, overwrite, useTrash, ending = '', winners }: TaskPublication): Required<Publication> {
+  const files = Array.from({ length: winners.instances }, (_, instance) => winningAttempt(winners, instance)).flatMap(
+    (attempt, instance) =>
+      attempt === 0 ? [] : [{ from: attemptPath(taskDirectory(runId, task), instance, attempt), name: `${partName(instance)}${ending}` }],
+  );
+  return { directory, overwrite, useTrash: useTrash ?? false, ending, files };
+}
+
+function asObjects(runId: string, { directory, overwrite, ending, files }: Required<Publication>): PrefixPublication {
+  const { bucket, key } = parseObjectPath(directory);
+  return { id: `${runId} ${directory}`, bucket, prefix: `${key}/`, overwrite, ending, files };
+}
+
+type Listers = Pick<FuxiServices, 'pangu' | 'ossFiles'>;
+
+/** Checks in advance what publishing checks for `overwrite: 'parts'`. A missing destination passes. Failures: OutputExists, StorageFailed (no bucket). */
+export async function assertHoldsOnlyParts(services: Listers, directory: string, ending?: string): Promise<void> {
+  const advice = 'remove it, or set "overwrite": true';
+  try {
+    for await (const name of namesIn(services, directory))
+      if (!isPartName(name, ending))
+        throw refuse('OutputExists', `${directory} has ${name}, which is not the output of this job; ${advice}`);
+  } catch (error) {
+    if (hasCode(error, 'ENOTDIR')) throw refuse('OutputExists', `${directory} is a file, or below one; choose another destination`);
+    if (hasCode(error, 'NoSuchBucket'))
+      throw refuse('StorageFailed', `${directory} is in no bucket; make it with: feitian oss mb ${parseObjectPath(directory).bucket}`);
+    if (!hasCode(error, 'ENOENT')) throw error;
+  }
+}
+
+/** The names in a directory or below a prefix. Those of directories end with a slash. */
+async function* namesIn({ pangu, ossFiles }: Listers, directory: string): AsyncGenerator<string> {
+  if (!isOssPath(directory)) {
+    for await (const { path, type } of pangu.readdir(directory))
+      yield `${path.slice(path.lastIndexOf('/') + 1)}${type === 'file' ? '' : '/'}`;
+    return;
+  }
+  const { bucket, key } = parseObjectPath(directory);
+  let after: string | undefined;
+  do {
+    const page = await ossFiles.list({ bucket, prefix: `${key}/`, ...(after === undefined ? {} : { after }) });
+    for (const object of page.objects) yield object.key.slice(key.length + 1);
+    after = page.next;
+  } while (after !== undefined);
 }

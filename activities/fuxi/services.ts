@@ -1,6 +1,7 @@
 import type { SharedStore } from '../../services/datasets/files-contract.ts';
 import type { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
 import type { CutTask, SqlPlanner } from '../../services/fuxi/sql-contract.ts';
+import type { SqlTables } from '../../services/fuxi/tables-contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import type { ossFilesService } from '../../services/oss/files-contract.ts';
@@ -17,6 +18,7 @@ export interface FuxiServices {
   nuwa: Pick<NuwaClient, 'create' | 'transact'>;
   sql: SqlPlanner;
   cutTask: CutTask;
+  sqlTables: SqlTables;
   shennong: Pick<ServiceClient<typeof shennongService>, 'recordJob' | 'succeededJob'>;
   fuxiMaster: ServiceClient<typeof fuxiMasterService>;
   /** Set if the cluster requires signed jobs. */

@@ -17,7 +17,7 @@ import { workerRole } from './worker-role.ts';
 /** All roles, in the order in which a cluster starts them. */
 const ALL = [
   nuwaRole,
-  panguMasterRole,
+  { ...panguMasterRole, load: async () => (await import('./pangu-master.ts')).start },
   panguChunkRole,
   fuxiMasterRole,
   { ...dayuMasterRole, load: async () => (await import('./dayu-master.ts')).start },

@@ -1,5 +1,7 @@
+import { join } from 'node:path';
 import { type NativeConnection, Worker } from '@temporalio/worker';
 import { createActivities } from '../../activities/index.ts';
+import { openDatabase } from '../../services/base/database.ts';
 import { createLogger } from '../../services/base/log.ts';
 import { connectObjects } from '../../services/datasets/files/object-files.ts';
 import { SharedFiles } from '../../services/datasets/files/shared-files.ts';
@@ -8,7 +10,7 @@ import { FEITIAN_QUEUE, FUXI_MASTER_SERVICE } from '../../services/fuxi/contract
 import { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
 import { createSqlPlanner } from '../../services/fuxi/sql/plan-sql.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
-import { createTaskCutter } from '../../services/odps/client.ts';
+import { createSqlTables, createTaskCutter } from '../../services/odps/client.ts';
 import { ODPS_SERVICE, odpsService } from '../../services/odps/contract.ts';
 import { OSS_SERVICE } from '../../services/oss/contract.ts';
 import { ossFilesService } from '../../services/oss/files-contract.ts';
@@ -81,6 +83,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const shennong = clusterConnection.kuafu.service(shennongService, `nuwa://${cluster}/${SHENNONG_SERVICE}/`);
   const sharedDirectories = config.sharedDirectories ?? [];
   const storage = { pangu, objects: async () => connectObjects(clusterConnection.kuafu, cluster) };
+  const database = config.databaseUrl === undefined ? undefined : openDatabase(config.databaseUrl, { connectionsMax: 2 });
   const worker = await createWorker(
     connection,
     temporal.namespace,
@@ -90,6 +93,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
       sharedFiles: new SharedFiles(sharedDirectories),
       sql: createSqlPlanner(storage, sharedDirectories),
       cutTask: createTaskCutter(storage, sharedDirectories),
+      sqlTables: createSqlTables({ db: database?.db, pangu, dataDir: join(config.dataDir, 'loads') }),
       fuxiMaster,
       dayuMaster,
       dayuAgent: (node) => clusterConnection.kuafu.service(dayuAgentService, `nuwa://${cluster}/${DAYU_AGENT_SERVICE}/${node}`),
@@ -134,6 +138,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     await running;
     await Promise.all([repairs.stop(), backups.stop(), ...loops.map((loop) => loop.stop())]);
     await pangu.close();
+    await database?.close();
     await clusterConnection.leave();
     await client.connection.close();
     await connection.close();

@@ -44,6 +44,18 @@ function segmentsOf(key: string): string[] {
 export const prefixResource = (cluster: string, bucket: string, prefix: string): string =>
   storedResource(cluster, bucket, prefix.slice(0, prefix.lastIndexOf('/') + 1));
 
+/** Pangu files that become the objects below a prefix. A list of these is the change of the participant `objects` in Pangu's `publish`. */
+export interface PrefixPublication {
+  /** A second publication with the same id changes nothing. */
+  readonly id: string;
+  readonly bucket: string;
+  readonly prefix: string;
+  /** Replace the objects below the prefix. `parts`: only if all are named `part-NNNNN`, with or without `ending`. */
+  readonly overwrite: boolean | 'parts';
+  readonly ending?: string;
+  readonly files: readonly { readonly from: string; readonly name: string }[];
+}
+
 const objectFields = { bucket: z.string().min(1), key: z.string().min(1) };
 
 export const ossFilesService = defineService('oss-files', {
@@ -80,7 +92,7 @@ export const ossFilesService = defineService('oss-files', {
     }),
     /**
      * Moves Pangu files into objects, in one transaction. With `overwrite`, they replace all objects below the prefix. A repeated call with the same
-     * id succeeds and changes nothing. Errors: NoSuchBucket, ObjectExists, QuotaExceeded.
+     * id succeeds and changes nothing. Only workers of older versions call it. Errors: NoSuchBucket, ObjectExists, QuotaExceeded.
      */
     publish: idempotentMethod({
       request: z.object({

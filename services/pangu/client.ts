@@ -8,7 +8,7 @@ import type { NuwaClient } from '../nuwa/contract.ts';
 import { chunkServersAt } from './chunk-servers-at.ts';
 import { checkChunkBytes, checkOpenMode, checkReplicas } from './client/check-options.ts';
 import { clone } from './client/clone.ts';
-import { compactFileList, PUBLISH_MS_PER_FILE } from './client/compact-file-list.ts';
+import { compactFileList, PARTICIPANTS_MS_MAX, PUBLISH_MS_PER_FILE } from './client/compact-file-list.ts';
 import type { ClientContext } from './client/context.ts';
 import { FileWriter } from './client/file-writer.ts';
 import { glob } from './client/glob.ts';
@@ -261,13 +261,20 @@ class Client implements PanguClient {
     }));
   }
 
-  async publish(publishId: string, publications: Publication[]): Promise<void> {
-    const wanted = publications.map(({ directory, files, overwrite = false, useTrash = false }) => {
+  async publish(publishId: string, publications: Publication[], changes: Readonly<Record<string, unknown>> = {}): Promise<void> {
+    const wanted = publications.map(({ directory, files, overwrite = false, useTrash = false, ending = '' }) => {
       const sources = files.map(({ from, name }) => ({ from: this.#path(from), name }));
-      return { directory: this.#path(directory), files: compactFileList(sources), overwrite, useTrash };
+      return { directory: this.#path(directory), files: compactFileList(sources), overwrite, useTrash, ending };
     });
     const count = publications.reduce((sum, { files }) => sum + files.length, 0);
-    await this.#masters.publish({ publishId, publications: wanted }, { timeoutMs: MASTER_TIMEOUT_MS + count * PUBLISH_MS_PER_FILE });
+    const timeoutMs = MASTER_TIMEOUT_MS + count * PUBLISH_MS_PER_FILE;
+    const plain = wanted.flatMap(({ overwrite, ending: _, ...others }) => (overwrite === 'parts' ? [] : [{ ...others, overwrite }]));
+    if (plain.length === wanted.length && Object.keys(changes).length === 0) {
+      await this.#masters.publish({ publishId, publications: plain }, { timeoutMs });
+    } else {
+      const attachment = Buffer.from(JSON.stringify(changes));
+      await this.#masters.publishWith({ publishId, publications: wanted }, { attachment, timeoutMs: timeoutMs + PARTICIPANTS_MS_MAX });
+    }
   }
 
   /** Leaves the connections open, because they belong to the Kuafu client. Masters close the files that are still open for writing. */

@@ -215,8 +215,9 @@ export interface PanguLog {
 export interface Publication {
   directory: string;
   files: { from: string; name: string }[];
-  /** Replace an existing directory. @default false */
-  overwrite?: boolean;
+  /** Replace an existing directory. `parts`: only if it holds nothing but files named `part-NNNNN`, with or without `ending`. @default false */
+  overwrite?: boolean | 'parts';
+  ending?: string;
   /** Move the directory that is replaced to the trash. @default false: it is deleted */
   useTrash?: boolean;
 }
@@ -309,9 +310,10 @@ export interface PanguClient {
   locate(path: string): Promise<ChunkLocation[]>;
   /**
    * Publishes all directories in one transaction, or none. If it is called again with the same `publishId` after it succeeded, it succeeds and
-   * changes nothing.
+   * changes nothing. `changes` are committed in the same transaction, each by the participant of that name (participant-contract.ts). They and
+   * `overwrite: 'parts'` need the right `admin`.
    * Errors: EEXIST (a directory exists and `overwrite` is not set), ENOENT (a source is missing).
    */
-  publish(publishId: string, publications: Publication[]): Promise<void>;
+  publish(publishId: string, publications: Publication[], changes?: Readonly<Record<string, unknown>>): Promise<void>;
   close(): Promise<void>;
 }

@@ -42,6 +42,14 @@ export type Replica = z.infer<typeof replicaSchema>;
 const manyFilesSchema = z.object({ directory: pathSchema, names: z.array(z.tuple([z.string(), z.string()])) });
 export type ManyFiles = z.infer<typeof manyFilesSchema>;
 
+const publicationSchema = z.object({
+  directory: pathSchema,
+  files: z.union([z.array(z.object({ from: pathSchema, name: z.string() })), manyFilesSchema]),
+  overwrite: z.boolean().default(false),
+  /** Move the replaced directory to the trash. */
+  useTrash: z.boolean().optional(),
+});
+
 export const allocationSchema = z.object({
   chunk: idSchema,
   index: z.int(),
@@ -187,19 +195,21 @@ export const masterService = defineService('pangu-master', {
       access: WRITE_PATH,
     }),
     publish: idempotentMethod({
+      request: z.object({ publishId: requestIdSchema, publications: z.array(publicationSchema) }),
+      access: { operation: 'write', on: ({ publications }, cluster) => publicationResources(publications, cluster) },
+    }),
+    /**
+     * Like `publish`, and the participants' changes are in the same transaction. The attachment has them as JSON, by participant. This is a method
+     * of its own, because older masters would ignore new fields. Participants check no permissions, so the caller must be an administrator.
+     */
+    publishWith: idempotentMethod({
       request: z.object({
         publishId: requestIdSchema,
         publications: z.array(
-          z.object({
-            directory: pathSchema,
-            files: z.union([z.array(z.object({ from: pathSchema, name: z.string() })), manyFilesSchema]),
-            overwrite: z.boolean().default(false),
-            /** Move the replaced directory to the trash. */
-            useTrash: z.boolean().optional(),
-          }),
+          publicationSchema.extend({ overwrite: z.union([z.boolean(), z.literal('parts')]), ending: z.string().optional() }),
         ),
       }),
-      access: { operation: 'write', on: ({ publications }, cluster) => publicationResources(publications, cluster) },
+      access: ADMIN,
     }),
     ...namespaceMethods,
     ...reportMethods,

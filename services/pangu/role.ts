@@ -8,8 +8,7 @@ export const panguMasterRole = {
   shutdownTier: 'storage',
   resourceScheme: 'pangu',
   rights: (uriOf) => [{ resource: uriOf('pangu'), operations: ['peer'] }],
-  load: async () => (await import('./master/server.ts')).start,
-} as const satisfies Role;
+} as const satisfies Omit<Role, 'load'>;
 
 export const panguChunkRole = {
   name: 'pangu-chunk',

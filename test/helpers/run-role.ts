@@ -25,7 +25,7 @@ process.on('SIGTERM', () => void running.stop().then(() => process.exit(0)));
 
 /** Some roles take options that their command line cannot express. */
 async function startWith(more: object): Promise<RunningRole> {
-  if (role === 'pangu-master') return (await import('../../services/pangu/master/server.ts')).startMaster(settings, more);
+  if (role === 'pangu-master') return (await import('../../infra/roles/pangu-master.ts')).start(settings, more);
   if (role === 'pangu-chunk') return (await import('../../services/pangu/chunk/server.ts')).startChunkServer(settings, more);
   return startRole(role as RoleName, settings);
 }

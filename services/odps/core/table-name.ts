@@ -21,6 +21,9 @@ export function catalogueName(written: string): string {
   return isDefaultSchema(schema) ? table : written;
 }
 
+/** The catalogue name of a table that a job names. */
+export const jobTableName = (written: string): string => catalogueName(written.toLowerCase());
+
 /** Parses `t`, `schema.t` or `database.schema.t`. There is only one database, so its name is ignored. @returns the catalogue name */
 export const tableName = (reader: TokenReader): string => nameOfParts(readParts(reader, 3));
 

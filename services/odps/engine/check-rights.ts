@@ -36,9 +36,14 @@ const functionResource = (name: string, cluster: string): string => resourceOf(O
 
 const schemaResource = (name: string, cluster: string): string => resourceOf(ODPS_SERVICE, cluster, 'schemas', name);
 
-/** A right on a schema applies to all its tables. */
+/** A right on either of these resources gives access to a table: the table's own, or that of its schema. */
+export const tableResources = (table: string, cluster: string): [table: string, schema: string] => [
+  tableResource(table, cluster),
+  schemaResource(splitTableName(table).schema, cluster),
+];
+
 export const mayUseTable = (user: SqlUser, operation: TableOperation, table: string, cluster: string): boolean =>
-  may(user, operation, tableResource(table, cluster)) || may(user, operation, schemaResource(splitTableName(table).schema, cluster));
+  tableResources(table, cluster).some((resource) => may(user, operation, resource));
 
 /** Throws PermissionDenied unless the user may create and drop this schema. */
 export function checkSchemaRight(user: SqlUser, name: string, cluster: string): void {

@@ -20,6 +20,15 @@ export async function readTables(db: Queryable, names: readonly string[]): Promi
   return found.map((table) => ({ ...table, columns: withColumnIds(table.columns) }));
 }
 
+/** Reads a table or view without its files. With `lock`, no other transaction can change it until this one ends. */
+export async function readDefinition(db: Queryable, name: string, { lock = false } = {}): Promise<Omit<StoredTable, 'files'> | undefined> {
+  const [table] = await rows<Omit<StoredTable, 'files'>>(
+    db,
+    sql`select ${TABLE_COLUMNS_SQL} from odps.tables where name = ${name} ${lock ? sql`for no key update` : sql``}`,
+  );
+  return table && { ...table, columns: withColumnIds(table.columns) };
+}
+
 /** Whether these versions of tables are still current. */
 export async function areCurrent(db: Queryable, tables: readonly StoredTable[]): Promise<boolean> {
   if (tables.length === 0) return true;

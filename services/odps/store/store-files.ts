@@ -9,6 +9,13 @@ import type { TableFile } from './stored-table.ts';
 export const TABLES_DIRECTORY = '/.odps/tables';
 const FILES_AT_ONCE = 4;
 
+/** Gives new files their paths in a table's directory. */
+export function withTablePaths(tableId: string, files: readonly TableFile[]): TableFile[] {
+  // File names start with the time, because a version's files are read in path order, which should match the order of a transaction's inserts.
+  const batch = newId(String(Date.now()));
+  return files.map((file, i) => ({ ...file, path: `${TABLES_DIRECTORY}/${tableId}/${batch}-${String(i).padStart(6, '0')}.parquet` }));
+}
+
 /** Uploads local Parquet files to a table's directory in Pangu. They are invisible until a table version publishes them. */
 export async function storeFiles(
   { pangu, pending }: { pangu: Pick<PanguClient, 'createWriteStream'>; pending: PendingFiles },
@@ -16,12 +23,7 @@ export async function storeFiles(
   files: readonly TableFile[],
   signal: AbortSignal,
 ): Promise<TableFile[]> {
-  // File names start with the time, because a version's files are read in path order, which should match the order of a transaction's inserts.
-  const batch = newId(String(Date.now()));
-  const stored = files.map((file, i) => ({
-    ...file,
-    path: `${TABLES_DIRECTORY}/${tableId}/${batch}-${String(i).padStart(6, '0')}.parquet`,
-  }));
+  const stored = withTablePaths(tableId, files);
   const paths = stored.map(({ path }) => path);
   await pending.add(paths);
   const errors: unknown[] = [];

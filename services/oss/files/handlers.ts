@@ -1,10 +1,8 @@
 import { buffer } from 'node:stream/consumers';
 import type { z } from 'zod';
-import { S3Error } from '../core/s3-error.ts';
 import { LIST_MAX, OssFilesError, type ossFilesService } from '../files-contract.ts';
 import type { OpenStore } from '../store/open-store.ts';
-
-const CODES = { NoSuchBucket: 'NoSuchBucket', BucketNotEmpty: 'ObjectExists', QuotaExceeded: 'QuotaExceeded' } as const;
+import { withFileErrors } from './file-errors.ts';
 
 /** The RPC handlers through which jobs list and read objects, and publish their output files as objects. */
 export const filesHandlers = ({ store }: { store: OpenStore }) => ({
@@ -42,16 +40,6 @@ export const filesHandlers = ({ store }: { store: OpenStore }) => ({
       return {};
     }),
 });
-
-/** Converts the S3 errors in `CODES` to errors of this RPC service. */
-async function withFileErrors<T>(work: () => Promise<T>): Promise<T> {
-  try {
-    return await work();
-  } catch (error) {
-    const code = error instanceof S3Error ? CODES[error.code as keyof typeof CODES] : undefined;
-    throw code ? new OssFilesError(code, (error as Error).message, { cause: error }) : error;
-  }
-}
 
 type Methods = (typeof ossFilesService)['methods'];
 type Request<Name extends keyof Methods> = z.output<Methods[Name]['request']>;

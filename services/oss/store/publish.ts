@@ -3,8 +3,10 @@ import { eq, lt, sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../base/database.ts';
 import { hasCode } from '../../base/errors.ts';
 import { inParallel } from '../../base/in-parallel.ts';
+import { isPartName } from '../../base/part-names.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { S3Error } from '../core/s3-error.ts';
+import type { PrefixPublication } from '../files-contract.ts';
 import type { Content, ObjectVersion } from '../store-contract.ts';
 import { publications } from '../tables.ts';
 import { FileReferences, pathOfFile } from './files.ts';
@@ -21,49 +23,65 @@ export interface PublishContext {
   shard: number;
 }
 
-export interface ObjectPublication {
-  readonly id: string;
+export interface ObjectPublication extends Omit<PrefixPublication, 'bucket'> {
   readonly bucket: { readonly id: number; readonly name: string };
-  readonly prefix: string;
-  readonly overwrite: boolean;
   /** Keep other objects below the prefix. Without `overwrite`, only objects with the same keys conflict. */
   readonly keepsOthers?: boolean;
-  readonly files: readonly { readonly from: string; readonly name: string }[];
 }
 
-/** Atomically turns Pangu files (a job's output) into objects, by moving them. Idempotent by the publication's `id`. Errors: BucketNotEmpty. */
+/** Atomically turns Pangu files into objects, by moving them first. Idempotent by the publication's `id`. Errors: BucketNotEmpty. */
 export async function publishFiles(context: PublishContext, publication: ObjectPublication): Promise<void> {
   const { db, shard } = context;
-  const { id, bucket, prefix, overwrite, keepsOthers = false, files } = publication;
-  const ids = await begin(db, id, files.length);
+  const ids = await inTransaction(db, (tx) => beginPublication(tx, publication));
   if (!ids) return;
-  const contents = await moveFiles(context, files, ids);
-  await inTransaction(db, async (tx) => {
-    const [state] = await tx.select({ isDone: publications.isDone }).from(publications).where(eq(publications.id, id)).for('update');
-    if (state!.isDone) return;
-    const newObjects: Replacement[] = files.map(({ name }, i) => ({
-      bucket: bucket.name,
-      key: `${prefix}${name}`,
-      // A random ETag in multipart format, which clients don't take for an MD5.
-      object: { content: contents[i]!, etag: `${randomBytes(16).toString('hex')}-1`, details: {} },
-      ...(keepsOthers && !overwrite ? { condition: (current) => refuseExisting(current, bucket.name) } : {}),
-    }));
-    const names = new Set(newObjects.map(({ key }) => key));
-    const old: Replacement[] = [];
-    for (let after: string | undefined; !keepsOthers; ) {
-      const page = await listObjects(tx, bucket.id, { prefix, after, max: overwrite ? 1_000 : 1 });
-      if (page.objects.length > 0 && !overwrite) throw new S3Error('BucketNotEmpty', `${bucket.name}/${prefix} already has objects.`);
-      old.push(...page.objects.filter(({ key }) => !names.has(key)).map(({ key }) => ({ bucket: bucket.name, key })));
-      if (page.next === undefined) break;
-      after = page.next;
+  const sizes = await moveFiles(context, publication.files, ids);
+  await inTransaction(db, (tx) => commitPublication(tx, publication, { ids, sizes, shard }));
+  await inTransaction(db, deleteOldPublications);
+}
+
+/** Creates the objects, whose files are already at the paths of `ids`. Errors: BucketNotEmpty, NoSuchBucket, QuotaExceeded. */
+export async function commitPublication(
+  tx: Queryable,
+  publication: ObjectPublication,
+  { ids, sizes, shard }: { ids: readonly number[]; sizes: readonly number[]; shard: number },
+): Promise<void> {
+  const { id, bucket, prefix, overwrite, keepsOthers = false, files } = publication;
+  const [state] = await tx.select({ isDone: publications.isDone }).from(publications).where(eq(publications.id, id)).for('update');
+  if (state!.isDone) return;
+  const newObjects: Replacement[] = files.map(({ name }, i) => ({
+    bucket: bucket.name,
+    key: `${prefix}${name}`,
+    // A random ETag in multipart format, which clients don't take for an MD5.
+    object: { content: wholeFile(ids[i]!, sizes[i]!), etag: `${randomBytes(16).toString('hex')}-1`, details: {} },
+    ...(keepsOthers && !overwrite ? { condition: (current) => refuseExisting(current, bucket.name) } : {}),
+  }));
+  const newKeys = new Set(newObjects.map(({ key }) => key));
+  const oldKeys = keepsOthers ? [] : await replacedKeys(tx, publication);
+  const old = oldKeys.filter((key) => !newKeys.has(key)).map((key) => ({ bucket: bucket.name, key }));
+  const references = new FileReferences();
+  addReferences(references, ids, -1);
+  const refused = (await replaceLatest(tx, [...newObjects, ...old], { shard, references })).find((outcome) => 'refused' in outcome);
+  if (refused) throw refused.refused;
+  await tx.update(publications).set({ isDone: true }).where(eq(publications.id, id));
+}
+
+const wholeFile = (id: number, size: number): Content => ({ size, extents: size === 0 ? [] : [[id, 0, size]] });
+
+/** The keys below the prefix. Errors: BucketNotEmpty if the publication may not replace one of them. */
+async function replacedKeys(tx: Queryable, { bucket, prefix, overwrite, ending }: ObjectPublication): Promise<string[]> {
+  const keys: string[] = [];
+  let after: string | undefined;
+  do {
+    const page = await listObjects(tx, bucket.id, { prefix, after, max: overwrite ? 1_000 : 1 });
+    for (const { key } of page.objects) {
+      if (!overwrite) throw new S3Error('BucketNotEmpty', `${bucket.name}/${prefix} already has objects.`);
+      if (overwrite === 'parts' && !isPartName(key.slice(prefix.length), ending))
+        throw new S3Error('BucketNotEmpty', `${bucket.name}/${key} is not the output of a job.`);
+      keys.push(key);
     }
-    const references = new FileReferences();
-    addReferences(references, ids, -1);
-    const refused = (await replaceLatest(tx, [...newObjects, ...old], { shard, references })).find((outcome) => 'refused' in outcome);
-    if (refused) throw refused.refused;
-    await tx.update(publications).set({ isDone: true }).where(eq(publications.id, id));
-  });
-  await deleteOldPublications(db);
+    after = page.next;
+  } while (after !== undefined);
+  return keys;
 }
 
 function refuseExisting(current: ObjectVersion | undefined, bucket: string): void {
@@ -75,27 +93,23 @@ function addReferences(references: FileReferences, files: readonly number[], sig
   for (const id of files) references.add({ extents: [[id, 0, 0]] }, sign);
 }
 
-function deleteOldPublications(db: Database): Promise<void> {
-  return inTransaction(db, async (tx) => {
-    const old = await tx
-      .delete(publications)
-      .where(lt(publications.startedAt, new Date(Date.now() - KEPT_MS)))
-      .returning();
-    const references = new FileReferences();
-    for (const { files, isDone } of old) if (!isDone) addReferences(references, files, -1);
-    await references.apply(tx);
-  });
+export async function deleteOldPublications(tx: Queryable): Promise<void> {
+  const old = await tx
+    .delete(publications)
+    .where(lt(publications.startedAt, new Date(Date.now() - KEPT_MS)))
+    .returning();
+  const references = new FileReferences();
+  for (const { files, isDone } of old) if (!isDone) addReferences(references, files, -1);
+  await references.apply(tx);
 }
 
 /** Records the publication. @returns the file ids for its objects; undefined if it is already done */
-async function begin(db: Database, id: string, count: number): Promise<readonly number[] | undefined> {
-  return inTransaction(db, async (tx) => {
-    const [known] = await tx.select().from(publications).where(eq(publications.id, id));
-    if (known) return known.isDone ? undefined : known.files;
-    const files = await newFiles(tx, count);
-    await tx.insert(publications).values({ id, files });
-    return files;
-  });
+export async function beginPublication(tx: Queryable, { id, files: wanted }: ObjectPublication): Promise<readonly number[] | undefined> {
+  const [known] = await tx.select().from(publications).where(eq(publications.id, id));
+  if (known) return known.isDone ? undefined : known.files;
+  const files = await newFiles(tx, wanted.length);
+  await tx.insert(publications).values({ id, files });
+  return files;
 }
 
 async function newFiles(tx: Queryable, count: number): Promise<number[]> {
@@ -106,8 +120,9 @@ async function newFiles(tx: Queryable, count: number): Promise<number[]> {
   return made.map(({ id }) => id);
 }
 
-async function moveFiles({ pangu }: PublishContext, files: ObjectPublication['files'], ids: readonly number[]): Promise<Content[]> {
-  const contents: Content[] = [];
+/** @returns the sizes of the files */
+async function moveFiles({ pangu }: PublishContext, files: ObjectPublication['files'], ids: readonly number[]): Promise<number[]> {
+  const sizes: number[] = [];
   const directories = new Set(ids.map((id) => pathOfFile(id).replace(/\/\d+$/, '')));
   for (const directory of directories) await pangu.mkdir(directory, { recursive: true });
   await inParallel(
@@ -123,9 +138,8 @@ async function moveFiles({ pangu }: PublishContext, files: ObjectPublication['fi
           throw error;
         });
       });
-      const { size } = await pangu.stat(path);
-      contents[i] = { size, extents: size === 0 ? [] : [[id, 0, size]] };
+      sizes[i] = (await pangu.stat(path)).size;
     },
   );
-  return contents;
+  return sizes;
 }

@@ -9,6 +9,8 @@ interface Source {
 const LONG_LIST_MAX = 20_000;
 /** Extra timeout per published file: many times what publishing one takes on an idle host. */
 export const PUBLISH_MS_PER_FILE = 2;
+/** Extra timeout for the participants of a publication. Long enough for 100,000 objects. */
+export const PARTICIPANTS_MS_MAX = 300_000;
 
 /** Encodes the files for a `publish` request. A long list names their directory only once, if they are all in the same one. */
 export function compactFileList(files: Source[]): Source[] | ManyFiles {

@@ -8,6 +8,7 @@ import type { ChunkServerContract } from '../chunk-contract.ts';
 import type { DiskSpace } from '../core/disk-space.ts';
 import type { PlacementNode } from '../core/placement.ts';
 import type { MasterContract } from '../master-contract.ts';
+import type { Participants } from '../participant-contract.ts';
 import type { Tickets } from '../tickets.ts';
 import type { BatchedOperations } from './batch/batch-operations.ts';
 import type { Writers } from './files/lease.ts';
@@ -45,6 +46,8 @@ export interface MasterContext {
   readonly tickets?: Tickets;
   /** Tells whether a file's writer is alive. Absent if there are no leases: then every writer counts as running. */
   readonly writers?: Writers;
+  /** The services that can take part in the transaction of a publication. */
+  readonly participants?: Participants | undefined;
   readonly random: Random;
   readonly log: Logger;
 }

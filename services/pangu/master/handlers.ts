@@ -27,6 +27,7 @@ import { open } from './ops/open.ts';
 import { openForWrite } from './ops/open-for-write.ts';
 import { openLog } from './ops/open-log.ts';
 import { publish } from './ops/publish.ts';
+import { publishWith } from './ops/publish-with.ts';
 import { checkQuotas, quotasOf, setQuota } from './ops/quotas.ts';
 import { readdir } from './ops/readdir.ts';
 import { release } from './ops/release.ts';
@@ -99,6 +100,8 @@ export function masterHandlers(context: MasterContext): ServiceHandlers<MasterCo
     rename: handle(rename),
     remove: handleAs(remove),
     publish: handleAs(publish),
+    publishWith: (request, call) =>
+      handleAs((_, body: typeof request, owner) => publishWith(context, body, call.attachment, owner))(request, call),
     setOwner: handle(setOwner),
     setTimes: handle(setTimes),
     setReplicas: handle(setReplicas),

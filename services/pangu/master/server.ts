@@ -4,9 +4,10 @@ import { systemRandom } from '../../base/random.ts';
 import { implement } from '../../kuafu/server.ts';
 import { connectNuwa } from '../../nuwa/client.ts';
 import { runRole } from '../../roles/client.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../../roles/config-contract.ts';
+import type { RoleConfig, RunningRole } from '../../roles/config-contract.ts';
 import { chunkServersAt } from '../chunk-servers-at.ts';
 import { MASTER_SERVICE, masterService } from '../master-contract.ts';
+import type { Participants } from '../participant-contract.ts';
 import { Tickets } from '../tickets.ts';
 import { followTicketKeys } from './access/ticket-keys.ts';
 import { type GarbageOptions, startGarbageLoop } from './background/garbage.ts';
@@ -28,6 +29,7 @@ export interface MasterOptions {
   leases?: LeaseOptions;
   trash?: TrashOptions;
   measure?: { pauseMs?: number };
+  participants?: Participants;
   log?: Logger;
 }
 
@@ -54,6 +56,7 @@ export function startMaster(config: RoleConfig, options: MasterOptions = {}): Pr
       nuwa,
       chunkServerAt: chunkServersAt(kuafu),
       writers,
+      participants: options.participants,
       random: systemRandom,
       log,
     } satisfies MasterContext;
@@ -81,5 +84,3 @@ export function startMaster(config: RoleConfig, options: MasterOptions = {}): Pr
     };
   });
 }
-
-export const start: StartRole = (config) => startMaster(config);

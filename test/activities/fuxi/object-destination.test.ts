@@ -1,14 +1,13 @@
 import { MockActivityEnvironment } from '@temporalio/testing';
 import { expect, it } from 'vitest';
 import { createPlanJob } from '../../../activities/fuxi/plan-job.ts';
-import { createPublishJob } from '../../../activities/fuxi/publish-job.ts';
 import type { FuxiServices } from '../../../activities/fuxi/services.ts';
 import { parseJob } from '../../../services/fuxi/core/document.ts';
 import { OssFilesError } from '../../../services/oss/files-contract.ts';
 
-const failing = (code: 'NoSuchBucket' | 'QuotaExceeded', message: string): FuxiServices => {
+const failing = (code: 'NoSuchBucket', message: string): FuxiServices => {
   const fail = () => Promise.reject(new OssFilesError(code, message));
-  return { ossFiles: { list: fail, publish: fail } } as unknown as FuxiServices;
+  return { ossFiles: { list: fail } } as unknown as FuxiServices;
 };
 
 it.each([false, true])('a job whose bucket does not exist fails before it runs (overwrite: %s)', async (overwrite) => {
@@ -23,15 +22,5 @@ it.each([false, true])('a job whose bucket does not exist fails before it runs (
     type: 'StorageFailed',
     nonRetryable: true,
     message: 'oss://missing/out is in no bucket; make it with: feitian oss mb missing',
-  });
-});
-
-it('a job whose output is too large for its bucket says so', async () => {
-  const publishJob = createPublishJob(failing('QuotaExceeded', 'The bucket may have 1 bytes.'));
-  const publication = { task: 'make', directory: 'oss://small/out', overwrite: false, winners: { instances: 1, first: 1, exceptions: {} } };
-  await expect(publishJob({ runId: 'r', publications: [publication] })).rejects.toMatchObject({
-    type: 'StorageFailed',
-    nonRetryable: true,
-    message: 'publishing: The bucket may have 1 bytes.',
   });
 });

@@ -1,7 +1,8 @@
 import { sql } from 'drizzle-orm';
 import { systemClock } from '../../../base/clock.ts';
-import { type Queryable, rows, TransactionConflict } from '../../../base/database.ts';
+import { type Queryable, rows } from '../../../base/database.ts';
 import { faultPoint } from '../../../base/fault-points.ts';
+import { isPartName } from '../../../base/part-names.ts';
 import { PanguError } from '../../contract.ts';
 import { checkName, formatPath, isWithin, type ParsedPath, parsePath } from '../../core/path.ts';
 import { checkFilePath } from '../../core/trash.ts';
@@ -12,6 +13,7 @@ import { transactOnce } from '../once.ts';
 import { trashRetentionMs } from '../settings.ts';
 import { type Child, childrenOf } from '../tree/children.ts';
 import { findInode, type Inode, inodeAtPath, parentOf, walkPaths } from '../tree/inodes.ts';
+import { checkSource, moveAll } from '../tree/move-files.ts';
 import { lockQuotasForMove, lockTree } from '../tree/quotas.ts';
 import { moveToTrash } from '../tree/trash.ts';
 import { detachInode, insertDirectory, makeDirectories } from '../tree/tree.ts';
@@ -19,13 +21,18 @@ import { detachInode, insertDirectory, makeDirectories } from '../tree/tree.ts';
 /** How long a `publishId` is remembered to detect retries: a month, because the caller may be a workflow that was paused. */
 const PUBLISH_KEEP_MS = 30 * 24 * 3600_000;
 
-type Publication = Request<'publish'>['publications'][number];
+type Publication = Request<'publishWith'>['publications'][number];
 
 /**
  * Creates directories and moves files into them, all in one transaction, so readers see all of them complete, or none. With `overwrite`, existing
- * directories are removed in the same transaction. Missing parents are created.
+ * directories are removed in the same transaction. Missing parents are created. `alsoCommit` runs at the end of the transaction.
  */
-export async function publish(context: MasterContext, { publishId, publications }: Request<'publish'>, owner = '') {
+export async function publish(
+  context: MasterContext,
+  { publishId, publications }: Request<'publishWith'>,
+  owner = '',
+  alsoCommit?: (tx: Queryable) => Promise<void>,
+) {
   const directories = publications.map(({ directory }) => parsePath(directory));
   const files = publications.flatMap(({ files }, into) =>
     Array.isArray(files) ? files.map(({ from, name }) => ({ into, from, name, parsed: parsePath(from) })) : [],
@@ -64,6 +71,8 @@ export async function publish(context: MasterContext, { publishId, publications 
         await detachInode(tx, existing);
         detached.push(existing);
       }
+      // Checked after the removal, which takes the quota lock before any row lock.
+      if (existing && overwrite === 'parts') await checkOnlyParts(tx, existing, publications[i]!);
       made.push(await insertDirectory(tx, parentOf(found[i]!, parsed, directory).id, parsed.names.at(-1)!, owner));
     }
     faultPoint('publish.made');
@@ -71,6 +80,7 @@ export async function publish(context: MasterContext, { publishId, publications 
       tx,
       moves.map(({ source, into, name }) => ({ source, parent: made[into]!, name })),
     );
+    await alsoCommit?.(tx);
     return detached;
   });
   for (const inode of replaced ?? []) await sealRemovedLogs(context, inode);
@@ -111,28 +121,12 @@ function checkPublications(publications: readonly Publication[], directories: re
   }
 }
 
-function checkSource(source: Child | undefined, from: string): Child {
-  if (!source) throw new PanguError('ENOENT', `${from} does not exist`);
-  if (source.type === 'directory') throw new PanguError('EISDIR', `${from} is a directory`);
-  if (source.state === 'open') throw new PanguError('EINVAL', `${from} is still being written`);
-  return source;
-}
-
-async function moveAll(tx: Queryable, moves: readonly { source: Child; parent: string; name: string }[]): Promise<void> {
-  if (moves.length === 0) return;
-  const list = moves.map(({ source, parent, name }) => ({
-    id: source.id,
-    from_parent: source.parent,
-    from_name: source.name,
-    parent,
-    name,
-  }));
-  const moved = await rows(
-    tx,
-    sql`
-      update pangu.inodes i set parent = m.parent, name = m.name
-      from jsonb_to_recordset(${JSON.stringify(list)}::jsonb) as m (id text, from_parent text, from_name text, parent text, name text)
-      where i.id = m.id and i.parent = m.from_parent and i.name = m.from_name returning i.id`,
-  );
-  if (moved.length !== moves.length) throw new TransactionConflict('a source moved');
+/** Errors: EEXIST unless `existing` is a directory with nothing but part files. */
+async function checkOnlyParts(tx: Queryable, existing: Inode, { directory, ending }: Publication): Promise<void> {
+  if (existing.type !== 'directory') throw new PanguError('EEXIST', `${directory} is a file`);
+  // The lock waits for transactions that are adding children, so the next statement sees these.
+  await tx.execute(sql`select from pangu.inodes where id = ${existing.id} for update`);
+  const children = await rows<Pick<Inode, 'name' | 'type'>>(tx, sql`select name, type from pangu.inodes where parent = ${existing.id}`);
+  const other = children.find(({ name, type }) => type !== 'file' || !isPartName(name, ending));
+  if (other) throw new PanguError('EEXIST', `${directory} has ${other.name}, which is not the output of a job`);
 }

@@ -10,7 +10,7 @@ import { createSqlEngine, type EngineOptions } from '../../../../services/odps/e
 import type { SqlEngine, SqlSession, SqlUser } from '../../../../services/odps/session-contract.ts';
 import { createTableStore, type TableStore } from '../../../../services/odps/store/table-store.ts';
 import { ossFilesService } from '../../../../services/oss/files-contract.ts';
-import { type PanguCluster, startPanguCluster } from '../../../helpers/pangu-cluster.ts';
+import { type PanguCluster, type PanguClusterOptions, startPanguCluster } from '../../../helpers/pangu-cluster.ts';
 
 export interface LargeQuery {
   sql: string;
@@ -19,6 +19,7 @@ export interface LargeQuery {
 
 export interface EngineUnderTest {
   engine: SqlEngine;
+  cluster: PanguCluster;
   pangu: PanguCluster['pangu'];
   db: Database;
   databaseUrl: string;
@@ -52,8 +53,12 @@ export async function askIn(session: SqlSession, sql: string, values: readonly D
 }
 
 /** An engine over a small Pangu cluster. */
-export async function startEngine(options: Partial<EngineOptions> = {}, sharedDirectories: string[] = []): Promise<EngineUnderTest> {
-  const cluster = await startPanguCluster({ nodes: [{ id: 'n1', rack: 'r1' }] });
+export async function startEngine(
+  options: Partial<EngineOptions> = {},
+  sharedDirectories: string[] = [],
+  clusterOptions: PanguClusterOptions = {},
+): Promise<EngineUnderTest> {
+  const cluster = await startPanguCluster({ nodes: [{ id: 'n1', rack: 'r1' }], ...clusterOptions });
   const directory = await mkdtemp(join(tmpdir(), 'feitian-test-odps-'));
   const scratchDirectory = join(directory, 'scratch');
   const { pangu } = cluster;
@@ -85,6 +90,7 @@ export async function startEngine(options: Partial<EngineOptions> = {}, sharedDi
   });
   return {
     engine,
+    cluster,
     pangu,
     db: database.db,
     databaseUrl: cluster.databaseUrl,

@@ -1,0 +1,5 @@
+/** Whether a job gives this name to a file of its output: `part-00000`, with or without `ending`, such as `.csv`. */
+export function isPartName(name: string, ending = ''): boolean {
+  const [, rest] = /^part-\d{5,}(.*)$/s.exec(name) ?? [];
+  return rest === '' || rest === ending;
+}

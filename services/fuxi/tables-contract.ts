@@ -1,0 +1,47 @@
+/** How jobs read and load SQL tables. ODPS implements it as a library, so no process of the role `odps` has to run. */
+import type { TableColumn } from '../datasets/contract.ts';
+
+export interface TableDestination {
+  /** Such as `totals` or `eu.totals`. */
+  table: string;
+  /** The values of all partition columns, as text. @default all rows of the table are replaced */
+  partition?: Record<string, string>;
+}
+
+/** Parquet files in Pangu, and their merged columns. A file may lack columns, and have them in any order. */
+export interface TableRows {
+  files: { path: string; size: number }[];
+  columns: TableColumn[];
+}
+
+export interface TableLoad {
+  destination: TableDestination;
+  rows: TableRows;
+  /** The owner of the table, if the load creates it. */
+  owner: string;
+}
+
+/** A load whose files are written, but not visible yet. */
+export interface LoadedTable {
+  table: string;
+  rows: number;
+  /** The Pangu directory that has the files and their manifest. */
+  directory: string;
+}
+
+/** Methods throw a DatasetError for what no retry can fix. */
+export interface SqlTables {
+  /** The current version of a table, or the query of a view. Undefined if there is none. */
+  read(name: string): Promise<(TableRows & { version: number }) | { query: string } | undefined>;
+  /** Why rows with these columns can't go there. Called while a job is planned; without `columns` if they aren't known yet. */
+  loadProblem(destination: TableDestination, columns?: TableColumn[]): Promise<string | undefined>;
+  /** Checks the rows and writes them as the table's new files, below `directory`. The caller removes that directory in the end. */
+  load(load: TableLoad, directory: string, signal: AbortSignal): Promise<LoadedTable>;
+  /**
+   * The change for the participant `tables` of Pangu's `publish`, which makes the loads visible. It refuses with the code `Conflict` if a table's
+   * columns are not those that a load has expected. Call `reload` then.
+   */
+  change(loads: readonly LoadedTable[]): Promise<unknown>;
+  /** Writes the files of these loads again, if their table was created, altered or dropped since. */
+  reload(loads: readonly LoadedTable[], signal: AbortSignal): Promise<void>;
+}

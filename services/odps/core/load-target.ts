@@ -1,0 +1,93 @@
+/** Decides whether a job's rows can go into a table, and which table they create if there is none. */
+import { SqlError } from '../contract.ts';
+import { findColumn, isOrdered, nameInFiles, type TableColumn } from './table-columns.ts';
+import { isSystemSchema, splitTableName } from './table-name.ts';
+
+/** What a table's files depend on. */
+export interface TableLayout {
+  columns: TableColumn[];
+  partitionedBy: number[];
+}
+
+type Partition = Readonly<Record<string, string>>;
+type RowColumn = Pick<TableColumn, 'name' | 'type'>;
+
+/** DuckDB's type of a column that has only nulls. */
+export const isNullType = (type: string): boolean => /^"?NULL"?$/.test(type);
+
+/** Whether files that were written for one layout are valid in the other. */
+export function isSameLayout(a: TableLayout, b: TableLayout): boolean {
+  const text = ({ columns, partitionedBy }: TableLayout): string =>
+    JSON.stringify([columns.map((column) => [column.id, column.name, nameInFiles(column), column.type, column.isRequired]), partitionedBy]);
+  return text(a) === text(b);
+}
+
+/** Errors: InvalidSql if no table can have this name. */
+export function checkNewTableName(name: string): void {
+  const { schema, table } = splitTableName(name);
+  if (schema === '' || !/^[^./\\]+$/.test(table) || isSystemSchema(schema))
+    refuse(`a table can't be named "${name}"; use a name such as totals or eu.totals`);
+}
+
+/** The layout of a new table: the columns of the rows, and then the partition columns that they lack. Errors: InvalidSql. */
+export function newLayout(table: string, partition: Partition, given: readonly RowColumn[]): TableLayout {
+  if (given.length === 0) refuse(`there is no table ${table}, and no rows from which to take its columns; create the table first`);
+  const added = Object.keys(partition).flatMap((name) => (findColumn(given, name) ? [] : [{ name, type: 'VARCHAR' }]));
+  const columns = [...given, ...added].map(({ name, type }, i) => {
+    const isText = type === 'VARCHAR' || isNullType(type);
+    const isDate = /^\d{4}-\d\d-\d\d$/.test(partitionValue(partition, name) ?? '');
+    return { id: i + 1, name, type: isText ? (isDate ? 'DATE' : 'VARCHAR') : type };
+  });
+  const partitionedBy = Object.keys(partition).map((name) => {
+    const { id, type } = findColumn(columns, name)!;
+    if (!isOrdered(type)) refuse(`a table can't be partitioned by ${name}, which is ${type}; choose another column`);
+    return id;
+  });
+  return { columns, partitionedBy };
+}
+
+export const partitionValue = (partition: Partition, column: string): string | undefined =>
+  Object.entries(partition).find(([name]) => name.toLowerCase() === column.toLowerCase())?.[1];
+
+export const partitionColumns = ({ columns, partitionedBy }: TableLayout): TableColumn[] =>
+  partitionedBy.map((id) => columns.find((column) => column.id === id)!);
+
+/** Errors: InvalidSql if `partition` has a column twice. */
+export function checkPartitionNames(partition: Partition): void {
+  const names = Object.keys(partition).map((name) => name.toLowerCase());
+  if (names.includes('')) refuse('a column of "partition" has no name');
+  const twice = names.find((name, i) => names.indexOf(name) < i);
+  if (twice !== undefined) refuse(`"partition" has the column ${twice} twice`);
+}
+
+/** Errors: InvalidSql unless `partition` is empty, or has exactly the table's partition columns. */
+export function checkPartition(table: string, layout: TableLayout, partition: Partition): void {
+  const given = Object.keys(partition);
+  const wanted = partitionColumns(layout);
+  if (given.length === 0 || (given.length === wanted.length && given.every((name) => findColumn(wanted, name)))) return;
+  if (wanted.length === 0)
+    refuse(`the table ${table} has no partitions; remove "partition" to replace all its rows, or load another table`);
+  const names = wanted.map(({ name }) => name).join(', ');
+  refuse(`the table ${table} is partitioned by ${names}, not by ${given.join(', ')}; give "partition" a value for exactly ${names}`);
+}
+
+/** Errors: InvalidSql if the rows have a column that the table lacks, or lack one that it needs. */
+export function checkColumns(table: string, layout: TableLayout, partition: Partition, given: readonly RowColumn[]): void {
+  for (const column of given) targetColumn(table, layout, column);
+  for (const { id, name, isRequired } of layout.columns) {
+    if (findColumn(given, name) || partitionValue(partition, name) !== undefined) continue;
+    if (layout.partitionedBy.includes(id))
+      refuse(`the table ${table} is partitioned by ${name}, which the rows lack; add it to the rows, or give its value in "partition"`);
+    if (isRequired) refuse(`the column ${name} of the table ${table} is not null, but the rows lack it; add it to the rows`);
+  }
+}
+
+/** The column of the table that a column of the rows goes to. Errors: InvalidSql. */
+export function targetColumn(table: string, { columns }: TableLayout, { name, type }: RowColumn): TableColumn {
+  const statement = `alter table ${table} add "${name}" ${isNullType(type) ? 'VARCHAR' : type}`;
+  return findColumn(columns, name) ?? refuse(`the table ${table} has no column ${name}; leave it out of the rows, or run: ${statement}`);
+}
+
+function refuse(message: string): never {
+  throw new SqlError('InvalidSql', message);
+}

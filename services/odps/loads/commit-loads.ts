@@ -1,0 +1,63 @@
+/** Makes a job's loads visible. It runs in a Pangu master, in the transaction that publishes the job's other outputs. */
+import { randomUUID } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import { sql } from 'drizzle-orm';
+import { type Queryable, rows, TransactionConflict } from '../../base/database.ts';
+import { hasCode } from '../../base/errors.ts';
+import type { Participant, PublishTransaction } from '../../pangu/participant-contract.ts';
+import { SqlError } from '../contract.ts';
+import { isSameLayout } from '../core/load-target.ts';
+import { createTable } from '../store/create-table.ts';
+import { publish } from '../store/publish.ts';
+import { readDefinition } from '../store/read-tables.ts';
+import { withTablePaths } from '../store/store-files.ts';
+import { type LoadChange, manifestPath, type StagedLoad } from './manifest.ts';
+
+/** Errors: Conflict if a load was written for another layout than its table has now; InvalidSql, UnknownTable. */
+export const commitLoads: Participant<readonly LoadChange[]> = async (transaction, changes) => {
+  const loads = changes.map(({ directory, staged }) => {
+    if (!staged) throw new SqlError('InvalidSql', `the new files of a table are gone from ${directory}; run the job again`);
+    return staged;
+  });
+  // Consuming the manifests fences a delayed call: once the job has ended, even a load without files can't be committed.
+  await transaction.moveFiles(changes.map(({ directory }) => ({ from: manifestPath(directory), to: `${directory}/committed.json` })));
+  // Tables are locked in the order of their names, to avoid deadlocks.
+  for (const name of [...new Set(loads.map(({ table }) => table))].sort())
+    await commitTable(
+      transaction,
+      name,
+      loads.filter(({ table }) => table === name),
+    );
+};
+
+/** Publishes all loads of one table as one version. What they replace is chosen under the table's lock, so concurrent loads never conflict. */
+async function commitTable({ tx, moveFiles }: PublishTransaction, name: string, loads: readonly StagedLoad[]): Promise<void> {
+  const { layout, owner } = loads[0]!;
+  const table = await readDefinition(tx, name, { lock: true });
+  if (table && table.query !== null) throw new SqlError('InvalidSql', `${name} has become a view`);
+  if (!loads.every((load) => isSameLayout(load.layout, table ?? layout)))
+    throw new SqlError('Conflict', `the columns of the table ${name} have changed while it was loaded`);
+  refuseOverlap(name, loads);
+
+  const id = table?.id ?? randomUUID();
+  const staged = loads.flatMap(({ files }) => files);
+  const add = withTablePaths(id, staged);
+  await moveFiles(staged.map(({ path }, i) => ({ from: path, to: add[i]!.path })));
+  if (table) return publish(tx, id, { change: 'overwrite', add, remove: await replacedFiles(tx, name, loads) });
+  await createTable(tx, { id, name, owner, ...layout, files: add }).catch((error) => {
+    throw hasCode(error, 'TableExists') ? new TransactionConflict(`${name} was created meanwhile`) : error;
+  });
+}
+
+function refuseOverlap(name: string, loads: readonly StagedLoad[]): void {
+  const overlap = (a: readonly string[], b: readonly string[]): boolean => a.length === 0 || b.length === 0 || isDeepStrictEqual(a, b);
+  if (loads.some((load, i) => loads.slice(0, i).some((other) => overlap(load.partition, other.partition))))
+    throw new SqlError('InvalidSql', `two tasks replace the same rows of the table ${name}; give each a partition of its own`);
+}
+
+async function replacedFiles(tx: Queryable, name: string, loads: readonly StagedLoad[]): Promise<string[]> {
+  const partitions = JSON.stringify(loads.map(({ partition }) => partition));
+  const isReplaced = loads[0]!.partition.length === 0 ? sql`true` : sql`partition in (select jsonb_array_elements(${partitions}::jsonb))`;
+  const found = await rows<{ path: string }>(tx, sql`select path from odps.table_files where "table" = ${name} and ${isReplaced}`);
+  return found.map(({ path }) => path);
+}

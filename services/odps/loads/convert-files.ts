@@ -1,0 +1,88 @@
+/** Checks local Parquet files with a job's rows, and rewrites them as files of a table. */
+import type { DuckDBConnection } from '@duckdb/node-api';
+import { quoted, quotedName } from '../../datasets/client.ts';
+import type { TableColumn as RowColumn } from '../../datasets/contract.ts';
+import { SqlError } from '../contract.ts';
+import { isNullType, partitionColumns, targetColumn } from '../core/load-target.ts';
+import { nameInFiles, type TableColumn } from '../core/table-columns.ts';
+import { type AssignedColumn, checkValues } from '../engine/check-values.ts';
+import { writeFiles } from '../engine/write-files.ts';
+import type { TableFile } from '../store/stored-table.ts';
+import type { LoadPlan, Workspace } from './plan-load.ts';
+
+/** Errors: InvalidSql if a value does not fit. */
+export async function convertFiles(
+  { connection, directory }: Workspace,
+  paths: readonly string[],
+  columns: readonly RowColumn[],
+  plan: LoadPlan,
+): Promise<TableFile[]> {
+  const queries: string[] = [];
+  for (const group of await groupBySchema(connection, paths)) queries.push(await checkedQuery(connection, group, columns, plan));
+  const query = queries.join(' union all ');
+  const { layout, partition } = plan;
+  if (partition.length === 0) return writeFiles(connection, query, layout, directory);
+  // All rows are in one partition, so DuckDB need not sort them into partitions, and can limit the size of the files.
+  const files = await writeFiles(connection, query, { ...layout, partitionedBy: [] }, directory);
+  return files.map((file) => ({ ...file, partition }));
+}
+
+const listSql = (paths: readonly string[]): string => `[${paths.map(quoted).join(', ')}]`;
+
+/** Files with different schemas are read separately, because merging their types could round values, such as long integers among doubles. */
+async function groupBySchema(connection: DuckDBConnection, paths: readonly string[]): Promise<string[][]> {
+  const answer = await connection.runAndReadAll(
+    `select list(file_name order by file_name) as files from (
+       select file_name, list([name, type, converted_type, logical_type, repetition_type, num_children::varchar, precision::varchar, scale::varchar] order by column_id) as fields
+       from parquet_schema(${listSql(paths)}) group by file_name
+     ) group by fields order by files`,
+  );
+  return answer.getRowsJS().map(([files]) => files as string[]);
+}
+
+/** Checks the rows of files with one schema. @returns a query for them, with the table's columns and types */
+async function checkedQuery(
+  connection: DuckDBConnection,
+  paths: readonly string[],
+  columns: readonly RowColumn[],
+  { table, layout, partition }: LoadPlan,
+): Promise<string> {
+  const rows = `read_parquet(${listSql(paths)}, hive_partitioning = false)`;
+  const described = await connection.runAndReadAll(`select column_name, column_type from (describe from ${rows})`);
+  const given = (described.getRows() as [string, string][]).flatMap(([name, type]): AssignedColumn[] => {
+    const merged = columns.find((column) => nameInFiles(column).toLowerCase() === name.toLowerCase());
+    const to = targetColumn(table, layout, merged ?? { name, type });
+    return isNullType(type) ? [] : [{ name, type, to }];
+  });
+  const constants = new Map(partition.map((value, i) => [partitionColumns(layout)[i]!, value]));
+  const sourceOf = (column: TableColumn): AssignedColumn | undefined => given.find(({ to }) => to === column);
+  const missing = layout.columns.find((column) => column.isRequired && !sourceOf(column) && !constants.has(column));
+  if (missing && (await connection.runAndReadAll(`select 1 from ${rows} limit 1`)).currentRowCount > 0)
+    throw new SqlError('InvalidSql', `the column ${missing.name} of the table ${table} is not null, but some rows have no value for it`);
+  try {
+    await checkValues(connection, rows, given);
+  } catch (error) {
+    if (!(error instanceof SqlError)) throw error;
+    const { hint = 'Convert the value in the task, or change the column.' } = error.details;
+    throw new SqlError('InvalidSql', `the table ${table}: ${error.reason}. ${hint}`, { cause: error });
+  }
+  for (const [column, value] of constants) {
+    const source = sourceOf(column);
+    if (source) await checkPartitionValue(connection, rows, source, value);
+  }
+  const selected = layout.columns.map((column) => {
+    const [source, constant] = [sourceOf(column), constants.get(column)];
+    return `cast(${constant === undefined ? (source ? quotedName(source.name) : 'null') : quoted(constant)} as ${column.type})`;
+  });
+  return `select ${selected.join(', ')} from ${rows}`;
+}
+
+async function checkPartitionValue(connection: DuckDBConnection, rows: string, { name, to }: AssignedColumn, value: string): Promise<void> {
+  const differs = `cast(${quotedName(name)} as ${to.type}) is distinct from cast(${quoted(value)} as ${to.type})`;
+  const answer = await connection.runAndReadAll(`select cast(${quotedName(name)} as varchar) from ${rows} where ${differs} limit 1`);
+  for (const [found] of answer.getRows())
+    throw new SqlError(
+      'InvalidSql',
+      `a row has ${to.name} = ${found}, but "partition" says ${value}; filter the rows, or leave out their column ${to.name}`,
+    );
+}

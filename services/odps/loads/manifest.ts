@@ -1,0 +1,29 @@
+import type { TableLoad } from '../../fuxi/tables-contract.ts';
+import type { TableLayout } from '../core/load-target.ts';
+import type { TableFile } from '../store/stored-table.ts';
+
+/** The files of a load, ready to become part of a table. */
+export interface StagedLoad {
+  /** The name in the catalogue. */
+  table: string;
+  owner: string;
+  /** The layout for which the files were written. */
+  layout: TableLayout;
+  /** The partition to replace, as in `TableFile.partition`. Empty for the whole table. */
+  partition: string[];
+  files: TableFile[];
+}
+
+/** A JSON file in the directory of a load. It has the request too, so that the load can be repeated for another layout. */
+export interface Manifest {
+  request: TableLoad;
+  staged: StagedLoad;
+}
+
+export const manifestPath = (directory: string): string => `${directory}/manifest.json`;
+
+/** One load in the change of the participant `tables`. `staged` is absent if the manifest is gone, as it is after the commit. */
+export interface LoadChange {
+  directory: string;
+  staged?: StagedLoad;
+}

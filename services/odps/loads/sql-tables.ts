@@ -1,0 +1,163 @@
+/**
+ * SQL tables for jobs, in the worker. A load writes the table's new files into the job's private directory, and the job's publication moves them
+ * into the table (commit-loads.ts). So the files of a load that is never committed go away with the job's other private files.
+ */
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Database } from '../../base/database.ts';
+import { ignoreCodes } from '../../base/errors.ts';
+import { onDemand } from '../../base/on-demand.ts';
+import { Slots } from '../../base/slots.ts';
+import { openDatabase } from '../../datasets/client.ts';
+import { DatasetError } from '../../datasets/contract.ts';
+import type { LoadedTable, SqlTables, TableLoad } from '../../fuxi/tables-contract.ts';
+import type { PanguClient } from '../../pangu/contract.ts';
+import { SqlError } from '../contract.ts';
+import { isSameLayout, type TableLayout } from '../core/load-target.ts';
+import { jobTableName } from '../core/table-name.ts';
+import { sqlErrorOf } from '../engine/errors.ts';
+import { interruptOn } from '../interrupt-on.ts';
+import { ownScratch } from '../own-scratch.ts';
+import { readTables } from '../store/read-tables.ts';
+import { type LoadChange, type Manifest, manifestPath, type StagedLoad } from './manifest.ts';
+import { findLayout, planLoad, type Workspace } from './plan-load.ts';
+import { stageFiles } from './stage-files.ts';
+
+/** Together these bound the memory that loads take in a worker. Further loads wait. */
+const LOADS_AT_ONCE = 2;
+const MEMORY_MIB = 1_024;
+const THREADS = 2;
+
+export interface SqlTablesOptions {
+  /** Absent if the worker has no database. */
+  db: Database | undefined;
+  pangu: PanguClient;
+  /** A local directory for temporary files. */
+  dataDir: string;
+}
+
+export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTables {
+  const slots = new Slots(LOADS_AT_ONCE);
+  const scratch = onDemand(() => emptyScratch(dataDir));
+
+  function catalogue(): Database {
+    if (!db) throw new DatasetError('InvalidJob', 'the worker needs the database for SQL tables; start it with FEITIAN_DATABASE_URL');
+    return db;
+  }
+
+  async function stage(request: TableLoad, layout: TableLayout | undefined, to: string, signal: AbortSignal): Promise<StagedLoad> {
+    const { destination, rows, owner } = request;
+    await slots.take(1, signal);
+    try {
+      const staged = await withWorkspace(await scratch(), signal, async (workspace) => {
+        const plan = await planLoad(workspace, destination, rows.columns, layout);
+        return { ...plan, owner, files: await stageFiles(pangu, workspace, { rows, plan, to }, signal) };
+      });
+      await pangu.mkdir(to, { recursive: true });
+      await pangu.writeFile(manifestPath(to), JSON.stringify({ request, staged } satisfies Manifest));
+      return staged;
+    } finally {
+      slots.release(1);
+    }
+  }
+
+  async function readManifest({ directory }: LoadedTable): Promise<Manifest | undefined> {
+    const bytes = await pangu.readFile(manifestPath(directory)).catch(ignoreCodes('ENOENT'));
+    return bytes && JSON.parse(bytes.toString());
+  }
+
+  return {
+    async read(name) {
+      const [table] = await readTables(catalogue(), [jobTableName(name)]);
+      if (!table) return undefined;
+      if (table.query !== null) return { query: table.query };
+      return {
+        version: table.version,
+        files: table.files.map(({ path, size }) => ({ path, size })),
+        columns: table.columns.map(({ name, type, key }) => ({ name, type, ...(key === undefined ? {} : { key }) })),
+      };
+    },
+
+    loadProblem: (destination, columns = []) =>
+      withJobErrors(async () => {
+        const layout = await findLayout(catalogue(), destination);
+        if (!layout && columns.length === 0) return;
+        await withWorkspace(await scratch(), new AbortController().signal, (workspace) =>
+          planLoad(workspace, destination, columns, layout),
+        );
+      }).then(
+        () => undefined,
+        (error) => (error instanceof DatasetError ? error.reason : Promise.reject(error)),
+      ),
+
+    load: (request, directory, signal) =>
+      withJobErrors(async () => {
+        const { table, files } = await stage(request, await findLayout(catalogue(), request.destination), directory, signal);
+        return { table, directory, rows: files.reduce((sum, { rows }) => sum + rows, 0) };
+      }),
+
+    async change(loads) {
+      const changes: LoadChange[] = [];
+      for (const load of loads) {
+        const manifest = await readManifest(load);
+        changes.push({ directory: load.directory, ...(manifest && { staged: manifest.staged }) });
+      }
+      return changes;
+    },
+
+    reload: (loads, signal) =>
+      withJobErrors(async () => {
+        // The job's first load of a missing table decides its layout.
+        const newLayouts = new Map<string, TableLayout>();
+        for (const load of loads) {
+          const manifest = await readManifest(load);
+          if (!manifest) continue;
+          const { request, staged } = manifest;
+          const layout = (await findLayout(catalogue(), request.destination)) ?? newLayouts.get(load.table) ?? staged.layout;
+          newLayouts.set(load.table, layout);
+          if (!isSameLayout(layout, staged.layout)) await stage(request, layout, load.directory, signal);
+        }
+      }),
+  };
+}
+
+/** A killed process may have had the same process id, as in a container, and have left files. */
+async function emptyScratch(dataDir: string): Promise<string> {
+  const scratch = await ownScratch(dataDir);
+  await rm(scratch, { recursive: true, force: true });
+  await mkdir(scratch, { mode: 0o700 });
+  return scratch;
+}
+
+/** Runs `work` with a DuckDB of its own, which the signal interrupts. */
+async function withWorkspace<T>(scratch: string, signal: AbortSignal, work: (workspace: Workspace) => Promise<T>): Promise<T> {
+  const directory = await mkdtemp(join(scratch, 'load-'));
+  try {
+    const { connection, close } = await openDatabase({
+      threads: THREADS,
+      memoryMiB: MEMORY_MIB,
+      directories: [directory],
+      spillDirectory: join(directory, 'spills'),
+    });
+    const stopInterrupting = interruptOn(signal, connection);
+    try {
+      return await work({ connection, directory });
+    } finally {
+      stopInterrupting();
+      close();
+    }
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}
+
+async function withJobErrors<T>(work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (cause) {
+    const error = cause instanceof DatasetError ? cause : sqlErrorOf(cause);
+    if (!(error instanceof SqlError) || error.code === 'Cancelled') throw error;
+    const code = error.code === 'InputCorrupt' ? error.code : error.code === 'TooLarge' ? 'StorageFailed' : 'InvalidJob';
+    throw new DatasetError(code, error.reason, { cause });
+  }
+}

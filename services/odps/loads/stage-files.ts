@@ -1,0 +1,74 @@
+import { createReadStream, createWriteStream } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { hasCode } from '../../base/errors.ts';
+import { newId } from '../../base/ids.ts';
+import { inParallel } from '../../base/in-parallel.ts';
+import { duckDbMessage, withoutSql } from '../../datasets/client.ts';
+import type { TableRows } from '../../fuxi/tables-contract.ts';
+import type { PanguClient } from '../../pangu/contract.ts';
+import { SqlError } from '../contract.ts';
+import type { TableFile } from '../store/stored-table.ts';
+import { convertFiles } from './convert-files.ts';
+import type { LoadPlan, Workspace } from './plan-load.ts';
+
+/** Limits of a batch: the files that are on the local disk together, and are merged. A larger file is a batch of its own. */
+const BATCH_BYTES_MAX = 256 * 2 ** 20;
+const BATCH_FILES_MAX = 500;
+const COPIES_AT_ONCE = 16;
+
+type Files = TableRows['files'];
+
+/** Writes the rows as files of a table, into the Pangu directory `to`. It works in batches, so memory and local disk stay bounded. */
+export async function stageFiles(
+  pangu: PanguClient,
+  { connection, directory: scratch }: Workspace,
+  { rows, plan, to }: { rows: TableRows; plan: LoadPlan; to: string },
+  signal: AbortSignal,
+): Promise<TableFile[]> {
+  const staged: TableFile[] = [];
+  for (const batch of batchesOf(rows.files)) {
+    const directory = await mkdtemp(join(scratch, 'batch-'));
+    const paths = batch.map((_, i) => join(directory, `${String(i).padStart(6, '0')}.parquet`));
+    await copyAll(batch, ({ path }, i) => pipeline(pangu.createReadStream(path), createWriteStream(paths[i]!), { signal }));
+    const written = await convertFiles({ connection, directory }, paths, rows.columns, plan).catch((error) => {
+      const at = paths.findIndex((path) => duckDbMessage(error).includes(path));
+      if (at < 0 || hasCode(error, 'InvalidSql')) throw error;
+      throw new SqlError('InputCorrupt', withoutSql(duckDbMessage(error)).replaceAll(paths[at]!, batch[at]!.path), { cause: error });
+    });
+    const stored = written.map((file) => ({ ...file, path: `${to}/${newId()}` }));
+    await copyAll(written, ({ path }, i) =>
+      pipeline(createReadStream(path), pangu.createWriteStream(stored[i]!.path, { parents: true, mode: 'wx' }), { signal }),
+    );
+    for (const file of stored) staged.push(file);
+    await rm(directory, { recursive: true });
+  }
+  return staged;
+}
+
+/** Skips files without bytes, which is what an instance without rows may leave. */
+function batchesOf(files: Files): Files[] {
+  const batches: Files[] = [];
+  let bytes = 0;
+  for (const file of files.filter(({ size }) => size > 0)) {
+    const last = batches.at(-1);
+    const fits = last && last.length < BATCH_FILES_MAX && bytes + file.size <= BATCH_BYTES_MAX;
+    if (fits) last.push(file);
+    else batches.push([file]);
+    bytes = (fits ? bytes : 0) + file.size;
+  }
+  return batches;
+}
+
+/** Throws the first error only when all copies have ended, so that the caller can remove their files. */
+async function copyAll<File>(files: readonly File[], copy: (file: File, index: number) => Promise<void>): Promise<void> {
+  const errors: unknown[] = [];
+  await inParallel(
+    files.entries(),
+    COPIES_AT_ONCE,
+    () => errors.length === 0,
+    ([i, file]) => copy(file, i).catch((error) => void errors.push(error)),
+  );
+  if (errors.length > 0) throw errors[0];
+}

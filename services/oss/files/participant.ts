@@ -1,0 +1,27 @@
+import { randomInt } from 'node:crypto';
+import { eq } from 'drizzle-orm';
+import type { Participant } from '../../pangu/participant-contract.ts';
+import { OssFilesError, type PrefixPublication } from '../files-contract.ts';
+import { pathOfFile } from '../store/files.ts';
+import { beginPublication, commitPublication, deleteOldPublications } from '../store/publish.ts';
+import { USAGE_SHARDS } from '../store/usage.ts';
+import { buckets } from '../tables.ts';
+import { withFileErrors } from './file-errors.ts';
+
+/**
+ * Turns a job's files into objects, in the transaction of Pangu's `publish`. It also completes a publication that an older worker has begun through
+ * the service `oss-files`. Errors: NoSuchBucket, ObjectExists, QuotaExceeded.
+ */
+export const publishObjects: Participant<readonly PrefixPublication[]> = async ({ tx, moveFiles }, wanted) => {
+  const shard = randomInt(USAGE_SHARDS);
+  for (const { bucket: name, ...others } of wanted) {
+    const [bucket] = await tx.select({ id: buckets.id, name: buckets.name }).from(buckets).where(eq(buckets.name, name));
+    if (!bucket) throw new OssFilesError('NoSuchBucket', `there is no bucket ${name}`);
+    const publication = { ...others, bucket };
+    const ids = await beginPublication(tx, publication);
+    if (!ids) continue;
+    const sizes = await moveFiles(publication.files.map(({ from }, i) => ({ from, to: pathOfFile(ids[i]!) })));
+    await withFileErrors(() => commitPublication(tx, publication, { ids, sizes, shard }));
+  }
+  await deleteOldPublications(tx);
+};

@@ -1,0 +1,106 @@
+/** Moves many files in one transaction. */
+import { sql } from 'drizzle-orm';
+import { type Queryable, rows, TransactionConflict } from '../../../base/database.ts';
+import { PanguError } from '../../contract.ts';
+import { formatPath, parsePath } from '../../core/path.ts';
+import type { FileMove } from '../../participant-contract.ts';
+import { type Child, childrenOf } from './children.ts';
+import { walkPaths } from './inodes.ts';
+import { makeDirectories } from './tree.ts';
+
+export interface InodeMove {
+  source: Child;
+  parent: string;
+  name: string;
+}
+
+/** Implements `PublishTransaction.moveFiles`. */
+export async function moveFiles(tx: Queryable, moves: readonly FileMove[], owner: string): Promise<number[]> {
+  const sources = await lookUp(
+    tx,
+    moves.map(({ from }) => from),
+    (names) => findDirectory(tx, names),
+  );
+  const destinations = await lookUp(
+    tx,
+    moves.map(({ to }) => to),
+    (names) => makeDirectories(tx, names, owner),
+  );
+  const wanted: InodeMove[] = [];
+  const sizes = moves.map(({ from, to }, i) => {
+    const { inode: existing, parent, name } = destinations[i]!;
+    if (existing && sources[i]!.inode) throw new PanguError('EEXIST', `${to} exists`);
+    if (existing) return existing.size;
+    const source = checkSource(sources[i]!.inode, from);
+    wanted.push({ source, parent: parent!, name });
+    return source.size;
+  });
+  await moveAll(tx, wanted);
+  return sizes;
+}
+
+interface Entry {
+  parent: string | undefined;
+  name: string;
+  inode?: Child | undefined;
+}
+
+/** Resolves paths with two statements for each distinct directory. `directoryId` returns undefined for a missing directory. */
+async function lookUp(
+  tx: Queryable,
+  paths: readonly string[],
+  directoryId: (names: string[]) => Promise<string | undefined>,
+): Promise<Entry[]> {
+  const directories = new Map<string, { parent: string | undefined; entries: Entry[] }>();
+  const all: Entry[] = [];
+  for (const path of paths) {
+    const { names } = parsePath(path);
+    const above = names.slice(0, -1);
+    const directory = directories.get(formatPath(above)) ?? { parent: await directoryId(above), entries: [] };
+    directories.set(formatPath(above), directory);
+    const entry = { parent: directory.parent, name: names.at(-1)! };
+    directory.entries.push(entry);
+    all.push(entry);
+  }
+  for (const { parent, entries } of directories.values()) {
+    if (parent === undefined) continue;
+    const found = await childrenOf(
+      tx,
+      parent,
+      entries.map(({ name }) => name),
+    );
+    for (const [i, entry] of entries.entries()) entry.inode = found[i];
+  }
+  return all;
+}
+
+async function findDirectory(tx: Queryable, names: readonly string[]): Promise<string | undefined> {
+  const [inodes] = await walkPaths(tx, [names]);
+  return inodes![names.length]?.id;
+}
+
+export function checkSource(source: Child | undefined, from: string): Child {
+  if (!source) throw new PanguError('ENOENT', `${from} does not exist`);
+  if (source.type === 'directory') throw new PanguError('EISDIR', `${from} is a directory`);
+  if (source.state === 'open') throw new PanguError('EINVAL', `${from} is still being written`);
+  return source;
+}
+
+export async function moveAll(tx: Queryable, moves: readonly InodeMove[]): Promise<void> {
+  if (moves.length === 0) return;
+  const list = moves.map(({ source, parent, name }) => ({
+    id: source.id,
+    from_parent: source.parent,
+    from_name: source.name,
+    parent,
+    name,
+  }));
+  const moved = await rows(
+    tx,
+    sql`
+      update pangu.inodes i set parent = m.parent, name = m.name
+      from jsonb_to_recordset(${JSON.stringify(list)}::jsonb) as m (id text, from_parent text, from_name text, parent text, name text)
+      where i.id = m.id and i.parent = m.from_parent and i.name = m.from_name returning i.id`,
+  );
+  if (moved.length !== moves.length) throw new TransactionConflict('a source moved');
+}

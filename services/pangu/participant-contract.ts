@@ -1,0 +1,27 @@
+/**
+ * Services that keep their metadata in Pangu's database can take part in the transaction of a `publish`. So a job's directories, objects and tables
+ * appear together. A master gets its participants from `infra`, and knows nothing of what they change.
+ */
+import type { Queryable } from '../base/database.ts';
+
+export interface FileMove {
+  from: string;
+  to: string;
+}
+
+export interface PublishTransaction {
+  tx: Queryable;
+  /**
+   * Moves closed files, and creates missing directories. A file that is already at its destination stays there. Errors: ENOENT, EEXIST.
+   * @returns the sizes of the files
+   */
+  moveFiles(moves: readonly FileMove[]): Promise<number[]>;
+}
+
+/**
+ * Applies one service's change, a JSON value. It may run several times, so it must have no effect outside the transaction. To refuse the whole
+ * publication, it throws a FeitianError, which the caller gets as EINVAL, with the original code in `details.participantCode`.
+ */
+export type Participant<Change = never> = (transaction: PublishTransaction, change: Change) => Promise<void>;
+
+export type Participants = Readonly<Record<string, Participant>>;
