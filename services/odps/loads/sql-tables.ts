@@ -49,7 +49,7 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
     const { destination, rows, owner } = request;
     await slots.take(1, signal);
     try {
-      const staged = await withWorkspace(await scratch(), signal, async (workspace) => {
+      const staged = await withWorkspace(await scratch.get(), signal, async (workspace) => {
         const plan = await planLoad(workspace, destination, rows.columns, layout);
         return { ...plan, owner, files: await stageFiles(pangu, workspace, { rows, plan, to }, signal) };
       });
@@ -82,7 +82,7 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
       withJobErrors(async () => {
         const layout = await findLayout(catalogue(), destination);
         if (!layout && columns.length === 0) return;
-        await withWorkspace(await scratch(), new AbortController().signal, (workspace) =>
+        await withWorkspace(await scratch.get(), new AbortController().signal, (workspace) =>
           planLoad(workspace, destination, columns, layout),
         );
       }).then(
