@@ -32,6 +32,8 @@ export interface TableColumn {
   isGiven?: true;
   /** Integers appear both as 5 and as 5.0; a text column reads both as 5. For Parquet: some files store the column as doubles. */
   isMixed?: true;
+  /** Parquet: the files store the column in different types, so each is cast to `type` on its own. */
+  isWidened?: true;
   /** Why the column is text: an example value that fits no other type, and its location. */
   because?: string;
   /** CSV: the format of the values, if it differs from SQL's. */

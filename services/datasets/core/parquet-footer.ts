@@ -4,11 +4,12 @@ import { columnsOf, type ParquetColumn } from './parquet-schema.ts';
 import { type Span, ThriftReader } from './thrift-reader.ts';
 
 /** Thrift field ids from parquet.thrift, for the fields that are read here. `CHUNK.facts` is the field `meta_data`. */
-const FILE = { schema: 2, rows: 3, groups: 4, encryption: 8 };
+const FILE = { schema: 2, rows: 3, groups: 4, metadata: 5, encryption: 8 };
 const GROUP = { chunks: 1, rows: 3 };
 const CHUNK = { facts: 3 };
 const COLUMN_METADATA = { bytes: 7, data: 9, dictionary: 11, statistics: 12, bloomFilter: 14 };
-const STATISTICS = { max: 5, min: 6 };
+const STATISTICS = { nulls: 3, max: 5, min: 6 };
+const KEY_VALUE = { key: 1, value: 2 };
 const ENCRYPTED_MAGIC = 'PARE';
 /** The lowest valid dictionary offset. Some writers store zero if there is no dictionary. */
 const DICTIONARY_START_MIN = PARQUET_MAGIC.length;
@@ -21,6 +22,8 @@ export interface ParquetFooter {
   rows: Span;
   groupList: Span;
   groups: Span[];
+  /** The writer's key-value metadata. */
+  metadata: Span[];
 }
 
 export interface RowGroup {
@@ -36,6 +39,7 @@ export interface ColumnChunk {
   end: number;
   min?: Buffer;
   max?: Buffer;
+  nulls?: number;
   /** Span of the field `bloom_filter_offset` in the metadata. */
   bloomFilter?: Span;
 }
@@ -52,6 +56,7 @@ export function readFooter(end: Buffer): ParquetFooter {
   const spans: { schema?: Span; rows?: Span; groupList?: Span } = {};
   let columns: ParquetColumn[] = [];
   let groups: Span[] = [];
+  let metadata: Span[] = [];
   for (const { id, start } of reader.fields()) {
     if (id === FILE.encryption) throw new RangeError('it is encrypted');
     if (id === FILE.schema) {
@@ -63,12 +68,27 @@ export function readFooter(end: Buffer): ParquetFooter {
     } else if (id === FILE.groups) {
       groups = reader.items();
       spans.groupList = { start, end: reader.at };
-    }
+    } else if (id === FILE.metadata) metadata = reader.items();
   }
   const { schema, rows, groupList } = spans;
   if (!schema || !rows || !groupList || groupList.start < rows.end) throw new RangeError('its description is damaged');
-  return { description, columns, schema, rows, groupList, groups };
+  return { description, columns, schema, rows, groupList, groups, metadata };
 }
+
+export function metadataValue({ description, metadata }: ParquetFooter, key: string): string | undefined {
+  for (const { start } of metadata) {
+    const reader = new ThriftReader(description, start);
+    let isWanted = false;
+    for (const { id } of reader.fields()) {
+      if (id === KEY_VALUE.key) isWanted = String(reader.text()) === key;
+      else if (id === KEY_VALUE.value && isWanted) return String(reader.text());
+    }
+  }
+  return undefined;
+}
+
+/** A string that is equal for files whose columns are stored alike. */
+export const schemaKey = ({ description, schema }: ParquetFooter): string => description.toString('latin1', schema.start, schema.end);
 
 export function readRowGroup(description: Buffer, { start }: Span): RowGroup {
   const reader = new ThriftReader(description, start);
@@ -97,6 +117,7 @@ function readChunk(description: Buffer, span: Span): ColumnChunk {
         for (const { id: bound } of reader.fields()) {
           if (bound === STATISTICS.max) chunk.max = reader.text();
           else if (bound === STATISTICS.min) chunk.min = reader.text();
+          else if (bound === STATISTICS.nulls) chunk.nulls = reader.number();
         }
     }
   }

@@ -7,6 +7,13 @@ export interface ParquetColumn {
   name: string;
   /** Absent if the values can't be compared. */
   values?: ValueType;
+  /** Set for a leaf at any depth that stores integers, which includes decimals and timestamps. */
+  integers?: IntegerEncoding;
+}
+
+export interface IntegerEncoding {
+  encoding: 'signed' | 'unsigned' | 'big-endian';
+  scale: number;
 }
 
 export interface ValueType {
@@ -38,6 +45,7 @@ const BY_CONVERTED_TYPE: Readonly<Record<number, ValueType['type']>> = {
   18: 'BIGINT',
 };
 const TIMESTAMP_MILLIS = 9;
+const UNSIGNED_TYPES = [11, 12, 13, 14];
 const BY_PHYSICAL_TYPE: Readonly<Record<string, ValueType['type']>> = { int32: 'BIGINT', int64: 'BIGINT', double: 'DOUBLE' };
 /** Multipliers from Parquet's TimeUnit (1: milliseconds, 2: microseconds) to the microseconds of DuckDB's timestamps. */
 const UNIT_FACTORS: Readonly<Record<number, number>> = { 1: 1000, 2: 1 };
@@ -46,6 +54,7 @@ interface Element {
   name: string;
   children: number;
   values?: ValueType;
+  integers?: IntegerEncoding;
 }
 
 /** Lists the leaf columns. `elements` has the byte range of each schema node in `description` (the file's metadata), depth first from the root. */
@@ -53,8 +62,8 @@ export function columnsOf(description: Buffer, elements: readonly Span[]): Parqu
   const columns: ParquetColumn[] = [];
   let at = 1;
   const addLeaves = (name: string, isNested: boolean): void => {
-    const { children, values } = readElement(description, elements[at++]!);
-    if (children === 0) columns.push({ name, ...(values && !isNested ? { values } : {}) });
+    const { children, values, integers } = readElement(description, elements[at++]!);
+    if (children === 0) columns.push({ name, ...(values && !isNested ? { values } : {}), ...(integers ? { integers } : {}) });
     for (let i = 0; i < children; i++) addLeaves(name, true);
   };
   while (at < elements.length) addLeaves(readElement(description, elements[at]!).name, false);
@@ -75,8 +84,12 @@ function readElement(description: Buffer, { start }: Span): Element {
   const { name, children, meaning, scale, repetition } = fields;
   const storedAs = PHYSICAL_TYPES[fields.stored as keyof typeof PHYSICAL_TYPES];
   const type = timestamp?.type ?? (meaning < 0 ? BY_PHYSICAL_TYPE[storedAs] : BY_CONVERTED_TYPE[meaning]);
-  if (!storedAs || !type || repetition === REPEATED) return { name, children };
-  return { name, children, values: { type, storedAs, scale, factor: timestamp?.factor ?? (meaning === TIMESTAMP_MILLIS ? 1000 : 1) } };
+  const element: Element = { name, children };
+  if (storedAs === 'int32' || storedAs === 'int64')
+    element.integers = { encoding: UNSIGNED_TYPES.includes(meaning) ? 'unsigned' : 'signed', scale };
+  else if (type === 'DECIMAL') element.integers = { encoding: 'big-endian', scale };
+  if (!storedAs || !type || repetition === REPEATED) return element;
+  return { ...element, values: { type, storedAs, scale, factor: timestamp?.factor ?? (meaning === TIMESTAMP_MILLIS ? 1000 : 1) } };
 }
 
 /** Reads a LogicalType. Returns undefined unless it is a timestamp. */

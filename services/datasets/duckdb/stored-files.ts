@@ -48,5 +48,5 @@ export const outOfMemory = (message: string, cause: unknown): DatasetError =>
   new DatasetError(
     'ProgramFailed',
     `${message}\nGive it more: "resources.memoryMiB" of the task, or "memoryMiB" in the document of an odpsQuery. Half of that is for DuckDB`,
-    { cause },
+    { cause, details: { isOutOfMemory: true } },
   );

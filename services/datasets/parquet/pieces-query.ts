@@ -1,6 +1,7 @@
 import { quoted, quotedName } from '../../base/sql-quote.ts';
 import type { TableColumn } from '../contract.ts';
 import { hasCaseCollision, type TableReads } from '../core/needed-parts.ts';
+import { schemaKey } from '../core/parquet-footer.ts';
 import type { StoredFile } from '../duckdb/store-input.ts';
 import { groupFiles, normalizeMixedNumber, nullColumnSql, pathColumnValue, pathListSql, perFileSql } from '../duckdb/stored-files.ts';
 import type { ParquetPiece } from './parquet-pieces.ts';
@@ -18,8 +19,11 @@ export interface StoredPiece extends StoredFile, Pick<ParquetPiece, 'footer' | '
 export function queryOfPieces(pieces: readonly StoredPiece[], columns: readonly TableColumn[], fetched: TableReads['columns']): string {
   if (pieces.length === 0) return `select ${columns.map(nullColumnSql).join(', ')} where false`;
   const mixed = new Set(columns.flatMap(({ name, isMixed }) => (isMixed ? [name.toLowerCase()] : [])));
+  const isWidened = columns.some((column) => column.isWidened);
   const groups = groupFiles(pieces, ({ footer }) =>
-    footer.columns.flatMap(({ name, values }) => (mixed.has(name.toLowerCase()) ? [name, values?.type] : [])).join(),
+    isWidened
+      ? schemaKey(footer)
+      : footer.columns.flatMap(({ name, values }) => (mixed.has(name.toLowerCase()) ? [name, values?.type] : [])).join(),
   );
   return groups.map((group) => queryOfGroup(group, columns, fetched)).join(' union all ');
 }

@@ -1,16 +1,15 @@
 import { open } from 'node:fs/promises';
-import type { DuckDBConnection, DuckDBValue } from '@duckdb/node-api';
+import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted } from '../../base/sql-quote.ts';
 import { countNewlines } from '../../datasets/core/bytes.ts';
 import { allocate } from '../../datasets/core/memory.ts';
-import { duckDbMessage, withoutSql } from '../../datasets/duckdb/database.ts';
-import { outOfMemory } from '../../datasets/duckdb/stored-files.ts';
 import { exactRows } from '../../datasets/parquet/exact-parquet.ts';
 import { FuxiError, type OneOutput } from '../contract.ts';
 import { readPairs } from '../core/quoted-pairs.ts';
 import type { AttemptOutput } from '../runner/output.ts';
 import { FilesOutput } from '../runner/output-files.ts';
 import { outputPartsOf } from '../runner/output-several.ts';
+import { runQuery } from './run-query.ts';
 
 const TSV_OPTIONS = "format csv, header false, delimiter '\t'";
 /** COPY options for plain tab-separated lines, without quoting. */
@@ -58,21 +57,6 @@ export async function deliverResult(
 
 async function columnCountOf(connection: DuckDBConnection, result: string): Promise<number> {
   return (await connection.runAndReadAll(`describe from ${result}`)).currentRowCount;
-}
-
-export async function runQuery(connection: DuckDBConnection, statement: string): Promise<DuckDBValue[][]> {
-  try {
-    return (await connection.runAndReadAll(statement)).getRows();
-  } catch (error) {
-    throw queryFailure(withoutSql(duckDbMessage(error)), error);
-  }
-}
-
-function queryFailure(message: string, cause: unknown): FuxiError {
-  if (message.startsWith('Out of Memory')) return outOfMemory(message, cause);
-  if (/^(IO|INTERNAL|FATAL) Error/.test(message))
-    return new FuxiError(message.startsWith('IO') ? 'StorageFailed' : 'ProgramFailed', message, { cause });
-  return new FuxiError('InvalidJob', `the SQL does not fit the input: ${message}`, { cause });
 }
 
 /** Copies the file unchanged. `columns` is set for tab-separated lines, to detect tabs and newlines inside values. */

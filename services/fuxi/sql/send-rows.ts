@@ -10,8 +10,8 @@ import type { PanguFile } from '../../pangu/contract.ts';
 import { encodeTail, type RunExtent } from '../core/shuffle-file.ts';
 import type { QueryStage } from '../query-contract.ts';
 import { type OutputCounts, withWriteErrors } from '../runner/output.ts';
-import { runQuery } from './deliver-result.ts';
 import { partitionCountOf } from './receive-rows.ts';
+import { runQuery } from './run-query.ts';
 
 const BLOCK_BYTES = 1 << 20;
 /** The output is half the size of `snappy`'s for 5 % more time. Worthwhile, since every byte passes through two processes and a disk. */

@@ -1,0 +1,36 @@
+/** Summarises the statistics in a Parquet footer by top-level column. */
+import { type ColumnChunk, type ParquetFooter, readRowGroup } from './parquet-footer.ts';
+import type { IntegerEncoding } from './parquet-schema.ts';
+
+export interface ColumnStatistics {
+  /** No leaf of the column has a value. A list or struct may still be more than null. */
+  hasOnlyNulls: boolean;
+  /** The largest absolute value of the column's integers, decimals and timestamps. Infinite if the writer did not record it. */
+  magnitude: number;
+}
+
+export function columnStatistics(footer: ParquetFooter): { rows: number; columns: Map<string, ColumnStatistics> } {
+  const columns = new Map(footer.columns.map(({ name }) => [name, { hasOnlyNulls: true, magnitude: 0 }]));
+  let rows = 0;
+  for (const span of footer.groups) {
+    const group = readRowGroup(footer.description, span);
+    rows += group.rows;
+    for (const [i, { name, integers }] of footer.columns.entries()) {
+      const chunk = group.chunks[i]!;
+      if (group.rows === 0 || hasOnlyNulls(chunk, group.rows)) continue;
+      const column = columns.get(name)!;
+      column.hasOnlyNulls = false;
+      if (integers) column.magnitude = Math.max(column.magnitude, magnitudeOf(chunk.min, integers), magnitudeOf(chunk.max, integers));
+    }
+  }
+  return { rows, columns };
+}
+
+const hasOnlyNulls = ({ nulls = -1, min, max }: ColumnChunk, rows: number): boolean => nulls >= rows && !min && !max;
+
+function magnitudeOf(bound: Buffer | undefined, { encoding, scale }: IntegerEncoding): number {
+  if (!bound?.length) return Number.POSITIVE_INFINITY;
+  const bigEndian = encoding === 'big-endian' ? bound : Buffer.from(bound).reverse();
+  const bits = BigInt(`0x${bigEndian.toString('hex')}`);
+  return Math.abs(Number(encoding === 'unsigned' ? bits : BigInt.asIntN(8 * bound.length, bits))) / 10 ** scale;
+}

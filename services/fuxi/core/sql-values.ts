@@ -1,0 +1,57 @@
+import { quoted } from '../../base/sql-quote.ts';
+import { FuxiError, type InstanceValues, type JsonValue } from '../contract.ts';
+
+/** Matches the tokens in which `$` has no meaning, the start of a block comment, or a parameter with its `name`. */
+const TOKENS = new RegExp(
+  [
+    String.raw`--[^\n\r]*`,
+    String.raw`/\*`,
+    String.raw`[eE]'(?:[^'\\]|\\.|'')*'`,
+    `'[^']*'`,
+    `"[^"]*"`,
+    String.raw`\$(?<tag>[\p{L}_][\p{L}\p{N}_]*|)\$.*?\$\k<tag>\$`,
+    String.raw`[\p{L}_][\p{L}\p{N}_$]*`,
+    String.raw`\$(?<name>[\p{L}_][\p{L}\p{N}_]*)`,
+  ].join('|'),
+  'gsu',
+);
+
+/** Replaces each parameter such as `$rate` by its value, as a literal. Strings, names and comments stay as they are. Errors: InvalidJob. */
+export function inlineValues(sql: string, values: InstanceValues | undefined): string {
+  if (!values) return sql;
+  const tokens = new RegExp(TOKENS);
+  let [inlined, done] = ['', 0];
+  for (let token = tokens.exec(sql); token; token = tokens.exec(sql)) {
+    if (token[0] === '/*') tokens.lastIndex = commentEnd(sql, token.index);
+    const name = token.groups!.name;
+    if (name === undefined) continue;
+    inlined += `${sql.slice(done, token.index)}(${literal(valueNamed(name, values))})`;
+    done = tokens.lastIndex;
+  }
+  return inlined + sql.slice(done);
+}
+
+/** Block comments nest. */
+function commentEnd(sql: string, start: number): number {
+  let depth = 0;
+  for (const mark of sql.slice(start).matchAll(/\/\*|\*\//g)) {
+    depth += mark[0] === '/*' ? 1 : -1;
+    if (depth === 0) return start + mark.index + 2;
+  }
+  return sql.length;
+}
+
+function valueNamed(name: string, values: InstanceValues): JsonValue {
+  const names = Object.keys(values);
+  const found = names.includes(name) ? name : names.find((each) => each.toLowerCase() === name.toLowerCase());
+  if (found === undefined) throw new FuxiError('InvalidJob', `the SQL uses $${name}, but "forEach" has only ${names.join(', ')}`);
+  return values[found]!;
+}
+
+function literal(value: JsonValue): string {
+  if (typeof value === 'string') return value.split('\0').map(quoted).join(' || chr(0) || ');
+  if (typeof value !== 'object' || value === null) return String(value);
+  if (Array.isArray(value)) return `[${value.map(literal).join(', ')}]`;
+  const fields = Object.entries(value).map(([key, field]) => `${quoted(key)}: ${literal(field)}`);
+  return fields.length > 0 ? `{${fields.join(', ')}}` : 'map {}';
+}

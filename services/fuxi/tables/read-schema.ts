@@ -1,0 +1,98 @@
+/** Reads the columns of a task's table from the footers of all its files. Files with equal columns are summarised together, which bounds memory. */
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { DuckDBConnection } from '@duckdb/node-api';
+import { inParallel } from '../../base/in-parallel.ts';
+import { quoted } from '../../base/sql-quote.ts';
+import type { TableColumn, TableReading } from '../../datasets/contract.ts';
+import { columnStatistics } from '../../datasets/core/column-statistics.ts';
+import { PARQUET_MAGIC } from '../../datasets/core/parquet.ts';
+import { metadataValue, readFooter, schemaKey } from '../../datasets/core/parquet-footer.ts';
+import { readFooterBytes } from '../../datasets/parquet/infer-parquet-schema.ts';
+import type { TableFile } from '../../datasets/schema/samples.ts';
+import { FuxiError } from '../contract.ts';
+import { parseType, typeSql } from '../core/column-type.ts';
+import { COLUMNS_KEY, type DeclaredColumn, type MergedColumn, mergeColumns, type PartColumn } from '../core/merge-columns.ts';
+import { describeRows } from './write-table.ts';
+
+const FILES_AT_ONCE = 16;
+
+/** The files that declare the same columns. */
+interface FileGroup {
+  firstIndex: number;
+  columns: Promise<PartColumn[]>;
+}
+
+/** @param scratch a directory that DuckDB may read. Errors: InvalidJob if no type holds all values of a column, InputCorrupt. */
+export async function readTableSchema(connection: DuckDBConnection, files: readonly TableFile[], scratch: string): Promise<TableReading> {
+  return { columns: (await readMergedColumns(connection, files, scratch)).map(tableColumn) };
+}
+
+export async function readMergedColumns(
+  connection: DuckDBConnection,
+  files: readonly TableFile[],
+  scratch: string,
+): Promise<MergedColumn[]> {
+  const groups = new Map<string, FileGroup>();
+  const addFile = async ([index, file]: [number, TableFile]): Promise<void> => {
+    const end = await readFooterBytes(file);
+    const footer = readFooter(end);
+    const declared = metadataValue(footer, COLUMNS_KEY);
+    const key = declared ?? schemaKey(footer);
+    const group = groups.get(key) ?? { firstIndex: index, columns: emptyColumns(connection, declared, end, scratch) };
+    groups.set(key, group);
+    group.firstIndex = Math.min(group.firstIndex, index);
+    const statistics = columnStatistics(footer);
+    for (const column of await group.columns) {
+      const { hasOnlyNulls = false, magnitude = Number.POSITIVE_INFINITY } = statistics.columns.get(column.name) ?? {};
+      const isNested = ['list', 'struct', 'map'].includes(column.type.kind);
+      column.hasOnlyNulls &&= statistics.rows === 0 || column.type.kind === 'null' || (hasOnlyNulls && !isNested);
+      column.magnitude = Math.max(column.magnitude, magnitude);
+    }
+  };
+  let hasFailed = false;
+  // An instance without input leaves an empty file.
+  const written = files.filter(({ size }) => size > 0);
+  await inParallel(
+    written.entries(),
+    FILES_AT_ONCE,
+    () => !hasFailed,
+    (entry) =>
+      addFile(entry).catch((error) => {
+        hasFailed = true;
+        if (!(error instanceof RangeError || error instanceof SyntaxError)) throw error;
+        throw new FuxiError('InputCorrupt', `${entry[1].path} can't be read: ${error.message}`, { cause: error });
+      }),
+  );
+  const ordered = [...groups.values()].sort((a, b) => a.firstIndex - b.firstIndex);
+  return mergeColumns(await Promise.all(ordered.map((group) => group.columns)));
+}
+
+/** The file's columns, before any statistics are added. A file that declares none has the types that DuckDB finds. */
+async function emptyColumns(
+  connection: DuckDBConnection,
+  declared: string | undefined,
+  end: Buffer,
+  scratch: string,
+): Promise<PartColumn[]> {
+  const columns: DeclaredColumn[] = declared === undefined ? await describeFooter(connection, end, scratch) : JSON.parse(declared);
+  return columns.map((column) => ({ ...column, hasOnlyNulls: true, magnitude: 0 }));
+}
+
+async function describeFooter(connection: DuckDBConnection, end: Buffer, scratch: string): Promise<DeclaredColumn[]> {
+  const directory = await mkdtemp(join(scratch, 'footer-'));
+  try {
+    const path = join(directory, 'footer.parquet');
+    await writeFile(path, Buffer.concat([PARQUET_MAGIC, end]));
+    const columns = await describeRows(connection, `read_parquet(${quoted(path)}, hive_partitioning = false)`);
+    return columns.map(({ name, type }) => ({ name, type: parseType(type) }));
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}
+
+/** A column without any value is text, or a number if a query calculates with it. */
+function tableColumn({ name, type, isWidened, also = type.kind === 'null' ? 'DOUBLE' : undefined }: MergedColumn): TableColumn {
+  const sql = typeSql(type);
+  return { name, type: sql, ...(isWidened ? { isWidened } : {}), ...(also && sql === 'VARCHAR' ? { also } : {}) };
+}
