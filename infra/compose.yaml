@@ -243,7 +243,7 @@ services:
       <<: *environment
       FEITIAN_IDENTITY: /keys/services/fuxi-master.pem
 
-  # which services run where, in which version
+  # which services run where, in which version; the secret store
   dayu-master:
     <<: *role
     command: [run, dayu-master]

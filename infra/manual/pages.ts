@@ -28,6 +28,7 @@ const PAGES_BY_GROUP: PagesByGroup = {
   fs: '[Files](files.md), [storage](storage.md)',
   fuxi: '[Operations](operations.md#share-the-cluster-between-teams)',
   job: '[Job document](job-document.md)',
+  secret: '[Secrets](secrets.md)',
   key: '[Security](security.md), [object storage](object-storage.md#access-keys)',
   migrate: '[Operations](operations.md#3-connect-postgres-and-temporal)',
   nuwa: '[Coordination](coordination.md)',

@@ -42,7 +42,8 @@ export function recordJob(db: Database, given: JobRecord): Promise<boolean> {
       .returning({ runId: jobs.runId });
     if (added.length === 0 || record.isStep || (record.outcome !== 'failed' && record.outcome !== 'late')) return false;
     const groups = groupsAbove(record.quotaGroup);
-    const found = await tx.select().from(teams).where(inArray(teams.quotaGroup, groups));
+    // The lock keeps the team's addresses in the secret store until the messages are queued.
+    const found = await tx.select().from(teams).where(inArray(teams.quotaGroup, groups)).for('share');
     const [nearest] = found.sort((a, b) => groups.indexOf(a.quotaGroup) - groups.indexOf(b.quotaGroup));
     if (!nearest) return false;
     const message = jobMessage(record, nearest.team);

@@ -1,4 +1,6 @@
 import { unescape as percentDecode } from 'node:querystring';
+import { messageOf } from '../base/errors.ts';
+import { createMask } from '../secrets/client.ts';
 import { type JobMessage, slackText } from './core/job-message.ts';
 import { SMTPS_PORT, type Team } from './jobs-contract.ts';
 
@@ -6,6 +8,17 @@ const SEND_MS_MAX = 20_000;
 
 /** Sends one notification about a job by mail, to Slack or to a webhook. @param id idempotency key, the same in each retry */
 export async function sendMessage(target: string, message: JobMessage, id: string, smtp: Team['smtp']): Promise<void> {
+  try {
+    await send(target, message, id, smtp);
+  } catch (error) {
+    // The error is stored and logged, and a server may quote the login in it.
+    throw new Error(
+      createMask([smtp?.password ?? '', target.startsWith('mailto:') ? '' : target.replace(/^slack:/, '')]).text(messageOf(error)),
+    );
+  }
+}
+
+async function send(target: string, message: JobMessage, id: string, smtp: Team['smtp']): Promise<void> {
   if (target.startsWith('mailto:')) return sendMail(decodeURIComponent(target.slice('mailto:'.length)), message, id, smtp);
   const isSlack = target.startsWith('slack:');
   const { url, login } = splitLogin(isSlack ? target.slice('slack:'.length) : target);

@@ -4,6 +4,7 @@ import type { Logger } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
 import { collectOnScrape, type Metrics } from '../base/metrics.ts';
 import type { ServiceHandlers } from '../kuafu/contract.ts';
+import type { SecretStore } from '../secrets/client.ts';
 import { sendMessages } from './background/send-messages.ts';
 import type { shennongService } from './contract.ts';
 import { failedOrLateJobs, forgetJobs, recordJob, usage } from './job-records.ts';
@@ -24,11 +25,12 @@ type Handlers = Pick<ServiceHandlers<typeof shennongService>, keyof typeof JOB_M
 /** Serves the RPCs about jobs, sends job notifications, and exports usage metrics, until the signal aborts. */
 export function serveJobs(
   db: Database,
+  secrets: SecretStore,
   jobRuns: JobRunsPort,
   metrics: Metrics<typeof SHENNONG_METRICS>,
   timing: { clock: Clock; log: Logger; signal: AbortSignal },
 ): { handlers: Handlers; ended: Promise<unknown> } {
-  const messageLoop = sendMessages({ db, ...timing });
+  const messageLoop = sendMessages({ db, store: secrets, ...timing });
   const record = async (job: JobRecord): Promise<void> => {
     if (await recordJob(db, job)) messageLoop.wake();
   };
@@ -85,7 +87,7 @@ export function serveJobs(
       succeededJob: (request) => succeededJob({ db, jobRuns, recordEnds }, request),
       usage: async (request) => ({ rows: await usage(db, request) }),
       jobTroubles: (request) => failedOrLateJobs(db, request),
-      setTeam: async (request) => ({ sent: await setTeam(db, request).finally(messageLoop.wake) }),
+      setTeam: async (request) => ({ sent: await setTeam(db, secrets, request).finally(messageLoop.wake) }),
       teams: async () => ({ teams: await listTeams(db) }),
     },
     ended: Promise.all([messageLoop.ended, jobEndLoop.ended, usageLoop.ended]).then(() => stops.map((stop) => stop())),

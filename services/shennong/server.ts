@@ -6,6 +6,7 @@ import { implement } from '../kuafu/server.ts';
 import { SERVICES_PATH, serviceInfoSchema } from '../nuwa/contract.ts';
 import { runRole } from '../roles/client.ts';
 import type { RoleConfig, RunningRole, StartRole } from '../roles/config-contract.ts';
+import { openSecretStore } from '../secrets/client.ts';
 import { countWorkflows } from './background/count-workflows.ts';
 import { resolveEndedAlerts } from './background/end-records.ts';
 import { deleteOldAlerts } from './background/forget-old.ts';
@@ -55,7 +56,7 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
     const timing = { clock: systemClock, ...following };
     const counted = countWorkflows({ workflows: ports.workflows, ...timing, ...(ports.countMs ? { intervalMs: ports.countMs } : {}) });
     const metrics = createMetrics(SHENNONG_METRICS);
-    const jobs = serveJobs(db, ports.workflows, metrics, timing);
+    const jobs = serveJobs(db, await openSecretStore(nuwa), ports.workflows, metrics, timing);
     const { prometheus } = ports;
     const loops = Promise.all([
       counted.ended,

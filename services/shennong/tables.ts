@@ -70,7 +70,13 @@ export const jobs = shennong.table(
   ],
 );
 
-export const teams = shennong.table('teams', { quotaGroup: text('quota_group').primaryKey(), team: jsonb('team').$type<Team>().notNull() });
+/** A team whose secrets are in the secret store. Older versions have stored them here. */
+export type StoredTeam = Team & { smtp?: { passwordSecret?: string } | undefined };
+
+export const teams = shennong.table('teams', {
+  quotaGroup: text('quota_group').primaryKey(),
+  team: jsonb('team').$type<StoredTeam>().notNull(),
+});
 
 /** Transactional outbox of job notifications: a row is added with its job record, and removed when the message is sent. */
 export const messages = shennong.table('messages', {

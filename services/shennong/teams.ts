@@ -1,19 +1,19 @@
 /** Teams: who is notified about the jobs of each quota group. */
-import { eq, sql } from 'drizzle-orm';
+import { sql } from 'drizzle-orm';
 import { type Database, inTransaction } from '../base/database.ts';
 import { messageOf } from '../base/errors.ts';
 import { newId } from '../base/ids.ts';
+import type { SecretStore } from '../secrets/client.ts';
 import { redactedTarget, testMessage } from './core/job-message.ts';
 import type { Delivery, Team } from './jobs-contract.ts';
 import { sendMessage } from './send-message.ts';
 import { teams } from './tables.ts';
+import { storeTeam } from './team-secrets.ts';
 
 /** Sets a team and sends it a test message. Pending messages are retried at once, or dropped if their recipient has left the team. */
-export async function setTeam(db: Database, { group, team }: { group: string; team: Team }): Promise<Delivery[]> {
+export async function setTeam(db: Database, store: SecretStore, { group, team }: { group: string; team: Team }): Promise<Delivery[]> {
   await inTransaction(db, async (tx) => {
-    if (team.to.length === 0) await tx.delete(teams).where(eq(teams.quotaGroup, group));
-    else await tx.insert(teams).values({ quotaGroup: group, team }).onConflictDoUpdate({ target: teams.quotaGroup, set: { team } });
-    await tx.execute(sql`delete from shennong.messages where quota_group = ${group} and not ${JSON.stringify(team.to)}::jsonb ? target`);
+    await storeTeam(tx, store, group, team);
     await tx.execute(sql`update shennong.messages set next_at = now() where quota_group = ${group}`);
   });
   return Promise.all(

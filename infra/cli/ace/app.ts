@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { Application } from '../../../services/dayu/contract.ts';
 import { type ClusterConnection, onCluster, withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf, instancesOf } from '../../connect/dayu.ts';
@@ -63,12 +63,22 @@ export function register(program: Command): void {
   verb(
     app,
     'bind <application> <service>',
-    'give an app the address of a database, in the secret DATABASE_URL; or of another app or service, in a variable such as API_URL',
+    'give an app the address of a database, in the secret DATABASE_URL; or of another app or service, in a variable such as API_URL; or a bucket, a table or the secret of a quota group',
     'feitian app bind shop orders',
     'feitian app bind shop api',
+    'feitian app bind shop photos --bucket',
+    'feitian app bind shop SHOP_TOKEN --secret --group research',
   )
     .option('--variable <name>', 'another name for the variable')
     .option('--database', 'the database is meant, where a service has the same name')
+    .addOption(
+      new Option('--bucket', 'a bucket is meant; the app gets an access key for it').conflicts(['database', 'table', 'secret', 'variable']),
+    )
+    .addOption(
+      new Option('--table', 'an OTS table is meant; the app gets an access key for it').conflicts(['database', 'secret', 'variable']),
+    )
+    .addOption(new Option('--secret', 'a secret of a quota group is meant; the app also gets its later values').conflicts('database'))
+    .option('--group <group>', 'with --secret: the quota group (default: "default")')
     .option('--user <name>', 'user name to record', userName())
     .answer(bindApp);
 

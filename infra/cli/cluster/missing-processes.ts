@@ -10,7 +10,7 @@ import { isRoleName, type RoleName } from '../../roles/all.ts';
 const EFFECT_IF_MISSING: Partial<Record<RoleName, string>> = {
   'pangu-master': 'no file can be opened',
   'fuxi-master': 'no job gets a container',
-  'dayu-master': 'no service can be changed or moved',
+  'dayu-master': 'no service can be changed or moved, and no job gets its secrets',
   worker: 'no job or rollout goes on',
   shennong: 'alerts and jobs leave no record',
 };

@@ -24,6 +24,7 @@ import type { Changes } from './changes.ts';
 import type { Adopted, InheritedState, InstanceName, RoleInstance } from './instance.ts';
 import { LOG_BYTES_MAX, rotateLog } from './log-file.ts';
 import { LogMarks, readMarks } from './log-marks.ts';
+import { rememberSecrets } from './log-secrets.ts';
 import type { ApplicationPaths } from './paths.ts';
 import { probePages } from './probe-page.ts';
 import { findProcessRun } from './process-run.ts';
@@ -85,6 +86,8 @@ export class Application {
     this.#state = state;
     const { log, paths } = this.#options;
     for (const [name, record] of Object.entries(state.instances)) {
+      // An older version may have started this process.
+      await rememberSecrets(paths, record.deployment).catch((error) => log.warn({ name, error }, 'instance.secrets_not_saved'));
       const run = await findProcessRun(record, paths.pidFile(name));
       log.info(
         { name, pid: run?.pid ?? record.pid, version: record.deployment.release.version },

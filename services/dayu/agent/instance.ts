@@ -21,6 +21,7 @@ import { instanceEnvironment, type NodeInfo } from './environment.ts';
 import { checkHealth } from './health.ts';
 import { InstanceVolumes } from './instance-volumes.ts';
 import { fileBytes, logTail } from './log-file.ts';
+import { logMask, rememberSecrets } from './log-secrets.ts';
 import { memoryOfGroups } from './memory-use.ts';
 import { untilRequestsDrained } from './open-requests.ts';
 import type { ApplicationPaths } from './paths.ts';
@@ -328,6 +329,9 @@ export class RoleInstance {
     await rm(tmp, { recursive: true, force: true });
     await mkdir(tmp, { recursive: true });
     const env = await this.#environment();
+    await rememberSecrets(paths, deployment).catch((error) => {
+      throw storageFailure(error, 'save which secrets to mask in the log');
+    });
     if (this.#stopping.signal.aborted) return 'was stopped';
     const command = [...((this.descriptor.builtIn && this.#services.nodeInfo.builtIn?.command) || []), ...this.descriptor.command];
     this.#isPrimary = false;
@@ -476,8 +480,11 @@ export class RoleInstance {
     return instanceEnvironment({ id, role, deployment, ports, tmp: paths.tmp(this.tmp), secrets, volumes }, nodeInfo);
   }
 
-  #readTail(): Promise<string> {
-    return logTail(this.#services.paths.log(this.name), this.#record.logFrom);
+  /** Empty if the secrets to mask cannot be read. */
+  async #readTail(): Promise<string> {
+    const { paths } = this.#services;
+    const mask = await logMask(paths, this.deployment.release.application).catch(() => undefined);
+    return mask ? await logTail(paths.log(this.name), this.#record.logFrom, mask) : '';
   }
 
   /** Saves the record. Errors are only logged, because a missing record can be recovered from the pid file or the next health checks. */

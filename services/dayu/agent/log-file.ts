@@ -1,5 +1,6 @@
 /** Limits and reads the logs of service instances. Processes write directly to their log file, so they never depend on Dayu's agent. */
 import { copyFile, open, stat, truncate } from 'node:fs/promises';
+import type { Mask } from '../../secrets/client.ts';
 
 /** Bytes of the log that an error message includes. */
 export const TAIL_BYTES = 4096;
@@ -11,16 +12,23 @@ export async function fileBytes(file: string): Promise<number> {
 }
 
 /** The end of the text that was written since the file had `from` bytes. */
-export async function logTail(file: string, from: number): Promise<string> {
+export async function logTail(file: string, from: number, mask: Mask): Promise<string> {
   const size = await fileBytes(file);
   // If the file is shorter than `from`, it was rotated in the meantime.
   const start = Math.max(size < from ? 0 : from, size - TAIL_BYTES);
-  const bytes = await readBytes(file, start, size - start);
+  const bytes = await readMasked(file, start, size - start, mask);
   return bytes.toString('utf8').trimEnd();
 }
 
+/** Up to `length` bytes from `offset`, with secrets masked, also those that reach beyond this range. */
+export async function readMasked(file: string, offset: number, length: number, mask: Mask): Promise<Buffer> {
+  const before = Math.min(offset, mask.patternBytesMax);
+  const bytes = await readBytes(file, offset - before, before + length + mask.patternBytesMax);
+  return mask.overwrite(bytes).subarray(before, before + length);
+}
+
 /** Up to `length` bytes from `offset`; nothing if the file does not exist. */
-export async function readBytes(file: string, offset: number, length: number): Promise<Buffer> {
+async function readBytes(file: string, offset: number, length: number): Promise<Buffer> {
   const handle = await open(file, 'r').catch(() => undefined);
   if (!handle) return Buffer.alloc(0);
   try {

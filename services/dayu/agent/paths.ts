@@ -11,6 +11,8 @@ export interface ApplicationPaths {
   readonly temporary: string;
   /** The node's copy of the cluster's key for secrets. All applications share it. */
   readonly secretKeyFile: string;
+  /** The encrypted secrets that the logs may contain. */
+  readonly logSecretsFile: string;
   release(digest: string): string;
   log(role: string): string;
   /** Written by each process of the role before it executes the program. */
@@ -38,6 +40,7 @@ export function applicationPaths(servicesDirectory: string, application: string)
     temporary,
     // Cannot collide with an application, whose name has no dot.
     secretKeyFile: join(servicesDirectory, '.keys', 'secrets'),
+    logSecretsFile: join(root, 'log-secrets'),
     release: (digest) => join(releases, digest),
     log: (role) => join(logs, `${role}.log`),
     pidFile: (role) => join(run, `${role}.pid`),

@@ -9,17 +9,28 @@ type Variables = Omit<Configuration, 'version'>;
 
 const URL_START = /^[a-z][a-z0-9+.:-]*:\/\//i;
 
-const isSecretOrUrl = ({ values, secrets = {} }: Variables, name: string): boolean =>
-  Object.hasOwn(secrets, name) || URL_START.test(values[name] ?? '');
+const AWS_ENDPOINTS = ['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL_DYNAMODB'];
+/** The plain variables of a bound bucket or table. Each stays with its endpoint. */
+const ENDPOINTS_OF = new Map<string, readonly string[]>([
+  ['S3_BUCKET', ['AWS_ENDPOINT_URL_S3']],
+  ['DYNAMODB_TABLE', ['AWS_ENDPOINT_URL_DYNAMODB']],
+  ['AWS_REGION', AWS_ENDPOINTS],
+  ['AWS_DEFAULT_REGION', AWS_ENDPOINTS],
+]);
+
+const isBinding = ({ values, secrets = {} }: Variables, name: string): boolean =>
+  Object.hasOwn(secrets, name) ||
+  URL_START.test(values[name] ?? '') ||
+  (name in values && (ENDPOINTS_OF.get(name) ?? []).some((endpoint) => endpoint in values));
 
 /** Names of the secrets and URLs ("bindings"): variables that may point to a database or another service. */
 export const bindingsIn = (variables: Variables): string[] =>
-  Object.keys({ ...variables.values, ...variables.secrets }).filter((name) => isSecretOrUrl(variables, name));
+  Object.keys({ ...variables.values, ...variables.secrets }).filter((name) => isBinding(variables, name));
 
 /** The variables for a rollback to a version that ran with `earlier`. URLs come from `running`, because `newest` may have failed a rollout. */
 export function rollbackVariables({ earlier, running, newest }: Record<'earlier' | 'running' | 'newest', Variables>): Variables {
   const { secrets } = newest;
-  const isKept = (name: string): boolean => [earlier, running, newest].some((each) => isSecretOrUrl(each, name));
+  const isKept = (name: string): boolean => [earlier, running, newest].some((each) => isBinding(each, name));
   // A secret that has become a plain value is only in the newest configuration.
   const replacesSecret = (name: string): boolean => Object.hasOwn(running.secrets ?? {}, name);
   const values = [
@@ -42,7 +53,7 @@ export function changedVariables(a: Variables, b: Variables): string[] {
 export function describeVariables({ running, earlier, next }: Record<'running' | 'earlier' | 'next', Variables>): string[] {
   const changed = changedVariables(running, next);
   const describe = (name: string): string => {
-    if ([running, earlier, next].some((each) => isSecretOrUrl(each, name)))
+    if ([running, earlier, next].some((each) => isBinding(each, name)))
       return `${name} takes its newest value, which has passed no rollout yet`;
     const [from, to] = [running, next].map(({ values }) => (Object.hasOwn(values, name) ? JSON.stringify(values[name]) : 'not set'));
     return `${name}: ${from} → ${to}`;

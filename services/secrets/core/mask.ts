@@ -7,7 +7,9 @@ import { revealingTexts } from './encodings.ts';
 export interface Mask {
   text(text: string): string;
   stream(): MaskStream;
-  /** The length of the longest text that is masked. What a stream returns depends on no more than this many bytes before. */
+  /** Replaces each byte of a secret by `*`, except for line ends, so that offsets and line numbers stay valid. */
+  overwrite(bytes: Uint8Array): Buffer;
+  /** The length of the longest text that is masked. */
   readonly patternBytesMax: number;
 }
 
@@ -19,6 +21,8 @@ export interface MaskStream {
 }
 
 const REPLACEMENT = Buffer.from('***');
+const ASTERISK = 0x2a;
+const NEWLINE = 0x0a;
 
 export function createMask(values: readonly string[]): Mask {
   const patterns = [...new Set(values.flatMap(revealingTexts))].map((text) => Buffer.from(text));
@@ -26,6 +30,12 @@ export function createMask(values: readonly string[]): Mask {
   return {
     stream,
     patternBytesMax: patterns.reduce((max, { length }) => Math.max(max, length), 0),
+    overwrite(original) {
+      const bytes = Buffer.from(original);
+      for (const [from, until] of matchesIn(bytes, patterns))
+        for (let at = from; at < until; at++) if (bytes[at] !== NEWLINE) bytes[at] = ASTERISK;
+      return bytes;
+    },
     text(text) {
       const [bytes, masking] = [Buffer.from(text), stream()];
       const masked = Buffer.concat([masking.push(bytes), masking.end()]);

@@ -11,7 +11,7 @@ import { type Binding, BUCKET_VARIABLE, bindingPermissions, type Endpoints, Secr
 import { bindingReference } from '../core/owners.ts';
 
 const KEY_ID_VARIABLE = 'AWS_ACCESS_KEY_ID';
-export const SECRET_KEY_VARIABLE = 'AWS_SECRET_ACCESS_KEY';
+const SECRET_KEY_VARIABLE = 'AWS_SECRET_ACCESS_KEY';
 
 type Variables = Record<string, string>;
 
@@ -33,7 +33,7 @@ export async function bindAccessKey(context: SecretsContext, request: AccessKeyR
       ...(bucket === undefined ? {} : await bucketVariables(context, bucket, endpoints)),
     };
     const { accessKeyId, secretAccessKey } = await ensureKey(context, request, clusterKey);
-    return { secrets: { [SECRET_KEY_VARIABLE]: secretAccessKey }, env: { ...env, [KEY_ID_VARIABLE]: accessKeyId } };
+    return { secrets: { [KEY_ID_VARIABLE]: accessKeyId, [SECRET_KEY_VARIABLE]: secretAccessKey }, env };
   } catch (cause) {
     if (!hasCode(cause, 'PermissionDenied', 'AccessDeniedException')) throw cause;
     const message = 'the key of dayu-master is from an older version; run "feitian key roles" again, and copy the files';

@@ -4,7 +4,7 @@ import { connectionUrl, DatabaseRecords, passwordOf, readKey } from '../../rds/c
 import type { SecretsContext } from '../context.ts';
 import { type Binding, type Bound, DATABASE_VARIABLE, type Endpoints, SecretsError } from '../contract.ts';
 import { bindingReference, groupOwner } from '../core/owners.ts';
-import { bindAccessKey, SECRET_KEY_VARIABLE } from './access-key.ts';
+import { bindAccessKey } from './access-key.ts';
 
 /** Stores the current credentials of a binding for a quota group. Each job binds anew, so it gets a changed password or address. */
 export async function bind(
@@ -23,8 +23,9 @@ export async function bind(
     bound.secrets[DATABASE_VARIABLE] = name;
   }
   if (keyResources.bucket !== undefined || keyResources.table !== undefined) {
-    bound.env = (await bindAccessKey(context, { owner, ...keyResources, endpoints, user: caller.name })).env;
-    bound.secrets[SECRET_KEY_VARIABLE] = bindingReference(keyResources, SECRET_KEY_VARIABLE);
+    const { env, secrets } = await bindAccessKey(context, { owner, ...keyResources, endpoints, user: caller.name });
+    bound.env = env;
+    for (const variable of Object.keys(secrets)) bound.secrets[variable] = bindingReference(keyResources, variable);
   }
   return bound;
 }

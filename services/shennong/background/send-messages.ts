@@ -9,9 +9,11 @@ import { type Database, isDatabaseUnavailable, rows } from '../../base/database.
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
+import type { SecretStore } from '../../secrets/client.ts';
 import { type JobMessage, redactedTarget } from '../core/job-message.ts';
-import type { Team } from '../jobs-contract.ts';
 import { sendMessage } from '../send-message.ts';
+import type { StoredTeam } from '../tables.ts';
+import { migrateTeams, revealRecipient } from '../team-secrets.ts';
 
 const POLL_MS = 5_000;
 /** The wait after a failure doubles from 5 s up to this. */
@@ -19,25 +21,39 @@ const RETRY_SECONDS_MAX = 600;
 /** Undelivered messages are dropped after this time. A mail server can be down for a weekend. */
 const KEPT_DAYS = 7;
 
-export function sendMessages({ db, log, ...timing }: { db: Database; log: Logger; clock: Clock; signal: AbortSignal }): Loop {
+export function sendMessages({
+  db,
+  store,
+  log,
+  ...timing
+}: {
+  db: Database;
+  store: SecretStore;
+  log: Logger;
+  clock: Clock;
+  signal: AbortSignal;
+}): Loop {
   const round = async (signal: AbortSignal): Promise<void> => {
     await db.execute(sql`delete from shennong.messages where created_at < now() - make_interval(days => ${KEPT_DAYS})`);
-    while (!signal.aborted && (await sendNext(db, log)));
+    await migrateTeams(db, store);
+    while (!signal.aborted && (await sendNext(db, store, log)));
   };
   return startLoop({ name: 'messages.send', intervalMs: POLL_MS, firstMs: 0, isTransient: isDatabaseUnavailable, log, ...timing, round });
 }
 
 /** @returns whether a message was due */
-function sendNext(db: Database, log: Logger): Promise<boolean> {
+function sendNext(db: Database, store: SecretStore, log: Logger): Promise<boolean> {
   return db.transaction(async (tx) => {
-    const [next] = await rows<{ id: string; target: string; message: JobMessage; team: Team }>(
+    const [next] = await rows<{ id: string; target: string; message: JobMessage; group: string; team: StoredTeam }>(
       tx,
-      sql`select id, target, message, team from shennong.messages m join shennong.teams using (quota_group)
+      sql`select id, target, message, quota_group as "group", team from shennong.messages m join shennong.teams using (quota_group)
         where next_at <= now() order by tries, created_at limit 1 for update of m skip locked`,
     );
     if (!next) return false;
-    const { id, target, message, team } = next;
-    const error = await sendMessage(target, message, id, team.smtp).then(() => undefined, messageOf);
+    const { id, target, message } = next;
+    const error = await revealRecipient(tx, store, next)
+      .then((recipient) => sendMessage(recipient.target, message, id, recipient.smtp))
+      .then(() => undefined, messageOf);
     if (error === undefined) await tx.execute(sql`delete from shennong.messages where id = ${id}`);
     else {
       log.warn({ to: redactedTarget(target), error }, 'messages.not-sent');

@@ -41,9 +41,22 @@ export function slackText({ subject, text, job }: JobMessage): string {
   return [plain(subject), `\`\`\`${plain(text)}\`\`\``, ...(job?.link ? [`<${job.link}|Open in the Web UI>`] : [])].join('\n');
 }
 
+/** Whether the target is a webhook address itself, and not a reference to one in the secret store. */
+export const isPlainWebhook = (target: string): boolean => !target.startsWith('mailto:') && !parseStoredTarget(target);
+
+/** The reference to a webhook address. An older version fails to send to this scheme, so the message waits for a newer one. */
+export const storedTarget = (name: string, target: string): string => `secret:${name}:${redactedTarget(target)}`;
+
+export function parseStoredTarget(target: string): { name: string; redacted: string } | undefined {
+  const [, name, redacted] = /^secret:([^:]+):(.*)$/s.exec(target) ?? [];
+  return name && redacted ? { name, redacted } : undefined;
+}
+
 /** Redacts a target for display: the credentials and the path of a webhook URL are secret. */
 export function redactedTarget(target: string): string {
   if (target.startsWith('mailto:')) return target;
+  const stored = parseStoredTarget(target);
+  if (stored) return stored.redacted;
   const prefix = target.startsWith('slack:') ? 'slack:' : '';
   const address = target.slice(prefix.length);
   return `${prefix}${URL.canParse(address) ? `${new URL(address).origin}/` : ''}…`;

@@ -2,7 +2,8 @@ import { readdir } from 'node:fs/promises';
 import type { ServiceHandlers } from '../../../kuafu/contract.ts';
 import type { dayuAgentService } from '../../contract.ts';
 import type { Agent } from '../agent.ts';
-import { fileBytes, readBytes } from '../log-file.ts';
+import { fileBytes, readMasked } from '../log-file.ts';
+import { logMask } from '../log-secrets.ts';
 import { applicationPaths } from '../paths.ts';
 
 /** Lists the instances that have a log on this node. Logs stay when a service is stopped or removed. */
@@ -16,9 +17,10 @@ export function createLogs(servicesDirectory: string): ServiceHandlers<typeof da
 /** An instance's log since its last rotation; empty for an unknown instance. `marks` say when, and by which release, its parts were written. */
 export function createLog(servicesDirectory: string, agent: Pick<Agent, 'marksOf'>): ServiceHandlers<typeof dayuAgentService>['log'] {
   return async ({ application, role, offset, length, withMarks }) => {
+    const paths = applicationPaths(servicesDirectory, application);
     // `role` names the instance. Encode it, so that it cannot be a path.
-    const file = applicationPaths(servicesDirectory, application).log(encodeURIComponent(role));
-    const [totalBytes, attachment] = [await fileBytes(file), await readBytes(file, offset, length)];
+    const file = paths.log(encodeURIComponent(role));
+    const [totalBytes, attachment] = [await fileBytes(file), await readMasked(file, offset, length, await logMask(paths, application))];
     if (!withMarks) return { body: { totalBytes }, attachment };
     const marks = (await agent.marksOf(application, encodeURIComponent(role))).filter(
       ({ end }, i, all) => end > offset && (all[i - 1]?.end ?? 0) < offset + attachment.length,

@@ -10,6 +10,7 @@ import { logTail, rotateLog, TAIL_BYTES } from '../../../../services/dayu/agent/
 import { choosePorts } from '../../../../services/dayu/agent/ports.ts';
 import { ServiceEntry } from '../../../../services/dayu/agent/service-entry.ts';
 import { waitFor } from '../../../../services/dayu/agent/wait-for.ts';
+import { createMask } from '../../../../services/secrets/client.ts';
 
 const never = new AbortController().signal;
 let directory: string;
@@ -41,13 +42,13 @@ describe('a log', () => {
   test('tells its end, and of that only what one life wrote', async () => {
     const file = join(directory, 'tail.log');
     await writeFile(file, `before\n${'x'.repeat(10)}\nlast\n`);
-    expect(await logTail(file, 7)).toBe(`${'x'.repeat(10)}\nlast`);
+    expect(await logTail(file, 7, createMask([]))).toBe(`${'x'.repeat(10)}\nlast`);
     await writeFile(file, 'y'.repeat(10_000));
-    expect(await logTail(file, 7)).toBe('y'.repeat(TAIL_BYTES));
+    expect(await logTail(file, 7, createMask([]))).toBe('y'.repeat(TAIL_BYTES));
     // It was turned over meanwhile.
     await writeFile(file, 'new');
-    expect(await logTail(file, 7)).toBe('new');
-    expect(await logTail(join(directory, 'none'), 0)).toBe('');
+    expect(await logTail(file, 7, createMask([]))).toBe('new');
+    expect(await logTail(join(directory, 'none'), 0, createMask([]))).toBe('');
   });
 });
 

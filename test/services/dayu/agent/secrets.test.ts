@@ -1,9 +1,11 @@
-import { readFile, stat } from 'node:fs/promises';
+import { appendFile, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { sql } from 'drizzle-orm';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { openDatabase } from '../../../../services/base/database.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
+import { createLog } from '../../../../services/dayu/agent/ops/logs.ts';
+import { applicationPaths } from '../../../../services/dayu/agent/paths.ts';
 import type { Deployment } from '../../../../services/dayu/contract.ts';
 import { application } from '../../../../services/dayu/master/ops/application.ts';
 import { configure } from '../../../../services/dayu/master/ops/configure.ts';
@@ -112,6 +114,23 @@ describe('a secret of a service', () => {
     await expect.poll(async () => (await node.entry())?.pid ?? pid, { timeout: 60_000 }).not.toBe(pid);
     expect(await greeting()).toBe(SECRET);
     await nuwa.create(SECRET_KEY_PATH, key.value);
+  });
+
+  test('is masked in the log wherever a read begins, also after its value has changed', async () => {
+    const paths = applicationPaths(join(node.config.dataDir, 'services'), 'hello');
+    const offset = (await stat(paths.log('web'))).size;
+    await appendFile(paths.log('web'), `was newer, is ${SECRET}!`);
+    const expected = `was *****, is ${'*'.repeat(31)}\n${'*'.repeat(6)}!`;
+    const log = createLog(join(node.config.dataDir, 'services'), { marksOf: async () => [] });
+    for (const length of [1, 7, expected.length]) {
+      let text = '';
+      for (let at = 0; at < expected.length; at += length)
+        text += Buffer.from(
+          (await log({ application: 'hello', role: 'web', offset: offset + at, length }, {} as never)).attachment as Uint8Array,
+        );
+      expect(text).toBe(expected);
+    }
+    expect(await readFile(paths.logSecretsFile, 'utf8')).not.toMatch(/newer|battery/);
   });
 
   test('that another key encrypted is named in the failure', async () => {

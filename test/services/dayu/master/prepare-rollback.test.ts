@@ -80,3 +80,11 @@ it('keeps the address that runs, and not one with which a rollout has failed', a
     changes: ['API stays as it is now', 'the next deploy, push or restart uses the newer API, CACHE again, unless you change that'],
   });
 });
+
+it('keeps all variables of a bucket that was bound later', async () => {
+  const values = { S3_BUCKET: 'photos', AWS_ENDPOINT_URL_S3: 'http://oss:9000', AWS_REGION: 'local' };
+  const secrets = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'key' };
+  await deploy('gallery', 'v1', {});
+  await deploy('gallery', 'v2', values, secrets);
+  expect((await rollBack('gallery')).variables).toEqual({ ...values, ...secrets });
+});
