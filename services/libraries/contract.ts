@@ -36,3 +36,38 @@ export const LIBRARY_CODES = [
 export class LibraryError extends FeitianError<(typeof LIBRARY_CODES)[number]> {
   static readonly codes = LIBRARY_CODES;
 }
+
+/** An install that is ready to run. */
+export interface Installation {
+  /** A script for `sh`. It runs code of the job and of its libraries. */
+  script: string;
+  /** The parent of all directories below. The installer must not own it. */
+  directory: string;
+  workDirectory: string;
+  tmpDirectory: string;
+  /** The directories that the installer writes to. */
+  writable: string[];
+  /** The installer's variables, with the node's index settings. */
+  env: Record<string, string>;
+}
+
+/** The container on whose behalf libraries are installed. */
+export interface Installer {
+  /** The user of its programs, if they are sandboxed. */
+  uid: number | undefined;
+  /** The variables of its programs. */
+  env: Record<string, string>;
+  /** Runs the script, and resolves when none of its processes is left. @returns how it failed, such as `exit code 1`; undefined for success */
+  run(installation: Installation, onOutput: (bytes: Buffer) => void): Promise<string | undefined>;
+  /** Writes to the log that the user reads. */
+  print(output: Buffer | string): void;
+}
+
+/** Installed libraries on this node. They are kept until `release`. */
+export interface ProvidedLibraries {
+  /** The variables that programs need. */
+  env: Record<string, string>;
+  /** The directory to link as `node_modules`, if there are Node.js libraries. */
+  nodeModules?: string;
+  release(): void;
+}

@@ -1,0 +1,9 @@
+import type { LibraryRequest } from '../contract.ts';
+import { planNode } from './plan-node.ts';
+import { planPython } from './plan-python.ts';
+import type { InstallPlan, ProjectReader } from './project.ts';
+
+/** One plan for each language that has something to install. Errors: InstallFailed. */
+export function planInstalls(project: ProjectReader, request: LibraryRequest): InstallPlan[] {
+  return [planPython(project, request), request.files && planNode(project)].filter((plan) => plan !== undefined);
+}

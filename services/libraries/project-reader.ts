@@ -1,0 +1,46 @@
+import { readdirSync, readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
+import { join, sep } from 'node:path';
+import { decodeText } from '../base/decode-text.ts';
+import { messageOf, tryOr } from '../base/errors.ts';
+import { LibraryError } from './contract.ts';
+import type { ProjectReader } from './core/project.ts';
+
+/** Hidden files, such as `.env` and `.git`, and the results of earlier installs and builds. */
+const NO_SOURCES = /^(?:\..*|node_modules|__pycache__|venv|.*\.egg-info)$/;
+const PACKAGE_FILES_MAX = 2_000;
+
+/** With `isConfined`, a symbolic link that leaves the directory counts as missing, because Tubo can read files that the job must not. */
+export function openProject(directory: string, { isConfined }: { isConfined: boolean }): ProjectReader {
+  const root = realpathSync(directory);
+  const statOf = (path: string): Stats | undefined => {
+    const real = realpathSync(join(root, path));
+    return !isConfined || `${real}${sep}`.startsWith(`${root}${sep}`) ? statSync(real) : undefined;
+  };
+  const kindOf: ProjectReader['kindOf'] = (path) => {
+    const found = tryOr(() => statOf(path), undefined);
+    return found?.isFile() ? 'file' : found?.isDirectory() ? 'directory' : undefined;
+  };
+  return {
+    kindOf,
+    read(path) {
+      try {
+        return decodeText(readFileSync(join(root, path)));
+      } catch (error) {
+        throw new LibraryError('InstallFailed', `${path}: ${messageOf(error)}`, { cause: error });
+      }
+    },
+    filesBelow(top) {
+      const files: string[] = [];
+      const directories = [top];
+      for (const each of directories) {
+        for (const name of readdirSync(join(root, each)).filter((entry) => !NO_SOURCES.test(entry))) {
+          const kind = kindOf(join(each, name));
+          if (kind) (kind === 'file' ? files : directories).push(join(each, name));
+        }
+        if (files.length + directories.length > PACKAGE_FILES_MAX)
+          throw new LibraryError('InstallFailed', `the local package "${top}" has more than ${PACKAGE_FILES_MAX} files; name its wheel or archive instead`);
+      }
+      return files;
+    },
+  };
+}
