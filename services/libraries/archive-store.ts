@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip, createGzip } from 'node:zlib';
 import { Pack, Unpack } from 'tar';
-import { ignoreCodes } from '../base/errors.ts';
+import { ignoreCodes, tryOr } from '../base/errors.ts';
 import { newId } from '../base/ids.ts';
 import { insidePath } from '../base/inside-path.ts';
 import type { FileStat, PanguClient } from '../pangu/contract.ts';
@@ -73,6 +73,6 @@ export class ArchiveStore {
 }
 
 function staysInside(directory: string, link: string): boolean {
-  const target = readlinkSync(join(directory, link));
+  const target = tryOr(() => readlinkSync(join(directory, link)), '/');
   return !target.startsWith('/') && insidePath(join(dirname(link), target)) !== undefined;
 }

@@ -101,18 +101,17 @@ export class Libraries {
     for (const key of this.#cache.usedKeys) await this.#store.find(key);
   }
 
-  async #entryOf(plan: InstallPlan, given: ProvideOptions): Promise<CacheEntry> {
-    const options = plan.language === 'node' ? withOwnNode(given) : given;
+  async #entryOf(plan: InstallPlan, options: ProvideOptions): Promise<CacheEntry> {
     const platform = await this.#platformOf(plan.language, options.installer);
     const key = await installKey(plan, options.project, [platform.name, options.quotaGroup]);
     const wanted = { ...options, plan, platform, key };
     return (await this.#findLocal(wanted, await this.#store.find(key))) ?? this.#inTurn(wanted, () => this.#fetchOrInstall(wanted));
   }
 
-  async #platformOf(language: Language, { env, uid }: Installer): Promise<Platform> {
+  async #platformOf(language: Language, installer: Installer): Promise<Platform> {
     const known = this.#platforms.get(language);
     if (known && performance.now() - known.probedAtMs < PLATFORM_KEPT_MS) return known.platform;
-    const platform = await probePlatform(language, env, uid);
+    const platform = await probePlatform(language, environmentOf(language, installer), installer.uid);
     this.#platforms.set(language, { platform, probedAtMs: performance.now() });
     return platform;
   }
@@ -190,7 +189,8 @@ export class Libraries {
       await chmod(directory, 0o711);
       for (const note of plan.notes) installer.print(`feitian: ${note}\n`);
       let tail = Buffer.alloc(0);
-      const failure = await installer.run({ ...installation, env: { ...installer.env, ...installation.env } }, (bytes) => {
+      const env = { ...environmentOf(plan.language, installer), ...installation.env };
+      const failure = await installer.run({ ...installation, env }, (bytes) => {
         tail = Buffer.concat([tail, bytes]).subarray(-OUTPUT_TAIL_BYTES);
         installer.print(bytes);
       });
@@ -210,10 +210,8 @@ export class Libraries {
 const localVersion = (version: string, { executable }: Platform): string => `${version} ${executable}`;
 
 /** Modules run in the Node.js of this process, so native libraries are built for that one. */
-function withOwnNode(options: ProvideOptions): ProvideOptions {
-  const { env } = options.installer;
-  const PATH = [dirname(process.execPath), env.PATH].filter(Boolean).join(delimiter);
-  return { ...options, installer: { ...options.installer, env: { ...env, PATH } } };
+function environmentOf(language: Language, { env }: Installer): Record<string, string> {
+  return language === 'node' ? { ...env, PATH: [dirname(process.execPath), env.PATH].filter(Boolean).join(delimiter) } : env;
 }
 
 /** Explains a long wait in the user's log. */

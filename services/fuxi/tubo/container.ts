@@ -3,6 +3,7 @@
  *
  *     containers/<id>/pid        the runner's pid and start time, so that a restarted Tubo can kill it
  *                     work/      working directory: the package, or the job's uploaded files and those of the program directories
+ *                     node_modules   a link to the task's Node.js libraries, also in work/
  *                     printed    a pipe: standard output and standard error of the runner (see runner/printed.ts)
  *                     scratch/   spills        tmp/   TMPDIR        programs/   modules fetched from Pangu
  *
@@ -14,14 +15,21 @@
  */
 import { chmod, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { assertInvariant } from '../../base/assert.ts';
+import { hasCode } from '../../base/errors.ts';
 import { killProcessesWithEnv } from '../../base/process.ts';
+import type { Libraries } from '../../libraries/client.ts';
+import type { ProvidedLibraries } from '../../libraries/contract.ts';
 import { containerEnvEntry } from '../attempt-contract.ts';
 import type { BatchRequest } from '../contract.ts';
 import { attemptFailure } from '../runner/failures.ts';
 import type { ImageOfTask, RunnerSandbox } from '../runner/messages.ts';
+import { logFile } from './attempt-table.ts';
+import { ContainerInstaller } from './container-installer.ts';
 import type { ControlGroup, ControlGroups } from './control-groups.ts';
 import { copyPrograms } from './copy-programs.ts';
 import type { Packages } from './packages.ts';
+import { provideLibraries } from './provide-libraries.ts';
 import { RunnerProcess } from './runner-process.ts';
 import { assertCanIsolate, chownTree, killUser, makeOpenDirectory } from './sandbox.ts';
 import type { MonitoredContainer } from './watch-use.ts';
@@ -33,6 +41,8 @@ export interface ContainerOptions {
   directory: string;
   env: Record<string, string>;
   packages: Packages;
+  /** The node's libraries, and the directory of the attempts' logs, which get the output of installers. */
+  libraries?: { cache: Libraries; logsDirectory: string };
   programs: readonly string[];
   sandbox?: RunnerSandbox;
   groups?: ControlGroups;
@@ -48,6 +58,12 @@ export class Container {
   /** What the runner has run so far: whether any user's module, and for which user (undefined once it has served more than one). */
   #history: { hadModule: boolean; onlyUser: string | undefined } = { hadModule: false, onlyUser: undefined };
   #image: ImageOfTask | undefined;
+  #libraries: ProvidedLibraries | undefined;
+  #installer: ContainerInstaller | undefined;
+  /** The other attempts of a batch don't repeat an install that has failed. */
+  #failedInstall: { request: BatchRequest; error: unknown } | undefined;
+  /** Aborts the current call of `runner`, which may wait long for libraries. */
+  #preparing: AbortController | undefined;
   #idleTimer: NodeJS.Timeout | undefined;
   #ending: Promise<void> | undefined;
 
@@ -81,12 +97,16 @@ export class Container {
   async runner(request: BatchRequest): Promise<RunnerProcess> {
     this.#stopWaiting();
     if (this.#runner?.alive && this.#isPrepared(request)) return this.#runner;
+    if (this.#failedInstall?.request === request) throw this.#failedInstall.error;
+    const { signal } = (this.#preparing = new AbortController());
     await this.#ending;
     if (!this.#canServe(request)) await this.end();
     try {
       assertCanIsolate(request, this.#options.sandbox);
       this.#lastRequest = undefined;
       await this.#prepareFiles(request);
+      await this.#prepareLibraries(request, signal);
+      await this.#giveToUser();
       const { hadModule, onlyUser } = this.#runner ? this.#history : { hadModule: false, onlyUser: request.job.user };
       this.#history = {
         hadModule: hadModule || 'module' in request.program,
@@ -97,6 +117,7 @@ export class Container {
       this.#lastRequest = request;
       return this.#runner;
     } catch (error) {
+      if (hasCode(error, 'InstallFailed')) this.#failedInstall = { request, error };
       throw attemptFailure(error);
     }
   }
@@ -117,14 +138,41 @@ export class Container {
       await mkdir(directory, { recursive: true });
       for (const name of await readdir(directory)) await remove(join(directory, name));
     }
-    await remove(join(this.directory, 'programs'));
+    for (const name of ['programs', 'node_modules']) await remove(join(this.directory, name));
     // Treat modules as ES modules, unless their package says otherwise.
     await writeFile(join(this.directory, 'package.json'), '{ "type": "module" }');
     const archive = request.package ?? request.programs;
     if (archive !== undefined) await this.#options.packages.unpack(archive, work);
-    if (request.package === undefined && ('command' in request.program || archive !== undefined))
+    if (request.files !== undefined) await this.#options.packages.unpack(request.files, work);
+    if (request.package === undefined && ('command' in request.program || (archive ?? request.files) !== undefined))
       await copyPrograms(this.#options.programs, work);
     this.#image = request.image === undefined ? undefined : await this.#options.packages.image(request.image);
+  }
+
+  async #prepareLibraries(request: BatchRequest, signal: AbortSignal): Promise<void> {
+    this.#releaseLibraries();
+    if (request.libraries === undefined) return;
+    const { directory, env, sandbox, libraries } = this.#options;
+    assertInvariant(libraries !== undefined, 'a container that runs tasks with libraries has their cache');
+    const { job, task, attempts, resources } = request;
+    const log = logFile(libraries.logsDirectory, { runId: job.runId, task, ...attempts[0]! });
+    await this.prepareLog(log);
+    const installer = new ContainerInstaller({ env, sandbox, memoryMiB: resources.memoryMiB, logFile: log, signal });
+    this.#installer = installer;
+    try {
+      this.#libraries = await provideLibraries(request, { directory, libraries: libraries.cache, installer, signal });
+    } finally {
+      this.#installer = undefined;
+      await installer.close();
+    }
+  }
+
+  #releaseLibraries(): void {
+    this.#libraries?.release();
+    this.#libraries = undefined;
+  }
+
+  async #giveToUser(): Promise<void> {
     if (!this.#options.sandbox) return;
     await chownTree(this.#options.sandbox.uid, this.directory);
     await chmod(this.directory, 0o700);
@@ -140,12 +188,21 @@ export class Container {
     return this.#image;
   }
 
+  /**
+   * The variables that let the task's programs find their libraries. The job controls the files that they name, so in a sandbox they must not reach
+   * a process that still runs as root.
+   */
+  get libraryEnvironment(): Record<string, string> {
+    return this.#libraries?.env ?? {};
+  }
+
   get uid(): number | undefined {
     return this.#options.sandbox?.uid;
   }
 
   /** What the limit monitor needs: the container's memory limit, and a way to stop its processes when they exceed a limit. */
   get limited(): MonitoredContainer {
+    if (this.#installer?.limited) return this.#installer.limited;
     return {
       directory: this.directory,
       pid: this.#idleTimer ? undefined : this.#runner?.pid,
@@ -169,8 +226,9 @@ export class Container {
     this.#idleTimer.unref();
   }
 
-  /** Kills the runner's process group at once, if there is one. */
+  /** Kills the runner's process group at once, if there is one, and stops an install or the wait for one. */
   async kill(): Promise<void> {
+    this.#preparing?.abort();
     await this.#runner?.kill();
   }
 
@@ -192,6 +250,7 @@ export class Container {
     else if (runner) await killProcessesWithEnv(containerEnvEntry(this.directory));
     await this.#group?.remove();
     this.#group = undefined;
+    this.#releaseLibraries();
     await remove(this.directory);
   }
 

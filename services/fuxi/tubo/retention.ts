@@ -1,6 +1,7 @@
-/** Deletes old data of jobs from the node: logs of attempts, with one directory per job run, and fetched packages and images. */
+/** Deletes old data of jobs from the node: logs of attempts, with one directory per job run, fetched packages and images, and libraries. */
 import { lstat, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { Libraries } from '../../libraries/client.ts';
 
 /** One week, so that on Monday the logs of Friday still exist. */
 export const KEEP_MS = 7 * 24 * 3_600_000;
@@ -11,9 +12,11 @@ export function startRetentionSweeps(
   directories: string[],
   inUse: () => ReadonlySet<string>,
   onError: (error: unknown) => void,
+  libraries?: Libraries,
 ): () => void {
   const sweep = (): void => {
     for (const directory of directories) removeOld(directory, Date.now() - KEEP_MS, inUse()).catch(onError);
+    libraries?.sweep(Date.now() - KEEP_MS).catch(onError);
   };
   sweep();
   const timer = setInterval(sweep, SWEEP_MS);

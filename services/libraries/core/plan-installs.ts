@@ -4,6 +4,6 @@ import { planPython } from './plan-python.ts';
 import type { InstallPlan, ProjectReader } from './project.ts';
 
 /** One plan for each language that has something to install. Errors: InstallFailed. */
-export function planInstalls(project: ProjectReader, request: LibraryRequest): InstallPlan[] {
-  return [planPython(project, request), request.files && planNode(project)].filter((plan) => plan !== undefined);
+export function planInstalls(project: ProjectReader, request: LibraryRequest, { hasNodeModules = false } = {}): InstallPlan[] {
+  return [planPython(project, request), request.files && !hasNodeModules ? planNode(project) : undefined].filter((plan) => plan !== undefined);
 }

@@ -48,7 +48,7 @@ export function planPython(project: ProjectReader, request: LibraryRequest): Ins
 function findFiles(project: ProjectReader): PythonFiles | undefined {
   if (project.kindOf('requirements.txt') === 'file') {
     const found = readRequirements(project, 'requirements.txt');
-    if (found.hasRequirements || project.kindOf('pyproject.toml') !== 'file') return found.hasRequirements ? found : undefined;
+    if (found.hasRequirements) return found;
   }
   return project.kindOf('pyproject.toml') === 'file' ? findProjectFiles(project) : undefined;
 }

@@ -1,0 +1,111 @@
+/**
+ * Runs the installers of a container's libraries. They run code of the job, so they get the container's sandbox, but limits of their own: most tasks
+ * have less memory than an install needs. Their output goes to the log of an attempt.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chmod, chown } from 'node:fs/promises';
+import { setTimeout as delay } from 'node:timers/promises';
+import { tryOr } from '../../base/errors.ts';
+import { sendSignal } from '../../base/process.ts';
+import type { Installation, Installer } from '../../libraries/contract.ts';
+import { AttemptLog } from '../runner/attempt-log.ts';
+import { passedEnvironment } from '../runner/environment.ts';
+import type { RunnerSandbox } from '../runner/messages.ts';
+import { sandboxed } from '../runner/sandbox.ts';
+import { chownTree, killUser } from './sandbox.ts';
+import type { MonitoredContainer } from './watch-use.ts';
+
+/** Enough for a compiler. A task with a larger grant gets that. */
+const INSTALL_MIB = 4_096;
+/** A hung installer would block all jobs that need its libraries. */
+const INSTALL_MINUTES_MAX = 60;
+/** How long to wait for output after the exit. The pipe stays open longer only if a process has left the process group. */
+const DRAIN_MS = 500;
+/** Runs its arguments, and kills the process group when Tubo dies, which closes descriptor 3. */
+const GUARDED = '{ read -r _ <&3; kill -9 0; } > /dev/null 2>&1 & exec "$@" 2>&1 3<&-';
+
+export interface ContainerInstallerOptions {
+  /** The variables of the container's runner. */
+  env: Record<string, string>;
+  sandbox: RunnerSandbox | undefined;
+  memoryMiB: number;
+  logFile: string;
+  signal: AbortSignal;
+}
+
+export class ContainerInstaller implements Installer {
+  readonly uid: number | undefined;
+  readonly env: Record<string, string>;
+  /** Set while an installer runs, for the monitors of memory and disk. */
+  limited: MonitoredContainer | undefined;
+  readonly #options: ContainerInstallerOptions;
+  readonly #log: AttemptLog;
+  #hasPrinted = false;
+
+  constructor(options: ContainerInstallerOptions) {
+    this.#options = options;
+    this.uid = options.sandbox?.uid;
+    this.env = passedEnvironment(options.env);
+    this.#log = new AttemptLog(options.logFile);
+  }
+
+  /** A full disk must not stop Tubo. The installer then fails by itself. */
+  print(output: Buffer | string): void {
+    tryOr(() => {
+      this.#log.write(Buffer.from(output));
+      this.#hasPrinted = true;
+    }, undefined);
+  }
+
+  async run(installation: Installation, onOutput: (bytes: Buffer) => void): Promise<string | undefined> {
+    const { sandbox, signal, memoryMiB } = this.#options;
+    const { script, directory, workDirectory, writable, env } = installation;
+    if (sandbox) for (const each of writable) await chownTree(sandbox.uid, each);
+    signal.throwIfAborted();
+    const shell = ['/bin/sh', '-c', script];
+    const start = sandbox ? sandboxed(shell, sandbox, installation) : { command: shell, options: {}, env: {} };
+    const child = spawn('/bin/sh', ['-c', GUARDED, 'sh', ...start.command], {
+      ...start.options,
+      cwd: workDirectory,
+      env: { ...env, ...start.env },
+      stdio: ['ignore', 'pipe', 'ignore', 'pipe'],
+      detached: true,
+    });
+    const closed = new Promise((resolve) => child.once('close', resolve));
+    child.stdout!.on('data', onOutput);
+
+    let stopReason: string | undefined;
+    const kill = (): void => void (child.pid !== undefined && sendSignal(-child.pid, 'SIGKILL'));
+    const stopFor = async (reason: string): Promise<void> => {
+      stopReason ??= reason;
+      kill();
+    };
+    this.limited = { directory, pid: child.pid, uid: this.uid, memoryMiB: Math.max(memoryMiB, INSTALL_MIB), stopFor };
+    const timer = setTimeout(stopFor, INSTALL_MINUTES_MAX * 60_000, `still running after ${INSTALL_MINUTES_MAX} minutes`);
+    signal.addEventListener('abort', kill);
+    try {
+      const [exitCode, exitSignal] = await once(child, 'exit');
+      return stopReason ?? (exitCode === 0 ? undefined : exitSignal ? `killed by ${exitSignal}` : `exit code ${exitCode}`);
+    } finally {
+      this.limited = undefined;
+      clearTimeout(timer);
+      signal.removeEventListener('abort', kill);
+      kill();
+      // Tubo reads the result as root, so no process may be left that could swap a file for a link.
+      if (sandbox) await killUser(sandbox.uid);
+      await Promise.race([closed, delay(DRAIN_MS)]);
+      for (const stream of child.stdio) stream?.destroy();
+    }
+  }
+
+  /** Lets the attempt continue the log, also as the container's user. */
+  async close(): Promise<void> {
+    const { sandbox, logFile } = this.#options;
+    this.#log.close();
+    if (!sandbox || !this.#hasPrinted) return;
+    // Root stays the owner, because it may not open another user's file in a sticky directory (fs.protected_regular).
+    await chown(logFile, 0, sandbox.uid);
+    await chmod(logFile, 0o664);
+  }
+}

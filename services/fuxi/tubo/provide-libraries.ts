@@ -1,0 +1,40 @@
+/** Makes a task's libraries available in its container. */
+import { existsSync } from 'node:fs';
+import { symlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { hasCode } from '../../base/errors.ts';
+import { type Libraries, openProject, planInstalls } from '../../libraries/client.ts';
+import type { Installer, ProvidedLibraries } from '../../libraries/contract.ts';
+import { type BatchRequest, FuxiError } from '../contract.ts';
+import { storageFailure } from '../runner/failures.ts';
+
+interface Options {
+  /** The container's directory, with the task's files in `work`. */
+  directory: string;
+  libraries: Libraries;
+  installer: Installer;
+  signal: AbortSignal;
+}
+
+/** Undefined if the task has nothing to install. Errors: InstallFailed, StorageFailed. */
+export async function provideLibraries(request: BatchRequest, options: Options): Promise<ProvidedLibraries | undefined> {
+  const { directory, libraries, installer, signal } = options;
+  const project = join(directory, 'work');
+  let provided: ProvidedLibraries | undefined;
+  try {
+    // A package that brings its own node_modules needs no install.
+    const hasNodeModules = existsSync(join(project, 'node_modules'));
+    const plans = planInstalls(openProject(project, { isConfined: true }), request.libraries ?? {}, { hasNodeModules });
+    if (plans.length === 0) return undefined;
+    if (request.image !== undefined)
+      throw new FuxiError('InstallFailed', 'libraries can\'t be installed for a task with an "image"; install them in the image');
+    provided = await libraries.provide(plans, { project, quotaGroup: request.job.quotaGroup ?? '', installer, signal });
+    // The second link serves the modules that the runner keeps beside the working directory.
+    if (provided.nodeModules) for (const parent of [project, directory]) await symlink(provided.nodeModules, join(parent, 'node_modules'));
+    return provided;
+  } catch (error) {
+    provided?.release();
+    if (hasCode(error, 'InstallFailed')) throw new FuxiError('InstallFailed', error.reason, { cause: error });
+    throw storageFailure(error, 'prepare the libraries');
+  }
+}

@@ -1,0 +1,97 @@
+import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, posix } from 'node:path';
+import fc from 'fast-check';
+import { afterAll, describe, expect, test } from 'vitest';
+import { findLibraryFiles } from '../../infra/cli/fuxi/library-files.ts';
+import { openProject, planInstalls } from '../../services/libraries/client.ts';
+import { type Files, writeFiles } from '../services/libraries/tiny-packages.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'feitian-test-library-files-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+function directoryWith(files: Files): string {
+  const directory = mkdtempSync(join(root, 'job-'));
+  writeFiles(directory, files);
+  return directory;
+}
+
+const sent = (files: Files): string[] => findLibraryFiles(directoryWith(files)).files.map(({ path }) => path);
+const PROJECT = '[project]\nname = "shop"\ndependencies = [\n  "pandas",\n]\n';
+
+describe('job submit sends', () => {
+  test('requirements.txt with local wheels and projects, but no hidden files', () => {
+    const needed = {
+      'a-1-py3-none-any.whl': '',
+      'b-1.tar.gz': '',
+      'lib/pyproject.toml': '',
+      'lib/src/lib.py': '',
+      'requirements.txt': './a-1-py3-none-any.whl[fast] ; os_name == "posix"\nb @ file:b-1.tar.gz\n-e ./lib\n-f wheels\n-f /opt\ndata\ng @ https://example.com/g.zip',
+      'wheels/c-1-py3-none-any.whl': '',
+    };
+    expect(sent({ ...needed, 'lib/.env': '', 'wheels/notes.md': '', 'data/big.csv': '', 'pyproject.toml': PROJECT })).toEqual(Object.keys(needed));
+  });
+
+  test('exactly the files that requirements.txt includes, however they are saved', () => {
+    const PATHS = ['requirements.txt', 'a.txt', 'r/b.txt', 'r/c.txt', 'r/s/d.txt', 'e f.txt'];
+    const encodings = [
+      (text: string) => Buffer.from(text),
+      (text: string) => Buffer.from(`\uFEFF${text}`),
+      (text: string) => Buffer.from(`\uFEFF${text}`, 'utf16le'),
+      (text: string) => Buffer.from(`\uFEFF${text}`, 'utf16le').swap16(),
+    ];
+    const include = fc.record({ path: fc.constantFrom(...PATHS), option: fc.constantFrom('-r ', '-r', '-c\t', '--requirement=', '--constraint \\\n ', '# -r ') });
+    const file = fc.record({ includes: fc.array(include, { maxLength: 3 }), encode: fc.constantFrom(...encodings), end: fc.constantFrom('\n', '\r\n') });
+    fc.assert(
+      fc.property(fc.array(file, { minLength: PATHS.length, maxLength: PATHS.length }), (all) => {
+        const files = all.map(({ includes, encode, end }, i) => {
+          const lines = includes.map(({ path, option }) => `${option}"${posix.relative(posix.dirname(PATHS[i]!), path)}" # why`);
+          return [PATHS[i], encode(['six', ...lines].join('\n').replaceAll('\n', end))];
+        });
+        const reached = new Set(['requirements.txt']);
+        for (const from of reached) for (const { path, option } of all[PATHS.indexOf(from)]!.includes) if (option[0] !== '#') reached.add(path);
+        expect(sent(Object.fromEntries(files))).toEqual([...reached].sort());
+      }),
+    );
+  });
+
+  test('pyproject.toml and package.json with their lock files and local packages', () => {
+    const needed = {
+      'lib/a.py': '',
+      'mine/package.json': '{}',
+      'package-lock.json': '{}',
+      'package.json': '\uFEFF{ "dependencies": { "mine": "file:mine", "feitian": "file:../feitian" } }',
+      'pyproject.toml': PROJECT,
+      'uv.lock': 'source = { editable = "." }\nsource = { directory = "lib" }',
+    };
+    const { files, languages } = findLibraryFiles(directoryWith({ ...needed, 'main.py': '', 'mine/node_modules/a.js': '' }));
+    expect([files.map(({ path }) => path), languages]).toEqual([Object.keys(needed), ['python', 'node']]);
+  });
+
+  test.each<[string, Files]>([
+    ['a project that needs only Feitian', { 'package.json': '{ "dependencies": { "feitian": "*" }, "devDependencies": { "vitest": "*" } }' }],
+    ['a checkout of Feitian', { 'package.json': readFileSync(new URL('../../package.json', import.meta.url)) }],
+    ['the settings of tools', { 'pyproject.toml': '[project]\ndependencies = []\n[tool.hatch.envs.test]\ndependencies = ["pytest"]\n' }],
+    ['a requirements.txt without requirements', { 'requirements.txt': '# none yet\n' }],
+  ])('nothing for %s', (_, files) => {
+    expect(findLibraryFiles(directoryWith(files))).toEqual({ files: [], languages: [] });
+  });
+});
+
+test.each<[Files, string]>([
+  [{ 'requirements.txt': '-r ../base.txt' }, "requirements.txt names ../base.txt, which is outside the job's directory"],
+  [{ 'requirements.txt': Buffer.from('six\n# Größe', 'latin1') }, 'requirements.txt: line 2 is not UTF-8'],
+  [{ 'package.json': '{' }, 'package.json is not JSON'],
+  [{ 'package.json': '{ "dependencies": { "a": "workspace:*" } }' }, 'workspaces'],
+  [{ 'pyproject.toml': `${PROJECT}[tool.uv.sources]\n` }, 'run "uv lock"'],
+  [{ 'pyproject.toml': PROJECT, 'pdm.lock': '' }, 'export it as requirements.txt'],
+])('job submit refuses %j', (files, message) => {
+  expect(() => sent(files)).toThrow(message);
+});
+
+test('job submit follows a link out of the directory, and a node does not', () => {
+  const directory = directoryWith({});
+  symlinkSync(join(directoryWith({ 'shared.txt': 'six' }), 'shared.txt'), join(directory, 'requirements.txt'));
+  expect(findLibraryFiles(directory).languages).toEqual(['python']);
+  expect(planInstalls(openProject(directory, { isConfined: true }), { files: true })).toEqual([]);
+});

@@ -1,0 +1,57 @@
+/** The libraries of one node, driven as a container drives them. */
+import { execFile } from 'node:child_process';
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { silentLogger } from '../../../services/base/log.ts';
+import type { BatchRequest } from '../../../services/fuxi/contract.ts';
+import { ContainerInstaller } from '../../../services/fuxi/tubo/container-installer.ts';
+import { provideLibraries } from '../../../services/fuxi/tubo/provide-libraries.ts';
+import { Libraries, type LibrariesOptions } from '../../../services/libraries/client.ts';
+import type { LibraryRequest } from '../../../services/libraries/contract.ts';
+import { type Files, writeFiles } from './tiny-packages.ts';
+
+export interface TestTask extends LibraryRequest {
+  /** The files of the working directory. They imply `files`. */
+  given?: Files;
+  quotaGroup?: string;
+  signal?: AbortSignal;
+}
+
+export interface Prepared {
+  log: string;
+  env: Record<string, string>;
+  /** Runs a shell command as a program of the task, and returns its output. */
+  sh(command: string): Promise<string>;
+  release(): void;
+}
+
+export interface TestNode {
+  libraries: Libraries;
+  cacheDirectory: string;
+  prepare(task: TestTask): Promise<Prepared>;
+}
+
+export function createTestNode(parent: string, services: Pick<LibrariesOptions, 'pangu' | 'nuwa' | 'env'>): TestNode {
+  const root = mkdtempSync(join(parent, 'node-'));
+  chmodSync(root, 0o755);
+  const cacheDirectory = join(root, 'libraries');
+  const libraries = new Libraries({ ...services, directory: cacheDirectory, log: silentLogger });
+  async function prepare({ given, quotaGroup, signal = new AbortController().signal, ...asked }: TestTask): Promise<Prepared> {
+    const directory = mkdtempSync(join(root, 'container-'));
+    const [cwd, logFile] = [join(directory, 'work'), join(directory, 'log')];
+    mkdirSync(cwd);
+    writeFiles(cwd, given ?? {});
+    const installer = new ContainerInstaller({ env: services.env as Record<string, string>, sandbox: undefined, memoryMiB: 256, logFile, signal });
+    const request = { job: { quotaGroup }, libraries: { ...asked, ...(given ? { files: true } : {}) } } as BatchRequest;
+    const provided = await provideLibraries(request, { directory, libraries, installer, signal }).finally(() => installer.close());
+    const env = provided?.env ?? {};
+    return {
+      log: existsSync(logFile) ? readFileSync(logFile, 'utf8') : '',
+      env,
+      sh: async (command) => (await promisify(execFile)('sh', ['-c', command], { cwd, env: { ...installer.env, ...env } })).stdout.trim(),
+      release: () => provided?.release(),
+    };
+  }
+  return { libraries, cacheDirectory, prepare };
+}
