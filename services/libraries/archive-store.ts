@@ -1,9 +1,11 @@
 /** The installs in Pangu. An archive gets its name only when it is complete, and its modification time says when a node last used it. */
+import { once } from 'node:events';
 import { readlinkSync, type Stats } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { realpath, symlink } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip, createGzip } from 'node:zlib';
-import { Pack, Unpack } from 'tar';
+import { Pack, type ReadEntry, Unpack } from 'tar';
 import { ignoreCodes, tryOr } from '../base/errors.ts';
 import { newId } from '../base/ids.ts';
 import { insidePath } from '../base/inside-path.ts';
@@ -61,15 +63,38 @@ export class ArchiveStore {
 
   /** Unpacks the archive. Throws if it is damaged, which gzip's checksum reveals. */
   async download(key: string, into: string, signal: AbortSignal): Promise<void> {
-    const tar = new Unpack({ cwd: into, strict: true, preserveOwner: false });
-    const unpacked = new Promise((resolve, reject) => tar.on('close', resolve).on('error', reject));
-    const feed = async (blocks: AsyncIterable<Buffer>): Promise<void> => {
-      for await (const block of blocks)
-        if (!tar.write(block)) await Promise.race([new Promise((resolve) => tar.once('drain', resolve)), unpacked]);
-      tar.end();
+    const links: ReadEntry[] = [];
+    // Links are created last, because `Unpack` refuses one whose target leads through another, as those in node_modules/.bin do.
+    const filter = (_: string, entry: ReadEntry | Stats): boolean => {
+      if (!('type' in entry) || entry.type !== 'SymbolicLink') return true;
+      links.push(entry);
+      return false;
     };
-    await Promise.all([pipeline(this.#pangu.createReadStream(pathOf(key)), createGunzip(), feed, { signal }), unpacked]);
+    const tar = new Unpack({ cwd: into, filter, strict: true, preserveOwner: false });
+    const failed = new AbortController();
+    tar.on('error', (error) => failed.abort(error));
+    const stopped = AbortSignal.any([signal, failed.signal]);
+    const feed = async (blocks: AsyncIterable<Buffer>): Promise<void> => {
+      for await (const block of blocks) if (!tar.write(block)) await once(tar, 'drain', { signal: stopped });
+    };
+    const closed = new Promise((resolve) => tar.on('close', resolve).on('error', resolve));
+    try {
+      await pipeline(this.#pangu.createReadStream(pathOf(key)), createGunzip(), feed, { signal: stopped });
+    } catch (error) {
+      throw stopped.aborted ? stopped.reason : error;
+    } finally {
+      tar.end(); // also closes a file that is half written
+    }
+    await closed;
+    failed.signal.throwIfAborted();
+    for (const link of links) await createLink(await realpath(into), link);
   }
+}
+
+async function createLink(root: string, { path, linkpath }: ReadEntry): Promise<void> {
+  const parent = await realpath(join(root, dirname(path)));
+  if (!parent.startsWith(`${root}/`)) throw new Error(`the link ${path} is outside the archive's directory`);
+  await symlink(linkpath!, join(parent, basename(path)));
 }
 
 function staysInside(directory: string, link: string): boolean {

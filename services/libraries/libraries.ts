@@ -171,7 +171,8 @@ export class Libraries {
     const { directory } = entry;
     try {
       await this.#store.download(key, directory, signal);
-      if (plan.language === 'python') await createVirtualEnvironment(join(directory, 'venv'), join(directory, RESULT_DIRECTORY.python), platform);
+      if (plan.language === 'python')
+        await createVirtualEnvironment(join(directory, 'venv'), join(directory, RESULT_DIRECTORY.python), platform);
       await this.#cache.seal(entry, localVersion(version, platform));
       return entry;
     } catch (error) {
@@ -185,7 +186,12 @@ export class Libraries {
     const stage = await this.#cache.create(key);
     const { directory } = stage;
     try {
-      const installation = await stageInstall(plan, { project, directory, env: this.#options.env, isSandboxed: installer.uid !== undefined });
+      const installation = await stageInstall(plan, {
+        project,
+        directory,
+        env: this.#options.env,
+        isSandboxed: installer.uid !== undefined,
+      });
       await chmod(directory, 0o711);
       for (const note of plan.notes) installer.print(`feitian: ${note}\n`);
       let tail = Buffer.alloc(0);
@@ -196,7 +202,8 @@ export class Libraries {
       });
       signal.throwIfAborted();
       if (failure !== undefined) throw new LibraryError('InstallFailed', failureMessage(tail.toString(), failure));
-      const onSkipped = (path: string): void => installer.print(`feitian: ${path} is left out: it is no file, or links outside the libraries\n`);
+      const onSkipped = (path: string): void =>
+        installer.print(`feitian: ${path} is left out: it is no file, or links outside the libraries\n`);
       const version = await this.#store.upload(key, { directory, name: RESULT_DIRECTORY[plan.language], onSkipped }, signal);
       this.#options.log.info({ key }, 'libraries.installed');
       return version;
@@ -216,6 +223,9 @@ function environmentOf(language: Language, { env }: Installer): Record<string, s
 
 /** Explains a long wait in the user's log. */
 function whileTelling<T>({ installer }: Wanted, waiting: Promise<T>): Promise<T> {
-  const timer = setTimeout(() => installer.print('feitian: waiting for another attempt, which prepares the libraries\n'), TELL_WAITING_AFTER_MS);
+  const timer = setTimeout(
+    () => installer.print('feitian: waiting for another attempt, which prepares the libraries\n'),
+    TELL_WAITING_AFTER_MS,
+  );
   return waiting.finally(() => clearTimeout(timer));
 }

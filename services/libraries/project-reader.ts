@@ -38,7 +38,10 @@ export function openProject(directory: string, { isConfined }: { isConfined: boo
           if (kind) (kind === 'file' ? files : directories).push(join(each, name));
         }
         if (files.length + directories.length > PACKAGE_FILES_MAX)
-          throw new LibraryError('InstallFailed', `the local package "${top}" has more than ${PACKAGE_FILES_MAX} files; name its wheel or archive instead`);
+          throw new LibraryError(
+            'InstallFailed',
+            `the local package "${top}" has more than ${PACKAGE_FILES_MAX} files; name its wheel or archive instead`,
+          );
       }
       return files;
     },

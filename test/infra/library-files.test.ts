@@ -26,10 +26,13 @@ describe('job submit sends', () => {
       'b-1.tar.gz': '',
       'lib/pyproject.toml': '',
       'lib/src/lib.py': '',
-      'requirements.txt': './a-1-py3-none-any.whl[fast] ; os_name == "posix"\nb @ file:b-1.tar.gz\n-e ./lib\n-f wheels\n-f /opt\ndata\ng @ https://example.com/g.zip',
+      'requirements.txt':
+        './a-1-py3-none-any.whl[fast] ; os_name == "posix"\nb @ file:b-1.tar.gz\n-e ./lib\n-f wheels\n-f /opt\ndata\ng @ https://example.com/g.zip',
       'wheels/c-1-py3-none-any.whl': '',
     };
-    expect(sent({ ...needed, 'lib/.env': '', 'wheels/notes.md': '', 'data/big.csv': '', 'pyproject.toml': PROJECT })).toEqual(Object.keys(needed));
+    expect(sent({ ...needed, 'lib/.env': '', 'wheels/notes.md': '', 'data/big.csv': '', 'pyproject.toml': PROJECT })).toEqual(
+      Object.keys(needed),
+    );
   });
 
   test('exactly the files that requirements.txt includes, however they are saved', () => {
@@ -40,8 +43,15 @@ describe('job submit sends', () => {
       (text: string) => Buffer.from(`\uFEFF${text}`, 'utf16le'),
       (text: string) => Buffer.from(`\uFEFF${text}`, 'utf16le').swap16(),
     ];
-    const include = fc.record({ path: fc.constantFrom(...PATHS), option: fc.constantFrom('-r ', '-r', '-c\t', '--requirement=', '--constraint \\\n ', '# -r ') });
-    const file = fc.record({ includes: fc.array(include, { maxLength: 3 }), encode: fc.constantFrom(...encodings), end: fc.constantFrom('\n', '\r\n') });
+    const include = fc.record({
+      path: fc.constantFrom(...PATHS),
+      option: fc.constantFrom('-r ', '-r', '-c\t', '--requirement=', '--constraint \\\n ', '# -r '),
+    });
+    const file = fc.record({
+      includes: fc.array(include, { maxLength: 3 }),
+      encode: fc.constantFrom(...encodings),
+      end: fc.constantFrom('\n', '\r\n'),
+    });
     fc.assert(
       fc.property(fc.array(file, { minLength: PATHS.length, maxLength: PATHS.length }), (all) => {
         const files = all.map(({ includes, encode, end }, i) => {
@@ -49,7 +59,8 @@ describe('job submit sends', () => {
           return [PATHS[i], encode(['six', ...lines].join('\n').replaceAll('\n', end))];
         });
         const reached = new Set(['requirements.txt']);
-        for (const from of reached) for (const { path, option } of all[PATHS.indexOf(from)]!.includes) if (option[0] !== '#') reached.add(path);
+        for (const from of reached)
+          for (const { path, option } of all[PATHS.indexOf(from)]!.includes) if (option[0] !== '#') reached.add(path);
         expect(sent(Object.fromEntries(files))).toEqual([...reached].sort());
       }),
     );
@@ -69,7 +80,10 @@ describe('job submit sends', () => {
   });
 
   test.each<[string, Files]>([
-    ['a project that needs only Feitian', { 'package.json': '{ "dependencies": { "feitian": "*" }, "devDependencies": { "vitest": "*" } }' }],
+    [
+      'a project that needs only Feitian',
+      { 'package.json': '{ "dependencies": { "feitian": "*" }, "devDependencies": { "vitest": "*" } }' },
+    ],
     ['a checkout of Feitian', { 'package.json': readFileSync(new URL('../../package.json', import.meta.url)) }],
     ['the settings of tools', { 'pyproject.toml': '[project]\ndependencies = []\n[tool.hatch.envs.test]\ndependencies = ["pytest"]\n' }],
     ['a requirements.txt without requirements', { 'requirements.txt': '# none yet\n' }],

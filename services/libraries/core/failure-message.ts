@@ -21,5 +21,7 @@ export function failureMessage(output: string, ending: string): string {
   const found = REASONS.map((pattern) => lastStep.flatMap((line) => pattern.exec(line)?.[1]?.trim() ?? [])).find((each) => each.length > 0);
   const reason = found?.slice(0, REASON_LINES_MAX).join(': ') ?? [lastStep.at(-1)?.trim(), `(${ending})`].filter(Boolean).join(' ');
   const end = lines.slice(-LINES_MAX).map((line) => line.slice(0, LINE_LENGTH_MAX));
-  return [`the libraries could not be installed: ${reason.slice(0, REASON_LENGTH_MAX)}`, "end of the installer's output:", ...end].join('\n');
+  return [`the libraries could not be installed: ${reason.slice(0, REASON_LENGTH_MAX)}`, "end of the installer's output:", ...end].join(
+    '\n',
+  );
 }

@@ -28,7 +28,11 @@ const LOCK_FILES = [
 ] as const;
 export const NODE_LOCK_FILES = LOCK_FILES.flatMap(([, files]) => files);
 
-export function nodePackages(source: ProjectSource, document: Record<string, unknown>, { directory, isTrimmed }: NodeOptions): InstallSteps {
+export function nodePackages(
+  source: ProjectSource,
+  document: Record<string, unknown>,
+  { directory, isTrimmed }: NodeOptions,
+): InstallSteps {
   const locks = LOCK_FILES.flatMap(([name, files]) => files.filter((file) => source.paths.includes(file)).map((file) => ({ name, file })));
   const tool = namedTool(document) ?? lockedTool(source, locks[0]?.name ?? 'npm');
   const isLocked = locks.some(({ name }) => name === tool.name) && (!isTrimmed || tool.name === 'npm');

@@ -5,5 +5,7 @@ import type { InstallPlan, ProjectReader } from './project.ts';
 
 /** One plan for each language that has something to install. Errors: InstallFailed. */
 export function planInstalls(project: ProjectReader, request: LibraryRequest, { hasNodeModules = false } = {}): InstallPlan[] {
-  return [planPython(project, request), request.files && !hasNodeModules ? planNode(project) : undefined].filter((plan) => plan !== undefined);
+  return [planPython(project, request), request.files && !hasNodeModules ? planNode(project) : undefined].filter(
+    (plan) => plan !== undefined,
+  );
 }

@@ -33,7 +33,8 @@ export function planNode(project: ProjectReader): InstallPlan | undefined {
     present.filter((path) => path !== 'bun.lockb'),
   );
   texts['package.json'] = JSON.stringify(document);
-  for (const lock of present.filter((path) => path.endsWith('.json'))) texts[lock] = JSON.stringify(lockWithoutFeitian(parseJson(lock, texts[lock]!)));
+  for (const lock of present.filter((path) => path.endsWith('.json')))
+    texts[lock] = JSON.stringify(lockWithoutFeitian(parseJson(lock, texts[lock]!)));
 
   const local = versions.filter((version) => /^(?:file:|link:|\.)/.test(version)).map((each) => localPath(each, '.', 'package.json'));
   const files = [...new Set(['package.json', ...present, ...[...local, 'patches'].flatMap((path) => filesAt(project, path))])].sort();
@@ -55,7 +56,8 @@ function lockWithoutFeitian(lock: Json): Json {
   return { ...lock, packages: { ...rest, '': withoutFeitian(objectOf(packages[''])) } };
 }
 
-const without = (object: unknown, key: string): Json => Object.fromEntries(Object.entries(objectOf(object)).filter(([each]) => each !== key));
+const without = (object: unknown, key: string): Json =>
+  Object.fromEntries(Object.entries(objectOf(object)).filter(([each]) => each !== key));
 
 function parseJson(path: string, text: string): Json {
   try {

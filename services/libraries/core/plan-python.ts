@@ -3,14 +3,7 @@ import { shellWords } from '../../base/shell-words.ts';
 import { LibraryError, type LibraryRequest } from '../contract.ts';
 import { filesAt, JOB_OPTIONS, localPath, textsOf } from './local-paths.ts';
 import type { InstallPlan, ProjectReader } from './project.ts';
-import {
-  installCommand,
-  installer,
-  POETRY_DEPENDENCIES,
-  PYTHON_LOCK_FILES,
-  requirementsOf,
-  unusedLockFiles,
-} from './python-packages.ts';
+import { installCommand, installer, POETRY_DEPENDENCIES, PYTHON_LOCK_FILES, requirementsOf, unusedLockFiles } from './python-packages.ts';
 import { readRequirements } from './requirements-file.ts';
 
 interface PythonFiles {

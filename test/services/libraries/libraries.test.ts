@@ -22,7 +22,10 @@ const hasRegistry = downloadInstallers(join(root, 'tools'));
 const WHEELS = {
   ...wheel('tiny', '1.0'),
   ...wheel('tiny', '2.0'),
-  ...wheel('other', '1.0', { 'colorsys.py': 'raise SystemExit("a backport hides the standard module")', 'other.pth': 'import os; os.environ["PTH"] = "read"' }),
+  ...wheel('other', '1.0', {
+    'colorsys.py': 'raise SystemExit("a backport hides the standard module")',
+    'other.pth': 'import os; os.environ["PTH"] = "read"',
+  }),
   ...wheel('pyarrow', '15.0'),
   ...wheel('pyarrow', '20.0'),
 };
@@ -37,7 +40,12 @@ beforeAll(async () => {
   [cluster, index] = await Promise.all([startPanguCluster({ nodes: [{ id: 'n1', rack: 'r1' }] }), serveIndex(WHEELS)]);
   // The interpreter itself starts much faster than the shim of a version manager.
   pythonDirectory = dirname(execFileSync('python3', ['-c', 'import sys; print(sys.executable)'], { encoding: 'utf8' }).trim());
-  env = { PATH: `${root}/tools/bin:${pythonDirectory}:/usr/bin:/bin`, HOME: root, PIP_INDEX_URL: index.url, npm_config_registry: index.url };
+  env = {
+    PATH: `${root}/tools/bin:${pythonDirectory}:/usr/bin:/bin`,
+    HOME: root,
+    PIP_INDEX_URL: index.url,
+    npm_config_registry: index.url,
+  };
 }, 60_000);
 afterAll(async () => {
   index?.stop();
@@ -45,11 +53,16 @@ afterAll(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-const newNode = (nodeEnv: NodeJS.ProcessEnv = env): TestNode => createTestNode(root, { pangu: cluster.pangu, nuwa: cluster.cluster.nuwa, env: nodeEnv });
+const newNode = (nodeEnv: NodeJS.ProcessEnv = env): TestNode =>
+  createTestNode(root, { pangu: cluster.pangu, nuwa: cluster.cluster.nuwa, env: nodeEnv });
 const versionOf = (task: Prepared, name: string): Promise<string> => task.sh(`python3 -c 'import ${name}; print(${name}.VERSION)'`);
 const keyOf = ({ env: { PYTHONPATH } }: Prepared): string => /python-\w{40}/.exec(PYTHONPATH!)![0];
 const archiveOf = (task: Prepared): string => `${LIBRARIES_DIRECTORY}/${keyOf(task)}.tgz`;
-const failureOf = (preparing: Promise<unknown>): Promise<FuxiError> => preparing.then(() => expect.unreachable(), (error) => error);
+const failureOf = (preparing: Promise<unknown>): Promise<FuxiError> =>
+  preparing.then(
+    () => expect.unreachable(),
+    (error) => error,
+  );
 
 /** A local npm package whose install script runs this shell command. */
 const nodeProject = (script: string): Files => ({
@@ -104,7 +117,9 @@ describe.skipIf(lacks('pip with a registry', hasRegistry))('libraries', { timeou
 
   test("come from the index that requirements.txt names, instead of the node's", async () => {
     const own = await serveIndex(wheel('tiny', '0.5'));
-    const task = await newNode().prepare({ given: { 'requirements.txt': `--index-url ${own.url}\ntiny` } }).finally(own.stop);
+    const task = await newNode()
+      .prepare({ given: { 'requirements.txt': `--index-url ${own.url}\ntiny` } })
+      .finally(own.stop);
     expect(await task.sh('tiny')).toBe('0.5');
   });
 
@@ -137,12 +152,17 @@ describe.skipIf(lacks('pip with a registry', hasRegistry))('libraries', { timeou
     expect(code).toBe('InstallFailed');
     expect(reason).toMatch(/^[^\n]*no version of tiny==9[^\n]*\nend of the installer's output:\n/);
     expect(readdirSync(node.cacheDirectory)).toEqual([]);
-    expect((await failureOf(newNode({ PATH: root }).prepare({ requirements: ['tiny'] }))).reason).toContain('python3, which on this node is not installed');
+    expect((await failureOf(newNode({ PATH: root }).prepare({ requirements: ['tiny'] }))).reason).toContain(
+      'python3, which on this node is not installed',
+    );
   });
 
   test('of Node.js come from package.json and its lock file, without Feitian', async () => {
     const author = join(root, 'author');
-    const document = { dependencies: { tiny: 'file:tiny.tgz', mine: 'file:mine', feitian: 'file:../feitian' }, scripts: { prepare: 'false' } };
+    const document = {
+      dependencies: { tiny: 'file:tiny.tgz', mine: 'file:mine', feitian: 'file:../feitian' },
+      scripts: { prepare: 'false' },
+    };
     const given = {
       ...nodeProject(''),
       'package.json': JSON.stringify(document),
@@ -194,7 +214,9 @@ describe.skipIf(lacks('pip with a registry', hasRegistry))('libraries', { timeou
     const waiting = [first, second].map((node) => failureOf(node.prepare({ ...asked, signal: waiters.signal })));
     await eventually(async () => {
       const locks = await cluster.cluster.nuwa.list('/fuxi/libraries');
-      expect(await Promise.all(locks.children.map(async ({ path }) => (await cluster.cluster.nuwa.list(path)).children.length))).toContain(2);
+      expect(await Promise.all(locks.children.map(async ({ path }) => (await cluster.cluster.nuwa.list(path)).children.length))).toContain(
+        2,
+      );
     });
     const next = second.prepare(asked);
     waiters.abort();
@@ -207,10 +229,20 @@ describe.skipIf(lacks('pip with a registry', hasRegistry))('libraries', { timeou
 
   test('are installed by another node when one is killed in an install, whose installer then ends', async () => {
     const pidFile = join(root, 'installer.pid');
-    const given = { 'package.json': JSON.stringify({ dependencies: { a: 'file:a' }, scripts: { postinstall: `[ -e ${pidFile} ] || { echo $$ > ${pidFile}; sleep 600; }` } }), 'a/package.json': '{}' };
+    const given = {
+      'package.json': JSON.stringify({
+        dependencies: { a: 'file:a' },
+        scripts: { postinstall: `[ -e ${pidFile} ] || { echo $$ > ${pidFile}; sleep 600; }` },
+      }),
+      'a/package.json': '{}',
+    };
     const nodeEnv = { ...env, PATH: process.env.PATH };
     const config = { parent: root, cluster: cluster.pangu.cluster, nuwaAddress: cluster.nuwaAddress, env: nodeEnv, task: { given } };
-    const child = spawn(process.execPath, ['--import', 'tsx', fileURLToPath(new URL('run-node.ts', import.meta.url)), JSON.stringify(config)], { stdio: 'inherit' });
+    const child = spawn(
+      process.execPath,
+      ['--import', 'tsx', fileURLToPath(new URL('run-node.ts', import.meta.url)), JSON.stringify(config)],
+      { stdio: 'inherit' },
+    );
     try {
       await eventually(() => expect(readFileSync(pidFile, 'utf8')).toMatch(/\n/), 30_000);
     } finally {
@@ -223,7 +255,10 @@ describe.skipIf(lacks('pip with a registry', hasRegistry))('libraries', { timeou
   test('expire on nodes and in Pangu with what a dead node left, but not while they are in use', async () => {
     const { pangu } = cluster;
     const node = newNode();
-    const [used, unused] = [await node.prepare({ needsArrow: true, quotaGroup: 'used' }), await node.prepare({ needsArrow: true, quotaGroup: 'unused' })];
+    const [used, unused] = [
+      await node.prepare({ needsArrow: true, quotaGroup: 'used' }),
+      await node.prepare({ needsArrow: true, quotaGroup: 'unused' }),
+    ];
     unused.release();
     writeFiles(join(node.cacheDirectory, `${keyOf(used)}.incomplete`), { 'python/half.py': '' });
     const upload = `${archiveOf(used)}.incomplete`;
@@ -239,7 +274,9 @@ describe.skipIf(lacks('pip with a registry', hasRegistry))('libraries', { timeou
     expect(await Promise.all(paths.map(async (path) => (await pangu.glob(path)).length))).toEqual([1, 0, 0]);
   });
 
-  test('from the registry: pandas is installed by a downloaded uv, and is ready at once for a second job', { timeout: 300_000 }, async () => {
+  test('from the registry: pandas is installed by a downloaded uv, and is ready at once for a second job', {
+    timeout: 300_000,
+  }, async () => {
     const node = newNode(process.env);
     const asked = { requirements: ['pandas==2.3'] };
     expect((await node.prepare(asked)).log).toContain('+ pandas==2.3.0');

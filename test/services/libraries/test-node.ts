@@ -42,7 +42,13 @@ export function createTestNode(parent: string, services: Pick<LibrariesOptions, 
     const [cwd, logFile] = [join(directory, 'work'), join(directory, 'log')];
     mkdirSync(cwd);
     writeFiles(cwd, given ?? {});
-    const installer = new ContainerInstaller({ env: services.env as Record<string, string>, sandbox: undefined, memoryMiB: 256, logFile, signal });
+    const installer = new ContainerInstaller({
+      env: services.env as Record<string, string>,
+      sandbox: undefined,
+      memoryMiB: 256,
+      logFile,
+      signal,
+    });
     const request = { job: { quotaGroup }, libraries: { ...asked, ...(given ? { files: true } : {}) } } as BatchRequest;
     const provided = await provideLibraries(request, { directory, libraries, installer, signal }).finally(() => installer.close());
     const env = provided?.env ?? {};

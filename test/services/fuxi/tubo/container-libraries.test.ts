@@ -60,7 +60,12 @@ function start(fields: Partial<BatchRequest>, { sandbox, signal }: { sandbox?: S
   const shared = { directory, programs: [], ...(sandbox ? { sandbox: sandbox.next(new Set()) } : {}) };
   const own = toEnvironment({ ...shared, cluster: pangu.cluster, node: 'n1', nuwa: [cluster.nuwaAddress], sharedDirectories: [] });
   const packages = new Packages(join(root, 'packages'), pangu);
-  const container = new Container({ ...shared, env: { ...passedEnvironment(process.env), ...own }, packages, libraries: { cache, logsDirectory } });
+  const container = new Container({
+    ...shared,
+    env: { ...passedEnvironment(process.env), ...own },
+    packages,
+    libraries: { cache, logsDirectory },
+  });
   containers.push(container);
   const request: BatchRequest = {
     job: { workflowId: 'job', runId, name: 'job', user: 'tester' },
@@ -88,7 +93,10 @@ function start(fields: Partial<BatchRequest>, { sandbox, signal }: { sandbox?: S
 
 describe('a container', { timeout: 60_000 }, () => {
   test("installs what the document's files ask for, and only the first job's log shows that", async () => {
-    const programs = await send({ 'package.json': 'is replaced', 'main.mjs': 'import tiny from "tiny"; export const main = { run: () => console.log(tiny) };' });
+    const programs = await send({
+      'package.json': 'is replaced',
+      'main.mjs': 'import tiny from "tiny"; export const main = { run: () => console.log(tiny) };',
+    });
     const fields = { programs, files: await send(project('echo built')), program: { module: 'main.mjs#main' } };
     const first = start(fields);
     expect(await first.results).toMatchObject([{ ok: true }]);
@@ -130,7 +138,8 @@ describe.skipIf(lacksRoot())('a container in a sandbox', { timeout: 60_000 }, ()
   afterAll(() => sandbox?.close());
 
   test("installs as its user, with the node's settings but not its keys, and its programs can't change the result", async () => {
-    const postinstall = 'echo "user $(id -u), [$FEITIAN_KEY] $HTTPS_PROXY $(cat ~/.npmrc)"; chmod 4777 tiny/index.js; ln -s /etc/shadow tiny/link';
+    const postinstall =
+      'echo "user $(id -u), [$FEITIAN_KEY] $HTTPS_PROXY $(cat ~/.npmrc)"; chmod 4777 tiny/index.js; ln -s /etc/shadow tiny/link';
     const script = 'cd node_modules/tiny; ls; echo "[$HTTPS_PROXY]"; ! touch new && ! rm -f index.js && ! chmod u+w index.js';
     const program = { command: ['sh', '-c', `{ ${script}; } >&2`] };
     const { results, container, log, file } = start({ programs: await send(project(postinstall)), program }, { sandbox });
@@ -145,7 +154,10 @@ describe.skipIf(lacksRoot())('a container in a sandbox', { timeout: 60_000 }, ()
 
   test('gives an install more memory than its task has', async () => {
     const cancel = new AbortController();
-    const { results, container, log } = start({ programs: await send(project('echo started; sleep 600')) }, { sandbox, signal: cancel.signal });
+    const { results, container, log } = start(
+      { programs: await send(project('echo started; sleep 600')) },
+      { sandbox, signal: cancel.signal },
+    );
     await eventually(() => expect(log()).toContain('\nstarted'));
     expect(container.limited).toMatchObject({ pid: expect.any(Number), uid: container.uid, memoryMiB: 4_096 });
     cancel.abort();
