@@ -66,7 +66,9 @@ function rangeOf(column: TableColumn, { column_statistics: all }: WrittenFile): 
   const [min, max, nulls] = ['min', 'max', 'null_count'].map((key) => findValue(found, key));
   // DuckDB sorts NaN as the greatest number, but omits it from these statistics.
   const isKnown = min !== undefined && max !== undefined && max.length <= BOUND_LENGTH_MAX && findValue(found, 'has_nan') !== 'true';
-  return [[column.id, { nulls: Number(nulls), ...(isKnown ? { min, max } : {}) }]];
+  // Postgres can't store the character NUL.
+  const isStorable = !`${min}${max}`.includes('\0');
+  return [[column.id, { nulls: Number(nulls), ...(isKnown && isStorable ? { min, max } : {}) }]];
 }
 
 const findValue = <Value>(entries: readonly Entry<Value>[], key: string): Value | undefined =>

@@ -19,8 +19,6 @@ export const commitLoads: Participant<readonly LoadChange[]> = async (transactio
     if (!staged) throw new SqlError('InvalidSql', `the new files of a table are gone from ${directory}; run the job again`);
     return staged;
   });
-  // Consuming the manifests fences a delayed call: once the job has ended, even a load without files can't be committed.
-  await transaction.moveFiles(changes.map(({ directory }) => ({ from: manifestPath(directory), to: `${directory}/committed.json` })));
   // Tables are locked in the order of their names, to avoid deadlocks.
   for (const name of [...new Set(loads.map(({ table }) => table))].sort())
     await commitTable(
@@ -28,6 +26,8 @@ export const commitLoads: Participant<readonly LoadChange[]> = async (transactio
       name,
       loads.filter(({ table }) => table === name),
     );
+  // Consuming the manifests fences a delayed call: once the job has ended, even a load without files can't be committed.
+  await transaction.moveFiles(changes.map(({ directory }) => ({ from: manifestPath(directory), to: `${directory}/committed.json` })));
 };
 
 /** Publishes all loads of one table as one version. What they replace is chosen under the table's lock, so concurrent loads never conflict. */

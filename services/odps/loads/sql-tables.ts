@@ -157,7 +157,7 @@ async function withJobErrors<T>(work: () => Promise<T>): Promise<T> {
   } catch (cause) {
     const error = cause instanceof DatasetError ? cause : sqlErrorOf(cause);
     if (!(error instanceof SqlError) || error.code === 'Cancelled') throw error;
-    const code = error.code === 'InputCorrupt' ? error.code : error.code === 'TooLarge' ? 'StorageFailed' : 'InvalidJob';
-    throw new DatasetError(code, error.reason, { cause });
+    if (error.code !== 'TooLarge') throw new DatasetError('InvalidJob', error.reason, { cause });
+    throw new DatasetError('StorageFailed', `${error.reason}. Write smaller row groups, or load one partition at a time`, { cause });
   }
 }

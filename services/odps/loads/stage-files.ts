@@ -2,13 +2,14 @@ import { createReadStream, createWriteStream } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { hasCode } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import { inParallel } from '../../base/in-parallel.ts';
 import { duckDbMessage, withoutSql } from '../../datasets/client.ts';
+import { DatasetError } from '../../datasets/contract.ts';
 import type { TableRows } from '../../fuxi/tables-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { SqlError } from '../contract.ts';
+import { sqlErrorOf } from '../engine/errors.ts';
 import type { TableFile } from '../store/stored-table.ts';
 import { convertFiles } from './convert-files.ts';
 import type { LoadPlan, Workspace } from './plan-load.ts';
@@ -33,9 +34,8 @@ export async function stageFiles(
     const paths = batch.map((_, i) => join(directory, `${String(i).padStart(6, '0')}.parquet`));
     await copyAll(batch, ({ path }, i) => pipeline(pangu.createReadStream(path), createWriteStream(paths[i]!), { signal }));
     const written = await convertFiles({ connection, directory }, paths, rows.columns, plan).catch((error) => {
-      const at = paths.findIndex((path) => duckDbMessage(error).includes(path));
-      if (at < 0 || hasCode(error, 'InvalidSql')) throw error;
-      throw new SqlError('InputCorrupt', withoutSql(duckDbMessage(error)).replaceAll(paths[at]!, batch[at]!.path), { cause: error });
+      signal.throwIfAborted();
+      throw conversionError(error, paths, batch);
     });
     const stored = written.map((file) => ({ ...file, path: `${to}/${newId()}` }));
     await copyAll(written, ({ path }, i) =>
@@ -45,6 +45,15 @@ export async function stageFiles(
     await rm(directory, { recursive: true });
   }
   return staged;
+}
+
+/** A retry would meet the same error, so each becomes one that fails the job. It names a file by its path in Pangu. */
+function conversionError(cause: unknown, localPaths: readonly string[], batch: Files): unknown {
+  const message = withoutSql(duckDbMessage(cause));
+  const at = localPaths.findIndex((path) => message.includes(path));
+  if (at >= 0) return new DatasetError('InputCorrupt', message.replaceAll(localPaths[at]!, batch[at]!.path), { cause });
+  const error = sqlErrorOf(cause);
+  return error instanceof SqlError ? error : new DatasetError('StorageFailed', message, { cause });
 }
 
 /** Skips files without bytes, which is what an instance without rows may leave. */

@@ -61,10 +61,10 @@ test.each([
 
 test('values keep their types, also where files differ', async () => {
   const values =
-    "[{'a': 1.5, 'b': [null, 'x']}] as nested, map {1: 'a'} as m, timestamp_ns '2026-01-01 00:00:00.123456789' as t, 'a'::blob as b";
+    "[{'a': 1.5, 'b': [null, 'x']}] as nested, map {1: 'a'} as m, timestamp_ns '2026-01-01 00:00:00.123456789' as t, 'a'::blob as b, chr(0) as z";
   await jobs.runJob({ table: 'typed' }, `select ${values}`);
   await jobs.runJob({ table: 'typed' }, `select ${values}`, 'select null as nested, null as m, null as t');
-  expect(await jobs.linesOf(`from typed except select ${values}`)).toEqual(['null null null null']);
+  expect(await jobs.linesOf(`from typed except select ${values}`)).toEqual(['null null null null null']);
   await jobs.runJob({ table: 'flat' }, 'select 9007199254740993 as id', 'select 2::double as id');
   expect(await jobs.linesOf('from flat')).toEqual(['2', '9007199254740993']);
 });

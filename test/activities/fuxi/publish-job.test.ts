@@ -1,3 +1,4 @@
+import { sql } from 'drizzle-orm';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { assertHoldsOnlyParts, type PublishRequest } from '../../../activities/fuxi/publish-job.ts';
 import type { FuxiServices } from '../../../activities/fuxi/services.ts';
@@ -125,3 +126,18 @@ test('a file or a directory with a subdirectory is not taken for parts', async (
   }
   expect(await jobs.filesIn('/mine/part-00000')).toEqual(['part-00000: mine']);
 });
+
+test('many objects are published in time, although Postgres has cached its plans while the tables were small', async () => {
+  const [bucket, instances] = [await jobs.newBucket(), 20_000];
+  for (let i = 0; i < 25; i++)
+    await jobs.publish({ runId: `small-${i}`, publications: [await jobs.output(`small-${i}`, `oss://${bucket}/${i}`, ['a'])] });
+  await jobs.pangu.mkdir(taskDirectory('many', 'task'), { recursive: true });
+  const { id } = await jobs.pangu.stat(taskDirectory('many', 'task'));
+  await jobs.db.execute(
+    sql`insert into pangu.inodes (id, parent, name, type, state, owner)
+      select 'many' || i, ${id}, lpad(i::text, 5, '0') || '.1', 'file', 'closed', '' from generate_series(0, ${instances - 1}::int) i`,
+  );
+  const winners = { instances, first: 1, exceptions: {} };
+  await jobs.publish({ runId: 'many', publications: [{ task: 'task', directory: `oss://${bucket}/many`, overwrite: false, winners }] });
+  expect((await jobs.objects.list(bucket, { prefix: 'many/part-1999', max: 100 })).objects).toHaveLength(10);
+}, 30_000);

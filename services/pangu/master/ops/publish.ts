@@ -13,7 +13,7 @@ import { transactOnce } from '../once.ts';
 import { trashRetentionMs } from '../settings.ts';
 import { type Child, childrenOf } from '../tree/children.ts';
 import { findInode, type Inode, inodeAtPath, parentOf, walkPaths } from '../tree/inodes.ts';
-import { checkSource, moveAll } from '../tree/move-files.ts';
+import { avoidCachedPlans, checkSource, moveAll } from '../tree/move-files.ts';
 import { lockQuotasForMove, lockTree } from '../tree/quotas.ts';
 import { moveToTrash } from '../tree/trash.ts';
 import { detachInode, insertDirectory, makeDirectories } from '../tree/tree.ts';
@@ -40,6 +40,10 @@ export async function publish(
   checkPublications(publications, directories);
 
   const replaced = await transactOnce(context.db, `publish:${publishId}`, PUBLISH_KEEP_MS, async (tx) => {
+    await avoidCachedPlans(
+      tx,
+      publications.reduce((sum, { files }) => sum + newNames(files).length, 0),
+    );
     // Overwriting usually removes a directory with everything in it, which needs the lock on the tree.
     if (publications.some(({ overwrite }) => overwrite)) await lockTree(tx);
     for (const { names } of directories) await makeDirectories(tx, names.slice(0, -1), owner);

@@ -14,8 +14,19 @@ export interface InodeMove {
   name: string;
 }
 
+const MANY_FILES = 1_000;
+
+/**
+ * Call it before a transaction changes `count` files. A plan that Postgres cached while a table was small would scan that table once for each file,
+ * so for many files the rest of the transaction plans each statement anew.
+ */
+export async function avoidCachedPlans(tx: Queryable, count: number): Promise<void> {
+  if (count > MANY_FILES) await tx.execute(sql`set local plan_cache_mode = force_custom_plan`);
+}
+
 /** Implements `PublishTransaction.moveFiles`. */
 export async function moveFiles(tx: Queryable, moves: readonly FileMove[], owner: string): Promise<number[]> {
+  await avoidCachedPlans(tx, moves.length);
   const sources = await lookUp(
     tx,
     moves.map(({ from }) => from),
