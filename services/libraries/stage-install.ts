@@ -57,9 +57,11 @@ export async function stageInstall(
       ...(await installerSettings(env, isSandboxed ? home : undefined)),
       TMPDIR: tmpDirectory,
       // Downloads are removed with the directory, because the result is cached as a whole.
+      XDG_CACHE_HOME: tmpDirectory,
       PIP_NO_CACHE_DIR: '1',
       UV_CACHE_DIR: join(tmpDirectory, 'uv'),
       npm_config_cache: join(tmpDirectory, 'npm'),
+      POETRY_VIRTUALENVS_CREATE: 'false',
       YARN_IGNORE_PATH: '1',
       NO_COLOR: '1',
     },

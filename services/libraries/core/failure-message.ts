@@ -7,7 +7,7 @@ const LINE_LENGTH_MAX = 400;
 const REASONS = [
   /^(?:error: | {0,2}(?:cause: |Caused by: |[×├╰][─▶]* ))(.+)/, // uv, and pip for failed builds
   /^ERROR: (.+)/, // pip
-  /^npm (?:error|ERR!) (?!code |errno |syscall |path |A complete log|\d+$)(.+)/,
+  /^npm (?:error|ERR!) (?!code |errno |syscall |path |A complete log|notarget In most|\d+$)(?:notarget |enoent )?(.+)/,
   /^\s*\[?(ERR_PNPM_.+)/,
   /^error (.+)/, // Yarn
 ];

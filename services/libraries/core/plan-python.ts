@@ -13,7 +13,7 @@ interface PythonFiles {
 }
 
 const NO_FILES: PythonFiles = { texts: {}, packages: [], constraints: [] };
-const ARROW = 'pyarrow>=14';
+const TARGET = `${JOB_OPTIONS.directory}/python`;
 
 /** Undefined if there is nothing to install. */
 export function planPython(project: ProjectReader, request: LibraryRequest): InstallPlan | undefined {
@@ -24,8 +24,8 @@ export function planPython(project: ProjectReader, request: LibraryRequest): Ins
   const build = [...(source?.write ?? []), ...(wanted ? [installCommand(wanted, JOB_OPTIONS)] : [])];
   if (request.needsArrow) {
     // This is a step of its own, because pip accepts no extra package beside requirements with hashes.
-    const arrow = constraints.find((line) => /^pyarrow(?![\w.-])/i.test(line))?.replace(/ --.*/, '') ?? ARROW;
-    build.push(`[ -e ${JOB_OPTIONS.directory}/python/pyarrow ] || ${installCommand(shellWords([arrow]), JOB_OPTIONS)}`);
+    const pins = constraints.filter((line) => /^pyarrow(?![\w.-])/i.test(line)).map((line) => line.replace(/ --.*/, ''));
+    build.push(`${installer(JOB_OPTIONS)} add-arrow ${shellWords([TARGET, ...pins])}`);
   }
   if (build.length === 0) return undefined;
   const locks = PYTHON_LOCK_FILES.filter((path) => project.kindOf(path));
@@ -33,7 +33,7 @@ export function planPython(project: ProjectReader, request: LibraryRequest): Ins
     language: 'python',
     files: [...new Set([...Object.keys(texts), ...packages])].sort(),
     texts,
-    build: [...build, `${installer(JOB_OPTIONS)} compile ${JOB_OPTIONS.directory}/python`],
+    build: [...build, `${installer(JOB_OPTIONS)} compile ${TARGET}`],
     notes: source ? unusedLockFiles(locks, source.file) : [],
   };
 }

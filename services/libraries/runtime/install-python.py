@@ -1,12 +1,14 @@
 """Installs Python packages on a node that may have nothing but python3.
 
     install TARGET ARGUMENT...   installs into a plain directory; the arguments are those of `pip install`
+    add-arrow TARGET PIN...      installs pyarrow, unless it is there
     uv ARGUMENT...               runs uv
     dependencies                 prints the dependencies in pyproject.toml
     compile TARGET               adds bytecode
 
 It prefers uv, and downloads it if the node has none. That takes pip, which is downloaded first if the node has none either. uv does not read
-pip's settings, so they are translated for it. Downloaded tools stay in $TMPDIR for the next step."""
+pip's settings, so they are translated for it. Downloaded tools stay in $TMPDIR for the next step. With FEITIAN_RETRY_WITH_PIP set,
+pip repeats an install that uv has refused."""
 
 import compileall
 import configparser
@@ -176,6 +178,7 @@ def uv_environment(has_own_index=False):
         'UV_INDEX_STRATEGY': 'unsafe-best-match',
         'UV_CACHE_DIR': f'{TOOLS}/cache',
         'UV_PYTHON_DOWNLOADS': 'never',
+        'UV_LINK_MODE': 'copy',
         'UV_NO_WRAP': '1',
     }
     env = {**{name: value for name, value in translated.items() if value}, **os.environ}
@@ -203,16 +206,23 @@ def install(target, *arguments):
     if uv:
         options = ['--no-index'] if is_on('no-index') else []
         options += [f'--{name}={each}' for name in ('only-binary', 'no-binary') for each in words(name)]
-        command = [uv, 'pip', 'install', '--python', sys.executable, '--target', target, *options]
         env = uv_environment(has_own_index=bool(re.search(r'^\s*(?:-i|--index-url)', text, re.M)))
-    else:
-        command, env = pip_install(target), PIP_ENV
-    code = subprocess.call([*command, *arguments], env=env)
+        code = subprocess.call([uv, 'pip', 'install', '--python', sys.executable, '--target', target, *options, *arguments], env=env)
+    if not uv or (code != 0 and 'FEITIAN_RETRY_WITH_PIP' in os.environ):
+        code = subprocess.call([*pip_install(target), *arguments], env=PIP_ENV)
     if code != 0:
         sys.exit(code)
     os.makedirs(target, exist_ok=True)
     for script in glob.glob(f'{glob.escape(target)}/bin/*'):
         make_portable(script)
+
+
+def add_arrow(target, *pins):
+    if os.path.exists(f'{target}/pyarrow'):
+        return
+    # Recent versions can't be imported beside NumPy 1, but don't declare that.
+    recent = 'pyarrow>=14,<22' if glob.glob(f'{glob.escape(target)}/numpy-1.*') else 'pyarrow>=14'
+    install(target, 'pyarrow' if pins else recent, *pins)
 
 
 def make_portable(script):
@@ -223,11 +233,8 @@ def make_portable(script):
         content = file.read()
     shebang = re.match(rb"#!(?:.*python.*|/bin/sh\n'''exec' .*\n' ''')\n", content)
     if shebang:
-        mode = os.stat(script).st_mode
-        os.remove(script)  # it may be a hard link into the cache of uv
         with open(script, 'wb') as file:
             file.write(b'#!/usr/bin/env python3\n' + content[shebang.end() :])
-        os.chmod(script, mode)
 
 
 def run_uv(*arguments):
@@ -260,4 +267,5 @@ def compile_modules(target):
 
 if __name__ == '__main__':
     os.makedirs(TOOLS, mode=0o700, exist_ok=True)
-    {'install': install, 'uv': run_uv, 'dependencies': print_dependencies, 'compile': compile_modules}[sys.argv[1]](*sys.argv[2:])
+    commands = {'install': install, 'add-arrow': add_arrow, 'uv': run_uv, 'dependencies': print_dependencies, 'compile': compile_modules}
+    commands[sys.argv[1]](*sys.argv[2:])

@@ -27,7 +27,8 @@ const WHEELS = {
     'other.pth': 'import os; os.environ["PTH"] = "read"',
   }),
   ...wheel('pyarrow', '15.0'),
-  ...wheel('pyarrow', '20.0'),
+  ...wheel('pyarrow', '30.0'),
+  ...wheel('numpy', '1.26'),
 };
 const DAY_MS = 86_400_000;
 
@@ -87,6 +88,7 @@ describe.skipIf(lacks('pip with a registry', hasRegistry))('libraries', { timeou
     expect(Object.keys(task.env).sort()).toEqual(['PATH', 'PYTHONPATH']);
     const script = 'import colorsys, importlib.util, os; print(importlib.util.find_spec("pip"), os.environ["PTH"])';
     expect(await task.sh(`python -c '${script}'`)).toBe('None read');
+    expect(await task.sh('head -n 1 $(command -v other)')).toBe('#!/usr/bin/env python3');
     const library = join(task.env.PYTHONPATH!, 'other');
     expect(statSync(join(library, '__init__.py')).mode & 0o777).toBe(0o444);
     expect(readdirSync(join(library, '__pycache__'))).toHaveLength(1);
@@ -108,11 +110,12 @@ describe.skipIf(lacks('pip with a registry', hasRegistry))('libraries', { timeou
     expect(await versionOf(await prepare({ ...given, 'wheels/mine-3.0-py3-none-any.whl': rebuilt }), 'mine')).toBe('new');
   });
 
-  test('include a recent pyarrow for functions, also beside hashes, unless it is pinned', async () => {
+  test('include a recent pyarrow for functions, also beside hashes, unless it is pinned or NumPy is old', async () => {
     const hash = createHash('sha256').update(WHEELS['tiny-1.0-py3-none-any.whl']!).digest('hex');
     const hashed = await newNode().prepare({ given: { 'requirements.txt': `tiny==1.0 \\\n  --hash=sha256:${hash}\n` }, needsArrow: true });
-    expect(await hashed.sh('tiny; pyarrow')).toBe('1.0\n20.0');
-    expect(await (await newNode().prepare({ requirements: ['pyarrow==15.0'], needsArrow: true })).sh('pyarrow')).toBe('15.0');
+    expect(await hashed.sh('tiny; pyarrow')).toBe('1.0\n30.0');
+    for (const requirement of ['pyarrow==15.0', 'numpy<2'])
+      expect(await (await newNode().prepare({ requirements: [requirement], needsArrow: true })).sh('pyarrow')).toBe('15.0');
   });
 
   test("come from the index that requirements.txt names, instead of the node's", async () => {
