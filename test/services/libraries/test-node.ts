@@ -49,7 +49,7 @@ export function createTestNode(parent: string, services: Pick<LibrariesOptions, 
       logFile,
       signal,
     });
-    const request = { job: { quotaGroup }, libraries: { ...asked, ...(given ? { files: true } : {}) } } as BatchRequest;
+    const request = { job: { quotaGroup }, libraries: { ...asked, ...(given ? { files: true } : {}) } } as unknown as BatchRequest;
     const provided = await provideLibraries(request, { directory, libraries, installer, signal }).finally(() => installer.close());
     const env = provided?.env ?? {};
     return {
