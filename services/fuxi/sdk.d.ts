@@ -1,5 +1,5 @@
 /**
- * Jobs from TypeScript: `job()` makes a job document, and the types are for programs that run as a `module`. A program writes
+ * Jobs from TypeScript: `job()` makes a job document, and the types are for programs that run as a `module` or a function. A program writes
  * `import type { MapProgram } from 'feitian/sdk'`; no code of Feitian is loaded into it.
  *
  * Keys, values and records are bytes. A program may keep a record, a `Buffer` or a range that it was given: its contents never change. `Values`
@@ -130,3 +130,20 @@ export interface SourceProgram extends Hooks {
 }
 
 export type ModuleProgram = MapProgram | ReduceProgram | SourceProgram;
+
+/** A value of a table. The page "Functions on tables" of the manual lists the value for each SQL type. */
+export type Cell = null | boolean | number | bigint | string | Date | Uint8Array | Cell[] | Map<Cell, Cell> | { [field: string]: Cell };
+export type Row = Record<string, Cell>;
+
+/** What a function may return or yield: rows, alone or in arrays. */
+export type Rows<Output = Row> = Output | Iterable<Output | Output[]> | AsyncIterable<Output | Output[]> | null | undefined;
+type FunctionResult<Output> = Rows<Output> | Promise<Rows<Output>> | void | Promise<void>;
+
+/** The values that `forEach` gives to an instance, by name. */
+export type EachValues = Record<string, unknown>;
+
+/** The function of a task with input. It gets all rows, or one batch of them. A class has it as its method `run`. */
+export type TableFunction<Input = Row, Output = Row, Each = EachValues> = (rows: Input[], values: Each) => FunctionResult<Output>;
+
+/** The function of a task without input. */
+export type SourceFunction<Output = Row, Each = EachValues> = (values: Each) => FunctionResult<Output>;

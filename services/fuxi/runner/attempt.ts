@@ -1,6 +1,6 @@
 /**
  * Runs one attempt in a container's runner process: finds the program, opens the input and the output, runs the program, and completes the output or
- * removes it. Only this file combines the three kinds of input, four kinds of programs and four kinds of output.
+ * removes it. Only this file combines the three kinds of input, five kinds of programs and four kinds of output.
  */
 
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
@@ -19,7 +19,7 @@ import { prepareModule } from './prepare-module.ts';
 import { prepareCopy } from './run-copy.ts';
 import { preparePartition } from './run-partition.ts';
 import { prepareSort } from './run-sort.ts';
-import type { PreparedProgram, RunnerServices } from './runner-services.ts';
+import type { PreparedProgram, ProgramOutcome, RunnerServices } from './runner-services.ts';
 import { storeSideInputs } from './side-inputs.ts';
 
 /**
@@ -35,7 +35,7 @@ export async function runAttempt(
   services: RunnerServices,
   counts: InputCounts,
   log: AttemptLog,
-): Promise<Omit<AttemptCounts, 'ms'>> {
+): Promise<Omit<AttemptCounts, 'ms'> & ProgramOutcome> {
   const { program } = assignment;
   // A query stage does its own I/O, because it exchanges table rows instead of records.
   if ('operator' in program && program.operator === 'query')
@@ -44,8 +44,10 @@ export async function runAttempt(
   return withInput(assignment, services, async (input) => {
     const output = await openOutput(assignment, services, prepared.combine);
     try {
-      await prepared.run(input, output, counts);
-      return { ...counts, ...(await output.close()) };
+      const outcome: ProgramOutcome = (await prepared.run(input, output, counts)) ?? {};
+      if (!outcome.hasNoFiles) return { ...counts, ...(await output.close()), ...outcome };
+      await output.abort();
+      return { ...counts, bytesOut: 0, recordsOut: 0, ...outcome };
     } catch (error) {
       await output.abort().catch(() => {}); // report the first error
       throw error;
@@ -62,11 +64,12 @@ async function prepare(
   log: AttemptLog,
 ): Promise<PreparedProgram> {
   if ('sql' in program) return (await import('../sql/prepare-sql.ts')).prepareSql(program.sql, assignment, services);
+  if ('function' in program) return (await import('../tables/prepare-function.ts')).prepareFunction(program, assignment, services, log);
   // Store side inputs (extra files that each instance reads in full) first, because a module may read them while it is being imported.
   if (assignment.sideInputs) await storeSideInputs(assignment.sideInputs, services);
   if ('module' in program) return prepareModule(program.module, assignment, services);
   if ('operator' in program) return prepareOperator(program, assignment, services);
-  return prepareCommand(program.command, assignment, services, log);
+  return prepareCommand(program, assignment, services, log);
 }
 
 function prepareOperator(
@@ -83,7 +86,7 @@ async function withInput<T>(assignment: AttemptAssignment, services: RunnerServi
   if (input.kind === 'none') return use({ kind: 'none' });
   if (input.kind === 'files') {
     const files = await services.fileInput(input.format);
-    return use({ kind: 'files', format: input.format, pieces: files.pieces(input.splits, instance) });
+    return use({ kind: 'files', format: input.format, pieces: files.pieces(input.splits, input.isWhole ? 0 : instance) });
   }
   const options = {
     memoryBytes: sortBytes(assignment),

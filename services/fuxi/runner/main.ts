@@ -101,7 +101,9 @@ async function run(assignment: AttemptAssignment): Promise<void> {
     const outcome = await runAttempt(assignment, services, counts, log);
     const { instance, attempt } = assignment;
     const result = { instance, attempt, ok: true, ms: elapsedMs(), ...outcome } as const;
-    message = { kind: 'result', result, isTidy: await given.restore(), isSpent: history.isSpent };
+    // A function's process lives on, and may still need the files that it has created.
+    const isTidy = services.function !== undefined || (await given.restore());
+    message = { kind: 'result', result, isTidy, isSpent: history.isSpent };
     assertNoLateEmit();
   } catch (error) {
     message = error instanceof NeedsNewRunner ? { kind: 'unfit' } : { kind: 'result', result: failureResult(error) };
@@ -141,7 +143,8 @@ function failureResult(error: unknown): (RunnerMessage & { kind: 'result' })['re
   if (failure.code === 'ProgramFailed' && failure.cause instanceof Error) log.write(Buffer.from(`${failure.cause.stack}\n`));
   const { task, instances } = failure.details as { task?: string; instances?: number[] };
   const lost = failure.code === 'ShuffleLost' && task && instances ? { lost: { task, instances } } : {};
-  return { instance, attempt, ok: false, ms: elapsedMs(), code: failure.code, message: failure.reason, ...lost };
+  const memory = failure.details.isOutOfMemory ? ({ isOutOfMemory: true } as const) : {};
+  return { instance, attempt, ok: false, ms: elapsedMs(), code: failure.code, message: failure.reason, ...lost, ...memory };
 }
 
 function sendToTubo(message: RunnerMessage, then?: () => void): void {

@@ -1,8 +1,9 @@
-import type { InputFormat } from '../../datasets/contract.ts';
+import type { InputFormat, SplitsFile } from '../../datasets/contract.ts';
 import type { FileInput } from '../../datasets/files/input-files.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { Combine } from '../core/combine.ts';
+import type { RunningFunction } from '../tables/prepare-function.ts';
 import type { ForkServer } from './fork-server.ts';
 import type { RunnerHistory } from './history.ts';
 import type { LoadedProgram } from './load-module.ts';
@@ -17,6 +18,10 @@ export interface RunnerServices {
   forkServer?: ForkServer;
   /** The program of the task, once it is loaded. */
   module?: LoadedProgram;
+  /** The process that calls the task's function, once it has started. */
+  function?: RunningFunction;
+  /** The splits of the task's table inputs, by their path. */
+  splits?: Map<string, SplitsFile>;
   node: string;
   workDirectory: string;
   scratchDirectory: string;
@@ -35,5 +40,12 @@ export interface RunnerServices {
 /** A program that is ready to run. Problems with the program are reported before any input is read or any output is created. */
 export interface PreparedProgram {
   combine?: 'sum' | Combine;
-  run(input: OpenInput, output: AttemptOutput, counts: InputCounts): Promise<void>;
+  run(input: OpenInput, output: AttemptOutput, counts: InputCounts): Promise<ProgramOutcome | undefined> | Promise<void>;
+}
+
+export interface ProgramOutcome {
+  /** The program returned neither rows nor columns, so its output files are removed. */
+  hasNoFiles?: true;
+  /** The number of rows, if they did not pass through the output. */
+  recordsOut?: number;
 }

@@ -5,10 +5,13 @@ import { countNewlines } from '../../datasets/core/bytes.ts';
 import { allocate } from '../../datasets/core/memory.ts';
 import { exactRows } from '../../datasets/parquet/exact-parquet.ts';
 import { FuxiError, type OneOutput } from '../contract.ts';
+import { leavesOf, typeSql } from '../core/column-type.ts';
+import type { DeclaredColumn } from '../core/merge-columns.ts';
 import { readPairs } from '../core/quoted-pairs.ts';
 import type { AttemptOutput } from '../runner/output.ts';
 import { FilesOutput } from '../runner/output-files.ts';
 import { outputPartsOf } from '../runner/output-several.ts';
+import { declareColumns, writeTable } from '../tables/write-table.ts';
 import { runQuery } from './run-query.ts';
 
 const TSV_OPTIONS = "format csv, header false, delimiter '\t'";
@@ -24,6 +27,8 @@ const RESULT = 'result_of_the_query';
 /**
  * Runs a task's query into the temporary file `path`, and copies that file to `output`. `outputs` describes the destination of each of its parts. For
  * a shuffle, `asIs` means that its records become lines of files, and `verbatim` that a command reads them, so a line keeps a tab at its end.
+ * @param declared the exact columns, if the query only reads the stored result of another program
+ * @returns the number of rows
  */
 export async function deliverResult(
   connection: DuckDBConnection,
@@ -31,28 +36,56 @@ export async function deliverResult(
   outputs: readonly OneOutput[],
   path: string,
   output: AttemptOutput,
-): Promise<void> {
-  let result = `query(${quoted(sql)})`;
+  declared?: readonly DeclaredColumn[],
+): Promise<number> {
+  // A pivot is materialised, because `query()` does not accept one.
   const isPivot = (await connection.extractStatements(sql)).count > 1;
-  if (outputs.length > 1 || isPivot) {
-    // Materialise the result once for all outputs, since a query can be non-deterministic. A pivot needs this too: `query()` does not accept one.
-    await runQuery(connection, `create temp table ${RESULT} as ${isPivot ? sql : `from ${result}`}`);
-    result = RESULT;
+  let result = isPivot ? await materialise(connection, sql) : `query(${quoted(sql)})`;
+  const columns = declared ?? (outputs.some(isTable) ? await declareColumns(connection, result) : undefined);
+  const isSameAsTable = columns !== undefined && (declared !== undefined || columns.every(isPublishedAsStored));
+  const getsTable = (to: OneOutput | undefined): boolean => to !== undefined && (isTable(to) || (isSameAsTable && isParquet(to)));
+  // A query can be non-deterministic, so it runs only once, also if its result is written in several formats.
+  if (!isPivot && !declared && outputs.length > 1 && !outputs.every(getsTable)) result = await materialise(connection, `from ${result}`);
+  const parts = outputPartsOf(output);
+  let rows = 0;
+  for (const [i, part] of parts.entries()) if (!getsTable(outputs[i])) rows = await deliverTo(connection, result, outputs[i], path, part);
+  const tableParts = parts.filter((_, i) => getsTable(outputs[i]));
+  if (tableParts.length > 0) rows = await writeTable(connection, result, columns!, path);
+  await Promise.all(tableParts.map((part) => deliverBytes(path, rows, part as FilesOutput)));
+  return rows;
+}
+
+export const isTable = (output: OneOutput): boolean => output.kind === 'files' && output.isTable === true;
+export const isParquet = (output: OneOutput): boolean => isTable(output) || (output.kind === 'files' && output.format === 'parquet');
+
+/** A query publishes these two types as Parquet's own, which a task's table can't use because they lose precision. */
+const isPublishedAsStored = ({ type }: DeclaredColumn): boolean =>
+  leavesOf(type).every((leaf) => !['INTERVAL', 'TIME WITH TIME ZONE'].includes(typeSql(leaf)));
+
+async function materialise(connection: DuckDBConnection, sql: string): Promise<string> {
+  await runQuery(connection, `create temp table ${RESULT} as ${sql}`);
+  return RESULT;
+}
+
+async function deliverTo(
+  connection: DuckDBConnection,
+  result: string,
+  to: OneOutput | undefined,
+  path: string,
+  part: AttemptOutput,
+): Promise<number> {
+  const copyOptions = to?.kind !== 'files' ? TSV_OPTIONS : to.format ? FORMATS[to.format] : UNQUOTED_TSV;
+  // Without an output, rows are only counted.
+  const columns = to ? '*' : 'null';
+  const rowsToWrite = copyOptions === FORMATS.parquet ? await exactRows(connection, result) : result;
+  const [[rows] = []] = await runQuery(connection, `copy (select ${columns} from ${rowsToWrite}) to ${quoted(path)} (${copyOptions})`);
+  if (part instanceof FilesOutput)
+    await deliverBytes(path, Number(rows), part, copyOptions === UNQUOTED_TSV ? await columnCountOf(connection, result) : undefined);
+  else {
+    const { asIs = false, verbatim = false } = to?.kind === 'shuffle' ? to : {};
+    await deliverPairs(path, part, { areLines: asIs, keepsTab: verbatim && (await columnCountOf(connection, result)) > 1 });
   }
-  for (const [i, part] of outputPartsOf(output).entries()) {
-    const to = outputs[i];
-    const copyOptions = to?.kind !== 'files' ? TSV_OPTIONS : to.format ? FORMATS[to.format] : UNQUOTED_TSV;
-    // Without an output, rows are only counted.
-    const columns = to ? '*' : 'null';
-    const rowsToWrite = copyOptions === FORMATS.parquet ? await exactRows(connection, result) : result;
-    const [[rows] = []] = await runQuery(connection, `copy (select ${columns} from ${rowsToWrite}) to ${quoted(path)} (${copyOptions})`);
-    if (part instanceof FilesOutput)
-      await deliverBytes(path, Number(rows), part, copyOptions === UNQUOTED_TSV ? await columnCountOf(connection, result) : undefined);
-    else {
-      const { asIs = false, verbatim = false } = to?.kind === 'shuffle' ? to : {};
-      await deliverPairs(path, part, { areLines: asIs, keepsTab: verbatim && (await columnCountOf(connection, result)) > 1 });
-    }
-  }
+  return Number(rows);
 }
 
 async function columnCountOf(connection: DuckDBConnection, result: string): Promise<number> {
@@ -60,12 +93,12 @@ async function columnCountOf(connection: DuckDBConnection, result: string): Prom
 }
 
 /** Copies the file unchanged. `columns` is set for tab-separated lines, to detect tabs and newlines inside values. */
-async function deliverBytes(path: string, rows: number, output: FilesOutput, columns: number | undefined): Promise<void> {
+export async function deliverBytes(path: string, rows: number, output: FilesOutput, columns?: number): Promise<void> {
   const file = await open(path);
   let [lines, tabs] = [0, 0];
   try {
+    const block = allocate(BLOCK_BYTES);
     for (let records = rows; ; records = 0) {
-      const block = allocate(BLOCK_BYTES);
       const { bytesRead } = await file.read(block);
       if (bytesRead === 0) break;
       if (columns !== undefined) lines += countNewlines(block, 0, bytesRead);

@@ -2,75 +2,77 @@
  * Runs one attempt of an SQL task in DuckDB. The instance's input is the table `input`, and each side input is another table. Input and result pass
  * through local files, because DuckDB reads and writes these much faster than it exchanges rows with JavaScript.
  */
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { SplitsFile } from '../../datasets/contract.ts';
 import { analyzeQuery } from '../../datasets/duckdb/analyze-query.ts';
 import { syntaxProblem } from '../../datasets/duckdb/check-query.ts';
-import { MEMORY_SHARE, openDatabase } from '../../datasets/duckdb/database.ts';
 import { chooseColumnTypes, type QueryMismatch } from '../../datasets/duckdb/needed-types.ts';
 import { rewriteNumericSorts } from '../../datasets/duckdb/sort-as-numbers.ts';
-import { openTable, type SourceTable } from '../../datasets/duckdb/source-tables.ts';
-import type { OpenInput } from '../../datasets/files/open-input.ts';
-import { readSplits } from '../../datasets/files/read-splits.ts';
-import { FuxiError, type OneOutput, outputsOf, type TaskInput } from '../contract.ts';
+import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
+import { FuxiError, type OneOutput, outputsOf } from '../contract.ts';
+import { inlineValues } from '../core/sql-values.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
+import type { AttemptOutput } from '../runner/output.ts';
 import type { PreparedProgram, RunnerServices } from '../runner/runner-services.ts';
 import { readSideInput } from '../runner/side-inputs.ts';
-import { deliverResult } from './deliver-result.ts';
+import { openAttemptDatabase } from '../tables/attempt-database.ts';
+import type { TableSource } from '../tables/open-input-table.ts';
+import { isFirstOfEmptyInput, type PlannedInput, planInput } from '../tables/planned-input.ts';
+import { deliverResult, isTable } from './deliver-result.ts';
+import { openQueryTables } from './query-tables.ts';
 
-export async function prepareSql(sql: string, assignment: AttemptAssignment, services: RunnerServices): Promise<PreparedProgram> {
+export async function prepareSql(template: string, assignment: AttemptAssignment, services: RunnerServices): Promise<PreparedProgram> {
+  const sql = inlineValues(template, assignment.values);
   const directory = await mkdtemp(join(services.scratchDirectory, 'sql-'));
-  const database = await openDatabase({
-    threads: Math.max(1, Math.floor(assignment.resources.cpu)),
-    memoryMiB: Math.floor(assignment.resources.memoryMiB * MEMORY_SHARE),
-    directories: [directory, services.workDirectory],
-    spillDirectory: join(directory, 'spills'),
-  });
+  const database = await openAttemptDatabase(assignment.resources, directory, [services.workDirectory]);
   const { connection } = database;
   assertNoProblem(await syntaxProblem(connection, sql));
   const analysis = await analyzeQuery(connection, sql);
-  const openInputTable = async (
-    name: string,
-    input: Exclude<OpenInput, { kind: 'none' }>,
-    planned: TaskInput | undefined,
-  ): Promise<SourceTable | undefined> => {
-    const plan = await loadSplits(planned, services);
-    // With more instances than files, some instances have no input.
-    if (plan?.table && plan.instances.length > 1 && plan.instances[assignment.instance]?.length === 0) return undefined;
-    const tableDirectory = join(directory, `table-${name}`);
-    await mkdir(tableDirectory);
-    return openTable(connection, name, input, plan, analysis, tableDirectory);
+  const outputs = outputsOf<OneOutput>(assignment.output);
+  const feedsShuffle = outputs.some(({ kind }) => kind === 'shuffle');
+
+  /** @returns whether the result has rows or known columns */
+  const query = async (input: OpenInput, output: AttemptOutput, counts: InputCounts): Promise<boolean> => {
+    const planned = assignment.input.kind === 'files' ? await planInput(assignment.input, assignment.instance, services) : undefined;
+    if (planned && hasNoPart(planned)) return false;
+    const sources = await sideSources(assignment, services);
+    if (input.kind !== 'none') sources.push({ name: 'input', open: input, planned });
+    const { tables, hasGuessedColumns } = await openQueryTables(connection, sql, sources, analysis, directory);
+    const main = input.kind === 'none' ? undefined : tables.find(({ name }) => name === 'input');
+    // Skip the query if there is no input file, since the columns are then unknown.
+    if (!main && input.kind !== 'none') return false;
+    assertQueryFitsInput(await chooseColumnTypes(connection, sql, tables, feedsShuffle));
+    const queryWithNumericSorting = await rewriteNumericSorts(connection, sql, tables);
+    for (const table of tables) await table.fill(table === main ? counts : { bytesIn: 0, recordsIn: 0 });
+    const rows = await deliverResult(connection, queryWithNumericSorting, outputs, join(directory, 'result'), output);
+    return rows > 0 || !(hasGuessedColumns && analysis.isStar);
   };
   return {
     async run(input, output, counts) {
-      const tables: SourceTable[] = [];
-      for (const [name, side] of Object.entries(assignment.sideInputs ?? {})) {
-        const table = await openInputTable(name, { kind: 'files', format: side.format, pieces: await readSideInput(side, services) }, side);
-        if (table) tables.push(table);
-      }
-      const main = input.kind === 'none' ? undefined : await openInputTable('input', input, assignment.input);
-      // Skip the query if there is no input file, since the columns are then unknown.
-      if (main || input.kind === 'none') {
-        const all = main ? [...tables, main] : tables;
-        const outputs = outputsOf<OneOutput>(assignment.output);
-        const feedsShuffle = outputs.some(({ kind }) => kind === 'shuffle');
-        assertQueryFitsInput(await chooseColumnTypes(connection, sql, all, feedsShuffle));
-        const queryWithNumericSorting = await rewriteNumericSorts(connection, sql, all);
-        for (const table of all) await table.fill(table === main ? counts : { bytesIn: 0, recordsIn: 0 });
-        await deliverResult(connection, queryWithNumericSorting, outputs, join(directory, 'result'), output);
-      }
+      const hasResult = await query(input, output, counts);
       // No `finally` is needed: after a failure, the whole container is removed.
       database.close();
       await rm(directory, { recursive: true });
+      return !hasResult && outputs.some(isTable) && !feedsShuffle ? { hasNoFiles: true } : undefined;
     },
   };
 }
 
-/** Loads the input's splits: the file ranges of each instance, and possibly the table's planned schema. */
-async function loadSplits(input: TaskInput | undefined, services: RunnerServices): Promise<SplitsFile | undefined> {
-  if (input?.kind !== 'files') return undefined;
-  return typeof input.splits === 'string' ? readSplits(await services.pangu(), input.splits) : input.splits;
+/** With more instances than files, some instances have no input. If no instance has any, the first one queries the empty table. */
+function hasNoPart(planned: PlannedInput): boolean {
+  const { plan, ranges, countsRows } = planned;
+  if (!plan.table || plan.instances.length <= 1) return false;
+  if ((countsRows || plan.files.length === 0) && isFirstOfEmptyInput(planned)) return false;
+  return ranges.length === 0 || (plan.table.columns.length === 0 && !planned.isParquet);
+}
+
+async function sideSources({ sideInputs = {} }: AttemptAssignment, services: RunnerServices): Promise<TableSource[]> {
+  const sources: TableSource[] = [];
+  for (const [name, side] of Object.entries(sideInputs)) {
+    const open = { kind: 'files', format: side.format, pieces: await readSideInput(side, services) } as const;
+    sources.push({ name, open, planned: await planInput(side, 0, services) });
+  }
+  return sources;
 }
 
 function assertNoProblem(problem: string | undefined): void {

@@ -20,6 +20,7 @@ import { storageFailure } from '../runner/failures.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import { type OutputCounts, openAttemptFile } from '../runner/output.ts';
 import { FilesOutput } from '../runner/output-files.ts';
+import { combineOutputs } from '../runner/output-several.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
 import { deliverResult } from './deliver-result.ts';
 import { sendPartitions, storePartitions, writeSettings } from './send-rows.ts';
@@ -45,7 +46,8 @@ export async function runStage(
   const pangu = await services.pangu();
   const plan = await readPlan(pangu, path);
   const stage = plan.stages.find((each) => each.name === name);
-  const [output] = outputsOf<OneOutput>(assignment.output);
+  const outputs = outputsOf<OneOutput>(assignment.output);
+  const [output] = outputs;
   if (!stage || !output) throw new FuxiError('InvalidJob', `${path} has no stage ${name}, or nobody takes its rows`);
   const isLast = output.kind === 'files';
   const directory = await mkdtemp(join(services.scratchDirectory, 'stage-'));
@@ -63,18 +65,19 @@ export async function runStage(
   const result = join(directory, 'result');
   const share = { partitions: plan.partitions, instance: assignment.instance, memoryMiB };
   const sent = isLast ? [] : await storePartitions(connection, stage, share, result).catch(functions.explain);
-  const file = await openAttemptFile(pangu, output, assignment, services.node);
+  const files: PanguFile[] = [];
   try {
+    for (const each of isLast ? outputs : [output]) files.push(await openAttemptFile(pangu, each, assignment, services.node));
     const written = isLast
-      ? await publishRows(connection, stage.sql, output, result, file).catch(functions.explain)
-      : await sendPartitions(file, sent);
+      ? await publishRows(connection, stage.sql, outputs, result, files).catch(functions.explain)
+      : await sendPartitions(files[0]!, sent);
     // Only success needs this cleanup: after a failure, the whole container is removed.
     await functions.close();
     database.close();
     await rm(directory, { recursive: true });
     return { ...counts, ...written };
   } catch (error) {
-    await file.abort().catch(() => {}); // Best effort: the original error matters more.
+    await Promise.allSettled(files.map((file) => file.abort())); // Best effort: the original error matters more.
     throw error;
   }
 }
@@ -82,13 +85,13 @@ export async function runStage(
 async function publishRows(
   connection: DuckDBConnection,
   sql: string,
-  output: OneOutput,
+  outputs: readonly OneOutput[],
   path: string,
-  file: PanguFile,
+  files: readonly PanguFile[],
 ): Promise<OutputCounts> {
-  const files = new FilesOutput(file);
-  await deliverResult(connection, sql, [output], path, files);
-  return files.close();
+  const output = combineOutputs(files.map((file) => new FilesOutput(file)));
+  await deliverResult(connection, sql, outputs, path, output);
+  return output.close();
 }
 
 async function readPlan(pangu: PanguClient, path: string): Promise<QueryPlan> {

@@ -54,7 +54,8 @@ export async function runSql(
   const kind = isFiles ? 'files' : to === 'none' ? to : 'shuffle';
   const order = {
     resources: { cpu: 1, memoryMiB, virtual: {} },
-    ...(plan ? { input: { kind: 'files', splits: plan } } : {}),
+    instance: 0,
+    input: plan && input.kind === 'files' ? { kind: 'files', format: input.format, splits: plan } : { kind: 'none' },
     output: { kind, directory: '/out', ...format, ...(to === 'partitions' ? { asIs: true } : {}) },
   } as unknown as AttemptAssignment;
   const counts = { bytesIn: 0, recordsIn: 0 };

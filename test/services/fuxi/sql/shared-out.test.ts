@@ -52,7 +52,7 @@ function someTable(random: Random): { files: string[]; rows: Row[] } {
 /** The answers of all instances, each of which has its share of the files. */
 async function answers(sql: string, files: readonly string[], instances: number, query: string): Promise<string[]> {
   const named = files.map((content, i) => [`/in/${i}`, content] as const);
-  const plan: SplitsFile = { files: named.map(([path]) => path), table: await readingOf(files, { query }), instances: [] };
+  const plan: SplitsFile = { files: named.map(([path]) => path), table: await readingOf(files, { query }), instances: [[[0, 0, 1]]] };
   const all: string[] = [];
   for (let instance = 0; instance < instances; instance++) {
     const input = namedFiles(
@@ -101,7 +101,7 @@ test('JSON has all keys and all digits, on one instance and on two', async () =>
   const files = ['{"userId":89490200001234567801,"n":1}\n{"userId":89490200001234567802}\n', '[{"userID":5,"n":2.5}]', ''];
   const table = await readingOf(files, { format: 'json' });
   const named = files.map((content, i) => [`/in/${i}`, content] as const);
-  const plan: SplitsFile = { files: named.map(([path]) => path), table, instances: [] };
+  const plan: SplitsFile = { files: named.map(([path]) => path), table, instances: [[[0, 0, 1]]] };
   const run = async (own: typeof named): Promise<string[]> => {
     const { bytes } = await runSql('select userId, userID_1, n from input', { input: namedFiles('json', own), plan });
     return String(bytes).split('\n').filter(Boolean);
@@ -163,7 +163,11 @@ test('long ids in Parquet stay whole beside files with an empty column, as panda
     [3, '1.5'],
   ] as const) {
     const both = [contents[0]!, contents[other]!];
-    const plan = { files: [], instances: [[]], table: await inferParquetSchema(connection, tableFiles(both), tmpdir()) };
+    const plan: SplitsFile = {
+      files: [],
+      instances: [[[0, 0, 1]]],
+      table: await inferParquetSchema(connection, tableFiles(both), tmpdir()),
+    };
     const { bytes } = await runSql('from input', { input: files('parquet', ...both), plan });
     expect(String(bytes)).toBe(`1234567890123456789\n1234567890123456788\n${value}\n`);
   }

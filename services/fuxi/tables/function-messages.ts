@@ -1,0 +1,70 @@
+/**
+ * The messages between a runner and the process that calls a user's function (`python/`, `javascript/`), as JSON lines. For each attempt the runner
+ * sends a `CallRequest`. The process asks for the pieces of the input with `next`, and ends with `done` or `failed`. Rows pass through files.
+ */
+import type { FuxiCode, InstanceValues } from '../contract.ts';
+import type { TypedColumn } from '../core/column-type.ts';
+
+export interface CallRequest {
+  /** The directory of the task's files, which `file` is relative to. */
+  programDirectory: string;
+  file: string;
+  name: string;
+  values: InstanceValues;
+  /** The environment variables that differ from attempt to attempt. They replace those of the previous one. */
+  variables: Record<string, string>;
+  /** The directory of the attempt's pieces and segments. */
+  directory: string;
+  input?: { columns: InputColumn[]; batch?: BatchLimits };
+  hasOutput: boolean;
+  /** The key under which a Parquet segment declares its columns. */
+  metadataKey: string;
+  /** The valid texts of the types that are stored as text, as regular expressions by type. */
+  textPatterns: Readonly<Record<string, string>>;
+}
+
+export interface InputColumn extends TypedColumn {
+  /** The name in the files, if it differs. */
+  key?: string;
+}
+
+export interface BatchLimits {
+  rows: number;
+  bytes: number;
+  /** The function is called even without rows, to learn the columns of its result. */
+  callsIfEmpty: boolean;
+}
+
+/** The answer to `next`, or null after the last piece: `rows` rows of a local file, after `skip` others. The next request removes the file. */
+export interface LocalPiece {
+  file: string;
+  /** The file's name for messages. */
+  source: string;
+  skip: number;
+  rows: number;
+}
+
+/** A file with consecutive rows of the result. It is Parquet, or JSON lines if it has `columns`. */
+export interface Segment {
+  file: string;
+  rows: number;
+  columns?: TypedColumn[];
+  lineLengthMax?: number;
+}
+
+export interface CallResult {
+  kind: 'done';
+  segments: Segment[];
+  /** The rows of a task without output. */
+  droppedRows: number;
+}
+
+export interface CallFailure {
+  kind: 'failed';
+  code: FuxiCode;
+  headline: string;
+  stack?: string;
+  isOutOfMemory?: boolean;
+}
+
+export type CallAnswer = { kind: 'next' } | CallResult | CallFailure;

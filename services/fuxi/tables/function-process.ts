@@ -1,0 +1,97 @@
+/** The runner's handle on the process that calls a user's function. The process serves all attempts of one task, and ends with the runner. */
+import { createInterface } from 'node:readline';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { messageOf } from '../../base/errors.ts';
+import { FUXI_CODES, FuxiError } from '../contract.ts';
+import type { AttemptLog } from '../runner/attempt-log.ts';
+import type { CommandProcess, Exit } from '../runner/command-process.ts';
+import { STDERR_TAIL_BYTES, withStandardError } from '../runner/failures.ts';
+import type { FunctionInput } from './function-input.ts';
+import type { CallAnswer, CallFailure, CallRequest, CallResult } from './function-messages.ts';
+
+const HEADLINE_LENGTH_MAX = 1_000;
+
+export class FunctionProcess {
+  readonly #child: CommandProcess;
+  readonly #answers: AsyncIterator<string>;
+  /** Resolves when the process has ended. A process that could not start has the exit code of a missing command. */
+  readonly #exited: Promise<Exit>;
+  #hasEnded = false;
+  /** The log of the running attempt. What the process prints between attempts is dropped. */
+  #log: AttemptLog | undefined;
+
+  constructor(child: CommandProcess, log: AttemptLog) {
+    this.#child = child;
+    this.#log = log;
+    this.#answers = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+    child.stdin!.on('error', () => {}); // The exit status explains a closed pipe.
+    child.stderr.on('data', (bytes: Buffer) => this.#log?.write(bytes));
+    this.#exited = child.exited.catch((error) => {
+      this.#log?.write(Buffer.from(`${messageOf(error)}\n`));
+      return { exitCode: 127, signal: null };
+    });
+    // Processes that the function has forked may keep the pipe open.
+    void this.#exited.then(async () => {
+      this.#hasEnded = true;
+      await readPendingOutput();
+      child.stdout.push(null);
+    });
+  }
+
+  get hasEnded(): boolean {
+    return this.#hasEnded;
+  }
+
+  async call(request: CallRequest, pieces: FunctionInput['pieces'] | undefined, log: AttemptLog): Promise<CallResult> {
+    this.#log = log;
+    try {
+      let answer = await this.#ask(request);
+      while (answer?.kind === 'next') answer = await this.#ask((await pieces?.next())?.value ?? null);
+      const exit = answer ? undefined : await this.#exited;
+      await readPendingOutput();
+      if (!answer) throw crashFailure(exit!, log.tail, request.file);
+      if (answer.kind === 'failed') throw callFailure(answer, log);
+      return answer;
+    } finally {
+      this.#log = undefined;
+    }
+  }
+
+  async #ask(message: unknown): Promise<CallAnswer | undefined> {
+    this.#child.stdin!.write(`${JSON.stringify(message)}\n`);
+    const { done, value } = await this.#answers.next();
+    return done ? undefined : JSON.parse(value);
+  }
+}
+
+/** Waits until the event loop has polled the pipes once more, and so has read what the process wrote before its last answer. */
+async function readPendingOutput(): Promise<void> {
+  await nextTurn();
+  await nextTurn();
+}
+
+function callFailure({ code, headline, stack = '', isOutOfMemory }: CallFailure, log: AttemptLog): FuxiError {
+  log.write(Buffer.from(`${stack.trimEnd() || headline}\n`));
+  // Texts are cut between words and lines, because half a secret could not be masked.
+  const first = headline.length > HEADLINE_LENGTH_MAX ? `${headline.slice(0, HEADLINE_LENGTH_MAX).replace(/\S*$/, '')}…` : headline;
+  const rest = stack.length > STDERR_TAIL_BYTES ? stack.slice(-STDERR_TAIL_BYTES).replace(/^.*/, '…') : stack;
+  const details = isOutOfMemory ? { isOutOfMemory } : {};
+  return new FuxiError(FUXI_CODES.includes(code) ? code : 'ProgramFailed', `${first}\n${rest}`.trimEnd(), { details });
+}
+
+function crashFailure({ exitCode, signal }: Exit, tail: string, file: string): FuxiError {
+  if (/JavaScript heap out of memory/.test(tail))
+    return new FuxiError('ProgramFailed', 'the function ran out of memory; raise "resources.memoryMiB", or let it take batches', {
+      details: { isOutOfMemory: true },
+    });
+  if ((exitCode === 126 || exitCode === 127) && /^(feitian: |spawn )/m.test(tail))
+    return withStandardError('ProgramNotFound', 'the interpreter of the function could not be started', tail);
+  const how = signal ? `was killed by ${signal}` : `ended with exit code ${exitCode}`;
+  // Python's fault handler prints the stack, innermost frame first.
+  const stack = tail.slice(Math.max(0, tail.lastIndexOf('Fatal Python error')));
+  const frame = [...stack.matchAll(/^ {2}File "(.*)", line (\d+) in (.*)$/gm)].find(([, path]) => path!.endsWith(`/${file}`));
+  const summary = `the function's process ${how}`;
+  if (!frame) return withStandardError('ProgramFailed', summary, tail, signal ? { signal } : { exitCode });
+  const userFrames = stack.replace(/^ {2}File "[^"]*\/_feitian\/.*/ms, '').trimEnd();
+  return new FuxiError('ProgramFailed', `${summary} (${file}:${frame[2]}, in ${frame[3]})\n${userFrames}`, { details: { signal } });
+}

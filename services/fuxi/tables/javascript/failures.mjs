@@ -1,0 +1,41 @@
+/** Describes a failed call for the runner: a headline with the user's innermost frame, and a stack without the frames of Node and of this directory. */
+import { pathToFileURL } from 'node:url';
+import { inspect } from 'node:util';
+
+const OWN_URL = new URL('.', import.meta.url).href;
+
+/** A failure whose message is complete without a stack. `code` is an error code of Fuxi. */
+export class Refusal extends Error {
+  constructor(message, code = 'InvalidJob') {
+    super(message);
+    this.code = code;
+  }
+}
+
+export function describe(error, userDirectory) {
+  if (error instanceof Refusal) return { kind: 'failed', code: error.code, headline: error.message };
+  if (!(error instanceof Error)) return { kind: 'failed', code: 'ProgramFailed', headline: `the function threw ${inspect(error)}` };
+  const isOwnFrame = (line) => /^\s+at /.test(line) && (line.includes(OWN_URL) || /[( ]node:internal\//.test(line));
+  const lines = inspect(error)
+    .split('\n')
+    .flatMap((line) => (!isOwnFrame(line) ? [line] : line.endsWith('{') ? ['{'] : []));
+  const shorten = (text) => text.replaceAll(`${pathToFileURL(userDirectory).href}/`, '').replaceAll(`${userDirectory}/`, '');
+  // The TypeScript compiler puts the location of a syntax error into the message.
+  const [, place, problem] = /^(.+:\d+):\d+: ERROR: (.*)$/m.exec(error.message) ?? [];
+  const headline = place
+    ? `SyntaxError: ${problem} (${place})`
+    : `${error.name}: ${error.message.split('\n', 1)[0]}${locationOf(lines, shorten)}`;
+  return {
+    kind: 'failed',
+    code: ['ENOSPC', 'EDQUOT'].includes(error.code) ? 'StorageFailed' : 'ProgramFailed',
+    headline: shorten(headline),
+    stack: place ? undefined : shorten(lines.join('\n')),
+    isOutOfMemory: error instanceof RangeError && /allocation failed/.test(error.message),
+  };
+}
+
+function locationOf(lines, shorten) {
+  const frame = lines.find((line) => /^\s+at /.test(line) && shorten(line) !== line && !line.includes('/node_modules/'));
+  const [, name, file, line] = /^\s+at (?:async )?(?:(.+?) \()?(.+?)(?:\?.*)?:(\d+):\d+\)?(?: \{)?$/.exec(shorten(frame ?? '')) ?? [];
+  return file ? ` (${file}:${line}${name ? `, in ${name.replace(/^(Module|Object)\./, '')}` : ''})` : '';
+}

@@ -1,0 +1,118 @@
+/**
+ * Runs one attempt of a task whose program is a Python or TypeScript function. The first attempt in a container starts the function's process, and
+ * later ones reuse it. A runner that has started one serves no other task, so the process and all that it has started end with the container.
+ */
+import { existsSync, mkdtempSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { dirname, join, relative } from 'node:path';
+import { insidePath } from '../../base/inside-path.ts';
+import { type FunctionProgram, FuxiError, type OneOutput, outputsOf } from '../contract.ts';
+import { TEXT_PATTERNS } from '../core/column-type.ts';
+import { COLUMNS_KEY } from '../core/merge-columns.ts';
+import type { AttemptLog } from '../runner/attempt-log.ts';
+import { programEnvironment } from '../runner/environment.ts';
+import { NeedsNewRunner } from '../runner/history.ts';
+import type { AttemptAssignment } from '../runner/messages.ts';
+import { findModule } from '../runner/program-files.ts';
+import type { PreparedProgram, RunnerServices } from '../runner/runner-services.ts';
+import { becomeUser } from '../runner/sandbox.ts';
+import { storeSideInputs } from '../runner/side-inputs.ts';
+import { deliverSegments } from './deliver-segments.ts';
+import { type FunctionInput, prepareInput } from './function-input.ts';
+import type { BatchLimits, CallRequest } from './function-messages.ts';
+import { FunctionProcess } from './function-process.ts';
+import { isFirstOfEmptyInput, type PlannedInput, planTableInput } from './planned-input.ts';
+import { seenByProgram, startFunction } from './start-function.ts';
+
+/** The share of the container's memory for one batch of input. The function's copies of it and its result need several times as much. */
+const BATCH_SHARE = 1 / 16;
+/** The variables that a running process can take over for each attempt. */
+const ATTEMPT_VARIABLE = /^(FEITIAN_(INSTANCE|ATTEMPT|EACH_.*)|TRACEPARENT)$/;
+
+export interface RunningFunction {
+  process: FunctionProcess;
+  location: Pick<CallRequest, 'programDirectory' | 'file' | 'name'>;
+  /** The variables that it started with, other than those of the attempt, as JSON. */
+  environment: string;
+}
+
+export async function prepareFunction(
+  program: FunctionProgram,
+  assignment: AttemptAssignment,
+  services: RunnerServices,
+  log: AttemptLog,
+): Promise<PreparedProgram> {
+  const { resources, values = {} } = assignment;
+  const entries = Object.entries({ ...programEnvironment(assignment, services), ...assignment.env });
+  const variables = Object.fromEntries(entries.filter(([name]) => ATTEMPT_VARIABLE.test(name)));
+  const environment = JSON.stringify(entries.filter(([name]) => !(name in variables)));
+  // Libraries read variables such as CUDA_VISIBLE_DEVICES only once.
+  if (services.function && (services.function.process.hasEnded || services.function.environment !== environment))
+    throw new NeedsNewRunner();
+  const planned = await planTableInput(assignment.input, assignment.instance, services);
+  const running = (services.function ??= { ...(await start(program, assignment, services, log)), environment });
+  const outputs = outputsOf<OneOutput>(assignment.output);
+  return {
+    async run(open, output, counts) {
+      const directory = mkdtempSync(join(services.tmpDirectory, '.feitian-'));
+      const input =
+        planned && open.kind !== 'none' ? await prepareInput({ program, open, planned, resources, counts, directory }) : undefined;
+      const batch = input && batchLimits(program, assignment, planned!, input);
+      const request: CallRequest = {
+        ...running.location,
+        values,
+        variables,
+        directory: seenByProgram(directory, services),
+        ...(input ? { input: { columns: input.columns, ...(batch ? { batch } : {}) } } : {}),
+        hasOutput: outputs.length > 0,
+        metadataKey: COLUMNS_KEY,
+        textPatterns: TEXT_PATTERNS,
+      };
+      const { segments, droppedRows } = await running.process.call(request, input?.pieces, log);
+      if (segments.length > 0) await deliverSegments(segments, { outputs, output, resources, directory });
+      // No `finally` is needed: after a failure, the whole container is removed.
+      await rm(directory, { recursive: true });
+      return outputs.length === 0 ? { recordsOut: droppedRows } : segments.length === 0 ? { hasNoFiles: true } : undefined;
+    },
+  };
+}
+
+async function start(
+  program: FunctionProgram,
+  assignment: AttemptAssignment,
+  services: RunnerServices,
+  log: AttemptLog,
+): Promise<Omit<RunningFunction, 'environment'>> {
+  const location = await locate(program, services);
+  if (assignment.sideInputs) await storeSideInputs(assignment.sideInputs, services);
+  // In a sandbox, the runner drops its privileges, since it opens files that the function controls. It first loads what only root may read.
+  if (services.sandbox) await Promise.all([services.pangu(), import('@duckdb/node-api').catch(() => {})]);
+  services.history.isSpent = true;
+  const process = new FunctionProcess(startFunction(program, assignment, services), log);
+  if (services.sandbox) becomeUser(services.sandbox);
+  return { process, location };
+}
+
+async function locate({ function: reference }: FunctionProgram, services: RunnerServices): Promise<RunningFunction['location']> {
+  const [, path = '', name] = /^(.+)#([^#]+)$/s.exec(reference) ?? [];
+  if (!name) throw new FuxiError('ProgramNotFound', `${reference} must name a file and a function, as in model.py#fit`);
+  const inside = path.includes('://') ? undefined : insidePath(path);
+  // A relative path also holds in an image.
+  if (inside !== undefined && existsSync(join(services.workDirectory, inside))) return { programDirectory: '.', file: inside, name };
+  const found = await findModule(path, services.directories, services.pangu);
+  const programDirectory = inside === undefined ? dirname(found) : found.slice(0, -inside.length);
+  return { programDirectory, file: relative(programDirectory, found), name };
+}
+
+function batchLimits(
+  { batchRows }: FunctionProgram,
+  { resources, output }: AttemptAssignment,
+  planned: PlannedInput,
+  { columns }: FunctionInput,
+): BatchLimits | undefined {
+  if (batchRows === undefined) return undefined;
+  // Ranges of bytes don't show whether other instances have rows.
+  const mayBeOnlyCall = planned.countsRows ? isFirstOfEmptyInput(planned) : planned.part === 0;
+  const callsIfEmpty = mayBeOnlyCall && columns.length > 0 && output.kind !== 'none';
+  return { rows: batchRows, bytes: Math.floor(resources.memoryMiB * 2 ** 20 * BATCH_SHARE), callsIfEmpty };
+}

@@ -1,0 +1,131 @@
+"""
+Converts the Arrow arrays that a function returns to their stored types. The `hint` is the column's type in earlier rows or in the input. It restores
+the types that Arrow lacks, such as an enum, if all values fit.
+"""
+import datetime
+import json
+import re
+
+import pyarrow as pa
+from pyarrow import types
+
+from .columns import DECIMAL_WIDTH_MAX, HUGE_INTEGER, NATIVE, NULL, Unsupported
+from .columns import field_types, list_of, map_of, nulls, scalar, stored_type, struct_of, try_cast
+
+# The valid texts of the types that are stored as text, as regular expressions by type. The runner supplies them.
+TEXT_PATTERNS = {}
+NAMES = {arrow_type: name for name, arrow_type in NATIVE.items()}
+TIMESTAMP_UNITS = {'TIMESTAMP_S': 's', 'TIMESTAMP_MS': 'ms', 'TIMESTAMP': 'us', 'TIMESTAMP_NS': 'ns'}
+LIST_TYPES = (pa.ListType, pa.LargeListType, pa.FixedSizeListType, pa.ListViewType, pa.LargeListViewType)
+EQUIVALENTS = {
+    pa.large_string(): pa.string(),
+    pa.string_view(): pa.string(),
+    pa.large_binary(): pa.binary(),
+    pa.binary_view(): pa.binary(),
+    pa.float16(): pa.float32(),
+    pa.date64(): pa.date32(),
+    pa.time32('s'): pa.time64('us'),
+    pa.time32('ms'): pa.time64('us'),
+}
+
+
+def from_array(array, hint):
+    """Returns the stored array and its column type."""
+    arrow_type = array.type
+    if types.is_null(arrow_type):
+        return nulls(len(array), hint)
+    if isinstance(arrow_type, pa.BaseExtensionType):
+        return _from_extension(array)
+    if types.is_dictionary(arrow_type):
+        return from_array(array.dictionary_decode(), hint)
+    if types.is_map(arrow_type):
+        entries = array.view(pa.list_(pa.struct([arrow_type.key_field, arrow_type.item_field])))
+        keys, values = entries.flatten().flatten()
+        lengths = entries.value_lengths().to_pylist()
+        return map_of(lengths, from_array(keys, hint.get('key', NULL)), from_array(values, hint.get('value', NULL)))
+    if isinstance(arrow_type, LIST_TYPES):
+        return list_of(array.value_lengths().to_pylist(), from_array(array.flatten(), hint.get('item', NULL)), hint)
+    if types.is_struct(arrow_type) and arrow_type.num_fields > 0:
+        names, hints = [field.name for field in arrow_type], field_types(hint)
+        return struct_of(names, [from_array(field, hints.get(name, NULL)) for name, field in zip(names, array.flatten())], array.is_null())
+    if types.is_fixed_size_binary(arrow_type):
+        array = array.cast(pa.binary())
+    elif arrow_type in EQUIVALENTS:
+        array = array.cast(EQUIVALENTS[arrow_type])
+    return _restore_hint(array, hint) or _from_scalars(array)
+
+
+def _from_extension(array):
+    name = {'arrow.uuid': 'UUID', 'arrow.json': 'JSON'}.get(array.type.extension_name)
+    if name is None:
+        raise Unsupported(f'the type {array.type}; cast it to a standard type of Arrow')
+    stored = stored_type(scalar(name))
+    return pa.ExtensionArray.from_storage(stored, array.storage.cast(stored.storage_type)), scalar(name)
+
+
+def _restore_hint(array, hint):
+    arrow_type, name = array.type, hint.get('name')
+    restored = None
+    if types.is_string(arrow_type) and (is_valid := _text_check(hint)):
+        restored = array if all(map(is_valid, array.drop_null().unique().to_pylist())) else None
+    elif name == 'UUID' and types.is_binary(arrow_type):
+        restored = try_cast(array, pa.binary(16))
+    elif name in ('HUGEINT', 'UHUGEINT') and (types.is_integer(arrow_type) or arrow_type == HUGE_INTEGER):
+        is_in_range = name == 'HUGEINT' or all(value >= 0 for value in array.drop_null().to_pylist())
+        restored = array.cast(HUGE_INTEGER) if is_in_range else None
+    elif name in TIMESTAMP_UNITS and types.is_timestamp(arrow_type) and arrow_type.tz is None:
+        restored = try_cast(array, pa.timestamp(TIMESTAMP_UNITS[name]))
+    elif name in ('TIME', 'TIME_NS') and types.is_time(arrow_type):
+        restored = array
+    stored = None if restored is None else try_cast(restored, stored_type(hint))
+    return None if stored is None else (stored, hint)
+
+
+def _text_check(hint):
+    if hint['kind'] == 'enum':
+        return set(hint['values']).__contains__
+    if hint.get('name') == 'JSON':
+        return _is_json
+    pattern = TEXT_PATTERNS.get(hint.get('name'))
+    return pattern and re.compile(pattern, re.ASCII).fullmatch
+
+
+def _is_json(text):
+    try:
+        json.loads(text)
+        return True
+    except ValueError:
+        return False
+
+
+def _from_scalars(array):
+    arrow_type = array.type
+    if arrow_type in NAMES:
+        return array, scalar(NAMES[arrow_type])
+    if types.is_decimal(arrow_type):
+        scale = max(0, arrow_type.scale)
+        column_type = {'kind': 'decimal', 'width': min(DECIMAL_WIDTH_MAX, max(arrow_type.precision, scale)), 'scale': scale}
+        stored = try_cast(array, stored_type(column_type)) if scale <= DECIMAL_WIDTH_MAX else None
+        if stored is None:
+            raise Unsupported(f'the type {arrow_type}, but a decimal has at most {DECIMAL_WIDTH_MAX} digits; round it, or cast it to string')
+        return stored, column_type
+    if types.is_timestamp(arrow_type):
+        name = 'TIMESTAMP' if arrow_type.tz is None else 'TIMESTAMP WITH TIME ZONE'
+        return _in_microseconds(array, NATIVE[name]), scalar(name)
+    if types.is_duration(arrow_type):
+        spans = _in_microseconds(array, pa.duration('us')).to_pylist()
+        return pa.array([None if span is None else _interval_text(span) for span in spans], pa.string()), scalar('INTERVAL')
+    raise Unsupported(f'the type {arrow_type}, which SQL lacks; cast it, for example to string')
+
+
+def _in_microseconds(array, arrow_type):
+    stored = try_cast(array, arrow_type)
+    if stored is None:
+        raise Unsupported(f'the type {array.type}, with values that microseconds would change; round them, or cast them to string')
+    return stored
+
+
+def _interval_text(span):
+    sign, span = ('-' if span < datetime.timedelta() else ''), abs(span)
+    time = (datetime.datetime.min + datetime.timedelta(seconds=span.seconds, microseconds=span.microseconds)).time()
+    return f'{sign}{span.days} days {sign}{time.isoformat()}'

@@ -1,0 +1,71 @@
+"""Takes the columns out of the tables of Arrow, pandas and Polars. A library that the function has not imported is not imported here either."""
+import sys
+
+import pyarrow as pa
+
+# Tables are converted in slices of about this size, which keeps the offsets of strings and lists within 32 bits.
+SLICE_BYTES = 64 << 20
+
+
+def batches_of(value):
+    """Returns an iterable of batches, or None if the value is not a table. A batch lists pairs of a name and an Arrow array or a pandas Series."""
+    pandas, polars = sys.modules.get('pandas'), sys.modules.get('polars')
+    if pandas and isinstance(value, (pandas.DataFrame, pandas.Series)):
+        return _from_pandas(value.to_frame() if isinstance(value, pandas.Series) else value, pandas)
+    if polars and isinstance(value, polars.LazyFrame):
+        value = value.collect()
+    if polars and isinstance(value, polars.DataFrame):
+        value = value.to_arrow()
+    if isinstance(value, pa.Table):
+        return _from_arrow(value.schema, value.to_batches())
+    if isinstance(value, pa.RecordBatch):
+        return _from_arrow(value.schema, [value])
+    return _from_arrow(value.schema, value) if isinstance(value, pa.RecordBatchReader) else None
+
+
+def rows_within(limit_bytes, rows, size_bytes):
+    return max(1, rows * limit_bytes // max(1, size_bytes))
+
+
+def _from_arrow(schema, batches):
+    is_empty = True
+    for batch in batches:
+        step = rows_within(SLICE_BYTES, batch.num_rows, batch.nbytes)
+        for start in range(0, batch.num_rows, step):
+            is_empty = False
+            yield list(zip(schema.names, batch.slice(start, step).columns))
+    if is_empty:
+        yield [(field.name, pa.nulls(0, field.type)) for field in schema]
+
+
+def _from_pandas(frame, pandas):
+    step = rows_within(SLICE_BYTES, len(frame), int(frame.memory_usage().sum()))
+    for start in range(0, max(1, len(frame)), step):
+        part = frame.iloc[start : start + step] if len(frame) > step else frame
+        columns = [(_column_name(label), series) for label, series in part.items()]
+        yield _index_columns(part.index, dict(columns), pandas) + columns
+
+
+def _column_name(label):
+    return '_'.join(str(level) for level in label if level != '') if isinstance(label, tuple) else str(label)
+
+
+def _index_columns(index, columns, pandas):
+    """The levels of an index become columns, except for row numbers and for copies of a column."""
+    levels = []
+    for number, label in enumerate(index.names):
+        level = index.get_level_values(number)
+        if label is None and (len(level) == 0 or pandas.api.types.is_integer_dtype(level)):
+            continue
+        name = _column_name(label) if label is not None else 'index' if index.nlevels == 1 else f'level_{number}'
+        if name not in columns or not level.equals(pandas.Index(columns[name])):
+            levels.append((name, level.to_series()))
+    return levels
+
+
+def series_values(series):
+    """Returns an Arrow array, or a list for a column of arbitrary objects. In pandas, NaN means null."""
+    if series.dtype == object and sys.modules['pandas'].api.types.infer_dtype(series, skipna=True) != 'string':
+        return [None if is_null else value for value, is_null in zip(series.tolist(), series.isna().tolist())]
+    array = pa.array(series, from_pandas=True)
+    return array.combine_chunks() if isinstance(array, pa.ChunkedArray) else array

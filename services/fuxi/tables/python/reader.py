@@ -1,0 +1,129 @@
+"""Reads a function's input. The runner fetches it in pieces: local Parquet files, each with the range of rows to read."""
+import datetime
+import os
+import re
+
+import pyarrow as pa
+import pyarrow.parquet as pq
+
+from .columns import stored_type, try_cast
+from .failures import Refusal
+from .frames import rows_within
+from .writer import naming_column
+
+READ_ROWS_MAX = 65_536
+READ_BYTES_MAX = 16 << 20
+FILE_BUFFER_BYTES = 1 << 20
+SAMPLE_ROWS = 64
+# Matches the intervals that a timedelta holds exactly: no months, less than 24 hours, and one sign.
+DURATION = re.compile(r'(?=(-?))(?:\1(\d{1,8}) days? ?)?(?:\1([01]\d|2[0-3]):(\d\d):(\d\d)(?:\.(\d+))?)?')
+
+
+class TableReader:
+    def __init__(self, directory, columns, next_piece):
+        self._directory = directory
+        self._columns = columns
+        self._next_piece = next_piece
+        fields = []
+        for column in columns:
+            with naming_column(column['name']):
+                fields.append((column['name'], stored_type(column['type'])))
+        self._schema = pa.schema(fields)
+
+    def whole(self):
+        return self._table(list(self._read(READ_ROWS_MAX, READ_BYTES_MAX)))
+
+    def empty(self):
+        return self._table([])
+
+    def batches(self, rows_max, bytes_max):
+        waiting, rows, size = [], 0, 0
+        for batch in self._read(min(rows_max, READ_ROWS_MAX), min(bytes_max, READ_BYTES_MAX)):
+            while batch.num_rows > 0:
+                part = batch.slice(0, min(rows_max - rows, rows_within(bytes_max - size, batch.num_rows, batch.nbytes)))
+                batch = batch.slice(part.num_rows)
+                waiting.append(part)
+                rows, size = rows + part.num_rows, size + part.nbytes
+                if batch.num_rows > 0 or rows >= rows_max or size >= bytes_max:
+                    yield self._table(waiting)
+                    waiting, rows, size = [], 0, 0
+        if waiting:
+            yield self._table(waiting)
+
+    def _read(self, rows_max, bytes_max):
+        for piece in iter(self._next_piece, None):
+            try:
+                yield from self._read_piece(piece, rows_max, bytes_max)
+            except (pa.ArrowInvalid, pa.ArrowNotImplementedError, OSError) as error:
+                raise Refusal(f"{piece['source']} can't be read: {error}", 'InputCorrupt') from None
+
+    def _read_piece(self, piece, rows_max, bytes_max):
+        path = os.path.join(self._directory, piece['file'])
+        with pq.ParquetFile(path, buffer_size=FILE_BUFFER_BYTES, pre_buffer=False, coerce_int96_timestamp_unit='us') as file:
+            skip, left = piece['skip'], piece['rows']
+            for batch in file.iter_batches(min(rows_max, _rows_to_read(file, bytes_max)), use_threads=pa.cpu_count() > 1):
+                part = batch.slice(min(skip, batch.num_rows), left)
+                skip, left = max(0, skip - batch.num_rows), left - part.num_rows
+                if part.num_rows > 0:
+                    yield self._conform(part, piece['source'])
+                if left == 0:
+                    return
+        if left > 0:
+            raise Refusal(f"{piece['source']} has fewer rows than its footer says", 'InputCorrupt')
+
+    def _conform(self, batch, source):
+        """Gives a batch the table's columns and types. A file may lack columns, or have narrower types."""
+        stored = {name.lower(): array for name, array in zip(batch.schema.names, batch.columns)}
+        arrays = []
+        for column, field in zip(self._columns, self._schema):
+            array = stored.get(column.get('key', field.name).lower())
+            if array is None or array.null_count == len(array):
+                arrays.append(pa.nulls(batch.num_rows, field.type))
+            elif (cast := try_cast(array, field.type)) is not None:
+                arrays.append(cast)
+            else:
+                raise Refusal(f'the column "{field.name}" of {source} has the type {array.type}, and {field.type} would change its values; cast it in SQL')
+        return pa.RecordBatch.from_arrays(arrays, schema=self._schema)
+
+    def _table(self, batches):
+        table = pa.Table.from_batches(batches, self._schema)
+        for index, column in enumerate(self._columns):
+            convert = NATURAL_TYPES.get(column['type'].get('name'))
+            if convert and (natural := convert(table[index])) is not None:
+                table = table.set_column(index, column['name'], natural)
+        return table
+
+
+def _rows_to_read(file, bytes_max):
+    """Estimates how many rows fit. The footer's sizes are too low for long values in a dictionary, so a few rows are sampled too."""
+    groups = [file.metadata.row_group(index) for index in range(file.num_row_groups)]
+    sizes = [(group.num_rows, group.total_byte_size) for group in groups if group.num_rows > 0]
+    rows = min((rows_within(bytes_max, *size) for size in sizes), default=1)
+    if min(rows, file.metadata.num_rows) <= SAMPLE_ROWS:
+        return rows
+    sample = next(file.iter_batches(SAMPLE_ROWS, use_threads=False))
+    return min(rows, rows_within(bytes_max, sample.num_rows, sample.nbytes))
+
+
+def _durations(column):
+    spans = []
+    for text in column.to_pylist():
+        match = text and DURATION.fullmatch(text)
+        if text and not match:
+            return None
+        spans.append(match and _timedelta(*match.groups('')))
+    return pa.array(spans, pa.duration('us'))
+
+
+def _timedelta(sign, days, hours, minutes, seconds, fraction):
+    days, hours, minutes, seconds, micros = (int(part or 0) for part in (days, hours, minutes, seconds, fraction.ljust(6, '0')))
+    span = datetime.timedelta(days=days, hours=hours, minutes=minutes, seconds=seconds, microseconds=micros)
+    return -span if sign else span
+
+
+def _integers(column):
+    return try_cast(column, pa.int64())
+
+
+# Conversions to more convenient types than the stored ones. Each returns None if a value would change.
+NATURAL_TYPES = {'HUGEINT': _integers, 'UHUGEINT': _integers, 'INTERVAL': _durations}

@@ -1,0 +1,199 @@
+"""
+Calls a user's Python function for each attempt of its task. It reads requests from file descriptor 3 and answers on 4, as JSON lines (see
+function-messages.ts). This package is imported before the user's directory is on the path, so that no file of the user shadows a module it needs.
+"""
+import faulthandler
+import importlib.util
+import inspect
+import json
+import os
+import sys
+from collections.abc import AsyncIterable, Iterable, Mapping
+
+from .failures import Refusal, describe
+
+try:
+    from . import arrays
+    from .reader import TableReader
+    from .writer import TableWriter
+
+    ARROW_PROBLEM = None
+except (ImportError, AttributeError) as error:
+    ARROW_PROBLEM = f'a Python function that reads or writes a table needs a recent pyarrow: {error}'
+
+
+class Channel:
+    def __init__(self):
+        for descriptor in (3, 4):
+            os.set_inheritable(descriptor, False)
+        self._requests = os.fdopen(3, 'rb')
+        self._answers = os.fdopen(4, 'wb')
+
+    def receive(self):
+        line = self._requests.readline()
+        if not line:
+            os._exit(0)  # Threads of the function may still run.
+        return json.loads(line)
+
+    def send(self, message):
+        self._answers.write(json.dumps(message).encode() + b'\n')
+        self._answers.flush()
+
+    def next_piece(self):
+        self.send({'kind': 'next'})
+        return self.receive()
+
+
+def load(directory, file, name):
+    """Imports the file under its module name, so that `multiprocessing` can find its functions. A class is constructed."""
+    path = os.path.join(directory, file)
+    sys.path[:0] = dict.fromkeys([os.path.dirname(path), directory])
+    module_name = os.path.splitext(file)[0].replace('/', '.')
+    if module_name in sys.modules:
+        module_name = f'task_{module_name}'
+    spec = importlib.util.spec_from_file_location(module_name, path)
+    module = sys.modules[module_name] = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(module)
+    found = getattr(module, name, None)
+    if not callable(found):
+        own = [key for key, value in vars(module).items() if callable(value) and getattr(value, '__module__', None) == module_name]
+        raise Refusal(f'{file} has no function or class "{name}"' + (f"; it has {', '.join(own)}" if own else ''), 'ProgramNotFound')
+    if not inspect.isclass(found):
+        return found
+    check_signature(found, name, [], {})
+    instance = found()
+    if not callable(instance):
+        raise Refusal(f'the class {name} of {file} has no method __call__', 'ProgramNotFound')
+    return instance
+
+
+def check_signature(function, name, arguments, values):
+    try:
+        signature = inspect.signature(function, follow_wrapped=False)
+    except ValueError:
+        return  # Some built-in functions have none.
+    try:
+        signature.bind(*arguments, **values)
+    except TypeError as error:
+        call = ', '.join([*arguments, *(f'{key}=…' for key in values)])
+        raise Refusal(f"{name}{signature} can't be called as {name}({call}): {error}") from None
+
+
+class Discarder:
+    """Takes the place of the writer in a task without output."""
+
+    def __init__(self):
+        self.rows = 0
+
+    def add_row(self, _row):
+        self.rows += 1
+
+    def add(self, value):
+        shape = getattr(value, 'shape', None)
+        if not shape and _is_collection(value):
+            return False
+        self.rows += shape[0] if shape else isinstance(value, Mapping)
+        return True
+
+    def close(self):
+        return []
+
+
+def _is_collection(value):
+    return isinstance(value, Iterable) and not isinstance(value, (str, bytes, Mapping))
+
+
+class Server:
+    def __init__(self, channel):
+        self._channel = channel
+        self._function = None
+        self._loop = None
+        self._variables = {}
+
+    def run(self, request):
+        for name in self._variables:
+            os.environ.pop(name, None)
+        self._variables = request['variables']
+        os.environ.update(self._variables)
+        source, values = request.get('input'), request['values']
+        if ARROW_PROBLEM and (source or request['hasOutput']):
+            raise Refusal(ARROW_PROBLEM, 'ProgramNotFound')
+        if self._function is None:
+            self._function = load(request['programDirectory'], request['file'], request['name'])
+        check_signature(self._function, request['name'], ['table'] if source else [], values)
+        writer = Discarder()
+        if request['hasOutput']:
+            arrays.TEXT_PATTERNS.update(request['textPatterns'])
+            writer = TableWriter(request['directory'], source['columns'] if source else [], request['metadataKey'])
+        for arguments in self._calls(request['directory'], source):
+            self._collect(self._function(*arguments, **values), writer)
+        segments = writer.close()
+        return {'kind': 'done', 'segments': segments, 'droppedRows': 0 if request['hasOutput'] else writer.rows}
+
+    def _calls(self, directory, source):
+        if not source:
+            yield ()
+            return
+        reader = TableReader(directory, source['columns'], self._channel.next_piece)
+        batch = source.get('batch')
+        if not batch:
+            yield (reader.whole(),)
+            return
+        is_empty = True
+        for table in reader.batches(batch['rows'], batch['bytes']):
+            is_empty = False
+            yield (table,)
+        if is_empty and batch['callsIfEmpty']:
+            yield (reader.empty(),)
+
+    def _collect(self, result, writer):
+        if inspect.isawaitable(result) or isinstance(result, AsyncIterable):
+            import asyncio  # Its import takes longer than a small call.
+
+            # One loop serves all calls, because the clients that a class keeps are bound to their loop.
+            self._loop = self._loop or asyncio.new_event_loop()
+            self._loop.run_until_complete(self._collect_async(result, writer))
+        else:
+            _add(result, writer)
+
+    async def _collect_async(self, result, writer):
+        if inspect.isawaitable(result):
+            result = await result
+        if not isinstance(result, AsyncIterable):
+            return _add(result, writer)
+        async for item in result:
+            _add(item, writer)
+
+
+def _add(result, writer):
+    if result is None or writer.add(result):
+        return
+    if not _is_collection(result):
+        raise Refusal(f'the function returned a value of the type {type(result).__name__}, instead of dictionaries or tables')
+    add_row = writer.add_row
+    for item in result:
+        if type(item) is dict:
+            add_row(item)
+        else:
+            _add(item, writer)
+
+
+def main():
+    faulthandler.enable(all_threads=False)
+    channel = Channel()
+    server, pid = Server(channel), os.getpid()
+    while True:
+        request = channel.receive()
+        request['programDirectory'] = os.path.realpath(request['programDirectory'])
+        try:
+            answer = server.run(request)
+        except BaseException as error:
+            if os.getpid() != pid:
+                raise  # A process that the function has forked is ending.
+            answer = describe(error, request['programDirectory'])
+        if os.getpid() != pid:
+            os._exit(0)
+        for stream in (sys.stdout, sys.stderr):
+            if stream and not getattr(stream, 'closed', False):
+                stream.flush()
+        channel.send(answer)

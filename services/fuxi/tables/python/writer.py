@@ -1,0 +1,184 @@
+"""
+Writes what a function returns to Parquet files, called segments. A new segment begins whenever a column or a type changes, and the runner merges
+them. So rows stream to disk, although the final columns are known only at the end.
+"""
+import contextlib
+import json
+import os
+from collections.abc import Mapping
+
+import pyarrow as pa
+import pyarrow.parquet as pq
+
+from .arrays import from_array
+from .columns import NULL, Unsupported, nulls, try_cast
+from .failures import Refusal
+from .frames import batches_of, rows_within, series_values
+from .objects import SMALL_TYPES, VALUE_BYTES, Snapshots, from_objects
+
+# The estimated size of the dictionaries that are converted together.
+ROWS_BYTES = 16 << 20
+# Smaller batches are collected into one row group, and larger ones are split.
+GROUP_BYTES_MIN = 4 << 20
+GROUP_BYTES_MAX = 32 << 20
+WAITING_BATCHES_MAX = 1000
+# A column falls back to plain encoding when its dictionary reaches this size. Hashing many distinct values would take most of the writing time.
+DICTIONARY_BYTES_MAX = 64 << 10
+
+
+@contextlib.contextmanager
+def naming_column(name):
+    try:
+        yield
+    except Unsupported as error:
+        raise Refusal(f'the column "{name}" has {error}') from None
+    except (pa.ArrowInvalid, pa.ArrowTypeError, pa.ArrowNotImplementedError, OverflowError, UnicodeError) as error:
+        raise Refusal(f'the column "{name}" has values that SQL can\'t hold ({error}); convert them, for example to str') from None
+
+
+class TableWriter:
+    def __init__(self, directory, input_columns, metadata_key):
+        self._directory = directory
+        self._input_types = {column['name']: column['type'] for column in input_columns}
+        self._metadata_key = metadata_key
+        self._rows = []
+        self._snapshots = Snapshots()
+        self._segment = None
+        self._segments = []
+        # Empty dictionaries that came before any column was known.
+        self._empty_rows = 0
+
+    def add_row(self, row):
+        copy = dict(row)
+        size = VALUE_BYTES * (len(copy) + 1)
+        for name, value in row.items():
+            kind = type(value)
+            if kind is str:
+                size += len(value)
+            elif kind not in SMALL_TYPES:
+                try:
+                    copy[name] = self._snapshots.copy(value)
+                except Unsupported as error:
+                    raise Refusal(f'the column "{name}" has {error}') from None
+        self._rows.append(copy)
+        self._snapshots.bytes += size
+        if self._snapshots.bytes >= ROWS_BYTES:
+            self._flush_rows()
+
+    def add(self, value):
+        """Adds a row or a table. Returns False for any other value."""
+        if isinstance(value, Mapping):
+            self.add_row(value)
+            return True
+        batches = batches_of(value)
+        if batches is None:
+            return False
+        self._flush_rows()
+        for columns in batches:
+            if columns:
+                self._add_batch(columns, len(columns[0][1]))
+        return True
+
+    def close(self):
+        """Returns the segments, for the runner."""
+        self._flush_rows()
+        if self._empty_rows:
+            raise Refusal('the function returned only empty dictionaries, but a table needs a column')
+        self._end_segment()
+        return self._segments
+
+    def _flush_rows(self):
+        rows, self._rows, self._snapshots.bytes = self._rows, [], 0
+        if rows:
+            names = list(rows[0])
+            if len(set().union(*rows)) > len(names):
+                names = list({name: None for row in rows for name in row})
+            self._add_batch([(name, [row.get(name) for row in rows]) for name in names], len(rows))
+
+    def _add_batch(self, columns, count):
+        known = self._segment.types if self._segment else {}
+        if not columns and not known:
+            self._empty_rows += count
+            return
+        _check_names([name for name, _ in columns])
+        # A column keeps its position, and is null where a batch lacks it.
+        typed = dict.fromkeys(known)
+        for name, values in columns:
+            with naming_column(name):
+                typed[name] = self._convert(values, known.get(name, NULL), self._input_types.get(name, NULL))
+        typed = {name: column or nulls(count, known[name]) for name, column in typed.items()}
+        _check_names(list(typed))
+        types = {name: column_type for name, (_, column_type) in typed.items()}
+        batch = pa.RecordBatch.from_arrays([array for array, _ in typed.values()], list(typed))
+        if types != known:
+            self._end_segment()
+            self._segment = Segment(self._directory, f'{len(self._segments)}.parquet', batch.schema, types, self._metadata_key)
+        if self._empty_rows:
+            self._segment.add(pa.RecordBatch.from_arrays([pa.nulls(self._empty_rows, each) for each in batch.schema.types], list(typed)))
+            self._empty_rows = 0
+        self._segment.add(batch)
+
+    def _convert(self, values, earlier_type, input_type):
+        hint = input_type if earlier_type == NULL else earlier_type
+        if not isinstance(values, (list, pa.Array)):
+            values = series_values(values)
+            if isinstance(values, list):
+                values = Snapshots().copy(values)
+        if isinstance(values, list):
+            return from_objects(values, hint)
+        if earlier_type != NULL and values.null_count == len(values):
+            return nulls(len(values), earlier_type)
+        # pandas has floats in the batches where an integer column has nulls.
+        if earlier_type.get('name') == 'DOUBLE' and pa.types.is_integer(values.type):
+            if (floats := try_cast(values, pa.float64())) is not None:
+                return floats, earlier_type
+        return from_array(values, hint)
+
+    def _end_segment(self):
+        if self._segment:
+            self._segments.append(self._segment.close())
+
+
+def _check_names(names):
+    seen = set()
+    for name in names:
+        if not isinstance(name, str) or name == '':
+            raise Refusal(f'the name of a column must be a str that is not empty, and not {name!r}')
+        if name.lower() in seen:
+            raise Refusal(f'two columns have the name "{name}", or differ from it only in case; rename one')
+        seen.add(name.lower())
+
+
+class Segment:
+    def __init__(self, directory, file, schema, types, metadata_key):
+        self.types = types
+        self._file = file
+        self._schema = schema
+        self._writer = pq.ParquetWriter(os.path.join(directory, file), schema, store_schema=False, dictionary_pagesize_limit=DICTIONARY_BYTES_MAX)
+        self._writer.add_key_value_metadata({metadata_key: json.dumps([{'name': name, 'type': each} for name, each in types.items()])})
+        self._waiting = []
+        self._waiting_bytes = 0
+        self._rows = 0
+
+    def add(self, batch):
+        if batch.num_rows == 0:
+            return
+        self._rows += batch.num_rows
+        self._waiting_bytes += batch.nbytes
+        if self._waiting_bytes >= GROUP_BYTES_MIN or len(self._waiting) >= WAITING_BATCHES_MAX:
+            self._waiting.append(batch)
+            self._flush()
+        else:
+            # The batch is copied, because it may share memory with a NumPy array that the function fills again.
+            self._waiting.append(pa.RecordBatch.from_arrays([pa.concat_arrays([array]) for array in batch.columns], schema=self._schema))
+
+    def close(self):
+        self._flush()
+        self._writer.close()
+        return {'file': self._file, 'rows': self._rows}
+
+    def _flush(self):
+        if self._waiting:
+            table = pa.Table.from_batches(self._waiting, self._schema)
+            self._writer.write_table(table, row_group_size=rows_within(GROUP_BYTES_MAX, table.num_rows, self._waiting_bytes))
+        self._waiting, self._waiting_bytes = [], 0

@@ -1,0 +1,59 @@
+/** Starts the process that calls a user's function, in the same sandbox and with the same environment as a command. */
+import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname, join, relative } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import type { FunctionProgram } from '../contract.ts';
+import { type CommandProcess, spawnCommand } from '../runner/command-process.ts';
+import { programEnvironment } from '../runner/environment.ts';
+import type { AttemptAssignment } from '../runner/messages.ts';
+import type { RunnerServices } from '../runner/runner-services.ts';
+import { sandboxed } from '../runner/sandbox.ts';
+import { threadsFor } from './attempt-database.ts';
+
+/** Moves the channel to the descriptors 3 and 4, so that the function reads nothing from standard input, and all that it prints goes to the log. */
+const REDIRECT = 'exec "$@" 3<&0 4>&1 </dev/null >&2';
+/** Arrow, OpenBLAS, MKL and torch follow the first. */
+const THREAD_VARIABLES = ['OMP_NUM_THREADS', 'POLARS_MAX_THREADS', 'RAYON_NUM_THREADS', 'NUMEXPR_NUM_THREADS'];
+/** The share of the container's memory for the heap of a TypeScript function. */
+const HEAP_SHARE = 0.75;
+const SERVER_PACKAGE = '_feitian';
+
+/** The path under which the program sees a file of the container's `tmp` directory. */
+export const seenByProgram = (path: string, { sandbox, tmpDirectory }: RunnerServices): string =>
+  sandbox?.hasNamespaces ? join('/tmp', relative(tmpDirectory, path)) : path;
+
+export function startFunction({ language }: FunctionProgram, assignment: AttemptAssignment, services: RunnerServices): CommandProcess {
+  const { sandbox, tmpDirectory, workDirectory } = services;
+  const server = seenByProgram(copyServer(language, join(tmpDirectory, '.feitian', SERVER_PACKAGE)), services);
+  const command = ['sh', '-c', REDIRECT, 'feitian', ...(language === 'python' ? pythonCommand(server) : nodeCommand(server, assignment))];
+  const { image, network } = assignment;
+  const start = sandbox ? sandboxed(command, sandbox, { workDirectory, tmpDirectory, image, network }) : { command, options: {}, env: {} };
+  const threads = Object.fromEntries(THREAD_VARIABLES.map((name) => [name, String(threadsFor(assignment.resources))]));
+  const env = { ...threads, ...programEnvironment(assignment, services), ...start.env };
+  return spawnCommand({ command: start.command, directory: workDirectory, env, hasInput: true }, start.options);
+}
+
+/** The server's files are copied, because the sandbox user may be unable to read Feitian's directory, and an image lacks it. */
+function copyServer(language: FunctionProgram['language'], directory: string): string {
+  const source = fileURLToPath(new URL(language === 'python' ? './python' : './javascript', import.meta.url));
+  mkdirSync(directory, { recursive: true });
+  for (const each of [dirname(directory), directory]) chmodSync(each, 0o755);
+  for (const name of readdirSync(source).filter((each) => /\.(py|mjs)$/.test(each))) {
+    writeFileSync(join(directory, name), readFileSync(join(source, name)));
+    chmodSync(join(directory, name), 0o644);
+  }
+  return directory;
+}
+
+function pythonCommand(server: string): string[] {
+  // The server's directory replaces the working directory on the path.
+  const main = `import sys; sys.path = [sys.argv.pop(), *filter(None, sys.path)]; from ${SERVER_PACKAGE}.serve import main; main()`;
+  return ['python3', '-u', '-c', main, dirname(server)];
+}
+
+function nodeCommand(server: string, { image, resources }: AttemptAssignment): string[] {
+  const loader = join(dirname(createRequire(import.meta.url).resolve('tsx/package.json')), 'dist/esm/api/index.mjs');
+  const heap = `--max-old-space-size=${Math.floor(resources.memoryMiB * HEAP_SHARE)}`;
+  return [image ? 'node' : process.execPath, heap, join(server, 'serve.mjs'), pathToFileURL(loader).href];
+}
