@@ -11,7 +11,8 @@ export const workerRole = {
     { resource: uriOf('nuwa'), operations: ['admin'] },
     { resource: uriOf('pangu'), operations: ['read', 'write', 'admin'] },
     { resource: uriOf('fuxi'), operations: ['read', 'write', 'run', 'admin'] },
-    { resource: uriOf('dayu'), operations: ['read', 'write', 'run', 'admin'] },
+    // `peer` reads secrets, to mask them in the values that get into a job's history.
+    { resource: uriOf('dayu'), operations: ['read', 'write', 'run', 'admin', 'peer'] },
     // To read the alerts that start automatic repairs.
     { resource: uriOf('shennong'), operations: ['read'] },
     { resource: uriOf('zhongkui', 'revoked'), operations: ['write'] },

@@ -14,7 +14,7 @@ export type { SecretStore } from './store.ts';
 export interface Secrets {
   /** Which of the references in a document have no value. For the worker. A reference that `bind` has returned counts as missing. */
   missing(group: string, names: readonly string[]): Promise<string[]>;
-  /** The values by reference. For Tubo. Errors: UnknownSecret, UnreadableSecret. */
+  /** The values by reference. For Tubo and the worker. Errors: UnknownSecret, UnreadableSecret. */
   read(group: string, names: readonly string[]): Promise<Record<string, string>>;
   /** Stores the current credentials of the resources. For the worker, which checks `bindingPermissions`. Errors: UnknownResource, CannotBind. */
   bind(group: string, binding: Binding): Promise<Bound>;

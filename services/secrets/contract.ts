@@ -139,7 +139,7 @@ export const secretsService = defineService('secrets', {
       response: z.object({ names: z.array(z.string()) }),
       access: { operation: 'admin', on: rootResourceOf('fuxi') },
     }),
-    /** Only Tubo and Dayu's master have this right. Errors: UnknownSecret, UnreadableSecret. */
+    /** Only Tubo, the worker and Dayu's master have this right. Errors: UnknownSecret, UnreadableSecret. */
     read: idempotentMethod({
       request: referencesSchema,
       response: z.object({ values: z.record(z.string(), z.string()) }),

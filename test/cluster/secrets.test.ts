@@ -42,7 +42,7 @@ async function connectAs(keyFile: string): Promise<TestCluster['kuafu']> {
 const NODE_KEY = 'services/node/node-1.pem';
 const DENIED = { code: 'PermissionDenied' };
 
-test('people set and list the secrets of their groups, and only nodes read them', async () => {
+test('people set and list the secrets of their groups, and only roles read them', async () => {
   setSecret('two\nlines\n\n', 'KEY', '--group', 'research');
   expect(JSON.parse(await run('secret', 'list', '--group', 'research/search', '--json'))).toEqual([
     { name: 'KEY', group: 'research', updatedAtMs: expect.any(Number), updatedBy: 'user/admin' },
