@@ -44,7 +44,8 @@ function mergeColumn(variants: readonly PartColumn[]): MergedColumn {
   const isWidened = new Set(variants.map(({ type }) => JSON.stringify(type))).size > 1;
   const filled = variants.filter((each) => !each.hasOnlyNulls);
   if (filled.length === 0) return { name, type: variants.find(({ type }) => type.kind !== 'null')?.type ?? { kind: 'null' }, isWidened };
-  const magnitude = filled.reduce((max, each) => Math.max(max, each.magnitude), 0);
+  // Nanoseconds are never widened, so their magnitude does not matter.
+  const magnitude = filled.reduce((max, each) => (typeSql(each.type) === 'TIMESTAMP_NS' ? max : Math.max(max, each.magnitude)), 0);
   const isFromText = filled.every((each) => each.also !== undefined || typeSql(each.type) === 'VARCHAR');
   let type: ColumnType = { kind: 'null' };
   for (const each of filled) {

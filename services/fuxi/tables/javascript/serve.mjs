@@ -3,7 +3,7 @@
  * lines (see function-messages.ts). The first argument is the URL of the TypeScript loader.
  */
 import { createReadStream, read, realpathSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { decoderOf } from './decode.mjs';
@@ -31,7 +31,7 @@ const send = (message) => writeFileSync(ANSWERS, `${JSON.stringify(message)}\n`)
 
 /** Sends the result of an attempt, after all that the function has printed. */
 async function answer(message) {
-  await Promise.all([process.stdout, process.stderr].map((stream) => new Promise((resolve) => stream.write('', resolve))));
+  await Promise.all([process.stdout, process.stderr].map((stream) => new Promise((written) => stream.write('', written))));
   send(message);
 }
 
@@ -128,7 +128,8 @@ async function run(request) {
   return { kind: 'done', segments: writer.close(), droppedRows };
 }
 
-let programDirectory = process.cwd();
+const workDirectory = process.cwd();
+let programDirectory = workDirectory;
 /** An error outside the call may have damaged any state, so the process ends. It is killed, because `exit` would wait for a pending read. */
 const failAndEnd = (error) => answer(describe(error, programDirectory)).then(() => process.kill(process.pid, 'SIGKILL'));
 process.on('uncaughtException', failAndEnd);
@@ -136,7 +137,7 @@ process.once('beforeExit', () => failAndEnd(new Refusal('the function waits for 
 process.setSourceMapsEnabled(true);
 for (;;) {
   const request = await receive();
-  programDirectory = realpathSync(request.programDirectory);
+  programDirectory = realpathSync(resolve(workDirectory, request.programDirectory));
   const result = await run({ ...request, programDirectory }).catch((error) => describe(error, programDirectory));
   await new Promise(setImmediate); // Lets an unhandled rejection fail this attempt.
   await answer(result);

@@ -181,10 +181,10 @@ def _add(result, writer):
 def main():
     faulthandler.enable(all_threads=False)
     channel = Channel()
-    server, pid = Server(channel), os.getpid()
+    server, pid, work_directory = Server(channel), os.getpid(), os.getcwd()
     while True:
         request = channel.receive()
-        request['programDirectory'] = os.path.realpath(request['programDirectory'])
+        request['programDirectory'] = os.path.realpath(os.path.join(work_directory, request['programDirectory']))
         try:
             answer = server.run(request)
         except BaseException as error:

@@ -22,8 +22,14 @@ ROWS_BYTES = 16 << 20
 GROUP_BYTES_MIN = 4 << 20
 GROUP_BYTES_MAX = 32 << 20
 WAITING_BATCHES_MAX = 1000
-# A column falls back to plain encoding when its dictionary reaches this size. Hashing many distinct values would take most of the writing time.
-DICTIONARY_BYTES_MAX = 64 << 10
+WRITER_OPTIONS = {
+    # A third smaller than Snappy for a tenth more time, which pays because each byte is uploaded to several replicas.
+    'compression': 'zstd',
+    'compression_level': 1,
+    # A column falls back to plain encoding when its dictionary reaches this size. Hashing many distinct values would double the time.
+    'dictionary_pagesize_limit': 64 << 10,
+    'store_schema': False,
+}
 
 
 @contextlib.contextmanager
@@ -32,7 +38,7 @@ def naming_column(name):
         yield
     except Unsupported as error:
         raise Refusal(f'the column "{name}" has {error}') from None
-    except (pa.ArrowInvalid, pa.ArrowTypeError, pa.ArrowNotImplementedError, OverflowError, UnicodeError) as error:
+    except (RecursionError, pa.ArrowInvalid, pa.ArrowTypeError, pa.ArrowNotImplementedError, OverflowError, UnicodeError) as error:
         raise Refusal(f'the column "{name}" has values that SQL can\'t hold ({error}); convert them, for example to str') from None
 
 
@@ -58,8 +64,9 @@ class TableWriter:
             elif kind not in SMALL_TYPES:
                 try:
                     copy[name] = self._snapshots.copy(value)
-                except Unsupported as error:
-                    raise Refusal(f'the column "{name}" has {error}') from None
+                except (Unsupported, RecursionError):
+                    with naming_column(name):  # Entering it for every value would be slow.
+                        raise
         self._rows.append(copy)
         self._snapshots.bytes += size
         if self._snapshots.bytes >= ROWS_BYTES:
@@ -154,7 +161,7 @@ class Segment:
         self.types = types
         self._file = file
         self._schema = schema
-        self._writer = pq.ParquetWriter(os.path.join(directory, file), schema, store_schema=False, dictionary_pagesize_limit=DICTIONARY_BYTES_MAX)
+        self._writer = pq.ParquetWriter(os.path.join(directory, file), schema, **WRITER_OPTIONS)
         self._writer.add_key_value_metadata({metadata_key: json.dumps([{'name': name, 'type': each} for name, each in types.items()])})
         self._waiting = []
         self._waiting_bytes = 0

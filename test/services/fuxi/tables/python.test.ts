@@ -49,7 +49,9 @@ async def rows():
     await asyncio.sleep(0)
     yield [{'n': np.int32(6)}]
 def pool():
-    with multiprocessing.get_context('spawn').Pool(1) as workers: return {'n': workers.apply(square, [7])}
+    for method in ('fork', 'spawn'):
+        with multiprocessing.get_context(method).Pool(1) as workers: n = workers.apply(square, [7])
+    return {'n': n}
 async def fit(kind):
     return {
         'none': lambda: None,
@@ -65,10 +67,28 @@ async def fit(kind):
     expect(rows.map(({ row }) => row)).toEqual(['1 1.5', '2 3.0 []', '3', '6', '8 [8]', '9 [9]', '10', '11', '49']);
   });
 
+  test('keeps the times of Python and pandas, in any zone and unit', async () => {
+    const source = `import datetime as dt, pandas as pd
+def fit():
+    zone = dt.timezone(dt.timedelta(hours=2))
+    yield {'zoned': dt.datetime(2026, 1, 1, 12, tzinfo=zone), 'plain': dt.datetime(2026, 1, 1), 'span': dt.timedelta(hours=-25)}
+    yield pd.DataFrame({'zoned': [pd.Timestamp('2026-01-01 12:00', tz=zone)], 'plain': [pd.Timestamp('2026-01-01 00:00:00.000000001')]})`;
+    const sql = 'select epoch(zoned)::int as zoned, plain::varchar as plain, span::varchar as span from input';
+    expect(await tasks.rows(await tasks.tableOf(python(source)), sql)).toEqual([
+      { zoned: 1767261600, plain: '2026-01-01 00:00:00', span: '-1 day -01:00:00' },
+      { zoned: 1767261600, plain: '2026-01-01 00:00:00.000000001', span: null },
+    ]);
+  });
+
+  test('runs to its end without an output', async () => {
+    const run = await tasks.run({ ...python("def fit():\n    yield {'any': object()}\n    print('end')"), hasOutput: false });
+    expect(run).toMatchObject({ results: [{ recordsOut: 1 }], logs: ['end\n'] });
+  });
+
   test('keeps keys and wider types that appear late, in bounded memory', async () => {
     const source = `import resource, decimal
 def fit():
-    for n in range(600_000): yield {'n': n, 'text': f'{n:500}', 'late': None, 'point': None if n < 300_000 or n % 999 else {'x': 1}}
+    for n in range(300_000): yield {'n': n, 'text': f'{n:1000}', 'late': None, 'point': None if n < 150_000 or n % 999 else {'x': 1}}
     yield {'n': 0.5, 'late': decimal.Decimal('1.10'), 'new': b'x', 'point': {'y': 'b'}}
     print(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss >> 10)`;
     const run = await tasks.run(python(source));
@@ -81,7 +101,7 @@ def fit():
       new: 'BLOB',
     });
     const totals = 'select count(*) as rows, sum(n) as n, last(late)::varchar as late, last(point) as point from input';
-    expect(await tasks.rows(table, totals)).toEqual([{ rows: 600_001, n: 179_999_700_000.5, late: '1.10', point: { x: null, y: 'b' } }]);
+    expect(await tasks.rows(table, totals)).toEqual([{ rows: 300_001, n: 44_999_850_000.5, late: '1.10', point: { x: null, y: 'b' } }]);
     if (process.platform === 'linux') expect(Number(run.logs[0])).toBeLessThan(300);
   });
 

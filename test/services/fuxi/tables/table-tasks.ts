@@ -17,7 +17,7 @@ import { lacks } from '../../../helpers/requirements.ts';
 export type FilesInput = TaskInput & { kind: 'files'; splits: object };
 export type Failed = AttemptResult & { ok: false };
 
-export interface TaskSpec extends Partial<Pick<AttemptAssignment, 'input' | 'sideInputs' | 'env'>> {
+export interface TaskSpec extends Partial<Pick<AttemptAssignment, 'input' | 'sideInputs'>> {
   program: Program;
   files?: Record<string, string>;
   /** One instance for each. @default one instance for each part of the input */
@@ -40,7 +40,15 @@ export const lacksPythonTables = (): boolean =>
   lacks('pyarrow, pandas and polars', spawnSync('python3', ['-c', FIND_LIBRARIES]).status === 0);
 const FIND_LIBRARIES = "from importlib.util import find_spec; assert all(map(find_spec, ['pyarrow', 'pandas', 'polars']))";
 
+interface Container {
+  runner: RunnerProcess;
+  directory: string;
+}
+
+const MEMORY_MIB = 512;
+
 export class TableTasks {
+  #idle: Container | undefined;
   readonly cluster: PanguCluster;
   readonly connection: DuckDBConnection;
   readonly directory: string;
@@ -59,18 +67,17 @@ export class TableTasks {
   }
 
   async stop(): Promise<void> {
+    await this.#idle?.runner.kill();
     await this.cluster.stop();
     await rm(this.directory, { recursive: true, force: true });
   }
 
   /** Runs the instances one after the other in one container. Rejects with the first failed attempt as the cause. */
   async run(spec: TaskSpec): Promise<TaskRun> {
-    const { pangu, nuwaAddress } = this.cluster;
-    const { program, input = { kind: 'none' }, sideInputs, env, memoryMiB = 512 } = spec;
+    const { pangu } = this.cluster;
+    const { program, input = { kind: 'none' }, sideInputs, memoryMiB = MEMORY_MIB } = spec;
     const task = newId('task');
-    const directory = join(this.directory, task);
-    for (const name of ['work', 'scratch', 'tmp']) await mkdir(join(directory, name), { recursive: true });
-    await writeFile(join(directory, 'package.json'), '{ "type": "module" }');
+    const { runner, directory } = await this.#runnerFor(spec, memoryMiB);
     for (const [name, text] of Object.entries(spec.files ?? {})) {
       await mkdir(dirname(join(directory, 'work', name)), { recursive: true });
       await writeFile(join(directory, 'work', name), text);
@@ -78,13 +85,11 @@ export class TableTasks {
     const outputs: OneOutput[] = [{ kind: 'files', directory: `/${task}/table`, format: 'parquet', isTable: true }];
     if (spec.publish) outputs.unshift({ kind: 'files', directory: `/${task}/published`, format: spec.publish });
     for (const output of outputs) await pangu.mkdir(output.directory, { recursive: true });
-    const settings = { cluster: pangu.cluster, node: 'n1', nuwa: [nuwaAddress], programs: [], sharedDirectories: [], directory };
-    const runner = await RunnerProcess.start({ directory, env: { PATH: process.env.PATH!, ...toEnvironment(settings) }, memoryMiB });
     const run: TaskRun = { results: [], logs: [], published: [], table: () => this.#tableOf(`/${task}/table`, run.results) };
     const instances = spec.values?.length ?? (input.kind === 'files' ? (input as FilesInput).splits.instances.length : 1);
     try {
       for (let instance = 0; instance < instances; instance++) {
-        const logFile = join(directory, `${instance}.log`);
+        const logFile = join(directory, `${task}.${instance}.log`);
         const assignment: AttemptAssignment = {
           job: { workflowId: 'job', runId: 'run', name: 'job', user: 'tester' },
           task,
@@ -97,7 +102,6 @@ export class TableTasks {
           unpacked: 'package',
           logFile,
           ...(sideInputs ? { sideInputs } : {}),
-          ...(env ? { env } : {}),
           ...(spec.values ? { values: spec.values[instance]! } : {}),
         };
         const result = (await runner.run(assignment, () => {}))!;
@@ -108,8 +112,26 @@ export class TableTasks {
       }
       return run;
     } finally {
-      await runner.kill();
+      const isReusable = run.results.length === instances && !runner.isSpent && memoryMiB === MEMORY_MIB;
+      if (isReusable) this.#idle = { runner, directory };
+      else await runner.kill();
     }
+  }
+
+  /** As on a node, a runner serves further tasks until one has failed or started a function. */
+  async #runnerFor({ files }: TaskSpec, memoryMiB: number): Promise<Container> {
+    const idle = this.#idle;
+    if (idle && !files && memoryMiB === MEMORY_MIB) {
+      this.#idle = undefined;
+      return idle;
+    }
+    const directory = join(this.directory, newId('container'));
+    for (const name of ['work', 'scratch', 'tmp']) await mkdir(join(directory, name), { recursive: true });
+    await writeFile(join(directory, 'package.json'), '{ "type": "module" }');
+    const { pangu, nuwaAddress } = this.cluster;
+    const settings = { cluster: pangu.cluster, node: 'n1', nuwa: [nuwaAddress], programs: [], sharedDirectories: [], directory };
+    const env = { PATH: process.env.PATH!, ...toEnvironment(settings) };
+    return { runner: await RunnerProcess.start({ directory, env, memoryMiB }), directory };
   }
 
   async failure(spec: TaskSpec): Promise<Failed> {
