@@ -1,20 +1,16 @@
 /**
  * Runs the `release` command of a Procfile in the files of a new version, before it is deployed. `push` is the request of `feitian app push`.
- *
- * The command normally runs as a job, like the build. But jobs get no secrets, and the password of a database to migrate is often a secret. So for an
- * app with secrets, the command runs beside an instance of the previous version, which has them.
  */
 import { ApplicationFailure, Context } from '@temporalio/activity';
-import { APP_ROLE, type Push, releaseLogPath } from '../../services/ace/contract.ts';
+import { type Push, releaseLogPath } from '../../services/ace/contract.ts';
 import { shellCommand } from '../../services/ace/core/app-descriptor.ts';
 import { releaseId, releaseJob } from '../../services/ace/core/release-job.ts';
-import { messageOf } from '../../services/base/errors.ts';
 import { packagePath } from '../../services/dayu/contract.ts';
-import { instanceName } from '../../services/dayu/core/instances.ts';
 import { resourceOf } from '../../services/kuafu/resource-contract.ts';
+import { secretPermissions } from '../../services/secrets/contract.ts';
 import { explainDayu } from '../dayu/failures.ts';
 import { withHeartbeats } from '../heartbeats.ts';
-import { instanceForRelease } from './instance-for-release.ts';
+import { commandEnvironment } from './command-environment.ts';
 import { checkPusher } from './push-signature.ts';
 import type { AceServices } from './services.ts';
 import { signedIfNeeded } from './signed-if-needed.ts';
@@ -25,13 +21,10 @@ interface ReleaseRequest {
   digest: string;
 }
 
-/** Where the release command runs: in a job, or beside a running instance. */
+/** Where the release command runs: in a job. Older versions planned it beside a running instance if the app had secrets. */
 export type ReleasePlan = { job: object } | { instance: string; node: string };
 
-/** A node that does not list its instances in this time is skipped. */
-const AGENT_TIMEOUT_MS = 3_000;
-
-/** Decides where the release command runs. Failure: ReleaseFailed, if no instance has the newest secrets. */
+/** Plans the job of the release command. It gets the app's secrets, so the pusher must be allowed to use them. */
 export function createPlanRelease(services: AceServices) {
   return async function planRelease({ push, digest }: ReleaseRequest): Promise<ReleasePlan> {
     await checkPusher(services, push);
@@ -40,19 +33,10 @@ export function createPlanRelease(services: AceServices) {
     const current = await services.dayuMaster.application({ application: app }).catch((error) => {
       throw explainDayu(error);
     });
-    const listInstances = async () => {
-      const nodes = current.placements.map(({ node }) => services.dayuAgent(node).instances({}, { timeoutMs: AGENT_TIMEOUT_MS }));
-      const answers = await Promise.allSettled(nodes);
-      const instances = answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value.instances : []));
-      return instances.filter(({ application }) => application === app);
-    };
-    const instance = await instanceForRelease(current, command, listInstances).catch((error) => {
-      throw failure(messageOf(error));
-    });
-    if (instance) return { instance: instanceName(instance), node: instance.node };
     const { descriptor } = current.releases.find((release) => release.version === version)!;
-    const variables = { ...descriptor.roles[APP_ROLE]!.environment, ...current.configuration.values };
-    const job = releaseJob({ app, version, command, package: `pangu://${cluster}${packagePath(digest)}`, variables, user });
+    const environment = commandEnvironment(current, descriptor);
+    await checkPusher(services, push, ...secretPermissions(Object.values(environment.secrets), cluster));
+    const job = releaseJob({ app, version, command, package: `pangu://${cluster}${packagePath(digest)}`, ...environment, user });
     return { job: signedIfNeeded(services, push, releaseId(push), job) };
   };
 }
@@ -61,7 +45,7 @@ export function createPlanRelease(services: AceServices) {
 const OUTPUT_BYTES_MAX = 1 << 20;
 const UNPACK_AND_RUN = `cd "$(mktemp -d)" && trap 'rm -rf "$PWD"' EXIT && tar -xzf - && "$@" < /dev/null`;
 
-/** Runs the release command beside an instance. Its output may contain secrets, so it goes to Pangu, not Temporal. Failure: ReleaseFailed. */
+/** Runs a release command that an older version has planned beside an instance. Its output may contain secrets, so it goes to Pangu. */
 export function createReleaseBeside(services: AceServices) {
   return async function releaseBeside({
     push,

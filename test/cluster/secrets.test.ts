@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { S3 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { CRON_WORKFLOW_TYPE } from '../../services/ace/contract.ts';
 import { dayuBindingsService } from '../../services/dayu/bindings-contract.ts';
+import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
 import { connectSecrets, secretsClient } from '../../services/secrets/client.ts';
 import { openIdentity } from '../../services/zhongkui/client.ts';
@@ -95,7 +97,7 @@ test('a binding has one key for just its bucket and table, until that key is rev
 const SERVER = `console.log('starts with', process.env.TOKEN);
 require('http').createServer((_, response) => response.end(JSON.stringify(process.env))).listen(process.env.PORT);`;
 
-test('an app gets its bindings and later values, and what it prints of them is masked', { timeout: 300_000 }, async () => {
+test('an app and its commands get its bindings and later values, and what they print of them is masked', { timeout: 300_000 }, async () => {
   const directory = join(cluster.dir, 'shop');
   await mkdir(directory);
   await writeFile(join(directory, 'server.js'), SERVER);
@@ -115,6 +117,13 @@ test('an app gets its bindings and later values, and what it prints of them is m
   expect((await environment()).TOKEN).toBe('hidden-2nd');
   await expectAccessToPhotosAndCarts(await environment());
   expect(await run('app', 'logs', 'shop')).toMatch(/starts with \*{12}\n.*starts with \*{10}\n/s);
+
+  const check = 'echo "has $TOKEN"; test $(printf %s "$TOKEN" | wc -c) = 10';
+  await writeFile(join(directory, 'Procfile'), `release: ${check}\nweb: node server.js\n`);
+  await run('app', 'push', directory);
+  const cron = { cluster: 'local', application: 'shop', command: ['sh', '-c', check] };
+  await cluster.temporal.workflow.execute(CRON_WORKFLOW_TYPE, { taskQueue: FEITIAN_QUEUE, workflowId: 'cron', args: [cron] });
+  for (const job of ['release-shop-v2', 'cron-job']) expect(await run('job', 'logs', job)).toContain('has ***');
 
   const store = secretsClient(cluster.kuafu, 'local');
   await expect(store.remove({ group: 'default', name: 'SHOP_TOKEN' })).rejects.toMatchObject({ code: 'SecretInUse' });

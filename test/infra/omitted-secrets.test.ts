@@ -7,7 +7,7 @@ const appWith = (secrets?: Record<string, string>): Application =>
 
 test('a job for an app names the secrets that it does not get, and never their values', () => {
   expect(omittedSecretsWarning(appWith({ KEY: 'sealed-1', API: 'sealed-2' }), 'building')).toBe(
-    'building without the secrets of shop, which only its instances get: API, KEY',
+    'building without the secrets of shop: API, KEY',
   );
   expect(omittedSecretsWarning(appWith(), 'building')).toBeUndefined();
 });

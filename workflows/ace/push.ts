@@ -1,6 +1,6 @@
 /**
- * Puts a new version of an app online: builds it, runs its Procfile's `release` command (in a job, or beside a running instance if it needs secrets),
- * and rolls it out. `feitian app push` uploads the sources and starts this workflow, so the push survives a closed terminal.
+ * Puts a new version of an app online: builds it, runs its Procfile's `release` command in a job, and rolls it out. `feitian app push`
+ * uploads the sources and starts this workflow, so the push survives a closed terminal.
  */
 import {
   ApplicationFailure,
@@ -31,7 +31,7 @@ const LIMITS = {
 } as const;
 const { measureBuild } = proxyActivities<Activities>(LIMITS);
 const { planBuild, registerBuild, planRelease } = proxyActivities<Activities>({ startToCloseTimeout: '60 seconds', retry: LIMITS.retry });
-/** Runs the `release` command beside an instance. Not retried, because the command may have done half of its work. */
+/** Runs a `release` command that an older version has planned beside an instance. Not retried, because the command may have done half of its work. */
 const { releaseBeside } = proxyActivities<Activities>({ ...LIMITS, retry: { maximumAttempts: 1 } });
 
 export async function acePush(document: unknown): Promise<BuiltPackage> {

@@ -9,7 +9,6 @@ import { formatTime } from '../../terminal/units.ts';
 import { userName } from '../shared/user-name.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { requireApp } from './existing-app.ts';
-import { omittedSecretsWarning } from './omitted-secrets.ts';
 import { createSchedule, removeSchedule, scheduleSpecOf, schedulesOf } from './schedules.ts';
 
 /**
@@ -20,7 +19,7 @@ export function registerCron(app: Command): void {
   const cron = verb(
     app,
     'cron <application> <schedule> <command...>',
-    'run a command of an app at certain times (in UTC), as a job with the files and the variables of the app',
+    'run a command of an app at certain times (in UTC), as a job with the files, variables and secrets of the app',
     'feitian app cron shop "0 3 * * *" -- python3 manage.py clearsessions',
     'feitian app cron ls',
   )
@@ -28,15 +27,13 @@ export function registerCron(app: Command): void {
     .option('--user <name>', 'user name to record', userName())
     .answer(async (application: string, schedule: string, command: string[], options: VerbOptions & { user: string }) => {
       assertCronSchedule(schedule);
-      const app = await withClusterConnection(options.dir, (connection) => requireApp(connection, application));
+      await withClusterConnection(options.dir, (connection) => requireApp(connection, application));
       const crontabAdvice = `run it beside an instance, from a crontab: feitian dayu exec ${application} -- ${shellWords(command)}`;
       await withTemporal(options.dir, async (client, cluster) => {
         if (cluster.requireSubmitter)
           throw new UsageError(`this cluster requires signed jobs, and a schedule has no key to sign them. Instead, ${crontabAdvice}`);
         const document = { cluster: cluster.name, application, command, user: options.user };
         const { id, next } = await createSchedule(client, schedule, document);
-        const leftOut = omittedSecretsWarning(app, 'the command runs');
-        if (leftOut !== undefined) process.stderr.write(`feitian: ${leftOut}. If it needs them, ${crontabAdvice}\n`);
         if (options.json) return printJson({ id, next });
         print(id);
         const times = next.map((time) => time.toISOString().slice(0, 16).replace('T', ' '));

@@ -1,6 +1,5 @@
 import { basename, resolve } from 'node:path';
 import type { Client, WorkflowHandle } from '@temporalio/client';
-import { instanceForRelease } from '../../../activities/ace/instance-for-release.ts';
 import { signedPush } from '../../../activities/ace/push-signature.ts';
 import { type BuiltPackage, PUSH_WORKFLOW_TYPE, type Push, pushId, pushSchema } from '../../../services/ace/contract.ts';
 import { appDescriptor, healthOf } from '../../../services/ace/core/app-descriptor.ts';
@@ -12,7 +11,6 @@ import { DESCRIPTOR_NAME } from '../../../services/dayu/package/read-descriptor.
 import { FEITIAN_QUEUE, SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { usePangu, withClusterConnection } from '../../connect/cluster.ts';
-import { instancesOf } from '../../connect/dayu.ts';
 import { commandIdentity } from '../../connect/identity.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { UsageError } from '../../terminal/action.ts';
@@ -65,9 +63,6 @@ export async function pushApp({ directory, name, health, user, dir, say }: PushO
     if (sources.secrets.length > 0)
       say(`not sent: ${sources.secrets.join(', ')}. Set what the app needs with: feitian app env ${app} NAME=VALUE`);
 
-    // Check that the release command can run before starting the slow build.
-    if (existing && plan.release !== undefined)
-      await instanceForRelease(existing, plan.release, async () => (await instancesOf(connection, app)).instances);
     const currentHealth = healthOf(existing && descriptorOf(existing));
     if (health === undefined && currentHealth !== 'default') say(`keeps --health ${currentHealth}`);
     const descriptor = appDescriptor(app, version, plan, health ?? currentHealth);

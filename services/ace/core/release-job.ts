@@ -1,21 +1,20 @@
 import { shellCommand } from './app-descriptor.ts';
-import { commandTask } from './command-task.ts';
+import { type CommandEnvironment, commandTask } from './command-task.ts';
 
-export interface Release {
+export interface Release extends CommandEnvironment {
   app: string;
   version: string;
   /** The `release` command of the Procfile. */
   command: string;
   /** `pangu://` URL of the new version's package. */
   package: string;
-  variables: Readonly<Record<string, string>>;
   user: string;
 }
 
 export const releaseId = ({ app, version }: Pick<Release, 'app' | 'version'>): string => `release-${app}-${version}`;
 
 /** The job that runs the Procfile's `release` command before a new version of an app gets requests, for example to migrate its database. */
-export function releaseJob({ app, version, command, package: archive, variables, user }: Release): object {
-  const environment = { ...variables, FEITIAN_APPLICATION: app, FEITIAN_VERSION: version };
+export function releaseJob({ app, version, command, package: archive, variables, secrets = {}, user }: Release): object {
+  const environment = { variables: { ...variables, FEITIAN_APPLICATION: app, FEITIAN_VERSION: version }, secrets };
   return { name: `release-${app}`, user, tasks: { release: commandTask(shellCommand(command), archive, environment) } };
 }

@@ -26,5 +26,6 @@ test('variables and arguments reach the command of an app as they are, and its o
 
 test('builds and commands are valid jobs', () => {
   const build = { cluster: 'local', app: 'shop', version: 'v1', sources: 'pangu://local/a.tgz', variables: { A: '1' }, user: 'ann' };
-  for (const document of [buildJob(build), cronJob(cron, facts)]) expect(parseJob(document)).toMatchObject({ ok: true });
+  const withSecrets = cronJob(cron, { ...facts, secrets: { API_KEY: 'app:my-shop:API_KEY' } });
+  for (const document of [buildJob(build), cronJob(cron, facts), withSecrets]) expect(parseJob(document)).toMatchObject({ ok: true });
 });
