@@ -5,6 +5,8 @@ import { quoted, quotedName } from '../../base/sql-quote.ts';
 export type ColumnType =
   /** No value has shown the type yet, as in a column of nulls or the items of empty lists. */
   | { kind: 'null' }
+  /** Only empty dictionaries or objects. They are stored as the text `{}`, which can be cast to any struct or map. */
+  | { kind: 'empty' }
   | { kind: 'scalar'; name: string }
   | { kind: 'decimal'; width: number; scale: number }
   | { kind: 'enum'; values: string[] }
@@ -54,6 +56,8 @@ export function typeSql(type: ColumnType): string {
   switch (type.kind) {
     case 'null':
       return 'VARCHAR';
+    case 'empty':
+      return 'MAP(VARCHAR, VARCHAR)';
     case 'scalar':
       return type.name;
     case 'decimal':
@@ -97,7 +101,9 @@ const STORED_AS: Readonly<Record<string, ColumnType>> = {
 };
 
 export const storedType = (type: ColumnType): ColumnType =>
-  mapLeaves(type, (leaf) => (leaf.kind === 'enum' ? TEXT : leaf.kind === 'scalar' ? (STORED_AS[leaf.name] ?? leaf) : leaf));
+  mapLeaves(type, (leaf) =>
+    leaf.kind === 'enum' || leaf.kind === 'empty' ? TEXT : leaf.kind === 'scalar' ? (STORED_AS[leaf.name] ?? leaf) : leaf,
+  );
 
 const TIME_PATTERN = String.raw`:[0-5]\d:[0-5]\d(\.\d{1,6})?`;
 /** The texts that the types stored as text accept without change, as regular expressions that JavaScript and Python read alike. */

@@ -4,7 +4,7 @@
  */
 import { quotedName } from '../../base/sql-quote.ts';
 import { FuxiError } from '../contract.ts';
-import { type ColumnType, DECIMAL_WIDTH_MAX, scalar, storedType, TEXT, type TypedColumn, typeSql } from './column-type.ts';
+import { type ColumnType, DECIMAL_WIDTH_MAX, leavesOf, scalar, storedType, TEXT, type TypedColumn, typeSql } from './column-type.ts';
 
 /** A column as a file of a task's table declares it. `also` is set for numbers and dates that were inferred from text, and for such text. */
 export interface DeclaredColumn extends TypedColumn {
@@ -41,7 +41,8 @@ function mergeColumn(variants: readonly PartColumn[]): MergedColumn {
   const renamed = variants.find((each) => each.name !== name);
   if (renamed)
     throw new FuxiError('InvalidJob', `the columns ${quotedName(name)} and ${quotedName(renamed.name)} differ only in case; rename one`);
-  const isWidened = new Set(variants.map(({ type }) => JSON.stringify(type))).size > 1;
+  const hasEmpty = leavesOf(variants[0]!.type).some(({ kind }) => kind === 'empty');
+  const isWidened = hasEmpty || new Set(variants.map(({ type }) => JSON.stringify(type))).size > 1;
   const filled = variants.filter((each) => !each.hasOnlyNulls);
   if (filled.length === 0) return { name, type: variants.find(({ type }) => type.kind !== 'null')?.type ?? { kind: 'null' }, isWidened };
   // Nanoseconds are never widened, so their magnitude does not matter.
@@ -67,6 +68,10 @@ const widenAlternative = (a: string, b: string): string => (a === b ? a : isNumb
 function widen(a: ColumnType, b: ColumnType, magnitude: number): ColumnType | undefined {
   if (a.kind === 'null') return b;
   if (b.kind === 'null') return a;
+  if (a.kind === 'empty' || b.kind === 'empty') {
+    const other = a.kind === 'empty' ? b : a;
+    return ['empty', 'struct', 'map'].includes(other.kind) ? other : undefined;
+  }
   if (a.kind === 'list' && b.kind === 'list') {
     const item = widen(a.item, b.item, magnitude);
     return item && (a.size === b.size ? { ...a, item } : { kind: 'list', item });

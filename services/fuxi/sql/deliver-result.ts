@@ -11,7 +11,7 @@ import { readPairs } from '../core/quoted-pairs.ts';
 import type { AttemptOutput } from '../runner/output.ts';
 import { FilesOutput } from '../runner/output-files.ts';
 import { outputPartsOf } from '../runner/output-several.ts';
-import { declareColumns, writeTable } from '../tables/write-table.ts';
+import { declareColumns, type TableShape, writeTable } from '../tables/write-table.ts';
 import { runQuery } from './run-query.ts';
 
 const TSV_OPTIONS = "format csv, header false, delimiter '\t'";
@@ -36,12 +36,12 @@ export async function deliverResult(
   outputs: readonly OneOutput[],
   path: string,
   output: AttemptOutput,
-  declared?: readonly DeclaredColumn[],
+  declared?: TableShape,
 ): Promise<number> {
   // A pivot is materialised, because `query()` does not accept one.
   const isPivot = (await connection.extractStatements(sql)).count > 1;
   let result = isPivot ? await materialise(connection, sql) : `query(${quoted(sql)})`;
-  const columns = declared ?? (outputs.some(isTable) ? await declareColumns(connection, result) : undefined);
+  const columns = declared?.columns ?? (outputs.some(isTable) ? await declareColumns(connection, result) : undefined);
   const isSameAsTable = columns !== undefined && (declared !== undefined || columns.every(isPublishedAsStored));
   const getsTable = (to: OneOutput | undefined): boolean => to !== undefined && (isTable(to) || (isSameAsTable && isParquet(to)));
   // A query can be non-deterministic, so it runs only once, also if its result is written in several formats.
@@ -50,7 +50,7 @@ export async function deliverResult(
   let rows = 0;
   for (const [i, part] of parts.entries()) if (!getsTable(outputs[i])) rows = await deliverTo(connection, result, outputs[i], path, part);
   const tableParts = parts.filter((_, i) => getsTable(outputs[i]));
-  if (tableParts.length > 0) rows = await writeTable(connection, result, columns!, path);
+  if (tableParts.length > 0) rows = await writeTable(connection, result, declared ?? { columns: columns! }, path);
   await Promise.all(tableParts.map((part) => deliverBytes(path, rows, part as FilesOutput)));
   return rows;
 }

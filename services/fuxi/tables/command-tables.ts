@@ -89,12 +89,14 @@ export class CommandTables {
       const plan = { files: files.map(({ path }) => path), table, instances: [[]] };
       const open = { kind: 'files', format: { kind: format }, pieces: slicesOf(files) } as const;
       const rows = await openTable(connection, 'output', open, plan, ALL_COLUMNS, this.#directory);
-      await rows!.fill({ bytesIn: 0, recordsIn: 0 });
+      const counts = { bytesIn: 0, recordsIn: 0 };
+      await rows!.fill(counts);
       const columns = (await declareColumns(connection, 'output')).map((column, i) => ({
         ...column,
         ...alternativeType(table.columns[i]!),
       }));
-      await deliverResult(connection, 'from output', outputs, join(this.#directory, 'result'), output, columns);
+      const shape = { columns, rowBytes: counts.recordsIn && counts.bytesIn / counts.recordsIn };
+      await deliverResult(connection, 'from output', outputs, join(this.#directory, 'result'), output, shape);
     });
     return undefined;
   }

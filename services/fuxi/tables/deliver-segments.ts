@@ -42,9 +42,16 @@ export async function deliverSegments(segments: readonly Segment[], { outputs, o
       segments.length === 1 && first.columns
         ? { query: linesQuery(first, directory), columns: first.columns }
         : await mergeSegments(connection, segments, directory);
-    await deliverResult(connection, query, outputs, join(directory, 'result'), output, columns);
+    await deliverResult(connection, query, outputs, join(directory, 'result'), output, { columns, rowBytes: rowBytesOf(segments) });
   });
 }
+
+const rowBytesOf = (segments: readonly Segment[]): number =>
+  segments.reduce((sum, { bytes }) => sum + bytes, 0) /
+  Math.max(
+    1,
+    segments.reduce((sum, { rows }) => sum + rows, 0),
+  );
 
 const pathOf = ({ file }: Segment, directory: string): string => join(directory, basename(file));
 
@@ -67,7 +74,12 @@ async function mergeSegments(
     for (let at = 0; at < paths.length; at += UNION_FILES_MAX) {
       const parts = paths.slice(at, at + UNION_FILES_MAX);
       joined.push(`${parts[0]}.joined`);
-      await writeTable(connection, `(${await unionQuery(connection, parts, columns)})`, columns, joined.at(-1)!);
+      await writeTable(
+        connection,
+        `(${await unionQuery(connection, parts, columns)})`,
+        { columns, rowBytes: rowBytesOf(segments) },
+        joined.at(-1)!,
+      );
       await Promise.all(parts.map((path) => rm(path)));
     }
     paths = joined;
@@ -78,7 +90,12 @@ async function mergeSegments(
 async function asParquet(connection: DuckDBConnection, segment: Segment, directory: string): Promise<string> {
   const path = pathOf(segment, directory);
   if (!segment.columns) return path;
-  await writeTable(connection, `(${linesQuery(segment, directory)})`, segment.columns, `${path}.parquet`);
+  await writeTable(
+    connection,
+    `(${linesQuery(segment, directory)})`,
+    { columns: segment.columns, rowBytes: rowBytesOf([segment]) },
+    `${path}.parquet`,
+  );
   await rm(path);
   return `${path}.parquet`;
 }

@@ -74,7 +74,8 @@ async function convertInput({ program, open, planned, resources, counts, directo
     const columns = described.map(({ name, type }) => ({ name, type: parseType(type) }));
     const writeLines = async (): Promise<number> =>
       Number((await runQuery(connection, `copy (${encodedRowsSql('input', columns)}) to ${quoted(path)} (format json)`))[0]![0]);
-    const rows = program.language === 'python' ? await writeTable(connection, 'input', columns, path) : await writeLines();
+    const shape = { columns, rowBytes: counts.recordsIn && counts.bytesIn / counts.recordsIn };
+    const rows = program.language === 'python' ? await writeTable(connection, 'input', shape, path) : await writeLines();
     counts.recordsIn = rows;
     return { columns, pieces: [{ file, source: 'the input', skip: 0, rows }].values() };
   });

@@ -48,6 +48,8 @@ export interface LocalPiece {
 export interface Segment {
   file: string;
   rows: number;
+  /** The uncompressed size. */
+  bytes: number;
   columns?: TypedColumn[];
   lineLengthMax?: number;
 }

@@ -10,7 +10,16 @@ import { COLUMNS_KEY, type DeclaredColumn } from '../core/merge-columns.ts';
 import { runQuery } from '../sql/run-query.ts';
 
 /** A quarter of DuckDB's default, because the writer and each reader hold a whole group in memory. */
-const ROW_GROUP_ROWS = 30_720;
+const GROUP_ROWS_MAX = 30_720;
+const GROUP_BYTES = 16 << 20;
+/** DuckDB writes whole vectors. */
+const VECTOR_ROWS = 2_048;
+
+/** The columns of a table and, if known, the typical uncompressed size of a row. */
+export interface TableShape {
+  columns: readonly DeclaredColumn[];
+  rowBytes?: number;
+}
 
 /** @param rows a table expression */
 export async function describeRows(connection: DuckDBConnection, rows: string): Promise<TableColumn[]> {
@@ -29,12 +38,13 @@ export async function declareColumns(connection: DuckDBConnection, rows: string)
 export async function writeTable(
   connection: DuckDBConnection,
   rows: string,
-  columns: readonly DeclaredColumn[],
+  { columns, rowBytes = 0 }: TableShape,
   path: string,
 ): Promise<number> {
   const casts = columns.map(({ name, type }) => ({ name, from: typeSql(type), to: typeSql(storedType(type)) }));
   const metadata = `kv_metadata {${quoted(COLUMNS_KEY)}: encode(${quoted(JSON.stringify(columns))})}`;
-  const options = `format parquet, row_group_size ${ROW_GROUP_ROWS}, ${metadata}`;
+  const groupRows = Math.min(GROUP_ROWS_MAX, VECTOR_ROWS * Math.max(1, Math.floor(GROUP_BYTES / rowBytes / VECTOR_ROWS)));
+  const options = `format parquet, row_group_size ${groupRows}, ${metadata}`;
   try {
     const [[count] = []] = await runQuery(connection, `copy (${castQuery(rows, casts) ?? `from ${rows}`}) to ${quoted(path)} (${options})`);
     return Number(count);

@@ -154,7 +154,7 @@ function encodeMaps(values, present, hint, column) {
 function encodeStructs(values, present, hint, column) {
   const hints = new Map((hint.fields ?? []).map(({ name, type }) => [name, type]));
   const keys = keysOf(present);
-  if (keys.length === 0 && hints.size === 0) return encodeMaps(values, present, hint, column);
+  if (keys.length === 0 && hints.size === 0) return { type: { kind: 'empty' }, encoded: values.map((value) => value && '{}') };
   const hintOf = (name) => hints.get(name) ?? NULL;
   return encodeFields(values, keys.length > 0 ? keys : [...hints.keys()], hintOf, column);
 }

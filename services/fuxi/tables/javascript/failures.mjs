@@ -1,4 +1,5 @@
 /** Describes a failed call for the runner: a headline with the user's innermost frame, and a stack without the frames of Node and of this directory. */
+import { spawnSync } from 'node:child_process';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 
@@ -38,4 +39,11 @@ function locationOf(lines, shorten) {
   const frame = lines.find((line) => /^\s+at /.test(line) && shorten(line) !== line && !line.includes('/node_modules/'));
   const [, name, file, line] = /^\s+at (?:async )?(?:(.+?) \()?(.+?)(?:\?.*)?:(\d+):\d+\)?(?: \{)?$/.exec(shorten(frame ?? '')) ?? [];
   return file ? ` (${file}:${line}${name ? `, in ${name.replace(/^(Module|Object)\./, '')}` : ''})` : '';
+}
+
+/** Node's error for a JavaScript module with invalid syntax has no location, but its syntax check prints one. */
+export function withSyntaxLocation(error, directory, file) {
+  if (!(error instanceof SyntaxError) || !/\.[cm]?js$/.test(file)) return error;
+  const line = /:(\d+)\n/.exec(spawnSync(process.execPath, ['--check', file], { cwd: directory }).stderr)?.[1];
+  return line ? new Refusal(`SyntaxError: ${error.message} (${file}:${line})`, 'ProgramFailed') : error;
 }

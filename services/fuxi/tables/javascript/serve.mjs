@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { decoderOf } from './decode.mjs';
 import { textPatterns } from './encode.mjs';
-import { describe, Refusal } from './failures.mjs';
+import { describe, Refusal, withSyntaxLocation } from './failures.mjs';
 import { TableWriter, typeNameOf } from './writer.mjs';
 
 const [REQUESTS, ANSWERS] = [3, 4];
@@ -37,7 +37,9 @@ async function answer(message) {
 
 async function load({ programDirectory, file, name }) {
   if (/\.[mc]?tsx?$/.test(file)) await registerLoader();
-  const module = await import(pathToFileURL(join(programDirectory, file)).href);
+  const module = await import(pathToFileURL(join(programDirectory, file)).href).catch((error) => {
+    throw withSyntaxLocation(error, programDirectory, file);
+  });
   // The exports of a CommonJS file are the default export.
   const found = module[name] ?? (typeof module.default === 'object' ? module.default?.[name] : undefined);
   if (typeof found !== 'function') {

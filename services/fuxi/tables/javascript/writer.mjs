@@ -76,11 +76,13 @@ export class TableWriter {
     const hintOf = (name) => [earlierTypes.get(name), this.#inputTypes.get(name)].find((type) => type && type.kind !== 'null') ?? NULL;
     const { type, encoded } = encodeFields(this.#rows.splice(0), names, hintOf);
     if (JSON.stringify(type.fields) !== JSON.stringify(segment?.columns)) {
-      segment = { file: `${this.#segments.length}.jsonl`, rows: 0, columns: type.fields, lineLengthMax: 0 };
+      segment = { file: `${this.#segments.length}.jsonl`, rows: 0, bytes: 0, columns: type.fields, lineLengthMax: 0 };
       this.#segments.push(segment);
     }
     const lines = encoded.map((row) => JSON.stringify(row));
-    appendFileSync(join(this.#directory, segment.file), `${lines.join('\n')}\n`);
+    const text = `${lines.join('\n')}\n`;
+    appendFileSync(join(this.#directory, segment.file), text);
+    segment.bytes += text.length;
     segment.rows += lines.length;
     for (const line of lines) segment.lineLengthMax = Math.max(segment.lineLengthMax, line.length);
   }

@@ -161,7 +161,9 @@ def _from_entries(values, entries, hint):
 def _from_dicts(values, hint):
     hints = field_types(hint)
     names = list({key: None for value in _present(values) for key in value} or hints)
-    if hint['kind'] == 'map' or not names or not all(isinstance(name, str) for name in names):
+    if not names and hint['kind'] != 'map':
+        return pa.array([None if value is None else '{}' for value in values]), {'kind': 'empty'}
+    if hint['kind'] == 'map' or not all(isinstance(name, str) for name in names):
         return _from_entries(values, [entry for value in _present(values) for entry in value.items()], hint)
     fields = [from_objects([None if value is None else value.get(name) for value in values], hints.get(name, NULL)) for name in names]
     return struct_of(names, fields, pa.array([value is None for value in values], pa.bool_()))

@@ -166,6 +166,7 @@ class Segment:
         self._waiting = []
         self._waiting_bytes = 0
         self._rows = 0
+        self._bytes = 0
 
     def add(self, batch):
         if batch.num_rows == 0:
@@ -182,10 +183,11 @@ class Segment:
     def close(self):
         self._flush()
         self._writer.close()
-        return {'file': self._file, 'rows': self._rows}
+        return {'file': self._file, 'rows': self._rows, 'bytes': self._bytes}
 
     def _flush(self):
         if self._waiting:
             table = pa.Table.from_batches(self._waiting, self._schema)
             self._writer.write_table(table, row_group_size=rows_within(GROUP_BYTES_MAX, table.num_rows, self._waiting_bytes))
+        self._bytes += self._waiting_bytes
         self._waiting, self._waiting_bytes = [], 0

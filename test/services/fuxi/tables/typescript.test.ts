@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { InstanceValues } from '../../../../services/fuxi/contract.ts';
 import { TableTasks, typescript, typesOf } from './table-tasks.ts';
 
 let tasks: TableTasks;
@@ -56,12 +57,23 @@ test('keys and wider types may appear late, in many segments, and a yielded obje
   expect(await tasks.rows(table, sql)).toEqual([{ ordered: true, n: 1431.5, odd: 729, late: 1 }]);
 });
 
+test('an instance with only empty objects or lists takes the types of the others', async () => {
+  const values = [{ labels: {}, tags: [], never: {} }, { labels: { a: 1 }, tags: [{}, { b: true }] }, { tags: [{}] }] as InstanceValues[];
+  const table = await tasks.tableOf({ ...javascript('export const fit = (values) => values;'), values });
+  expect(await tasks.rows(table, 'from input order by len(tags)')).toEqual([
+    { labels: { a: null }, tags: [], never: {} },
+    { labels: null, tags: [{ b: null }], never: null },
+    { labels: { a: 1 }, tags: [{ b: null }, { b: true }], never: null },
+  ]);
+});
+
 test.each([
   [
     typescript('type A = 1;\n\nexport function fit() {\n  return (null as any).city;\n}'),
     /^TypeError: .*'city'\) \(model.ts:4, in fit\)\n/,
   ],
   [typescript('export function fit( {'), /^SyntaxError: .* \(model.ts:1\)$/],
+  [javascript('\nexport function fit( {'), /^SyntaxError: .* \(model.js:2\)$/],
   [javascript('export const train = () => {};'), /^model.js exports no function or class "fit"; it has train$/],
   [javascript('export const fit = (rows, values) => {};'), /^fit has 2 parameters, but is called as fit\(values\)$/],
   [javascript('export const fit = () => [{ a: 2n ** 60n }, { a: 0.5 }];'), /^the column "a" has both fractions and bigints/],
