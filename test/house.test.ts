@@ -74,6 +74,8 @@ const base: Rule = (target) => layerOf(target) === 'base';
 const datasetsForFuxi: Rule = (target, from) => moduleOf(from) === 'services/fuxi' && moduleOf(target) === 'services/datasets';
 /** Fuxi's runner imports the mask itself, so that it does not load the clients of Kuafu and Nuwa. */
 const maskForFuxi: Rule = (target, from) => moduleOf(from) === 'services/fuxi' && target === 'services/secrets/core/mask.ts';
+/** The builds of apps choose their install steps as jobs do. */
+const librariesForAce: Rule = (target, from) => moduleOf(from) === 'services/ace' && target.startsWith('services/libraries/core/');
 const path =
   (name: string): Rule =>
   (target) =>
@@ -93,6 +95,7 @@ const MAY_IMPORT: Record<Layer, { own: Rule; packages: Rule }> = {
     own: anyOf(
       coreOfModule,
       contractOfModule,
+      librariesForAce,
       isPureBase,
       types(base),
       (target, from, each) => datasetsForFuxi(target, from, each) && layerOf(target) !== 'shell',

@@ -8,6 +8,8 @@ export interface LibraryRequest {
   requirements?: string[];
   /** Use the requirement files at the top of the task's working directory, if there are any. */
   files?: true;
+  /** Install only the libraries of this language. @default all */
+  language?: Language;
   /** Add a recent pyarrow, unless the requirements bring one. */
   needsArrow?: true;
 }

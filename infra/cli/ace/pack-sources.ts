@@ -6,6 +6,8 @@ import { DESCRIPTOR_FILE } from '../../../services/dayu/contract.ts';
 import { ENTRIES_MAX, UNPACKED_BYTES_MAX } from '../../../services/dayu/core/archive.ts';
 import { type Archive, makeArchive } from '../../../services/dayu/package/make-archive.ts';
 import type { FoundEntry } from '../../../services/dayu/package/walk.ts';
+import { PYTHON_INSTALLER } from '../../../services/libraries/core/python-packages.ts';
+import { PYTHON_INSTALLER_FILE } from '../../../services/libraries/stage-install.ts';
 import type { Sources } from './find-sources.ts';
 
 const RUNTIME_DIRECTORY = new URL('../../../services/ace/runtime/', import.meta.url);
@@ -16,7 +18,6 @@ const RUNTIME_FILES = [
   'sitecustomize.py',
   'node-version.cjs',
   'python-version.py',
-  'project-requirements.py',
   'add-missing.sh',
   'bin/python',
 ];
@@ -28,6 +29,7 @@ export async function packSources(directory: string, sources: Sources, plan: App
   const added: Record<string, Buffer> = {
     [DESCRIPTOR_FILE]: Buffer.from(`${JSON.stringify(descriptor, null, 2)}\n`),
     [`${APP_DIRECTORY}/build.sh`]: Buffer.from(buildScript(plan.build, { entries: ENTRIES_MAX, unpackedBytes: UNPACKED_BYTES_MAX })),
+    [`${APP_DIRECTORY}/${PYTHON_INSTALLER}`]: await readFile(PYTHON_INSTALLER_FILE),
   };
   for (const name of RUNTIME_FILES) added[`${APP_DIRECTORY}/${name}`] = await readFile(new URL(name, RUNTIME_DIRECTORY));
   const texts = UTF8_FILES.flatMap((path) => (sources.texts[path] === undefined ? [] : [[path, Buffer.from(sources.texts[path])]]));

@@ -1,7 +1,8 @@
+import { nodePackages } from '../../libraries/core/node-packages.ts';
+import { objectOf } from '../../libraries/core/object-of.ts';
+import { APP_DIRECTORY } from '../contract.ts';
 import type { AppSource } from './app-source.ts';
 import { shellLine } from './dockerfile.ts';
-import { nodePackages } from './node-packages.ts';
-import { objectOf } from './object-of.ts';
 import { wantedNode } from './runtime-version.ts';
 
 /** How a Node.js app is built and started, as detected from its package.json. */
@@ -25,7 +26,7 @@ export function nodeApp(source: AppSource): NodeApp | undefined {
   const needs = (wanted: string): boolean => [dependencies, devDependencies].some((list) => objectOf(list)[wanted] !== undefined);
 
   const wanted = wantedNode(source, document);
-  const { build, notes } = nodePackages(source, document);
+  const { build, notes } = nodePackages(source, document, { directory: APP_DIRECTORY });
   const files = [...(typeof main === 'string' ? [main.replace(/^\.\//, '')] : []), 'server.js', 'index.js', 'app.js'];
   const file = needs('nuxt') ? '.output/server/index.mjs' : files.find((each) => /^[\w./-]+$/.test(each) && paths.includes(each));
   return {

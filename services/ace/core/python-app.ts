@@ -1,6 +1,7 @@
+import { pythonPackages } from '../../libraries/core/python-packages.ts';
+import { APP_DIRECTORY } from '../contract.ts';
 import { type AppSource, PYTHON_ENTRIES } from './app-source.ts';
 import { shellLine } from './dockerfile.ts';
-import { pythonPackages } from './python-packages.ts';
 import { wantedPython } from './runtime-version.ts';
 
 /** How a Python app is built and started, as detected from its files. */
@@ -21,7 +22,7 @@ const FACTORY = /^def (create_app|make_app)\(/m;
 export function pythonApp(source: AppSource): PythonApp | undefined {
   const { paths, texts } = source;
   const found = (texts['manage.py']?.includes('DJANGO_SETTINGS_MODULE') && djangoApp(paths)) || findAppObject(texts);
-  const packages = pythonPackages(source);
+  const packages = pythonPackages(source, { directory: APP_DIRECTORY });
   if (packages.build.length === 0 && !found) return undefined;
 
   const wanted = wantedPython(source);

@@ -1,6 +1,7 @@
 /** The Node.js or Python version that an app asks for. If the node has another, the build tries to fetch it; see `runtime/`. */
+
+import { objectOf } from '../../libraries/core/object-of.ts';
 import type { AppSource } from './app-source.ts';
-import { objectOf } from './object-of.ts';
 
 export interface WantedVersion {
   /** In npm or nvm syntax for Node.js, in pip syntax for Python. */

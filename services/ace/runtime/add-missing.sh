@@ -4,4 +4,4 @@ for name in "$@"; do
   shift
   [ -e ".ace/python/$name" ] || set -- "$@" "$name"
 done
-[ $# = 0 ] || python3 -m pip install --no-compile --no-warn-script-location --target .ace/server "$@"
+[ $# = 0 ] || python3 .ace/install-python.py install .ace/server "$@"

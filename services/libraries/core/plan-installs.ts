@@ -5,7 +5,7 @@ import type { InstallPlan, ProjectReader } from './project.ts';
 
 /** One plan for each language that has something to install. Errors: InstallFailed. */
 export function planInstalls(project: ProjectReader, request: LibraryRequest, { hasNodeModules = false } = {}): InstallPlan[] {
-  return [planPython(project, request), request.files && !hasNodeModules ? planNode(project) : undefined].filter(
-    (plan) => plan !== undefined,
-  );
+  const python = request.language === 'node' ? undefined : planPython(project, request);
+  const node = request.files && request.language !== 'python' && !hasNodeModules ? planNode(project) : undefined;
+  return [python, node].filter((plan) => plan !== undefined);
 }

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -41,13 +41,4 @@ test('packages may build their native modules, unless the project says which one
   expect(build([step]).log).toContain('all: true\n');
   writeFileSync(join(directory, 'package.json'), '{ "pnpm": { "onlyBuiltDependencies": ["sharp"] } }');
   expect(build([step]).log).toContain('all: \n');
-});
-
-test('programs of Python packages find Python on every node', () => {
-  const program = join(directory, '.ace/python/bin/serve');
-  mkdirSync(join(program, '..'), { recursive: true });
-  writeFileSync(program, '#!/only/here/bin/python3.11\nprint("served")\n');
-  chmodSync(program, 0o755);
-  const shown = spawnSync('tar', ['-xzOf', '-', './.ace/python/bin/serve'], { input: build([]).package }).stdout.toString();
-  expect(shown).toBe('#!/usr/bin/env python3\nprint("served")\n');
 });

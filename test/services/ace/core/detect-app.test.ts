@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { detectApp } from '../../../../services/ace/core/detect-app.ts';
 
-const PIP = 'python3 -m pip install --no-compile --no-warn-script-location --target .ace/python';
+const PIP = 'python3 .ace/install-python.py install .ace/python';
 const SERVER = 'sh .ace/add-missing.sh';
 const FLASK = 'from flask import Flask\n\napp = Flask(__name__)\n';
 const FASTAPI = 'from fastapi import FastAPI\n\napp = FastAPI()\n';
@@ -69,8 +69,8 @@ describe('an app is known by the files that its framework writes', () => {
     const plan = planOf({ 'app/main.py': FASTAPI, 'app/__init__.py': '', 'pyproject.toml': project });
     expect(plan.start).toBe('uvicorn app.main:app --host 0.0.0.0 --port $PORT');
     expect(plan.build).toEqual([
-      'python3 .ace/project-requirements.py > .ace/requirements.txt',
-      `${PIP} -r .ace/requirements.txt`,
+      'python3 .ace/install-python.py dependencies > "$TMPDIR/requirements.txt"',
+      `${PIP} -r "$TMPDIR/requirements.txt"`,
       `${SERVER} fastapi uvicorn`,
     ]);
   });

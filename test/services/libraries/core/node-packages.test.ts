@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { nodePackages } from '../../../../services/ace/core/node-packages.ts';
+import { nodePackages } from '../../../../services/libraries/core/node-packages.ts';
 
 const BUILD = { scripts: { build: 'tsc' } };
 const packagesOf = (document: Record<string, unknown>, texts: Record<string, string>) =>
-  nodePackages({ paths: Object.keys(texts), texts }, document);
+  nodePackages({ paths: Object.keys(texts), texts }, document, { directory: '.ace' });
 const toolFor = (document: Record<string, unknown>, texts: Record<string, string>) => packagesOf(document, texts).build[0];
 const added = (tool: string): string => `npm install --prefix .ace/tools ${tool}`;
 

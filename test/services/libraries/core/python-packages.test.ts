@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { pythonPackages } from '../../../../services/ace/core/python-packages.ts';
+import { pythonPackages } from '../../../../services/libraries/core/python-packages.ts';
 
-const PIP = 'python3 -m pip install --no-compile --no-warn-script-location --target .ace/python -r';
-const packagesOf = (texts: Record<string, string>) => pythonPackages({ paths: Object.keys(texts), texts });
+const PIP = 'python3 .ace/install-python.py install .ace/python -r';
+const packagesOf = (texts: Record<string, string>) => pythonPackages({ paths: Object.keys(texts), texts }, { directory: '.ace' });
 const POETRY = '[tool.poetry]\npackage-mode = false\n\n[tool.poetry.dependencies]\nflask = "^3"\n\n[build-system]\n';
 
 describe('packages of Python are those', () => {
@@ -21,11 +21,11 @@ describe('packages of Python are those', () => {
 
   test('of a Poetry project that is no package, with and without its lock file', () => {
     const build = packagesOf({ 'pyproject.toml': POETRY }).build;
-    expect(build.map((line) => /poetry (lock|export)|pip install/.exec(line)?.[0])).toEqual([
-      'pip install',
+    expect(build.map((line) => /poetry (lock|export)|(?<=\.py )install/.exec(line)?.[0])).toEqual([
+      'install',
       'poetry lock',
       'poetry export',
-      'pip install',
+      'install',
     ]);
     expect(packagesOf({ 'pyproject.toml': POETRY, 'poetry.lock': '' }).build).toEqual(
       build.filter((line) => !line.endsWith('poetry lock')),
@@ -33,14 +33,14 @@ describe('packages of Python are those', () => {
   });
 
   test('of uv and Pipenv, with the versions of their lock files', () => {
-    expect(packagesOf({ 'pyproject.toml': '[project]', 'uv.lock': '' }).build.join()).toContain('uv" export --frozen');
+    expect(packagesOf({ 'pyproject.toml': '[project]', 'uv.lock': '' }).build.join()).toContain('uv export --frozen');
     expect(packagesOf({ Pipfile: '', 'Pipfile.lock': '' }).build.join()).toContain('pipenv requirements --hash');
   });
 
   test('of a project with modules below src, which is installed too', () => {
     const project = '[project]\nname = "shop"\n[build-system]\n';
     expect(packagesOf({ 'pyproject.toml': project, 'src/shop/__init__.py': '' }).build.at(-1)).toMatch(
-      /--target \.ace\/project --no-deps \. /,
+      /install \.ace\/project --no-deps \. /,
     );
     expect(packagesOf({ 'pyproject.toml': project, 'shop/__init__.py': '' }).build).toHaveLength(2);
   });
