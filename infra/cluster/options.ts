@@ -23,6 +23,8 @@ export const clusterOptionsSchema = z.object({
   disks: z.union([z.number().int().min(1).max(64), z.array(z.string().min(1)).min(1)]).optional(),
   cpuPerNode: z.number().positive().optional(),
   memoryMiBPerNode: z.number().int().positive().optional(),
+  /** The GPUs of this host, which are dealt out to the nodes. @default none */
+  gpus: z.number().int().min(0).max(1_024).optional(),
   ports: z
     .object({
       postgres: port,
@@ -68,6 +70,7 @@ export interface ClusterShape {
   disks?: number | string[];
   cpuPerNode: number;
   memoryMiBPerNode: number;
+  gpus?: number;
   /** Requested ports, by the names in `clusterOptionsSchema`. */
   ports: Readonly<Record<string, number | undefined>>;
   monitoring: boolean;

@@ -112,6 +112,7 @@ export function plannedSpec(input: PlanInput, { name, roles, node }: PlannedProc
             FEITIAN_RACK: node.rack,
             FEITIAN_CPU: `${shape.cpuPerNode}`,
             FEITIAN_MEMORY_MIB: `${shape.memoryMiBPerNode}`,
+            ...gpusEnv(shape, node.id),
           }
         : {}),
     },
@@ -155,6 +156,12 @@ function commonSpec({ entry }: PlanInput, name: string, roles: readonly RoleName
     // A shared process stops in the latest tier of its roles. Within it, roles stop in reverse list order: users first, then what they use.
     stopTier: Math.max(...roles.map((role) => STOP_TIERS[roleOf(role).shutdownTier])),
   };
+}
+
+/** Gives each GPU of the host to one node. A node that was added later gets none. */
+function gpusEnv({ gpus = 0, nodes }: PlanInput['shape'], node: string): ProcessSpec['env'] {
+  const own = Array.from({ length: gpus }, (_, device) => device).filter((device) => nodes[device % nodes.length]!.id === node);
+  return own.length > 0 ? { FEITIAN_VIRTUAL: `gpu=${own.length}`, CUDA_VISIBLE_DEVICES: own.join(',') } : {};
 }
 
 function commonEnv({ env, layout, shape, security, tls }: PlanInput, name: string): ProcessSpec['env'] {

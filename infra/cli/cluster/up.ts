@@ -27,6 +27,7 @@ interface Flags extends VerbOptions, SystemdFlags, Record<`${string}Port`, numbe
   racks?: number;
   disks?: number | string[];
   cpuPerNode?: number;
+  gpus?: number;
   memoryPerNode?: number;
   postgresPort?: number;
   temporalPort?: number;
@@ -72,6 +73,7 @@ export function register(program: Command): void {
       'disks per node: a count, or directories separated by commas, one per disk (default: the existing disks, or one)',
       countOrDirectories,
     )
+    .option('--gpus <count>', 'GPUs of this host that jobs may use; they are divided among the nodes (default: none)', positiveNumber)
     .option(
       '--cpu-per-node <count>',
       'CPUs that each node offers for containers (default: the CPUs of this host, divided by the nodes)',
@@ -170,6 +172,7 @@ async function up(flags: Flags): Promise<void> {
     disks: flags.disks,
     nuwaServers: flags.nuwaServers && NUWA_SERVERS[flags.nuwaServers],
     cpuPerNode: flags.cpuPerNode,
+    gpus: flags.gpus,
     memoryMiBPerNode: flags.memoryPerNode,
     ports: {
       postgres: flags.postgresPort,
