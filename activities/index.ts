@@ -38,10 +38,12 @@ import type { EcsServices } from './ecs/services.ts';
 import { createCheckAfter } from './fuxi/check-after.ts';
 import { createCleanupJob } from './fuxi/cleanup-job.ts';
 import { createExchange } from './fuxi/exchange.ts';
-import { createLoadTable } from './fuxi/load-table.ts';
-import { createPlanJob } from './fuxi/plan-job.ts';
+import { createLoadTaskTable } from './fuxi/load-task-table.ts';
+import { createPlanDeferredTask } from './fuxi/plan-deferred-task.ts';
+import { createPlanFailureTasks, createPlanJob } from './fuxi/plan-job.ts';
 import { createPublishJob } from './fuxi/publish-job.ts';
 import { createReadFacts } from './fuxi/read-facts.ts';
+import { createReadRows } from './fuxi/read-rows.ts';
 import { createScheduleActivities, type ScheduleServices } from './fuxi/read-schedule.ts';
 import { createRecordJob } from './fuxi/record-job.ts';
 import type { createRunBatch } from './fuxi/run-batch.ts';
@@ -80,7 +82,12 @@ export function createActivities(
     planJob: createPlanJob(services),
     readFacts: createReadFacts(services),
     exchange: createExchange(services),
-    loadTable: createLoadTable(services),
+    // A worker of version 0.1 lacks this name, so it can't plan a job whose fields it would ignore.
+    planTableJob: createPlanJob(services),
+    planDeferredTask: createPlanDeferredTask(services),
+    planFailureTasks: createPlanFailureTasks(services),
+    readRows: createReadRows(services),
+    loadTaskTable: createLoadTaskTable(services),
     publishJob: createPublishJob(services),
     // The same under a name that older workers don't know. They would ignore `tables` and `ending`.
     publishOutputs: createPublishJob(services),

@@ -20,13 +20,16 @@ import * as fuxiDocument from '../services/fuxi/core/document.ts';
 import * as fuxiDocumentSchema from '../services/fuxi/core/document-schema.ts';
 import * as fuxiRunFields from '../services/fuxi/core/run-fields.ts';
 import * as fuxiSortOptions from '../services/fuxi/core/sort-options.ts';
+import * as fuxiTaskFields from '../services/fuxi/core/task-fields.ts';
 import * as fuxiGroups from '../services/fuxi/groups-contract.ts';
+import * as libraries from '../services/libraries/contract.ts';
 import * as ossWork from '../services/oss/work-contract.ts';
 import * as otsWork from '../services/ots/work-contract.ts';
 import * as panguWork from '../services/pangu/work-contract.ts';
 import * as rds from '../services/rds/contract.ts';
 import * as rdsWork from '../services/rds/work-contract.ts';
 import * as steps from '../services/roles/steps-contract.ts';
+import * as secrets from '../services/secrets/contract.ts';
 
 for (const module of [
   ace,
@@ -45,11 +48,14 @@ for (const module of [
   fuxiGroups,
   fuxiRunFields,
   fuxiSortOptions,
+  fuxiTaskFields,
+  libraries,
   ossWork,
   otsWork,
   panguWork,
   rds,
   rdsWork,
+  secrets,
   steps,
 ])
   Object.freeze(module);

@@ -8,8 +8,10 @@ import { quotaResource } from '../../services/fuxi/master-contract.ts';
 import { resourceOf } from '../../services/kuafu/resource-contract.ts';
 import { keyResource } from '../../services/oss/files-contract.ts';
 import { pathResource } from '../../services/pangu/client.ts';
+import { bindingPermissions, secretPermissions } from '../../services/secrets/contract.ts';
 import { assertPermitted, type RequiredPermission, type SignatureGuard, signerOf } from '../signed-by.ts';
 import { refuse } from './failures.ts';
+import { tablePermission } from './table-permission.ts';
 
 /** Dependencies of the signature check, in clusters that require signed jobs (`requireSubmitter`). */
 export interface Submitters {
@@ -20,11 +22,17 @@ export interface Submitters {
 const METHOD = 'fuxi.planJob';
 
 /**
- * Checks that a job's signature is valid for this job (see services/fuxi/core/submission.ts), and that its submitter may access all files that the job reads
- * and writes.
+ * Checks that a job's signature is valid for this job (see services/fuxi/core/submission.ts), and that its submitter may access all files, tables and secrets
+ * that the job uses. `linked` is the job with the tables that its queries name.
  * Failures: SubmitterUnknown, PermissionDenied.
  */
-export async function checkSubmitter({ guard, cluster }: Submitters, job: Job, workflowId: string, nowMs: number): Promise<void> {
+export async function checkSubmitter(
+  { guard, cluster }: Submitters,
+  job: Job,
+  workflowId: string,
+  nowMs: number,
+  linked = job,
+): Promise<void> {
   const { submitter } = job;
   if (!submitter)
     throw refuse(
@@ -34,7 +42,13 @@ export async function checkSubmitter({ guard, cluster }: Submitters, job: Job, w
   const challenge = jobChallenge(cluster, job, workflowId, submitter.expires);
   const signer = await signerOf(guard, submitter, challenge, { what: 'job', nowMs });
   const wanted: RequiredPermission[] = [{ operation: 'run', resource: quotaResource(job.quotaGroup, cluster) }];
-  for (const { operation, path } of fileAccessesOf(job)) wanted.push({ operation, resource: resourceAt(path, cluster) });
+  for (const { operation, path } of fileAccessesOf(linked)) wanted.push({ operation, resource: resourceAt(path, cluster) });
+  for (const { tables = {}, load, secrets = {}, bind = {} } of Object.values(linked.tasks)) {
+    wanted.push(...secretPermissions(Object.values(secrets), cluster), ...bindingPermissions(bind, cluster));
+    for (const source of Object.values(tables))
+      if ('sqlTable' in source) wanted.push(tablePermission(signer, 'read', source.sqlTable, cluster));
+    if (load) wanted.push(tablePermission(signer, 'write', load.table, cluster));
+  }
   assertPermitted(guard, signer, METHOD, wanted);
 }
 

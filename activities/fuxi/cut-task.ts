@@ -1,15 +1,18 @@
-import { newId } from '../../services/base/ids.ts';
 import { readSplits } from '../../services/datasets/client.ts';
 import type { InputFormat, Splits } from '../../services/datasets/contract.ts';
-import { taskDirectory } from '../../services/fuxi/contract.ts';
+import { outputsOf, taskDirectory } from '../../services/fuxi/contract.ts';
 import { TASKS_MAX } from '../../services/fuxi/core/build-job.ts';
-import type { Task } from '../../services/fuxi/core/job.ts';
+import type { FileSource, OneDestination, Task } from '../../services/fuxi/core/job.ts';
 import type { PlannedTask } from '../../services/fuxi/core/planned-job.ts';
 import { tasksOfStages, withTaskNames } from '../../services/fuxi/core/task-stages.ts';
 import type { TaskQuery } from '../../services/fuxi/sql-contract.ts';
 import { PART_BYTES } from '../../services/odps/core/query-size.ts';
 import { withHeartbeats } from '../heartbeats.ts';
 import type { FuxiServices } from './services.ts';
+import { writeUniqueFile } from './store-plan.ts';
+
+/** From this size on, a query fetches only the row groups and columns that it needs of its Parquet tables, even if one instance runs it. */
+const PRUNED_BYTES_MIN = 16 << 20;
 
 const LINES_TABLE = { columns: [{ name: 'line', type: 'VARCHAR' }] };
 
@@ -24,23 +27,33 @@ export async function cutTask(
   task: Task,
   planned: PlannedTask,
 ): Promise<{ stages?: Task[]; notes: string[] }> {
-  const { program, input, output } = task;
-  const isSingleInstance = task.instances === 'auto' && planned.instances === 1 && output.kind === 'files' && !task.gang;
-  if (!('sql' in program) || input.kind !== 'files' || !isSingleInstance) return { notes: [] };
-  const partBytes = Math.min(...input.sources.map(({ splitBytes = PART_BYTES }) => splitBytes));
-  if (planned.inputBytes <= partBytes) return { notes: [] };
-  const inputs = Object.entries({ input: { format: input.format, splits: planned.splits! }, ...planned.sideInputs });
+  const { program, input } = task;
+  const outputs = outputsOf<OneDestination>(task.output);
+  const hasOneResult = outputs.length > 0 && outputs.every(({ kind }) => kind !== 'shuffle');
+  const isSingleInstance = task.instances === 'auto' && planned.instances === 1 && !task.gang && !task.forEach && !task.mayFail;
+  if (!('sql' in program) || input.kind === 'shuffle' || !hasOneResult || !isSingleInstance) return { notes: [] };
+  const partBytes = Math.min(
+    ...(input.kind === 'files' ? input.sources : [{}]).map(({ splitBytes = PART_BYTES }: Partial<FileSource>) => splitBytes),
+  );
+  if (!task.tables && planned.inputBytes <= partBytes) return { notes: [] };
+  const format = input.kind === 'files' ? input.format : planned.table?.format;
+  const inputs = Object.entries({ ...(format ? { input: { format, splits: planned.splits! } } : {}), ...planned.sideInputs });
   const tables = await Promise.all(inputs.map(([name, each]) => tableOf(services, name, each)));
-  if (tables.some(({ reading }) => reading.columns.length === 0)) return { notes: [] };
-  const { plan, notes } = await withHeartbeats(() => services.cutTask({ sql: program.sql, tables, partBytes }));
+  const bytesOf = (some: typeof tables): number => some.flatMap(({ files }) => files).reduce((sum, { size }) => sum + size, 0);
+  const prunes = task.tables !== undefined && bytesOf(tables.filter((table) => table.format === 'parquet')) > PRUNED_BYTES_MIN;
+  if ((bytesOf(tables) <= partBytes && !prunes) || tables.some(({ reading }) => reading.columns.length === 0)) return { notes: [] };
+  const { plan, notes } = await withHeartbeats(() =>
+    services.cutTask({ sql: program.sql, tables, partBytes, ...(prunes ? { prunes } : {}) }),
+  );
   if (!plan) return { notes };
   if (plan.stages.length > TASKS_MAX) return { notes: [`one instance runs the whole query, because it has ${plan.stages.length} stages`] };
   const named = withTaskNames(task.name, plan);
-  // The name is unique, because a timed-out activity attempt may still be writing while its retry runs.
-  const path = `${taskDirectory(runId, task.name)}/stages-${newId()}.json`;
-  await services.pangu.writeFile(path, JSON.stringify(named), { parents: true });
+  const path = await writeUniqueFile(services.pangu, `${taskDirectory(runId, task.name)}/stages`, JSON.stringify(named));
   const leftOutNotes = tables.flatMap(({ leftOut }) => leftOut);
-  return { stages: tasksOfStages(named, path, task), notes: [`its query runs in ${plan.stages.length} stages`, ...notes, ...leftOutNotes] };
+  return {
+    stages: tasksOfStages(named, path, task),
+    notes: [...(plan.stages.length > 1 ? [`its query runs in ${plan.stages.length} stages`] : []), ...notes, ...leftOutNotes],
+  };
 }
 
 async function tableOf(

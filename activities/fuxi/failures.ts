@@ -1,5 +1,6 @@
 import { ApplicationFailure } from '@temporalio/activity';
-import type { FuxiCode } from '../../services/fuxi/contract.ts';
+import { DatasetError } from '../../services/datasets/contract.ts';
+import { type FuxiCode, FuxiError } from '../../services/fuxi/contract.ts';
 import { PanguError } from '../../services/pangu/contract.ts';
 
 /** Creates a non-retryable failure for one of Fuxi's activities to throw. Temporal's Web UI and clients show its message. */
@@ -19,3 +20,9 @@ export function asJobFailure(error: unknown, doing: string): unknown {
   if (error.code === 'EIO') return error;
   return refuse('StorageFailed', `${doing}: ${error.message}`, { cause: error });
 }
+
+/** Turns the error of reading a table into a job failure, unless the storage failed and may recover. */
+export const asReadFailure = (error: unknown, prefix = ''): unknown =>
+  (error instanceof FuxiError || error instanceof DatasetError) && error.code !== 'StorageFailed'
+    ? refuse(error.code, `${prefix}${error.reason}`, { cause: error })
+    : error;

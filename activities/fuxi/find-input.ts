@@ -9,7 +9,7 @@ import { isSharedDirectoryPath } from '../../services/datasets/core/shared-path.
 import { type FileFinder, versionOf } from '../../services/datasets/files-contract.ts';
 import type { FileSource } from '../../services/fuxi/core/job.ts';
 import type { InputFile } from '../../services/fuxi/core/splits.ts';
-import { CHUNK_BYTES_DEFAULT, type PanguClient } from '../../services/pangu/contract.ts';
+import { CHUNK_BYTES_DEFAULT, type FileStat, type PanguClient } from '../../services/pangu/contract.ts';
 import { refuse } from './failures.ts';
 import type { FuxiServices } from './services.ts';
 
@@ -27,7 +27,7 @@ export interface PlannedFile extends InputFile {
   leftOut?: string;
 }
 
-export type InputServices = Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'ossFiles'>;
+export type InputServices = Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'ossFiles' | 'sqlTables'>;
 
 /** Expands a task's file patterns when its job is planned. `withHidden` includes `.*` and `_*` files, for copy tasks. Failures: InputNotFound. */
 export async function findInput(services: InputServices, task: string, sources: FileSource[], withHidden = false): Promise<PlannedFile[]> {
@@ -67,9 +67,14 @@ function find({ pangu, sharedFiles, ossFiles }: InputServices, pattern: string):
 }
 
 async function findInPangu(pangu: PanguClient, pattern: string): Promise<PlannedFile[]> {
+  return locateFiles(pangu, await findFiles(pangu, pattern));
+}
+
+/** Adds the nodes that store each file. */
+export async function locateFiles(pangu: PanguClient, found: readonly FileStat[]): Promise<PlannedFile[]> {
   const files: PlannedFile[] = [];
   await inParallel(
-    (await findFiles(pangu, pattern)).entries(),
+    found.entries(),
     LOCATE_CONCURRENCY,
     () => true,
     async ([i, { path, id, size, modifiedAtMs, chunkBytes }]) => {

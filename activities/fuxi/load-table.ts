@@ -14,8 +14,6 @@ export interface LoadRequest extends TableLoad {
 
 type Services = Pick<FuxiServices, 'pangu' | 'sqlTables'>;
 
-export const createLoadTable = (services: Services) => (request: LoadRequest) => loadTable(services, request);
-
 /**
  * Writes a task's rows as new files of a SQL table, which stay invisible until `publishJob` gets the result. Call it in an activity: it sends
  * heartbeats and can be cancelled. Each call writes to a private directory of its own. Failures: InvalidJob (the rows don't fit), InputCorrupt,

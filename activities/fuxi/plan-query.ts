@@ -1,33 +1,41 @@
 import { heartbeat } from '@temporalio/activity';
-import { DatasetError, type InputFormat, type TableReading } from '../../services/datasets/contract.ts';
+import type { InputFormat, TableReading } from '../../services/datasets/contract.ts';
 import { describeReading } from '../../services/datasets/core/describe-reading.ts';
-import { FuxiError, type TableOptions } from '../../services/fuxi/contract.ts';
-import { publishedOutput, type Task } from '../../services/fuxi/core/job.ts';
-import { refuse } from './failures.ts';
-import { type PlannedFile, versionsOf } from './find-input.ts';
+import type { TableOptions } from '../../services/fuxi/contract.ts';
+import { publishedOutput, type Task, tablePositionOf } from '../../services/fuxi/core/job.ts';
+import { asReadFailure } from './failures.ts';
+import type { PlannedFile } from './find-input.ts';
+import { type FoundTable, tableInputOf } from './find-tables.ts';
 import type { FuxiServices } from './services.ts';
 
 interface PlannedQuery {
   instances: number | 'auto';
-  table?: TableReading;
-  notes?: { notes: string[] };
+  table?: TableReading | undefined;
+  notes: string[];
 }
 
 /**
- * Part of planning a job: decides how an SQL task reads its input, and with how many instances. If the task writes to files, `"auto"` must give one
- * result for the whole input, so a query that combines rows, such as an aggregation, runs as a single instance.
+ * Part of planning a job: decides how a task reads its main input as a table, and with how many instances. Unless SQL feeds only shuffles, `"auto"`
+ * must give one result for the whole input, so a query that combines rows, such as an aggregation, runs as a single instance.
+ * @param found the table `input`, if the files are not those of pipes
  */
-export async function planQuery(services: Pick<FuxiServices, 'sql'>, task: Task, files: readonly PlannedFile[]): Promise<PlannedQuery> {
+export async function planQuery(
+  services: Pick<FuxiServices, 'sql'>,
+  task: Task,
+  files: readonly PlannedFile[],
+  found?: FoundTable,
+): Promise<PlannedQuery> {
   const { program, input, instances } = task;
-  if (!('sql' in program) || input.kind !== 'files') return { instances };
+  if (!('sql' in program)) return { instances, table: found?.reading, notes: found?.notes ?? [] };
   const { isRowByRow } = await services.sql.analyze(program.sql);
-  const needsSingleInstance = !isRowByRow && instances === 'auto' && publishedOutput(task) !== undefined;
-  const table = await readTable(services, task, files, input.format, input.table);
+  const hasResult = publishedOutput(task) !== undefined || tablePositionOf(task) >= 0;
+  const needsSingleInstance = !isRowByRow && instances === 'auto' && hasResult;
+  const piped = input.kind === 'files' ? await readTable(services, task, files, input.format, input.table) : undefined;
   const notes = [
-    ...(table ? [describeReading(table, input.format.kind), ...(table.notes ?? [])] : []),
-    ...(needsSingleInstance || isRowByRow || instances === 1 ? [] : [PARTIAL_RESULTS_NOTE]),
+    ...(piped && input.kind === 'files' ? [describeReading(piped, input.format.kind), ...(piped.notes ?? [])] : (found?.notes ?? [])),
+    ...(needsSingleInstance || isRowByRow || instances === 1 || task.forEach ? [] : [PARTIAL_RESULTS_NOTE]),
   ];
-  return { instances: needsSingleInstance ? 1 : instances, ...(table ? { table } : {}), ...(notes.length > 0 ? { notes: { notes } } : {}) };
+  return { instances: needsSingleInstance ? 1 : instances, table: found?.reading ?? piped, notes };
 }
 
 const PARTIAL_RESULTS_NOTE = 'each instance answers for its own part of the input';
@@ -42,12 +50,9 @@ export async function readTable(
 ): Promise<TableReading | undefined> {
   if (!('sql' in program) || (format !== 'csv' && format !== 'json' && format !== 'parquet')) return undefined;
   const { columns } = await sql.analyze(program.sql);
-  const input = { files: files.map(({ path }) => path), ...versionsOf(files), sizes: files.map(({ size }) => size), format };
   try {
-    return await sql.read({ ...input, ...(options ? { options } : {}) }, columns, () => heartbeat());
+    return await sql.read({ ...tableInputOf(files, format), ...(options ? { options } : {}) }, columns, () => heartbeat());
   } catch (error) {
-    if ((error instanceof FuxiError || error instanceof DatasetError) && error.code !== 'StorageFailed')
-      throw refuse(error.code, error.reason, { cause: error });
-    throw error;
+    throw asReadFailure(error);
   }
 }

@@ -6,6 +6,7 @@ import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import type { ossFilesService } from '../../services/oss/files-contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
+import type { Secrets } from '../../services/secrets/client.ts';
 import type { shennongService } from '../../services/shennong/contract.ts';
 import type { Submitters } from './check-submitter.ts';
 
@@ -19,6 +20,7 @@ export interface FuxiServices {
   sql: SqlPlanner;
   cutTask: CutTask;
   sqlTables: SqlTables;
+  secrets: Secrets;
   shennong: Pick<ServiceClient<typeof shennongService>, 'recordJob' | 'succeededJob'>;
   fuxiMaster: ServiceClient<typeof fuxiMasterService>;
   /** Set if the cluster requires signed jobs. */

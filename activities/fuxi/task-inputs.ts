@@ -5,17 +5,20 @@ import type { Task } from '../../services/fuxi/core/job.ts';
 import type { Fingerprints } from '../../services/fuxi/core/planned-job.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import { findInput, type InputServices, type PlannedFile } from './find-input.ts';
+import { findTableFiles, type TableFiles } from './find-tables.ts';
 
 export interface TaskInputs {
   files: PlannedFile[];
   sideInputs: Record<string, PlannedFile[]>;
+  /** The tables that are not those of earlier tasks. */
+  tables: Record<string, TableFiles>;
   fingerprints: Fingerprints;
 }
 
 /** In base64 characters: 96 bits make a collision negligible and keep the plan small. */
 const FINGERPRINT_LENGTH = 16;
 
-/** Finds a task's main input and side inputs (extra files that each instance reads in full), and fingerprints them. Failures: InputNotFound. */
+/** Finds a task's main input, side inputs and tables, and fingerprints them. Failures: InputNotFound. */
 export async function findTaskInputs(services: InputServices, task: Task): Promise<TaskInputs> {
   const { name, input, program } = task;
   const isCopy = 'operator' in program && program.operator === 'copy';
@@ -27,11 +30,21 @@ export async function findTaskInputs(services: InputServices, task: Task): Promi
   const add = (source: string, identity: unknown[]): void => {
     hashes.set(source, (hashes.get(source) ?? createHash('sha256')).update(JSON.stringify(identity)));
   };
-  for (const { pattern, path, size, version, changedAtMs } of [files, ...Object.values(sideInputs)].flat())
-    add(pattern ?? path, [path, size, version, changedAtMs]);
+  const addFiles = (found: readonly PlannedFile[]): void => {
+    for (const { pattern, path, size, version, changedAtMs } of found) add(pattern ?? path, [path, size, version, changedAtMs]);
+  };
+  addFiles([files, ...Object.values(sideInputs)].flat());
+  const tables: TaskInputs['tables'] = {};
+  for (const [table, source] of Object.entries(task.tables ?? {})) {
+    if ('task' in source) continue;
+    const { files, reading } = (tables[table] = await findTableFiles(services, name, source));
+    // The files of a SQL table never change.
+    if ('sqlTable' in source) add(`the table ${source.sqlTable}`, [reading, files.map(({ path }) => path)]);
+    else addFiles(files);
+  }
   for (const path of programFiles(task)) add(path, await programVersion(services.pangu, path));
   const fingerprints = [...hashes].map(([source, hash]) => [source, hash.digest('base64url').slice(0, FINGERPRINT_LENGTH)]);
-  return { files, sideInputs, fingerprints: Object.fromEntries(fingerprints) };
+  return { files, sideInputs, tables, fingerprints: Object.fromEntries(fingerprints) };
 }
 
 /** The files in Pangu that hold a task's code. The uploaded archive `programs` is left out, because its name is the hash of its content. */

@@ -10,7 +10,7 @@ import { FEITIAN_QUEUE, FUXI_MASTER_SERVICE } from '../../services/fuxi/contract
 import { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
 import { createSqlPlanner } from '../../services/fuxi/sql/plan-sql.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
-import { createSqlTables, createTaskCutter } from '../../services/odps/client.ts';
+import { createSqlTables, createTaskCutter, nameJobTables } from '../../services/odps/client.ts';
 import { ODPS_SERVICE, odpsService } from '../../services/odps/contract.ts';
 import { OSS_SERVICE } from '../../services/oss/contract.ts';
 import { ossFilesService } from '../../services/oss/files-contract.ts';
@@ -20,6 +20,7 @@ import { otsWorkService } from '../../services/ots/work-contract.ts';
 import { createPangu } from '../../services/pangu/client.ts';
 import { MASTER_SERVICE, masterService } from '../../services/pangu/master-contract.ts';
 import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
+import { connectSecrets } from '../../services/secrets/client.ts';
 import { SHENNONG_SERVICE, shennongService } from '../../services/shennong/contract.ts';
 import { flushDatabaseWal } from '../backup/database-logs.ts';
 import { withClonedDisks } from '../backup/guest-disks.ts';
@@ -28,6 +29,7 @@ import { createBackupSources } from '../backup/sources.ts';
 import { launcherProcesses } from '../cluster/launcher-processes.ts';
 import { startCleaningEndedJobs } from '../temporal/clean-ended-jobs.ts';
 import { startCleaningFailedJobs } from '../temporal/clean-failed-jobs.ts';
+import { startCleaningLibraries } from '../temporal/clean-libraries.ts';
 import { startCleaningSentPrograms } from '../temporal/clean-sent-programs.ts';
 import { connectClient } from '../temporal/connect.ts';
 import { connectWorker } from '../temporal/connect-worker.ts';
@@ -91,7 +93,8 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     createActivities({
       pangu,
       sharedFiles: new SharedFiles(sharedDirectories),
-      sql: createSqlPlanner(storage, sharedDirectories),
+      sql: createSqlPlanner(storage, sharedDirectories, nameJobTables),
+      secrets: connectSecrets(clusterConnection.kuafu, cluster),
       cutTask: createTaskCutter(storage, sharedDirectories),
       sqlTables: createSqlTables({ db: database?.db, pangu, dataDir: join(config.dataDir, 'loads') }),
       fuxiMaster,
@@ -127,6 +130,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     startRemedies({ shennong, client, log }),
     startDailyOssWork({ ossWork, client, log }),
     startCleaningEndedJobs({ pangu, client, log }),
+    startCleaningLibraries({ pangu, log }),
     startCleaningFailedJobs({ pangu, log }),
     startCleaningSentPrograms({ pangu, client, log }),
   ];

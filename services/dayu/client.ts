@@ -2,6 +2,7 @@
 export { ServiceEntry } from './agent/service-entry.ts';
 export { childrenOf, parseVolumeSet } from './agent/volume-sets.ts';
 export { Routes } from './master/routes.ts';
+export { makeArchive } from './package/make-archive.ts';
 export { packDescriptor, packDirectory } from './package/pack.ts';
 export { uploadPackage } from './package/upload.ts';
 export { isUpgrading, whileUpgrading } from './upgrade-mark.ts';

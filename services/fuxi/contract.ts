@@ -13,9 +13,12 @@ import { FeitianError } from '../base/errors.ts';
 import type { InputFormat, RecordFormat, Splits, TableFormat, TextFormat } from '../datasets/contract.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import { resourceOf } from '../kuafu/resource-contract.ts';
+import type { LibraryRequest } from '../libraries/contract.ts';
 import type { SortOrder } from './core/sort-options.ts';
 
 export { type TableOptions, tableOptionsSchema } from '../datasets/contract.ts';
+export { type LibraryRequest, requirementsSchema } from '../libraries/contract.ts';
+export { type Binding, bindingSchema, secretReference } from '../secrets/contract.ts';
 
 export const FUXI_CODES = [
   'InvalidJob', // the job document has errors; details.problems: { path, message }[]
@@ -57,6 +60,8 @@ export const FAILED_KEPT_MS = 24 * 3_600_000;
 export const failedJobDirectory = (runId: string): string => `${FAILED_JOBS_DIRECTORY}/${runId}`;
 export const jobDirectory = (runId: string): string => `${JOBS_DIRECTORY}/${runId}`;
 export const taskDirectory = (runId: string, task: string): string => `${jobDirectory(runId)}/${task}`;
+/** The archive of a document's `files`. Its name can't be that of a task. */
+export const inlineFilesPath = (runId: string): string => `${jobDirectory(runId)}/.files.tgz`;
 /** The private directory of one of a task's outputs. */
 export const outputDirectory = (runId: string, task: string, output: number): string =>
   `${taskDirectory(runId, task)}${output === 0 ? '' : `/output-${output}`}`;
@@ -78,6 +83,9 @@ export const TUBO_SERVICE = 'tubo';
 export const NODES_PATH = '/nodes';
 /** The label of nodes with a sandbox. Tasks that use an image or disable the network select it automatically. */
 export const SANDBOX_NODE_LABEL = { 'feitian.fence': 'on' } as const;
+
+/** The label of nodes that run functions, tables, libraries and secrets. A Tubo of version 0.1 lacks it, and would ignore these fields. */
+export const CURRENT_NODE_LABEL = { 'feitian.tables': 'on' } as const;
 
 /** Search attributes of jobs and their types. A cluster registers them with Temporal when it starts. */
 export const SEARCH_ATTRIBUTES = {
@@ -102,6 +110,9 @@ export const SIGNALS = {
 } as const;
 
 // ---- the input of an attempt ----
+
+/** The winner of an instance that has ended without output files: it failed as `mayFail` allows, or it gave neither rows nor columns. */
+export const NO_WINNER = 0;
 
 /** The number of each instance's winning attempt, whose output is used: `exceptions[instance]` if present, otherwise `first`. */
 export interface Winners {
@@ -255,6 +266,7 @@ export interface BatchRequest {
   env?: Record<string, string>;
   /** The names of secrets, by the environment variable that gets the value. */
   secrets?: Record<string, string>;
+  libraries?: LibraryRequest;
   /** The values of `forEach` by instance, or the Pangu path of a JSON file that has them. */
   instanceValues?: InstanceValues[] | string;
   /** An attempt that runs longer is killed. */
@@ -390,6 +402,8 @@ export interface TaskProgress {
   bytesOut: number;
   recordsIn: number;
   recordsOut: number;
+  /** Instances among the `done` ones that have failed, as `mayFail` allows. Absent if there are none. */
+  failed?: number;
   /** Total duration of all winning attempts. */
   attemptMs: number;
   /** Total duration of the other attempts that have ended, if there are any. */
@@ -423,6 +437,10 @@ export interface JobProgress {
   tasks: Record<string, TaskProgress>;
   /** Directories that were or will be published. */
   outputs: string[];
+  /** SQL tables and partitions that were or will be loaded, if there are any. */
+  tables?: string[];
+  /** Set if the outputs are published, but the job is not done: it runs the tasks that come after that, or one of them has failed. */
+  isPublished?: true;
   failure?: string;
   startedAtMs: number;
   finishedAtMs?: number;
@@ -439,6 +457,8 @@ export interface JobPlan {
   >;
   order: string[];
   outputs: { task: string; directory: string; overwrite: boolean }[];
+  /** The SQL tables and partitions that tasks load, if there are any. */
+  tables?: { task: string; table: string }[];
 }
 
 /** Answer of the query `why`: the decisions, oldest first, each with the rule that applied and the numbers behind it. */
@@ -449,7 +469,20 @@ export interface Decision {
   because: string;
 }
 
+/** An instance that has failed without failing its task. */
+export interface FailedInstance {
+  instance: number;
+  /** The first line of its last error. */
+  message?: string;
+}
+
+/** The optional fields are absent if they would be empty. */
 export interface JobResult {
   outputs: { directory: string; files: number; bytes: number; records: number }[];
   tasks: Record<string, TaskProgress>;
+  tables?: { table: string; partition?: Record<string, string>; rows: number }[];
+  /** The rows of each task that has `result`. */
+  values?: Record<string, InstanceValues[]>;
+  /** By task: the instances that failed, as `mayFail` allows. */
+  failed?: Record<string, FailedInstance[]>;
 }

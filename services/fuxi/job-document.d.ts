@@ -32,6 +32,10 @@ export interface JobDocument {
   tasks: Record<string, JobTask>;
   /** @default [] */
   pipes?: JobPipe[];
+  /** The libraries of all tasks that don't name their own. */
+  requirements?: JobRequirements;
+  /** Small programs and other files for all tasks: their texts by relative path, up to 512 KiB in all. */
+  files?: Record<string, string>;
   /** A `.tgz` in Pangu with files for all tasks without a `package`. `feitian job submit` makes it from the programs next to the document. */
   programs?: string;
   /** The run id of a failed run of this job, whose finished tasks are reused if their input is unchanged. Written by `feitian job retry`. */
@@ -49,8 +53,44 @@ export interface JobSchedule {
   catchUp?: string;
 }
 
+/** Python packages such as `pandas==2.3`, or whether the requirement files among the task's files are installed. @default true for functions */
+export type JobRequirements = string[] | boolean;
+
+export type JobValue = string | number | boolean | null | JobValue[] | { [key: string]: JobValue };
+
 export interface JobTask {
   run: JobProgram;
+  /** The name of an earlier task, a path, or an object with a `path` or a SQL `table`. */
+  input?: string | JobInput;
+  /** A directory, or an object with a `path` or a SQL `table`. */
+  output?: string | JobOutput;
+  /** Nothing is published, and no later task starts, unless the task's rows pass these. */
+  checks?: JobChecks;
+  /** DuckDB types by table and column, for CSV and JSON files whose types would be inferred wrongly. */
+  types?: Record<string, Record<string, string>>;
+  /** Puts the task's rows into the job's result, up to 16 KiB. @default false */
+  result?: boolean;
+  /** Divides the input among many instances. A function is called for each batch of this many rows, or 65,536 with `true`. @default false */
+  batches?: boolean | number;
+  /** One instance for each item of a list, each combination of lists by name, or each row of the task with this name. */
+  forEach?: string | JobValue[] | Record<string, JobValue[]>;
+  /** Tasks that must be done first, although this one does not read them. */
+  needs?: string | string[];
+  /** Runs the task after the job has published its outputs, or when it has failed. */
+  when?: 'published' | 'failed';
+  /** The most instances that run at once. */
+  atOnce?: number;
+  /** How many instances may fail without failing the job: a number, or a share such as `5%`. @default 0 */
+  mayFail?: number | string;
+  /** Such as `90s` or `30m`: an attempt that runs longer is killed, and counts as failed. */
+  timeout?: string;
+  /** Environment variables of the program. */
+  env?: Record<string, string>;
+  /** Secrets that become environment variables: a list of names, or names by variable. */
+  secrets?: string[] | Record<string, string>;
+  /** Gives the program credentials for just this RDS database, OSS bucket and OTS table. */
+  bind?: { database?: string; bucket?: string; table?: string };
+  requirements?: JobRequirements;
   /** A tar archive in Pangu, unpacked into the directory where the program runs. */
   package?: string;
   /** A tar in Pangu with the command's root file system, such as `docker save` writes. Needs nodes with a sandbox. */
@@ -59,25 +99,64 @@ export interface JobTask {
   network?: boolean;
   /** @default 'auto' */
   instances?: number | 'auto';
-  /** Resources of each container. @default { cpu: 1, memoryMiB: 256, virtual: {} } */
+  /** Resources of each container. @default { cpu: 1, memoryMiB: 256 (512 for a function), virtual: {} } */
   resources?: { cpu?: number; memoryMiB?: number; virtual?: Record<string, number> };
   /** The task runs only on nodes with these labels. @default {} */
   labels?: Record<string, string>;
   /** Starts all instances at once, or none. @default false */
   gang?: boolean;
-  /** @default { maxAttempts: 4 } */
-  retry?: { maxAttempts?: number };
+  /** `delay` is the wait after a failure, such as `1m`. After running out of memory, an attempt gets twice as much, up to `memoryMiBMax`. @default { maxAttempts: 4 } */
+  retry?: { maxAttempts?: number; delay?: string; memoryMiBMax?: number };
   /** Starts a second attempt for an instance that is much slower than the others. @default { enabled: true, slowdown: 2, afterFraction: 0.5 } */
   backup?: { enabled?: boolean; slowdown?: number; afterFraction?: number };
 }
 
-/** Exactly one of `command`, `module`, `sql` and `operator`. */
+export interface JobInput {
+  /** Such as `/sales/*.csv` or `oss://bucket/sales`. */
+  path?: string;
+  table?: string;
+  /** @default detected for a program that reads tables, and `lines` for others */
+  format?: 'lines' | 'file' | 'csv' | 'json' | 'parquet';
+  options?: JobTableOptions;
+}
+
+export interface JobOutput {
+  /** A directory in Pangu, or a prefix of objects. */
+  path?: string;
+  /** @default 'parquet' for a program that gives a table */
+  format?: 'csv' | 'json' | 'parquet';
+  /** @default the directory is replaced if it holds only the parts that a job wrote */
+  overwrite?: boolean;
+  /** A SQL table, which is created if it does not exist. Its rows, or those of `partition`, are replaced. */
+  table?: string;
+  partition?: Record<string, string | number>;
+}
+
+export interface JobChecks {
+  /** Columns that together are a key. */
+  unique?: string[];
+  notNull?: string[];
+  rowsMin?: number;
+  rowsMax?: number;
+  /** Queries that must return no rows. They name the task as a table. */
+  sql?: string | string[];
+}
+
+/** Exactly one of `python`, `typescript`, `sql`, `command`, `module` and `operator`. */
 export interface JobProgram {
+  /** `<file>.py#<function or class>` */
+  python?: string;
+  /** `<file>.ts#<function or class>` */
+  typescript?: string;
+  /** The command reads its input as a table in this format. */
+  stdin?: 'csv' | 'json';
+  /** The command writes a table in this format. */
+  stdout?: 'csv' | 'json';
   /** The program and its arguments. */
   command?: string[];
   /** `<file>.ts#<export>` */
   module?: string;
-  /** A query for DuckDB over the table `input`, such as `select key, count(*) from input group by key`. */
+  /** A query for DuckDB. Its tables are `input`, earlier tasks, SQL tables and paths such as `'/sales/*.csv'`. */
   sql?: string;
   /** `sort`: sorts the files that the task reads. `copy`: copies them. */
   operator?: 'sort' | 'copy' | (string & {});
@@ -113,7 +192,7 @@ export interface JobPipe {
   source: JobFileSource | JobAccessPoint;
   destination: JobFileDestination | JobAccessPoint;
   /**
-   * Required between two tasks. `hash`: records with the same key go to the same instance. `range`: instance n gets the n-th range of keys. `one-to-one`:
+   * Between two tasks; without it, the pipe carries a table. `hash`: records with the same key go to the same instance. `range`: instance n gets the n-th range of keys. `one-to-one`:
    * instance n gets what instance n wrote, in that order. `broadcast`: each instance gets all records.
    */
   shuffle?: 'hash' | 'range' | 'one-to-one' | 'broadcast';

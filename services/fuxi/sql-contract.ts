@@ -1,7 +1,11 @@
 /** The interfaces through which the activities that plan a job analyse its SQL tasks and cut them into stages. */
+import type { DuckDBConnection } from '@duckdb/node-api';
 import type { Problem } from '../base/problems.ts';
-import type { SplitsFile, TableFormat, TableOptions, TableReading } from '../datasets/contract.ts';
+import type { SplitsFile, TableColumn, TableFormat, TableOptions, TableReading } from '../datasets/contract.ts';
+import type { InstanceValues } from './contract.ts';
 import type { Job } from './core/job.ts';
+import type { JobLinks } from './core/link-tables.ts';
+import type { RowGroupSize } from './core/row-ranges.ts';
 import type { QueryPlan, QueryTablePlan } from './query-contract.ts';
 
 /** Files of an input, as the plan of a job lists them. */
@@ -22,6 +26,8 @@ export interface TaskQuery {
   }[];
   /** Target number of input bytes per instance, if the query is cut into stages. */
   partBytes: number;
+  /** A plan is wanted even for one instance, so that it fetches only the row groups that the query needs. */
+  prunes?: true;
 }
 
 /** The result of splitting a query into stages. Without `plan`, one instance runs it; `notes` says why, unless the input is small. */
@@ -32,7 +38,37 @@ export interface TaskStages {
 
 export type CutTask = (query: TaskQuery) => Promise<TaskStages>;
 
+/** What a query names as a table: files of the cluster, or a `name`, which is `table` in the catalogue. */
+export type NamedTable = { path: string; format?: TableFormat; options?: object } | { name: string; table: string };
+
+/** The tables by the identifiers that `sql` has for them. `sql` is absent if the query needed no change. */
+export interface NamedTables {
+  tables: Record<string, NamedTable>;
+  sql?: string;
+}
+
+export type NameTables = (connection: DuckDBConnection, sql: string) => Promise<NamedTables>;
+
+export type LinkedJob = { ok: true; job: Job; links: JobLinks } | { ok: false; problems: Problem[] };
+
+/** Has neither field if the columns can't be known before the query runs. */
+export interface QueryDescription {
+  columns?: TableColumn[];
+  problem?: string;
+}
+
 export interface SqlPlanner {
+  link(job: Job): Promise<LinkedJob>;
+  /** Checks a query against the columns of its tables. */
+  describe(sql: string, tables: Readonly<Record<string, readonly TableColumn[]>>): Promise<QueryDescription>;
+  /** Detects the common format of files, by their names or else by their first bytes. Errors: InputCorrupt. */
+  formatOf(input: Omit<TableInput, 'format'>): Promise<TableFormat>;
+  /** Merges the exact columns of the files that a task wrote. Errors: InvalidJob, InputCorrupt. */
+  readTaskTable(input: TableInput, onFile: () => void): Promise<TableReading>;
+  /** The row groups of each Parquet file. Errors: InputCorrupt. */
+  rowGroups(input: TableInput, onFile: () => void): Promise<RowGroupSize[][]>;
+  /** The first rows of a small Parquet table. */
+  values(splits: SplitsFile, rowsMax: number): Promise<InstanceValues[]>;
   /** The columns that a query names, in lowercase, and whether it works row by row, so that instances can each run it on a part of the input. */
   analyze(sql: string): Promise<{ columns: ReadonlySet<string>; isRowByRow: boolean }>;
   /** Finds the errors in a job's queries that can be detected without its input. */

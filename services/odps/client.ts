@@ -4,3 +4,4 @@ export { tableResources } from './engine/check-rights.ts';
 export { type IcebergHandler, icebergHandler } from './iceberg/handler.ts';
 export { createSqlTables } from './loads/sql-tables.ts';
 export { createTaskCutter } from './stages/cut-task.ts';
+export { nameJobTables } from './stages/name-job-tables.ts';

@@ -5,18 +5,19 @@
  * before. Private files are deleted however the job ends, except for the output of a failed job's finished tasks, which a retry reuses.
  */
 
-import { CancellationScope, continueAsNew, patched, upsertSearchAttributes, workflowInfo } from '@temporalio/workflow';
+import { CancellationScope, continueAsNew, isCancellation, patched, upsertSearchAttributes, workflowInfo } from '@temporalio/workflow';
 import type { JobResult } from '../../services/fuxi/contract.ts';
 import { parseJob } from '../../services/fuxi/core/document.ts';
 import type { ParsedJob } from '../../services/fuxi/core/job.ts';
-import type { JobControls, JobState } from '../../services/fuxi/core/job-state.ts';
+import type { JobControls } from '../../services/fuxi/core/job-state.ts';
 import type { PlannedJob } from '../../services/fuxi/core/planned-job.ts';
-import { INSTANCES_IN_JOB_MAX } from '../../services/fuxi/core/shards.ts';
-import { withStages } from '../../services/fuxi/core/task-stages.ts';
+import { needsCurrentWorker } from '../../services/fuxi/core/task-settings.ts';
 import { invalidDocument } from '../invalid-document.ts';
+import { hasTasksFor, runAfterPublishing, runOnFailure } from './final-tasks.ts';
 import { cleanUp, correctedDocument, jobFailureOf } from './job-end.ts';
 import { setJobHandlers } from './job-handlers.ts';
-import { JOB_ACTIVITY_OPTIONS, JobRun } from './job-run.ts';
+import { publish } from './job-publish.ts';
+import { JobRun, PLAN_OPTIONS } from './job-run.ts';
 import { resolveJobStart } from './job-start.ts';
 import { waitForPrerequisites, watchDeadline } from './job-times.ts';
 import { beginCountingJob, countMetric } from './metrics.ts';
@@ -24,9 +25,6 @@ import { runTasks } from './run-tasks.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
 import { runStep, StepQueue } from './short-steps.ts';
 import { TaskMasters } from './task-masters.ts';
-
-/** Planning has a time limit, because a plan that crashes its worker must not be retried forever. Nothing is lost if planning fails. */
-const PLAN_OPTIONS = { ...JOB_ACTIVITY_OPTIONS, scheduleToCloseTimeout: '15 minutes' } as const;
 
 /** @param given the job document @param controls pause and priority settings, carried over when the job restarts itself (continue-as-new) */
 export async function fuxiJob(given: unknown, controls?: JobControls): Promise<JobResult> {
@@ -83,7 +81,10 @@ async function runJob(run: JobRun, masters: TaskMasters): Promise<JobResult> {
   } catch (error) {
     failure = error;
     restartDocument = correctedDocument(run, error);
-    if (restartDocument === undefined) throw jobFailureOf(run, error);
+    if (restartDocument === undefined) {
+      if (hasTasksFor(run, 'failed') && !isCancellation(error)) await runOnFailure(run, masters, error);
+      throw jobFailureOf(run, error);
+    }
   } finally {
     await CancellationScope.nonCancellable(() => cleanUp(run, masters, failure, restartDocument !== undefined));
   }
@@ -100,20 +101,19 @@ async function runPhases(run: JobRun, masters: TaskMasters): Promise<JobResult> 
   }
   run.show();
   const planned = await planForThisRun(run);
-  run.planned = planned;
-  run.job = withStages(run.job, planned.stages);
-  const instances = Object.values(planned.tasks).reduce((sum, task) => sum + task.instances, 0);
-  run.hasTasksInJob = run.timersWait && instances <= INSTANCES_IN_JOB_MAX;
-  run.state.recordPlan(planned, Date.now());
+  run.usePlan(planned);
   if (run.job.retryOf !== undefined) run.state.recordRetryOf(run.job.retryOf, planned.finished?.done ?? {}, Date.now());
   run.repairs = planned.finished?.repairs ?? 0;
   run.enter('running');
   await runTasks(run, masters);
+
   // A small job publishes within milliseconds, so skip the search attribute update, which costs Temporal one more write.
   run.enter('publishing', { isListed: !(run.reportsLess && run.hasTasksInJob) });
-  const publications = run.state.publications();
-  if (publications.length > 0) await publish(run, publications);
+  const hasOutputs = run.state.publications().length + run.state.loads().length > 0;
+  if (hasOutputs && !planned.finished?.isPublished) await publish(run);
   run.state.markPublished(Date.now());
+  if (hasTasksFor(run, 'published')) await runAfterPublishing(run, masters);
+  run.state.markDone(Date.now());
   run.enter('done');
   return run.state.result();
 }
@@ -132,18 +132,8 @@ async function planForThisRun(run: JobRun): Promise<PlannedJob> {
 }
 
 function plan(run: JobRun): Promise<PlannedJob> {
-  const input = { runId: workflowInfo().runId, job: run.job };
+  const input = { runId: workflowInfo().runId, job: run.parsedJob };
   const summary = `plan ${run.job.name}: inputs, splits, destinations`;
-  return runStep(run.shortSteps, PLAN_OPTIONS, (steps) => steps.planJob.executeWithOptions({ summary }, [input]), { turns: run.turns });
-}
-
-function publish(run: JobRun, publications: ReturnType<JobState['publications']>): Promise<unknown> {
-  const { runId } = workflowInfo();
-  const summary = `publish ${publications.map(({ directory }) => directory).join(', ')}`;
-  // New runs never use a local activity: if the job is cancelled meanwhile, Temporal may drop the result, and a published job would end as cancelled.
-  const isShort = run.shortSteps && !run.reportsLess && !patched('publishing-is-recorded');
-  // Publishing can't be cancelled, because the output may already be visible.
-  return CancellationScope.nonCancellable(() =>
-    runStep(isShort, JOB_ACTIVITY_OPTIONS, (steps) => steps.publishJob.executeWithOptions({ summary }, [{ runId, publications }])),
-  );
+  const activity = needsCurrentWorker(run.parsedJob) ? 'planTableJob' : 'planJob';
+  return runStep(run.shortSteps, PLAN_OPTIONS, (steps) => steps[activity].executeWithOptions({ summary }, [input]), { turns: run.turns });
 }

@@ -1,6 +1,6 @@
 /** How the workflow `fuxiJob` ends: its failure, its restart if column types of its input were inferred wrongly, and the clean-up. */
 import { ChildWorkflowFailure, isCancellation, ParentClosePolicy, workflowInfo } from '@temporalio/workflow';
-import { withTypesOf } from '../../services/datasets/core/type-mismatch.ts';
+import { type SuggestedTypes, withSuggestedTypes, withTypesOf } from '../../services/datasets/core/type-mismatch.ts';
 import { sharedCopyDestinations } from '../../services/fuxi/core/copy-task.ts';
 import type { FinishedTasks } from '../../services/fuxi/core/planned-job.ts';
 import { usageOf } from '../../services/fuxi/core/usage.ts';
@@ -16,14 +16,27 @@ import type { TaskMasters } from './task-masters.ts';
 export function jobFailureOf(run: JobRun, error: unknown): unknown {
   const reset = `this run was reset in Temporal to a point after its planning, but the private files of the previous run are deleted; reset it to event ${run.plannedAtEvent} instead. The failure was: `;
   const cause = error instanceof ChildWorkflowFailure ? error : undefined;
-  return rootFailureOf(error, { defaultType: 'JobFailed', prefix: run.inheritsPlan ? reset : '', cause });
+  return rootFailureOf(error, {
+    defaultType: 'JobFailed',
+    prefix: run.state.isPublished ? 'the outputs are published, but then a task failed: ' : run.inheritsPlan ? reset : '',
+    cause,
+  });
 }
 
 /** Returns the document with corrected column types, if sampling inferred wrong ones. Signed jobs are not corrected: their signature would break. */
 export function correctedDocument(run: JobRun, error: unknown): unknown {
   if (isCancellation(error) || run.job.submitter) return undefined;
   const task = failedTaskOf(error)?.task;
-  return task === undefined ? undefined : withTypesOf(run.document, task, rootCauseOf(error).message);
+  if (task === undefined || run.state.isPublished) return undefined;
+  const { message } = rootCauseOf(error);
+  return withTypesOf(run.document, task, message) ?? withTaskTypes(run.document, task.split('.')[0]!, message);
+}
+
+/** The same for a table that no pipe names. */
+function withTaskTypes(document: unknown, task: string, failure: string): unknown {
+  const { tasks } = document as { tasks: Record<string, { types?: SuggestedTypes }> };
+  const types = withSuggestedTypes(tasks[task]?.types ?? {}, failure);
+  return types && { ...(document as object), tasks: { ...tasks, [task]: { ...tasks[task], types } } };
 }
 
 /**
@@ -63,5 +76,14 @@ function finishedTasks(run: JobRun): { finished?: FinishedTasks } {
   const { digest, tasks: planned = {} } = run.planned ?? {};
   const done = run.state.finishedTasks();
   if (digest === undefined || Object.keys(done).length === 0) return {};
-  return { finished: { runId: workflowInfo().runId, digest, planned, done, repairs: run.repairs } };
+  return {
+    finished: {
+      runId: workflowInfo().runId,
+      digest,
+      planned,
+      done,
+      repairs: run.repairs,
+      ...(run.state.isPublished ? { isPublished: true } : {}),
+    },
+  };
 }

@@ -3,7 +3,11 @@ import type { JobPhase } from '../../services/fuxi/contract.ts';
 import { jobDetails } from '../../services/fuxi/core/details.ts';
 import type { Job } from '../../services/fuxi/core/job.ts';
 import { JobState } from '../../services/fuxi/core/job-state.ts';
-import type { PlannedJob } from '../../services/fuxi/core/planned-job.ts';
+import { linkTables } from '../../services/fuxi/core/link-tables.ts';
+import type { PlannedJob, TaskPlan } from '../../services/fuxi/core/planned-job.ts';
+import { INSTANCES_IN_JOB_MAX } from '../../services/fuxi/core/shards.ts';
+import { withStages } from '../../services/fuxi/core/task-stages.ts';
+import { invalidDocument } from '../invalid-document.ts';
 import type { ShuffleLostSignal } from './messages.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
 import type { StepQueue } from './short-steps.ts';
@@ -15,11 +19,20 @@ export const JOB_ACTIVITY_OPTIONS = {
   retry: { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' },
 } as const;
 
+/** Planning has a time limit, because a plan that crashes its worker must not be retried forever. Nothing is lost if planning fails. */
+export const PLAN_OPTIONS = { ...JOB_ACTIVITY_OPTIONS, scheduleToCloseTimeout: '15 minutes' } as const;
+
 /** The state of one run of `fuxiJob`, which the parts of the workflow share. */
 export class JobRun {
   readonly state: JobState;
-  /** The job, with its SQL tasks expanded into stages once it is planned. */
+  /** The job as it was parsed, which is what its submitter has signed. */
+  readonly parsedJob: Job;
+  /** The job with the tables that its queries name, once it is planned. */
+  linkedJob: Job;
+  /** The linked job, with its SQL tasks expanded into stages as far as they are planned. */
   job: Job;
+  /** What the tasks with `when: failed` learn of the failure. */
+  failureVariables: Record<string, string> = {};
   readonly document: unknown;
   planned: PlannedJob | undefined;
   /** Queue of the shuffle outputs that readers have reported as lost. */
@@ -36,6 +49,8 @@ export class JobRun {
   childSuffix = '';
   /** Whether the TaskMasters run inside this workflow instead of as children. */
   hasTasksInJob = false;
+  /** Deferred tasks that run as children in spite of that, because they have turned out to have too many instances. */
+  readonly #childTasks = new Set<string>();
   // Runs that an older version started must replay as recorded, so these patch flags are unset in them (short-steps.ts). New runs use local
   // activities for quick steps (`shortSteps`), one at a time (`turns`), start no timer during one, and write fewer progress updates.
   shortSteps = false;
@@ -44,9 +59,44 @@ export class JobRun {
   turns: StepQueue | undefined;
 
   constructor(job: Job, document: unknown) {
+    this.parsedJob = job;
+    this.linkedJob = job;
     this.job = job;
     this.document = document;
     this.state = new JobState(job, Date.now());
+  }
+
+  usePlan(planned: PlannedJob): void {
+    const linked = linkTables(this.parsedJob, planned.links);
+    if (!linked.ok) throw invalidDocument('InvalidJob', linked.problems);
+    this.linkedJob = linked.job;
+    this.#recordPlan(planned);
+    this.hasTasksInJob = this.timersWait && this.#instancesInJob() <= INSTANCES_IN_JOB_MAX;
+  }
+
+  /** Adds the plan of a deferred task. */
+  addPlan({ tasks, stages }: TaskPlan): void {
+    const earlier = this.planned!;
+    this.#recordPlan({ ...earlier, tasks: { ...earlier.tasks, ...tasks }, stages: { ...earlier.stages, ...stages } });
+    if (this.#instancesInJob() > INSTANCES_IN_JOB_MAX) for (const name of Object.keys(tasks)) this.#childTasks.add(name);
+    this.show();
+  }
+
+  runsInJob(task: string): boolean {
+    return this.hasTasksInJob && !this.#childTasks.has(task);
+  }
+
+  #recordPlan(planned: PlannedJob): void {
+    this.planned = planned;
+    this.job = withStages(this.linkedJob, planned.stages);
+    this.state.recordPlan(this.linkedJob, planned, Date.now());
+  }
+
+  #instancesInJob(): number {
+    return Object.entries(this.planned!.tasks).reduce(
+      (sum, [name, { instances }]) => sum + (this.#childTasks.has(name) ? 0 : instances),
+      0,
+    );
   }
 
   show(): void {

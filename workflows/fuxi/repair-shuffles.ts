@@ -3,7 +3,7 @@ import { quantity } from '../../services/base/units.ts';
 import { RERUN_SHARD } from '../../services/fuxi/core/job-state.ts';
 import { replaceWinners } from '../../services/fuxi/core/winners.ts';
 import type { JobRun } from './job-run.ts';
-import type { TaskMasters } from './task-masters.ts';
+import { restartsAsOne, type TaskMasters } from './task-masters.ts';
 
 /**
  * A finished task's shuffle output can be lost, which a reading task then reports. Only the affected instances run again, while the readers wait. A
@@ -40,7 +40,9 @@ async function repairTask(run: JobRun, masters: TaskMasters, name: string, insta
     );
     // Start far above all earlier attempt numbers, so that no output path is used twice.
     const firstAttempt = repair * 1_000 + 1;
-    const { winners } = await masters.runInstances(task, missing, {
+    // An instance of a gang can't run without the others.
+    const rerun = restartsAsOne(task) ? [...Array(run.state.winners(name).instances).keys()] : missing;
+    const { winners } = await masters.runInstances(task, rerun, {
       shard: RERUN_SHARD + repair,
       shards: 1,
       firstAttempt,

@@ -21,7 +21,9 @@ import type { AttemptId } from '../../services/fuxi/attempt-contract.ts';
 import type {
   BatchResult,
   Decision,
+  FailedInstance,
   PartialSignal,
+  Resources,
   SideInputs,
   TaskInput,
   TaskOutput,
@@ -33,6 +35,7 @@ import { BATCH_BUDGET_MS } from '../../services/fuxi/core/batching.ts';
 import type { Task } from '../../services/fuxi/core/job.ts';
 import type { InstanceInputs } from '../../services/fuxi/core/planned-job.ts';
 import { type Batch, type Decisions, TaskMaster } from '../../services/fuxi/core/task-master.ts';
+import type { TaskSettings } from '../../services/fuxi/core/task-settings.ts';
 import type { ContainersLostSignal, Exchange, GiveBackSignal, GrantSignal } from '../../services/fuxi/master-contract.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import type { Control, InputsRepaired, ShuffleLostSignal } from './messages.ts';
@@ -48,6 +51,12 @@ export interface TaskMasterRunnerInput {
   /** Instance numbers, with their input sizes and preferred nodes in parallel arrays. Large arrays are in the Pangu file `facts` instead. */
   instances: InstanceInputs & { indexes: number[]; facts?: string };
   firstAttempt: number;
+  settings?: TaskSettings;
+  /** This TaskMaster's share of the task's `atOnce`, and how many of the task's instances may fail. */
+  atOnce?: number;
+  failuresAllowed?: number;
+  /** The gang restarts as one. Unset in tasks that an older version started. */
+  restartsAsOne?: true;
   input: TaskInput;
   sideInputs?: SideInputs;
   output: TaskOutput;
@@ -62,6 +71,8 @@ export interface TaskMasterRunnerInput {
 
 export interface TaskRunResult {
   winners: Winners;
+  /** The instances that failed as `mayFail` allows, if there are any. */
+  failed?: FailedInstance[];
   progress: TaskProgress;
   decisions: Decision[];
 }
@@ -115,6 +126,8 @@ export class TaskMasterRunner {
   #epoch = '';
   #grantSeen = 0;
   #hasExchanged = false;
+  /** The memory in the last exchange that FuxiMaster has answered. Its grants have that size. */
+  #grantedMiB: number;
   /** Grants that arrived out of order and wait for their predecessors. */
   #earlyGrants: GrantSignal[] = [];
   readonly #shortSteps: boolean;
@@ -129,6 +142,7 @@ export class TaskMasterRunner {
     this.#owner = owner;
     this.#taskInput = input.input;
     this.#priority = input.job.priority;
+    this.#grantedMiB = task.resources.memoryMiB;
     this.#shortSteps = input.shortSteps ?? false;
     this.master = new TaskMaster(
       {
@@ -141,6 +155,11 @@ export class TaskMasterRunner {
         maxAttempts: task.maxAttempts,
         backup: task.backup,
         ...(task.gang ? { gang: true } : {}),
+        restartsAsOne: input.restartsAsOne === true,
+        atOnce: input.atOnce,
+        failuresAllowed: input.failuresAllowed,
+        retryDelayMs: task.retryDelayMs,
+        memory: { initialMiB: task.resources.memoryMiB, maxMiB: task.memoryMiBMax, mayGrow: () => patched('memory-grows') },
         firstAttempt: input.firstAttempt,
         missingProgramIsFatal: () => patched('missing-program-fails-once'),
         sameFailureIsFatal: () => patched('same-failure-is-fatal'),
@@ -150,6 +169,10 @@ export class TaskMasterRunner {
       Date.now(),
     );
     this.master.pause(input.paused);
+  }
+
+  get #resources(): Resources {
+    return { ...this.#input.task.resources, memoryMiB: this.master.memoryMiB };
   }
 
   #applyEvent(apply: () => void): void {
@@ -183,7 +206,7 @@ export class TaskMasterRunner {
       return;
     }
     this.#grantSeen = grant.number;
-    this.#applyEvent(() => this.master.grant(grant.containers));
+    this.#applyEvent(() => this.master.grant(grant.containers, this.#grantedMiB !== this.master.memoryMiB));
     const next = this.#earlyGrants.find(({ number }) => number === grant.number + 1);
     if (next) this.onGrant(next);
   }
@@ -247,8 +270,13 @@ export class TaskMasterRunner {
     } finally {
       await CancellationScope.nonCancellable(() => this.#shutDown());
     }
-    const { winners, progress } = this.master;
-    return { winners, progress: { ...progress, finishedAtMs: Date.now() }, decisions: this.master.takeNewDecisions() };
+    const { winners, progress, failedInstances: failed } = this.master;
+    return {
+      winners,
+      ...(failed.length > 0 ? { failed } : {}),
+      progress: { ...progress, finishedAtMs: Date.now() },
+      decisions: this.master.takeNewDecisions(),
+    };
   }
 
   #carryOut({ start, cancel, exchange, lost }: Decisions): void {
@@ -289,7 +317,7 @@ export class TaskMasterRunner {
   }
 
   async #followBatch(batch: Batch, scope: CancellationScope): Promise<void> {
-    const { job, task, sideInputs, output } = this.#input;
+    const { job, task, settings, restartsAsOne, instances, sideInputs, output } = this.#input;
     const { workflowId, runId } = workflowInfo();
     const { node } = batch.container;
     const { runBatch } = proxyActivities<NodeActivities>({
@@ -301,14 +329,16 @@ export class TaskMasterRunner {
       cancellationType: ActivityCancellationType.WAIT_CANCELLATION_COMPLETED,
     });
     const request = {
-      job: { workflowId: job.workflowId, runId: job.runId, name: job.name, user: job.user },
+      job: { workflowId: job.workflowId, runId: job.runId, name: job.name, user: job.user, quotaGroup: job.quotaGroup },
       task: task.name,
       taskWorkflowId: workflowId,
       taskRunId: runId,
       batch: batch.id,
       container: batch.container,
-      resources: task.resources,
+      resources: this.#resources,
       program: task.program,
+      ...settings,
+      ...(restartsAsOne ? { gang: { size: instances.indexes.length, round: batch.attempts[0]!.attempt } } : {}),
       ...(task.package === undefined ? {} : { package: task.package }),
       ...(task.programs === undefined ? {} : { programs: task.programs }),
       ...(task.image === undefined ? {} : { image: task.image }),
@@ -372,7 +402,7 @@ export class TaskMasterRunner {
       quotaGroup: job.quotaGroup,
       priority: this.#priority,
       ...(job.startedAtMs === undefined ? {} : { jobStartedAtMs: job.startedAtMs }),
-      resources: task.resources,
+      resources: this.#resources,
       ...(task.labels ? { labels: task.labels } : {}),
       ...(task.gang ? { gang: true } : {}),
       ...(this.#shortSteps ? { grantInReply: true } : {}),
@@ -394,9 +424,10 @@ export class TaskMasterRunner {
         (steps) => steps.exchange.executeWithOptions({ summary }, toRevoke.length > 0 ? [request, toRevoke] : [request]),
         { onLong: endLocal, turns: this.#owner.turns },
       );
+      this.#grantedMiB = request.resources.memoryMiB;
       if (this.#shortSteps) this.#applyEvent(() => this.master.acknowledge());
       if (answer?.grant) this.onGrant(answer.grant);
-      const unsatisfiableReason = answer?.never;
+      const unsatisfiableReason = this.#grantedMiB === this.master.memoryMiB ? answer?.never : undefined;
       if (unsatisfiableReason !== undefined) this.#applyEvent(() => this.master.waitsFor(unsatisfiableReason, Date.now()));
     } catch (error) {
       this.#toRevoke.push(...toRevoke);

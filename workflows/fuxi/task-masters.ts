@@ -1,7 +1,9 @@
-import { CancellationScope, ParentClosePolicy, startChild, workflowInfo } from '@temporalio/workflow';
+import { CancellationScope, ParentClosePolicy, patched, startChild, workflowInfo } from '@temporalio/workflow';
 import { FEITIAN_QUEUE, type TaskInput } from '../../services/fuxi/contract.ts';
 import type { Task } from '../../services/fuxi/core/job.ts';
 import { taskInputOf, taskOutputOf } from '../../services/fuxi/core/task-io.ts';
+import { failuresAllowed } from '../../services/fuxi/core/task-limits.ts';
+import { taskSettingsOf, taskToRun } from '../../services/fuxi/core/task-settings.ts';
 import { fuxiTask } from './fuxi-task.ts';
 import type { JobRun } from './job-run.ts';
 import { type Control, controlSignal, type InputsRepaired, inputsRepairedSignal } from './messages.ts';
@@ -15,6 +17,19 @@ import {
   type TaskOwner,
   type TaskRunResult,
 } from './task-master-runner.ts';
+
+interface ShardOptions {
+  /** The number of this part of the task, and how many parts there are. */
+  shard: number;
+  shards: number;
+  firstAttempt: number;
+  /** Makes the TaskMaster's name unique. */
+  suffix: string;
+  /** This part's share of the task's `atOnce`. @default all of it */
+  atOnce?: number | undefined;
+}
+
+export const restartsAsOne = ({ gang }: Task): boolean => gang === true && patched('gang-restarts-as-one');
 
 /** Handle on a running TaskMaster. `onInputRepaired` tells it that lost shuffle input has been produced again. */
 interface TaskMasterHandle {
@@ -45,16 +60,19 @@ export class TaskMasters {
   }
 
   /**
-   * Runs some instances of a task in one TaskMaster. `shard` numbers this part of the task, and `suffix` makes the TaskMaster's name unique.
+   * Runs some instances of a task in one TaskMaster.
    * The plan of a large task has `facts`, the path of a file with the input size and preferred nodes of each instance, instead of those arrays.
    */
   async runInstances(
     task: Task,
     indexes: number[],
-    { shard, shards, firstAttempt, suffix }: { shard: number; shards: number; firstAttempt: number; suffix: string },
+    { shard, shards, firstAttempt, suffix, atOnce = task.atOnce }: ShardOptions,
   ): Promise<TaskRunResult> {
     const { workflowId, runId, startTime } = workflowInfo();
-    const { bytes, preferred, nodes, facts, sideInputs } = this.#run.planned!.tasks[task.name]!;
+    const planned = this.#run.planned!.tasks[task.name]!;
+    const { bytes, preferred, nodes, facts, sideInputs } = planned;
+    const settings = taskSettingsOf(runId, this.#run.job, task, planned);
+    if (task.when === 'failed') settings.env = { ...settings.env, ...this.#run.failureVariables };
     const input: TaskMasterRunnerInput = {
       job: {
         workflowId,
@@ -65,7 +83,11 @@ export class TaskMasters {
         priority: this.#run.state.priority,
         startedAtMs: startTime.getTime(),
       },
-      task,
+      task: taskToRun(task, settings),
+      ...(Object.keys(settings).length > 0 ? { settings } : {}),
+      ...(atOnce === undefined ? {} : { atOnce }),
+      ...(task.mayFail === undefined ? {} : { failuresAllowed: failuresAllowed(task.mayFail, planned.instances) }),
+      ...(restartsAsOne(task) ? { restartsAsOne: true } : {}),
       shard,
       shards,
       instances:
@@ -84,7 +106,7 @@ export class TaskMasters {
     this.count++;
     try {
       const name = `${task.name}${suffix}`;
-      const result = await (this.#run.hasTasksInJob ? this.#runInJob(name, input) : this.#runAsChild(name, input));
+      const result = await (this.#run.runsInJob(task.name) ? this.#runInJob(name, input) : this.#runAsChild(name, input));
       this.#run.state.report(task.name, shard, result.progress, result.decisions, Date.now());
       return result;
     } catch (error) {

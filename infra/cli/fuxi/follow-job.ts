@@ -1,5 +1,5 @@
 import type { Client } from '@temporalio/client';
-import type { JobProgress } from '../../../services/fuxi/contract.ts';
+import type { JobProgress, JobResult } from '../../../services/fuxi/contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { workflowRunUrl } from '../../connect/temporal.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
@@ -47,9 +47,10 @@ export async function jobStatus(
   const { runId, status, startTime, closeTime } = await requireJob(client, id);
   const handle = client.workflow.getHandle(id, runId);
   const closed = hasEnded(status.name);
-  const [progress, failure] = await Promise.all([
+  const [progress, failure, result] = await Promise.all([
     getProgress(handle),
     closed && status.name !== 'COMPLETED' ? handle.result().then(() => undefined, explainFailure) : undefined,
+    status.name === 'COMPLETED' ? (handle.result() as Promise<JobResult>) : undefined,
   ]);
   return {
     id,
@@ -60,5 +61,7 @@ export async function jobStatus(
     ui: workflowRunUrl(cluster, id, runId),
     progress,
     failure,
+    ...(result?.values ? { values: result.values } : {}),
+    ...(result?.failed ? { failed: result.failed } : {}),
   };
 }

@@ -2,6 +2,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { describeProblem, issueProblems, type Problem } from '../../../services/base/problems.ts';
 import { CONTAINERS_MAX } from '../../../services/fuxi/core/container-wants.ts';
 import type { Task } from '../../../services/fuxi/core/job.ts';
+import { predecessorsOf } from '../../../services/fuxi/core/task-graph.ts';
 import {
   type Amounts,
   type Explanation,
@@ -195,7 +196,7 @@ async function withExpectedWaits(dir: string, explanations: readonly Explanation
 async function whatIf(file: string, { dir }: VerbOptions) {
   const { name } = await readClusterFile(dir);
   const { user, quotaGroup, priority, order, tasks } = (await readJobDocument(file, name)).job;
-  const firstTasks = order.map((each) => tasks[each]!).filter(({ input }) => input.kind !== 'shuffle');
+  const firstTasks = order.map((each) => tasks[each]!).filter((task) => predecessorsOf(task).length === 0 && !task.when);
   const requests = firstTasks.map((task) => {
     const { name, resources, labels = {}, gang = false } = task;
     return { name, want: containersOf(task), resources, labels, gang };

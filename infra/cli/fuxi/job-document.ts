@@ -4,6 +4,8 @@ import { describeProblem } from '../../../services/base/problems.ts';
 import { parseJob } from '../../../services/fuxi/core/document.ts';
 import type { Job } from '../../../services/fuxi/core/job.ts';
 import { sqlProblems } from '../../../services/fuxi/sql/check-job.ts';
+import { linkQueries } from '../../../services/fuxi/sql/link-queries.ts';
+import type { NameTables } from '../../../services/fuxi/sql-contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { commandIdentity } from '../../connect/identity.ts';
 import { UsageError } from '../../terminal/action.ts';
@@ -13,7 +15,10 @@ import { isObject, type PackedPrograms, packPrograms } from './local-programs.ts
 
 export type DocumentTransform = (document: JsonObject) => JsonObject;
 
-/** Reads a job document from a file, or from standard input for `-`, packs the programs next to it, and validates it. Errors: UsageError. */
+/** Imported lazily, since most commands need none of ODPS. */
+const nameTables: NameTables = async (...args) => (await import('../../../services/odps/stages/name-job-tables.ts')).nameJobTables(...args);
+
+/** Reads a job document from a file, or from standard input for `-`, packs the programs next to it, validates it and links its queries. Errors: UsageError. */
 export async function readJobDocument(
   file: string,
   cluster: string,
@@ -26,8 +31,9 @@ export async function readJobDocument(
     cluster,
   );
   const parsed = parseJob(packed.document);
-  const problems = parsed.ok ? await sqlProblems(parsed.job) : parsed.problems;
-  if (parsed.ok && problems.length === 0) return { ...packed, job: parsed.job };
+  const linked = parsed.ok ? await linkQueries(parsed.job, nameTables) : parsed;
+  const problems = linked.ok ? await sqlProblems(linked.job) : linked.problems;
+  if (linked.ok && problems.length === 0) return { ...packed, job: linked.job };
   const lines = problems.map((problem) => `  ${describeProblem(problem)}`);
   throw new UsageError(`InvalidJob: ${name} has ${lines.length === 1 ? 'a problem' : `${lines.length} problems`}\n${lines.join('\n')}`);
 }

@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { INSTANCES_MAX, jobSchema } from '../../../services/fuxi/core/document-schema.ts';
+import { jobSchema } from '../../../services/fuxi/core/document-schema.ts';
+import { INSTANCES_MAX } from '../../../services/fuxi/core/shards.ts';
 import { sortOptionsSchema } from '../../../services/fuxi/core/sort-options.ts';
 
 /** The JSON Schema of job documents, for editors. It also allows shorthands of `job submit` (paths without a cluster, local packages) and `$schema`. */

@@ -102,6 +102,6 @@ async function submit({ document, source }: PreparedJob, options: SubmitOptions)
   await startAndFollow(options, start, { ...followJob, waitForEarlyEnd });
 }
 
-/** Whether a task runs SQL. Only the plan of such a job has notes that are worth printing. */
+/** Whether a task reads tables. Only the plan of such a job has notes that are worth printing. */
 const hasQuery = ({ tasks }: JsonObject): boolean =>
-  Object.values(tasks as Record<string, { run: object }>).some(({ run }) => 'sql' in run);
+  Object.values(tasks as Record<string, { run: object }>).some((task) => 'sql' in task.run || 'input' in task);

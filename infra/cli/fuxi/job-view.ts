@@ -1,6 +1,7 @@
 /** Formats a job's status and progress for `feitian job status` and `watch`. "Backups" are speculative second attempts of slow instances. */
-import type { JobProgress, TaskProgress } from '../../../services/fuxi/contract.ts';
+import type { JobProgress, JobResult, TaskProgress } from '../../../services/fuxi/contract.ts';
 import { waitLines } from '../../../services/fuxi/core/details.ts';
+import { describeValues } from '../../../services/fuxi/core/for-each.ts';
 import { describeFailure, type JobFailure } from '../../temporal/failure.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
@@ -18,6 +19,9 @@ export interface JobStatus {
   /** Absent when no worker answers. */
   progress?: JobProgress;
   failure?: JobFailure;
+  /** The rows of the tasks with `result`, and the instances that failed as `mayFail` allows. Only of a job that has succeeded. */
+  values?: JobResult['values'];
+  failed?: JobResult['failed'];
 }
 
 /** Phases for workflows that were terminated or timed out. They cannot report their end, so their last progress still says that they run. */
@@ -33,8 +37,11 @@ export function describeStatus(job: JobStatus, nowMs: number): string {
   if (progress?.waitsFor && !ended) lines.push(`after    ${progress.waitsFor.join(', ')}`);
   const paused = Object.entries(progress?.tasks ?? {}).flatMap(([name, task]) => (task.paused ? [name] : []));
   if (paused.length > 0 && !hasEnded(job.status)) lines.push(`paused   ${paused.join(', ')}`);
-  const published = !ended && progress?.phase !== 'failed' && progress?.phase !== 'cancelled';
+  const published = progress?.isPublished || (!ended && progress?.phase !== 'failed' && progress?.phase !== 'cancelled');
   for (const directory of (published && progress?.outputs) || []) lines.push(`output   ${directory}`);
+  for (const table of (published && progress?.tables) || []) lines.push(`table    ${table}`);
+  for (const [task, rows] of Object.entries(job.values ?? {}))
+    for (const row of rows) lines.push(`result   ${task}: ${describeValues(row)}`);
   if (job.ui) lines.push(`web      ${job.ui}`);
   for (const note of progress?.notes ?? []) lines.push(`note     ${note}`);
   if (progress && Object.keys(progress.tasks).length > 0) lines.push('', taskTable(progress, nowMs));

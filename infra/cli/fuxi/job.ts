@@ -20,6 +20,7 @@ import { untilBackfillEnds } from './job-backfill.ts';
 import { registerControlVerbs } from './job-control.ts';
 import { type JobFilter, jobTable, listJobs } from './job-list.ts';
 import { registerNotify } from './job-notify.ts';
+import { registerPlan } from './job-plan.ts';
 import { registerSchedules } from './job-schedules.ts';
 import { registerSubmit } from './job-submit.ts';
 import { traceJob } from './job-trace.ts';
@@ -39,6 +40,7 @@ export function register(program: Command): void {
   const job = program.command('job').description('jobs: documents that run over files in Pangu');
 
   registerSubmit(job);
+  registerPlan(job);
 
   job
     .command('schema')

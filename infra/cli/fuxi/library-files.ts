@@ -1,5 +1,7 @@
 /** For `job submit`: finds the files beside a job document that the nodes need to install its libraries. */
 import { statSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { hasCode } from '../../../services/base/errors.ts';
 import type { FoundEntry } from '../../../services/dayu/package/walk.ts';
@@ -15,10 +17,54 @@ export interface LibraryFiles {
   languages: Language[];
 }
 
+/**
+ * The requirement files that the programs of a job need, and the fields that make the nodes install them. A job that has no use for a language gets
+ * none of its libraries, since its directory may belong to a larger project.
+ * @param programs the files that are sent for the document's tasks
+ */
+export async function findLibraries(
+  document: { requirements?: unknown; tasks?: unknown },
+  programs: readonly FoundEntry[],
+  directory: string,
+): Promise<{ files: FoundEntry[]; fields: { requirements?: true } }> {
+  const tasks = Object.values(document.tasks as Record<string, TaskLike | null>).filter(
+    (task) => task?.run && !task.package && !task.image,
+  );
+  const isAsked = document.requirements === true || tasks.some((task) => task!.requirements === true);
+  if (document.requirements === false && !isAsked) return { files: [], fields: {} };
+  const startsPython = tasks.some((task) => task!.run!.python || /(^|\/)python[\d.]*$/.test(String(task!.run!.command?.[0])));
+  const usesPython = !Array.isArray(document.requirements) && (startsPython || programs.some(({ path }) => path.endsWith('.py')));
+  const found = [
+    ...(isAsked || usesPython ? [findLibraryFiles(directory, 'python')] : []),
+    ...(isAsked || (await importsPackages(programs, directory)) ? [findLibraryFiles(directory, 'node')] : []),
+  ];
+  const files = found.flatMap((each) => each.files);
+  const hasOtherPrograms = tasks.some((task) => task!.run!.command ?? task!.run!.module);
+  return { files, fields: files.length > 0 && hasOtherPrograms && document.requirements === undefined ? { requirements: true } : {} };
+}
+
+/** A task of a document that has not been validated yet. */
+interface TaskLike {
+  run?: { python?: unknown; module?: unknown; command?: unknown[] };
+  package?: unknown;
+  image?: unknown;
+  requirements?: unknown;
+}
+
+const IMPORT = /(?:\b(?:import|export)\s+(?!type\b)[^;'"]*?\bfrom|\bimport|\b(?:import|require)\s*\()\s*['"]([^'"./][^'"]*)['"]/g;
+
+/** Whether a JavaScript or TypeScript program imports an npm package other than Feitian. */
+async function importsPackages(programs: readonly FoundEntry[], directory: string): Promise<boolean> {
+  for (const { path } of programs.filter((file) => /\.[cm]?[jt]sx?$/.test(file.path)))
+    for (const [, name] of (await readFile(join(directory, path), 'utf8')).matchAll(IMPORT))
+      if (!isBuiltin(name!) && !/^feitian(\/|$)/.test(name!)) return true;
+  return false;
+}
+
 /** @throws UsageError if the files can't be installed on a node */
-export function findLibraryFiles(directory: string): LibraryFiles {
+export function findLibraryFiles(directory: string, language?: Language): LibraryFiles {
   try {
-    const plans = planInstalls(openProject(directory, { isConfined: false }), { files: true });
+    const plans = planInstalls(openProject(directory, { isConfined: false }), { files: true, ...(language ? { language } : {}) });
     const paths = [...new Set(plans.flatMap(({ files }) => files))].sort();
     return { files: paths.map((path) => entryOf(directory, path)), languages: plans.map(({ language }) => language) };
   } catch (error) {

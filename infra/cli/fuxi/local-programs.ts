@@ -4,6 +4,7 @@
  *   - a `package` that is not a Pangu path: a local directory, or a `.tgz` file
  *   - an `image` that is not a Pangu path: a tar file
  *   - for tasks without a `package`, the files that they name (`map.py` in `["python3", "map.py"]`) and those that these import or mention
+ *   - the requirement files that these programs need
  *
  * All paths are relative to the document.
  */
@@ -22,6 +23,7 @@ import { SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { statIfExists } from '../pangu/pangu-paths.ts';
+import { findLibraries } from './library-files.ts';
 import { findNamedFiles, type ProgramTexts } from './named-files.ts';
 
 export interface SentArchive {
@@ -91,14 +93,20 @@ export async function packPrograms(given: unknown, directory: string, cluster: s
       images.push({ path: sent.image as string, file });
     }
     tasks.push([name, sent]);
-    if (archive === undefined) collectProgramTexts(task.run, texts);
+    if (archive !== undefined) continue;
+    collectProgramTexts(task.run, texts);
+    if (isObject(task.checks)) texts.queries.push(...[task.checks.sql].flat().filter((sql) => typeof sql === 'string'));
   }
+  const inlineFiles = isObject(document.files) ? document.files : {};
+  texts.commands = texts.commands.filter((text) => !Object.hasOwn(inlineFiles, text));
 
-  const sent = { ...document, tasks: Object.fromEntries(tasks) };
   const isProgram = ({ bytes }: FoundEntry): boolean => bytes <= NAMED_FILE_BYTES_MAX;
   const { files: found, warnings } = await findNamedFiles(texts, directory);
   const tooLarge = found.filter((file) => !isProgram(file)).map(({ path }) => path);
-  const files = found.filter(isProgram);
+  const programs = found.filter(isProgram);
+  const libraries = document.programs === undefined ? await findLibraries(document, programs, directory) : { files: [], fields: {} };
+  const files = [...programs, ...libraries.files.filter(({ path }) => !programs.some((file) => file.path === path))];
+  const sent = { ...document, ...libraries.fields, tasks: Object.fromEntries(tasks) };
   const names = files.map(({ path }) => path);
   const missing =
     document.programs === undefined
@@ -174,7 +182,8 @@ function sideInputsOf(pipes: unknown): string[] {
 
 function collectProgramTexts(run: unknown, { commands, queries }: ProgramTexts): void {
   if (!isObject(run)) return;
-  const { module, command, sql } = run;
+  const { command, sql } = run;
+  const module = run.module ?? run.python ?? run.typescript;
   if (typeof sql === 'string') queries.push(sql);
   else if (typeof module === 'string') commands.push(module.replace(/#[^#]*$/, ''));
   else if (Array.isArray(command)) commands.push(...command.filter((word) => typeof word === 'string'));

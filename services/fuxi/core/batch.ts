@@ -15,6 +15,7 @@ export interface Batch {
 
 /** A running batch, with the state that its TaskMaster keeps. */
 export interface RunningBatch extends Batch {
+  memoryMiB: number;
   /** The attempts without a result yet, in running order. */
   open: Attempt[];
   /** When the first attempt of `open` started, as far as the TaskMaster knows. */

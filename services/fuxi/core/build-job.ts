@@ -5,35 +5,38 @@ import { parseMs } from '../../base/units.ts';
 import { type Program, SANDBOX_NODE_LABEL } from '../contract.ts';
 import { connectPipes, refuseClashingOutputs } from './connect-pipes.ts';
 import { completeCopy, parseCopy } from './copy-task.ts';
-import { findCycle, topologicalOrder } from './dag.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
 import type { Job, ParsedJob, Task } from './job.ts';
 import { splitPartitions } from './partition-task.ts';
 import { INSTANCES_IN_JOB_MAX } from './shards.ts';
+import { expandShortForms } from './short-forms.ts';
 import { parseSort, splitSort } from './sort-task.ts';
 import { checkStage, parseStage } from './stage-task.ts';
+import { orderTasks } from './task-graph.ts';
+import { taskOptionsOf } from './task-options.ts';
 
 export const TASKS_MAX = 100;
+
+const MEMORY_MIB_DEFAULT = 256;
+/** Python with Arrow and pandas takes 150 MiB before it has read a row. */
+const FUNCTION_MEMORY_MIB_DEFAULT = 512;
+const BATCH_ROWS_DEFAULT = 65_536;
 
 export function buildJob(document: UsableDocument): ParsedJob {
   const problems: Problem[] = [];
   const refuse = (path: string, message: string): void => void problems.push({ path, message });
   const tasks = tasksOf(document, refuse);
   connectPipes(document, tasks, refuse);
+  expandShortForms(document, tasks, refuse);
   expandTasks(document, tasks, refuse);
-  refuseClashingOutputs(document, refuse);
-  const edges = (name: string): string[] => {
-    const input = tasks[name]?.input;
-    return input?.kind === 'shuffle' ? input.from : [];
-  };
-  const cycle = findCycle(Object.keys(tasks), edges);
-  if (cycle) refuse('pipes', `the tasks form a cycle: ${cycle.join(' → ')}`);
+  refuseClashingOutputs(document, tasks, refuse);
+  const order = orderTasks(tasks, refuse);
   if (problems.length > 0) return { ok: false, problems };
 
-  const { name, user, quotaGroup, priority, timeout, retryOf, submitter } = document;
+  const { name, user, quotaGroup, priority, timeout, retryOf, files, submitter } = document;
   const limits = timeout === undefined ? {} : { timeoutMs: parseMs(timeout)! };
   const retry = retryOf === undefined ? {} : { retryOf };
-  const job: Job = { name, user, quotaGroup, priority, ...limits, ...retry, tasks, order: topologicalOrder(Object.keys(tasks), edges) };
+  const job: Job = { name, user, quotaGroup, priority, ...limits, ...retry, ...(files ? { files } : {}), tasks, order };
   return { ok: true, job: submitter ? { ...job, submitter } : job };
 }
 
@@ -46,22 +49,30 @@ function tasksOf(document: UsableDocument, refuse: ReportProblem): Record<string
   for (const [name, spec] of Object.entries(document.tasks)) {
     if (spec.gang && spec.instances !== 'auto' && spec.instances > INSTANCES_IN_JOB_MAX)
       refuse(`tasks.${name}.instances`, `is ${spec.instances}; at most ${INSTANCES_IN_JOB_MAX} instances of a "gang" can start at once`);
-    if (spec.run.command === undefined) refuseIsolation(spec, `tasks.${name}`, refuse);
+    refuseIsolation(spec, `tasks.${name}`, refuse);
+    const program = programOf(spec, `tasks.${name}.run`, refuse);
+    const options = taskOptionsOf(document, spec, program, `tasks.${name}`, refuse);
+    const { cpu, memoryMiB = 'function' in program ? FUNCTION_MEMORY_MIB_DEFAULT : MEMORY_MIB_DEFAULT, virtual } = spec.resources;
+    if (memoryMiB > (options.memoryMiBMax ?? memoryMiB))
+      refuse(`tasks.${name}.retry.memoryMiBMax`, `must be at least the task's ${memoryMiB}`);
+    // The instances of `forEach` differ in their work, so a slow one is no straggler.
+    const { enabled = !options.forEach, slowdown, afterFraction } = spec.backup;
     tasks[name] = {
       name,
-      program: programOf(spec.run, `tasks.${name}.run`, refuse),
+      program,
       ...(spec.package === undefined ? {} : { package: spec.package }),
       ...(spec.package !== undefined || document.programs === undefined ? {} : { programs: document.programs }),
       ...(spec.image === undefined ? {} : { image: spec.image }),
       ...(spec.network ? {} : { network: false }),
       instances: spec.instances,
-      resources: spec.resources,
+      resources: { cpu, memoryMiB, virtual },
       ...labelsOf(spec),
       ...(spec.gang ? { gang: true } : {}),
       maxAttempts: spec.retry.maxAttempts,
-      backup: spec.backup,
+      backup: { enabled, slowdown, afterFraction },
       input: { kind: 'none' },
       output: { kind: 'none' },
+      ...options,
     };
   }
   return tasks;
@@ -85,16 +96,23 @@ function labelsOf({ labels, image, network }: TaskSpec): { labels?: Record<strin
   return { labels: { ...labels, ...SANDBOX_NODE_LABEL } };
 }
 
-/** Only a command can be isolated. Other programs run in Feitian's own process, which needs its files and access to Pangu. */
-function refuseIsolation({ image, network }: TaskSpec, at: string, refuse: ReportProblem): void {
+/** Modules, SQL and operators run in Feitian's own process, which needs its files and access to Pangu. A function needs the node's libraries. */
+function refuseIsolation({ run, image, network }: TaskSpec, at: string, refuse: ReportProblem): void {
+  if (run.command !== undefined) return;
   if (image !== undefined) refuse(`${at}.image`, 'only a "command" can run in an image');
-  if (!network) refuse(`${at}.network`, 'only a "command" can run without the network');
+  if (!network && (run.python ?? run.typescript) === undefined)
+    refuse(`${at}.network`, 'only a "command" or a function can run without the network');
 }
 
-function programOf({ command, module, sql, operator, options }: TaskSpec['run'], at: string, refuse: ReportProblem): Program {
+function programOf({ run, batches }: TaskSpec, at: string, refuse: ReportProblem): Program {
+  const { python, typescript, command, stdin, stdout, module, sql, operator, options } = run;
+  if (command === undefined && (stdin ?? stdout)) refuse(`${at}.${stdin ? 'stdin' : 'stdout'}`, 'is for a "command"');
+  const batchRows = batches ? { batchRows: batches === true ? BATCH_ROWS_DEFAULT : batches } : {};
+  if (python !== undefined) return { function: python, language: 'python', ...batchRows };
+  if (typescript !== undefined) return { function: typescript, language: 'typescript', ...batchRows };
   if (module !== undefined) return { module };
   if (sql !== undefined) return { sql };
-  if (operator === undefined) return { command: command ?? [] };
+  if (operator === undefined) return { command: command ?? [], ...(stdin ? { stdin } : {}), ...(stdout ? { stdout } : {}) };
   if (operator === 'sort') return parseSort(options, `${at}.options`, refuse);
   if (operator === 'copy') return parseCopy(options, `${at}.options`, refuse);
   if (operator === 'query') return parseStage(options, `${at}.options`, refuse);

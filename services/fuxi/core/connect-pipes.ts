@@ -9,8 +9,21 @@ import { type InputFormat, TABLE_FORMATS, type TableFormat } from '../../dataset
 import { isOssPath } from '../../datasets/core/object-path.ts';
 import { isSharedDirectoryPath } from '../../datasets/core/shared-path.ts';
 import { outputsOf, type Program, type Shuffle } from '../contract.ts';
-import { INPUT_ACCESS_POINT, type Pipe, TABLE_NAMES, type UsableDocument } from './document-schema.ts';
-import { type FileSource, type FilesInput, type OneDestination, outputTo, publishedOutput, shuffleBetween, type Task } from './job.ts';
+import type { TableDestination } from '../tables-contract.ts';
+import { INPUT_ACCESS_POINT, type Pipe, TABLE_NAMES, type TaskSpec, type UsableDocument } from './document-schema.ts';
+import { withoutCluster } from './holds-input.ts';
+import {
+  type FileSource,
+  type FilesDestination,
+  type FilesInput,
+  type OneDestination,
+  outputTo,
+  publishedOutput,
+  readsTables,
+  shuffleBetween,
+  type Task,
+  writesTable,
+} from './job.ts';
 import { tableProblem } from './table-problem.ts';
 
 export function connectPipes(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
@@ -34,11 +47,17 @@ export function connectPipes(document: UsableDocument, tasks: Record<string, Tas
       continue;
     }
     const isBetweenTasks = 'accessPoint' in source && 'accessPoint' in destination;
-    if (isBetweenTasks && !pipe.shuffle) refuse(`${at}.shuffle`, 'a pipe between tasks needs "shuffle", such as "hash"');
     if (!isBetweenTasks && pipe.shuffle) refuse(`${at}.shuffle`, 'only a pipe between two tasks can shuffle');
 
     const from = 'accessPoint' in source ? taskAt(source.accessPoint, 'output', `${at}.source.accessPoint`) : undefined;
     const to = 'accessPoint' in destination ? taskAt(destination.accessPoint, 'input', `${at}.destination.accessPoint`) : undefined;
+    if (from && to && 'accessPoint' in destination && !pipe.shuffle && writesTable(from.program) && readsTables(to.program)) {
+      addTable(to, destination.accessPoint.slice(to.name.length + 1), from.name, `${at}.destination.accessPoint`, refuse);
+      continue;
+    }
+    if (isBetweenTasks && !pipe.shuffle) refuse(`${at}.shuffle`, 'a pipe between tasks needs "shuffle", such as "hash"');
+    else if (pipe.shuffle && ((from && givesOnlyTables(from.program)) || (to && takesOnlyTables(to.program))))
+      refuse(`${at}.shuffle`, 'is for key-value records, and not for the table of a function or command; leave it out');
     if (to && 'accessPoint' in destination && !destination.accessPoint.endsWith(':input')) {
       if ('filePattern' in source) addSideInput(to, destination.accessPoint, source, at, refuse);
       else refuse(`${at}.destination.accessPoint`, `must be "${to.name}:input"; only files can go to a side input`);
@@ -53,7 +72,8 @@ export function connectPipes(document: UsableDocument, tasks: Record<string, Tas
     }
     if (to && 'filePattern' in source) addFiles(to, source, at, refuse);
     if (to && from && 'accessPoint' in destination) {
-      if (to.input.kind === 'files')
+      if (to.tables?.input && 'sql' in to.program) refuse(`${at}.destination.accessPoint`, `${to.name}:input already reads a table`);
+      else if (to.input.kind === 'files')
         refuse(`${at}.destination.accessPoint`, `${to.name}:input already reads files; it can't read a shuffle too`);
       else {
         const others = to.input.kind === 'shuffle' ? to.input.from : [];
@@ -67,12 +87,27 @@ export function connectPipes(document: UsableDocument, tasks: Record<string, Tas
   for (const [i, pipe] of document.pipes.entries()) {
     const [, name, port] = (pipe && 'accessPoint' in pipe.destination && INPUT_ACCESS_POINT.exec(pipe.destination.accessPoint)) || [];
     const task = name !== undefined && Object.hasOwn(tasks, name) ? tasks[name]! : undefined;
-    if (task?.sideInputs && Object.hasOwn(task.sideInputs, port!) && task.input.kind === 'none')
+    if (task?.sideInputs && Object.hasOwn(task.sideInputs, port!) && needsInput(task, document.tasks[name!]!))
       refuse(`pipes[${i}].destination.accessPoint`, `makes "${port}" a side input of ${name}, which also needs a pipe to "${name}:input"`);
   }
 }
 
-function addOutput(task: Task, added: OneDestination, at: string, refuse: ReportProblem): void {
+/** A side input without a main input is probably a misspelt `input`. A function may have only side inputs, such as a model's weights. */
+const needsInput = ({ input, tables, program }: Task, spec: TaskSpec): boolean =>
+  input.kind === 'none' && !tables?.input && spec.input === undefined && !('function' in program);
+
+const takesOnlyTables = (program: Program): boolean => readsTables(program) && !('sql' in program);
+const givesOnlyTables = (program: Program): boolean => writesTable(program) && !('sql' in program);
+
+/** Gives `task` the table of the task `source`. */
+function addTable(task: Task, name: string, source: string, at: string, refuse: ReportProblem): void {
+  if (name !== 'input' && !('sql' in task.program)) return refuse(at, `must be "${task.name}:input"; only SQL reads several tables`);
+  if (Object.hasOwn({ ...task.tables, ...task.sideInputs }, name) || (name === 'input' && task.input.kind !== 'none'))
+    return refuse(at, `${task.name}:${name} already has a pipe, and takes only one table`);
+  task.tables = { ...task.tables, [name]: { task: source } };
+}
+
+export function addOutput(task: Task, added: OneDestination, at: string, refuse: ReportProblem): void {
   const outputs = outputsOf<OneDestination>(task.output);
   if (added.kind === 'shuffle' && outputTo(task, added.to)) return refuse(at, `${task.name} already has a pipe to ${added.to}`);
   if (added.kind === 'files' && publishedOutput(task))
@@ -91,15 +126,28 @@ function whyNotTogether(shuffles: Shuffle[]): string | undefined {
 type PipeSource = Extract<Pipe['source'], { filePattern: string }>;
 type PipeDestination = Extract<Pipe['destination'], { filePattern: string }>;
 
-function addFiles(task: Task, source: PipeSource, at: string, refuse: ReportProblem): void {
+export function addFiles(task: Task, source: PipeSource, at: string, refuse: ReportProblem): void {
+  if (takesOnlyTables(task.program) || task.tables?.input) return addTableFiles(task, source, at, refuse);
   if (task.input.kind === 'shuffle') return refuse(at, `${task.name}:input already reads a shuffle; it can't read files too`);
   task.input = withFiles(task, 'input', task.input.kind === 'files' ? task.input : undefined, source, at, refuse);
+}
+
+function addTableFiles(task: Task, { format, table: options, ...source }: PipeSource, at: string, refuse: ReportProblem): void {
+  if (typeof format !== 'string' || !isTable(format))
+    return refuse(`${at}.source.format`, `must be one of ${TABLE_NAMES.join(', ')}, because ${task.name} reads a table`);
+  const earlier = task.tables?.input ?? { files: [], format, options };
+  if (!('files' in earlier) || JSON.stringify([earlier.format, earlier.options]) !== JSON.stringify([format, options]))
+    return refuse(at, `${task.name}:input already reads another table; all files of an input must have the same format and options`);
+  const problem = tableProblem({ kind: format }, options, 'none');
+  if (problem) refuse(`${at}.source.table`, problem);
+  task.tables = { ...task.tables, input: { files: [...earlier.files, source], format, ...(options ? { options } : {}) } };
 }
 
 function addSideInput(task: Task, accessPoint: string, source: PipeSource, at: string, refuse: ReportProblem): void {
   const name = accessPoint.slice(task.name.length + 1);
   if ('operator' in task.program)
     return refuse(`${at}.destination.accessPoint`, `must be "${task.name}:input"; "${task.program.operator}" has no side inputs`);
+  if (Object.hasOwn(task.tables ?? {}, name)) return refuse(at, `${task.name}:${name} already reads a table`);
   task.sideInputs = { ...task.sideInputs, [name]: withFiles(task, name, task.sideInputs?.[name], source, at, refuse) };
 }
 
@@ -130,22 +178,25 @@ function whyUnreadable(program: Program, { kind }: InputFormat): string | undefi
   if ('sql' in program) return kind === 'fixed' || kind === 'file' ? `SQL reads "lines", ${TABLE_NAMES.join(', ')}` : undefined;
   if (isCopy(program)) return kind === 'lines' || kind === 'file' ? undefined : '"copy" copies files as they are; leave out "format"';
   if ('operator' in program && kind === 'file') return '"sort" reads "lines" or { "fixedBytes": n }';
-  return isTable(kind) ? `only a task with "sql" reads "${kind}"; a command or module gets the text with "lines"` : undefined;
+  return isTable(kind)
+    ? `only SQL, functions and commands with "stdin" read "${kind}"; other programs get the text with "lines"`
+    : undefined;
 }
 
 const isCopy = (program: Program): boolean => 'operator' in program && program.operator === 'copy';
 const isStage = (program: Program): boolean => 'operator' in program && program.operator === 'query';
 const isTable = (kind: string): kind is TableFormat => (TABLE_FORMATS as readonly string[]).includes(kind);
 
-function fileOutput(
+export function fileOutput(
   { program }: Task,
   { filePattern, overwrite, format, partitions }: PipeDestination,
   at: string,
   refuse: ReportProblem,
-): OneDestination {
+): FilesDestination {
   const path = `${at}.filePattern`;
-  if (format && !('sql' in program) && !isStage(program))
-    refuse(`${at}.format`, `only a task with "sql" writes "${format}"; other programs write their own bytes`);
+  if (format && !writesTable(program) && !isStage(program))
+    refuse(`${at}.format`, `only SQL, functions and commands with "stdout" write "${format}"; other programs write their own bytes`);
+  if (!format && givesOnlyTables(program)) refuse(`${at}.format`, `is missing; it must be one of ${TABLE_NAMES.join(', ')}`);
   if (partitions && format) refuse(`${at}.partitions`, 'are files with a key and a value in each line; leave out "format"');
   if (partitions && 'operator' in program)
     refuse(`${at}.partitions`, `can't divide the output of "${program.operator}", which has no keys; leave it out`);
@@ -156,7 +207,7 @@ function fileOutput(
     );
   if (isOssPath(filePattern) && isCopy(program)) refuse(path, '"copy" does not write objects; any S3 client does');
   const directory = filePattern.replace(/\/+$/, '');
-  const segments = directory.split('/').slice(3);
+  const segments = directory.split('/').slice(directory.includes('://') ? 3 : 1);
   if (segments.length === 0) refuse(path, 'must name a directory below the root');
   if (segments[0] === '.fuxi') refuse(path, '/.fuxi is reserved for private files of jobs');
   if (/[*?[\]{}]/.test(directory)) refuse(path, 'must be one directory, without wildcards');
@@ -164,14 +215,29 @@ function fileOutput(
   return { kind: 'files', directory, overwrite, ...(format ? { format } : {}), ...(partitions ? { partitions } : {}) };
 }
 
-export function refuseClashingOutputs(document: UsableDocument, refuse: ReportProblem): void {
+export function refuseClashingOutputs(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
+  const piped = document.pipes.flatMap((pipe, i) =>
+    pipe && 'filePattern' in pipe.destination ? [{ path: pipe.destination.filePattern, at: `pipes[${i}].destination.filePattern` }] : [],
+  );
+  const short = Object.entries(document.tasks).flatMap(([name, { output }]) => {
+    const path = typeof output === 'string' ? output : output?.path;
+    return path === undefined ? [] : [{ path, at: `tasks.${name}.output` }];
+  });
   const seen: { directory: string; at: string }[] = [];
-  for (const [i, pipe] of document.pipes.entries()) {
-    if (!pipe || !('filePattern' in pipe.destination)) continue;
-    const at = `pipes[${i}].destination.filePattern`;
-    const directory = `${pipe.destination.filePattern.replace(/\/+$/, '')}/`;
+  for (const { path, at } of [...piped, ...short]) {
+    const directory = `${withoutCluster(path).replace(/\/+$/, '')}/`;
     const other = seen.find((earlier) => directory.startsWith(earlier.directory) || earlier.directory.startsWith(directory));
     if (other) refuse(at, `overlaps with the destination of ${other.at}`);
     seen.push({ directory, at });
   }
+  const loading = Object.values(tasks).filter(({ load }) => load);
+  for (const [i, { name, load }] of loading.entries()) {
+    const other = loading.slice(0, i).find((earlier) => loadsOverlap(earlier.load!, load!));
+    if (other) refuse(`tasks.${name}.output`, `overlaps with the destination of tasks.${other.name}.output`);
+  }
+}
+
+function loadsOverlap(a: TableDestination, b: TableDestination): boolean {
+  const differs = Object.entries(a.partition ?? {}).some(([column, value]) => (b.partition?.[column] ?? value) !== value);
+  return a.table === b.table && !differs;
 }

@@ -22,7 +22,7 @@ export function completeCopy(task: Task, program: CopyProgram, refuse: ReportPro
   const { directory, overwrite } = output;
   return {
     ...task,
-    program: { ...program, to: directory, overwrite },
+    program: { ...program, to: directory, overwrite: overwrite === true },
     input: { ...input, format: { kind: 'file' } },
     output: { kind: 'none' },
   };

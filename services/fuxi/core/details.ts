@@ -23,8 +23,9 @@ export function jobDetails(progress: JobProgress, plan: JobPlan | undefined, nam
       '```',
     );
   else if (progress.notes) lines.push(...codeBlock(progress.notes.join('\n')));
-  const ended = progress.phase === 'failed' || progress.phase === 'cancelled';
+  const ended = (progress.phase === 'failed' || progress.phase === 'cancelled') && !progress.isPublished;
   if (progress.outputs.length > 0 && !ended) lines.push('', `Output: ${progress.outputs.map((path) => `\`${path}\``).join(', ')}`);
+  if (progress.tables && !ended) lines.push('', 'Tables:', ...codeBlock(progress.tables.join('\n')));
   return lines.join('\n');
 }
 
@@ -53,8 +54,8 @@ function dagLines(plan: JobPlan): string[] {
         : task.inputFiles > 0
           ? `${task.inputFiles} ${task.inputFiles === 1 ? 'file' : 'files'}, ${formatBytes(task.inputBytes)}`
           : '(no input)';
-    const output = plan.outputs.find((candidate) => candidate.task === name);
-    return `${from} ──▶ ${name} (${task.program})${output ? ` ──▶ ${output.directory}` : ''}`;
+    const output = plan.outputs.find((each) => each.task === name)?.directory ?? plan.tables?.find((each) => each.task === name)?.table;
+    return `${from} ──▶ ${name} (${task.program})${output ? ` ──▶ ${output}` : ''}`;
   });
 }
 

@@ -4,12 +4,14 @@ import { issueProblems, type Problem } from '../../base/problems.ts';
 import {
   FILES_PATH,
   INPUT_ACCESS_POINT,
+  jobSchema,
   type Pipe,
   pipeSchema,
   type TaskSpec,
   taskSchema,
   type UsableDocument,
 } from './document-schema.ts';
+import { suggestField } from './field-hints.ts';
 
 /** Limits on the problems reported for an invalid job document: users read only the first ones, and a Temporal failure has a maximum size. */
 const REPORTED_PROBLEMS_MAX = 50;
@@ -41,7 +43,9 @@ export function usableParts(document: unknown): UsableDocument {
 
 function usableRun(task: unknown): TaskSpec['run'] {
   const operator = fieldOf(fieldOf(task, 'run'), 'operator');
-  return typeof operator === 'string' ? { operator } : { command: ['unreadable'] };
+  return (
+    taskSchema.shape.run.safeParse(fieldOf(task, 'run')).data ?? (typeof operator === 'string' ? { operator } : { command: ['unreadable'] })
+  );
 }
 
 /** The source and destination of a pipe, if both can be read. */
@@ -79,7 +83,23 @@ export function problemsOf(issue: z.core.$ZodIssue, document: unknown): Problem[
     if (closest && typeof value === 'object' && value !== null)
       return closest.flatMap((error) => problemsOf({ ...error, path: [...issue.path, ...error.path] } as z.core.$ZodIssue, document));
   }
-  return issueProblems(issue);
+  if (issue.code !== 'unrecognized_keys') return issueProblems(issue);
+  return issueProblems(issue).map((problem, i) => {
+    const field = suggestField(issue.keys[i]!, issue.path, knownFieldsAt(jobSchema, issue.path));
+    return field === undefined ? problem : { ...problem, message: `${problem.message}; did you mean "${field}"?` };
+  });
+}
+
+/** The fields that the object at `path` may have. */
+function knownFieldsAt(schema: z.core.$ZodType | undefined, path: readonly PropertyKey[]): string[] {
+  const def = (schema as z.core.$ZodTypes | undefined)?._zod.def;
+  const [key, ...rest] = path;
+  if (!def) return [];
+  if ('innerType' in def) return knownFieldsAt(def.innerType, path);
+  if (def.type === 'union') return def.options.flatMap((option) => knownFieldsAt(option, path));
+  if (def.type === 'object') return key === undefined ? Object.keys(def.shape) : knownFieldsAt(def.shape[key as string], rest);
+  if (key === undefined) return [];
+  return knownFieldsAt(def.type === 'record' ? def.valueType : def.type === 'array' ? def.element : undefined, rest);
 }
 
 /** How badly an alternative fits. Missing and unknown fields count more than a bad value in a known field. */

@@ -1,13 +1,24 @@
 import { z } from 'zod';
 import { TABLE_FORMATS } from '../../datasets/contract.ts';
-import { SHUFFLES, tableOptionsSchema } from '../contract.ts';
+import { bindingSchema, requirementsSchema, SHUFFLES, tableOptionsSchema } from '../contract.ts';
 import { ATTEMPTS_DEFAULT } from './failure-policy.ts';
 import { RUN_FIELDS, timeSchema } from './run-fields.ts';
+import { INSTANCES_MAX } from './shards.ts';
+import {
+  checksSchema,
+  envSchema,
+  filesSchema,
+  forEachSchema,
+  inputSchema,
+  mayFailSchema,
+  mustBeOneOf,
+  outputSchema,
+  secretsSchema,
+  tableFormatSchema,
+} from './task-fields.ts';
 
 // The Zod schema of job documents. It runs in workflows, which may not compile code at run time, so Zod's JIT is off.
 z.config({ jitless: true });
-
-export const INSTANCES_MAX = 100_000;
 
 const NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,99}$/;
 const TASK_NAME = /^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$/;
@@ -26,12 +37,21 @@ const directoryPath = z
   .string()
   .regex(FILES_PATH, 'must be a directory such as pangu://local/counts, oss://bucket/counts or file:///data/counts');
 
-const PROGRAMS = ['command', 'module', 'sql', 'operator'] as const;
-const PROGRAM_MISSING = 'a "command", a "module", "sql" or an "operator"';
+const PROGRAMS = ['python', 'typescript', 'sql', 'command', 'module', 'operator'] as const;
+const PROGRAM_MISSING = '"python", "typescript", "sql", "command", "module" or "operator"';
+const streamSchema = z.enum(['csv', 'json']);
 /** One object with optional fields. With a union, error messages could refer to an alternative that the user did not mean. */
 const runSchema = z
   .strictObject(
     {
+      python: z
+        .string()
+        .regex(/^[^#]+\.py#[^\s#.]+$/, 'must be "<file>.py#<function>"')
+        .optional(),
+      typescript: z
+        .string()
+        .regex(/^[^#]+\.[cm]?[jt]s#[A-Za-z_$][\w$]*$/, 'must be "<file>.ts#<export>"')
+        .optional(),
       command: z
         .array(z.string())
         .min(1, 'must name a program')
@@ -39,6 +59,8 @@ const runSchema = z
           if (program === '') context.addIssue({ code: 'custom', path: [0], message: 'must not be empty' });
         })
         .optional(),
+      stdin: streamSchema.optional(),
+      stdout: streamSchema.optional(),
       module: z
         .string()
         .regex(/^[^#]+#[A-Za-z_$][\w$]*$/, 'must be "<file>.ts#<export>"')
@@ -51,9 +73,28 @@ const runSchema = z
   )
   .refine((run) => PROGRAMS.filter((program) => run[program] !== undefined).length === 1, `must have exactly one of ${PROGRAM_MISSING}`);
 
+/** A list of Python packages, or whether the requirement files among the task's files are installed. */
+const librariesSchema = z.union([requirementsSchema, z.boolean()], { error: 'must be a list such as ["pandas==2.3"], true or false' });
+
 /** `gang`: all instances start at once. `backup`: speculative attempts for slow instances. `virtual`: custom resources, such as GPUs. */
 export const taskSchema = z.strictObject({
   run: runSchema,
+  input: inputSchema.optional(),
+  output: outputSchema.optional(),
+  checks: checksSchema.optional(),
+  types: z.record(z.string(), tableOptionsSchema.shape.types.unwrap()).optional(),
+  result: z.boolean().optional(),
+  batches: z.union([z.boolean(), z.int().min(1)], { error: 'must be true, or the number of rows in a batch' }).optional(),
+  forEach: forEachSchema.optional(),
+  needs: z.union([z.string(), z.array(z.string())], { error: 'must be the name of a task, or a list of them' }).optional(),
+  when: z.enum(['published', 'failed']).optional(),
+  atOnce: z.int().min(1).optional(),
+  mayFail: mayFailSchema.optional(),
+  timeout: timeSchema.optional(),
+  env: envSchema.optional(),
+  secrets: secretsSchema.optional(),
+  bind: bindingSchema.optional(),
+  requirements: librariesSchema.optional(),
   package: panguPath.optional(),
   image: panguPath.optional(),
   network: z.boolean().default(true),
@@ -61,28 +102,32 @@ export const taskSchema = z.strictObject({
   resources: z
     .strictObject({
       cpu: z.number().min(0.01, 'must be at least 0.01').default(1),
-      memoryMiB: z.number().min(16, 'must be at least 16').default(256),
+      memoryMiB: z.number().min(16, 'must be at least 16').optional(),
       virtual: z.record(z.string(), z.number().nonnegative()).default({}),
     })
     .prefault({}),
   labels: z.record(z.string(), z.string()).optional(),
   gang: z.boolean().default(false),
-  retry: z.strictObject({ maxAttempts: z.int().min(1).max(100).default(ATTEMPTS_DEFAULT) }).prefault({}),
+  retry: z
+    .strictObject({
+      maxAttempts: z.int().min(1).max(100).default(ATTEMPTS_DEFAULT),
+      delay: timeSchema.optional(),
+      memoryMiBMax: z.number().min(16).optional(),
+    })
+    .prefault({}),
   backup: z
     .strictObject({
-      enabled: z.boolean().default(true),
+      enabled: z.boolean().optional(),
       slowdown: z.number().min(1.1).default(2),
       afterFraction: z.number().min(0).max(1).default(0.5),
     })
     .prefault({}),
 });
 
-const mustBeOneOf = (names: readonly string[]): string => `must be "${names.slice(0, -1).join('", "')}" or "${names.at(-1)}"`;
 export const TABLE_NAMES = TABLE_FORMATS.map((name) => `"${name}"`);
 const formatSchema = z.union([z.enum(['lines', 'file', ...TABLE_FORMATS]), z.strictObject({ fixedBytes: z.int().min(1) })], {
   error: `must be "lines", "file", ${TABLE_NAMES.join(', ')} or { "fixedBytes": n }`,
 });
-const resultSchema = z.enum(TABLE_FORMATS, { error: mustBeOneOf(TABLE_FORMATS) });
 
 export const pipeSchema = z.strictObject({
   source: z.union(
@@ -102,7 +147,7 @@ export const pipeSchema = z.strictObject({
       z.strictObject({
         filePattern: directoryPath,
         overwrite: z.boolean().default(false),
-        format: resultSchema.optional(),
+        format: tableFormatSchema.optional(),
         partitions: z.int().min(1).max(INSTANCES_MAX).optional(),
       }),
       z.strictObject({ accessPoint: z.string().regex(INPUT_ACCESS_POINT, INPUT_HINT) }),
@@ -137,6 +182,8 @@ export const jobSchema = z.strictObject({
   ...RUN_FIELDS,
   tasks: z.record(z.string().regex(TASK_NAME, 'a task name is 1 to 64 letters, digits, "_" or "-"'), taskSchema),
   pipes: z.array(pipeSchema).default([]),
+  requirements: librariesSchema.optional(),
+  files: filesSchema.optional(),
   programs: panguPath.optional(),
   retryOf: z
     .string()

@@ -16,7 +16,7 @@ const KINDS: Record<FuxiCode, FailureKind> = {
   InputNotFound: 'fatal',
   InputCorrupt: 'fatal',
   OutputExists: 'fatal',
-  TimedOut: 'fatal',
+  TimedOut: 'counted',
   ProgramNotFound: 'counted',
   InstallFailed: 'fatal',
   SecretNotFound: 'fatal',
@@ -35,7 +35,7 @@ export const ATTEMPTS_DEFAULT = 4;
 
 /** Whether the program exited with an error message. Only a repeated message indicates a bug: a signal or bare exit code has many causes. */
 export const hasErrorMessage = (code: FuxiCode, message: string): boolean =>
-  code === 'ProgramFailed' && !/^(killed by|exit code \d+$)/.test(message);
+  code === 'ProgramFailed' && !/^(killed by|exit code \d+( \(with .*\))?$)/.test(message);
 
 /** Normalizes an error message by removing what differs between attempts: container directories and memory addresses. */
 export const normalizeMessage = (message: string): string => message.replace(/\/[^\s"']*\/|\b0x[0-9a-f]{6,}/g, '/');

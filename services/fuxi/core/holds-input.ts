@@ -1,14 +1,19 @@
-import type { Job } from './job.ts';
+import { fileSourcesOf, type Job } from './job.ts';
+
+/** A path of Pangu may be written with or without its cluster. */
+export const withoutCluster = (path: string): string => path.replace(/^pangu:\/\/[^/]*/, '');
 
 /** Whether the directory may contain input files of the job, in which case overwriting it could be a mistake. */
 export function holdsInput({ tasks }: Job, directory: string): boolean {
-  const inputs = Object.values(tasks).flatMap(({ input, sideInputs = {} }) => [input, ...Object.values(sideInputs)]);
-  return inputs
-    .flatMap((input) => (input.kind === 'files' ? input.sources : []))
+  const prefix = `${withoutCluster(directory)}/`;
+  return Object.values(tasks)
+    .filter(({ when }) => when === undefined)
+    .flatMap(fileSourcesOf)
     .some(({ filePattern }) => {
-      const fixed = filePattern.replace(/[*?[{\\].*$/s, '');
+      const pattern = withoutCluster(filePattern);
+      const fixed = pattern.replace(/[*?[{\\].*$/s, '');
       // A pattern without wildcards or escapes may name a directory, and then covers all files in it.
-      const start = fixed === filePattern ? `${fixed.replace(/\/+$/, '')}/` : fixed;
-      return `${directory}/`.startsWith(start) || start.startsWith(`${directory}/`);
+      const start = fixed === pattern ? `${fixed.replace(/\/+$/, '')}/` : fixed;
+      return prefix.startsWith(start) || start.startsWith(prefix);
     });
 }

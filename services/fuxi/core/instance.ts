@@ -18,7 +18,7 @@ export interface Instance {
   /** Nodes that this instance avoids, each with the time at which that ends. */
   avoidUntilMs: Map<string, number>;
   notBeforeMs: number;
-  winner?: number;
+  winner?: number | undefined;
 }
 
 interface LiveAttempt {

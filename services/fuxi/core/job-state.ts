@@ -10,15 +10,20 @@ import {
   type JobPlan,
   type JobProgress,
   type JobResult,
+  NO_WINNER,
   type TaskProgress,
   type Winners,
 } from '../contract.ts';
+import type { TableDestination } from '../tables-contract.ts';
 import { BusyTime } from './busy-time.ts';
+import { describeDestination, describeProgram } from './describe-job.ts';
 import { holdsInput } from './holds-input.ts';
-import { type Job, publishedOutput, type Task } from './job.ts';
-import type { FinishedTasks, PlannedJob, TaskPublication } from './planned-job.ts';
+import { type Job, publishedOutput } from './job.ts';
+import type { FinishedTasks, PlannedJob, TaskOutcome, TaskPublication } from './planned-job.ts';
 import { noProgress, sumProgress } from './progress.ts';
 import { describeAwaitedJob } from './run-fields.ts';
+import { predecessorsOf } from './task-graph.ts';
+import { describeFailures } from './task-limits.ts';
 import { withStages } from './task-stages.ts';
 
 const DECISIONS_MAX = 500;
@@ -38,12 +43,15 @@ export class JobState {
   cameAfter: EarlierRun[] = [];
   /** Notes for the user about how the job was started. */
   startNotes: string[] = [];
+  /** Notes for the user about the tasks that ran after the job had failed. */
+  endNotes: string[] = [];
+  isPublished = false;
   readonly decisions: Decision[] = [];
   readonly busy = new BusyTime();
   #notes: string[] = [];
   readonly #pausedTasks = new Set<string>();
-  /** The job as its document defines it. */
-  readonly #declaredJob: Job;
+  /** The job as its document defines it, without stages. */
+  #declaredJob: Job;
   /** The job with its SQL tasks expanded into stages, once it is planned. */
   #job: Job;
   readonly #startedAtMs: number;
@@ -52,10 +60,12 @@ export class JobState {
   /** The latest progress of each TaskMaster, by task and shard. Shard -1 is a placeholder with the counts of the plan. */
   readonly #reports = new Map<string, Map<number, TaskProgress>>();
   readonly #winners = new Map<string, Winners>();
+  readonly #outcomes = new Map<string, Omit<TaskOutcome, 'winners'>>();
   /** By task: the number of repairs so far (`last`), and the number of the repair that last reran each instance (`madeIn`). */
   readonly #generations = new Map<string, { last: number; madeIn: Map<number, number> }>();
   #plannedAtMs: number | undefined;
   #publishingAtMs: number | undefined;
+  #publishedAtMs: number | undefined;
   #finishedAtMs: number | undefined;
   #failure: string | undefined;
 
@@ -74,18 +84,23 @@ export class JobState {
     this.#planningAtMs = nowMs;
   }
 
-  recordPlan(planned: PlannedJob, nowMs: number): void {
-    this.#plannedAtMs = nowMs;
-    this.#job = withStages(this.#declaredJob, planned.stages);
+  /** Call again whenever a deferred task has been planned. `linkedJob` has the tables that its queries name, and no stages. */
+  recordPlan(linkedJob: Job, planned: PlannedJob, nowMs: number): void {
+    this.#plannedAtMs ??= nowMs;
+    this.#declaredJob = linkedJob;
+    this.#job = withStages(linkedJob, planned.stages);
     const tasks: JobPlan['tasks'] = {};
     for (const name of this.#job.order) {
-      const { resources } = this.#job.tasks[name]!;
+      const task = this.#job.tasks[name]!;
       const { instances, inputBytes, inputFiles } = planned.tasks[name]!;
-      const program = describeProgram(this.#job.tasks[name]!);
-      tasks[name] = { instances, after: this.predecessorsOf(name), inputBytes, inputFiles, program, resources };
-      this.#reports.set(name, new Map([[-1, noProgress(instances, inputBytes)]]));
+      const declared = linkedJob.tasks[name];
+      const after = [...new Set([...predecessorsOf(task), ...(declared ? predecessorsOf(declared) : [])])];
+      tasks[name] = { instances, after, inputBytes, inputFiles, program: describeProgram(task), resources: task.resources };
+      this.#reports.set(name, (this.#reports.get(name) ?? new Map()).set(-1, noProgress(instances, inputBytes)));
     }
-    this.plan = { tasks, order: this.#job.order, outputs: this.#outputs() };
+    const tables = this.loads().map(({ task, destination }) => ({ task, table: describeDestination(destination) }));
+    const outputs = this.#outputs().map(({ task, directory, overwrite }) => ({ task, directory, overwrite: overwrite !== false }));
+    this.plan = { tasks, order: this.#job.order, outputs, ...(tables.length > 0 ? { tables } : {}) };
     this.#notes = this.#job.order.flatMap((name) => (planned.tasks[name]!.notes ?? []).map((note) => `${name}: ${note}`));
   }
 
@@ -102,17 +117,19 @@ export class JobState {
     this.decisions.push({ atMs: nowMs, task, rule, because });
   }
 
-  finishTask(task: string, winners: Winners, nowMs: number): void {
+  finishTask(task: string, { winners, ...outcome }: TaskOutcome, nowMs: number): void {
     this.#winners.set(task, winners);
-    if ([...this.#job.order].every((name) => this.#winners.has(name))) this.#publishingAtMs = nowMs;
+    this.#outcomes.set(task, outcome);
+    const isOrdinary = (name: string): boolean => this.#job.tasks[name]!.when === undefined;
+    if (isOrdinary(task) && this.#job.order.filter(isOrdinary).every((name) => this.#winners.has(name))) this.#publishingAtMs = nowMs;
   }
 
   /** Records that this run retries the failed run `from`, and takes over its finished tasks. */
   recordRetryOf(from: string, done: FinishedTasks['done'], nowMs: number): void {
     const names = Object.keys(done);
-    for (const [task, { winners, progress }] of Object.entries(done)) {
+    for (const [task, { progress, ...outcome }] of Object.entries(done)) {
       this.report(task, 0, progress, [], nowMs);
-      this.finishTask(task, winners, nowMs);
+      this.finishTask(task, outcome, nowMs);
     }
     const because =
       names.length > 0
@@ -128,11 +145,18 @@ export class JobState {
   /** The finished tasks that a retry can take over if this run fails. */
   finishedTasks(): FinishedTasks['done'] {
     // SQL stages are excluded, because a retry plans the query again and may get different stages.
-    const declaredTasks = [...this.#winners].filter(([task]) => this.#declaredJob.order.includes(task));
-    return Object.fromEntries(declaredTasks.map(([task, winners]) => [task, { winners, progress: this.#taskProgress(task) }]));
+    const kept = [...this.#winners].filter(([task]) => this.#declaredJob.order.includes(task) && this.#job.tasks[task]!.when !== 'failed');
+    return Object.fromEntries(
+      kept.map(([task, winners]) => [task, { winners, ...this.#outcomes.get(task), progress: this.#taskProgress(task) }]),
+    );
   }
 
   markPublished(nowMs: number): void {
+    this.isPublished = true;
+    this.#publishedAtMs = nowMs;
+  }
+
+  markDone(nowMs: number): void {
     this.#finishedAtMs = nowMs;
   }
 
@@ -192,17 +216,17 @@ export class JobState {
 
   // ---- answers to queries ----
 
-  predecessorsOf(task: string): string[] {
-    const { input } = this.#job.tasks[task]!;
-    return input.kind === 'shuffle' ? input.from : [];
+  /** The tasks that can start now that `task` has finished, without waiting for the job to publish or fail. */
+  unblockedBy(task: string): string[] {
+    return this.#job.order.filter((other) => {
+      const after = predecessorsOf(this.#job.tasks[other]!);
+      const isSamePhase = this.#job.tasks[other]!.when === this.#job.tasks[task]!.when;
+      return isSamePhase && after.includes(task) && after.every((earlier) => this.#winners.has(earlier));
+    });
   }
 
-  /** Whether other tasks can start now that `task` has finished. */
-  startsOthers(task: string): boolean {
-    return this.#job.order.some((other) => {
-      const after = this.predecessorsOf(other);
-      return after.includes(task) && after.every((earlier) => this.#winners.has(earlier));
-    });
+  loads(): { task: string; destination: TableDestination }[] {
+    return Object.values(this.#declaredJob.tasks).flatMap(({ name, load }) => (load ? [{ task: name, destination: load }] : []));
   }
 
   publications(): TaskPublication[] {
@@ -226,13 +250,18 @@ export class JobState {
     if (date !== undefined) progress.date = date;
     if (after && this.phase === 'waiting') progress.waitsFor = [...after.jobs.map(describeAwaitedJob), ...after.files];
     if (this.cameAfter.length > 0) progress.after = this.cameAfter;
-    const notes = [...this.startNotes, ...this.#notes];
+    if (this.plan?.tables) progress.tables = this.plan.tables.map(({ table }) => table);
+    if (this.isPublished && this.phase !== 'done') progress.isPublished = true;
+    const failures = [...this.#outcomes].flatMap(([task, { failed = [] }]) =>
+      describeFailures(failed, this.winners(task).instances).map((note) => `${task}: ${note}`),
+    );
+    const notes = [...this.startNotes, ...this.#notes, ...failures, ...this.endNotes];
     if (notes.length > 0) progress.notes = notes;
     if (this.#failure !== undefined) progress.failure = this.#failure;
     if (this.#finishedAtMs !== undefined) progress.finishedAtMs = this.#finishedAtMs;
     if (this.#plannedAtMs !== undefined) progress.planMs = this.#plannedAtMs - this.#planningAtMs;
     if (this.#publishingAtMs !== undefined && this.#finishedAtMs !== undefined)
-      progress.publishMs = this.#finishedAtMs - this.#publishingAtMs;
+      progress.publishMs = (this.#publishedAtMs ?? this.#finishedAtMs) - this.#publishingAtMs;
     return progress;
   }
 
@@ -240,11 +269,16 @@ export class JobState {
     const { tasks } = this.progress();
     const outputs = this.#outputs().map(({ task, directory }) => ({
       directory,
-      files: tasks[task]!.instances,
+      files: tasks[task]!.instances - Object.values(this.winners(task).exceptions).filter((attempt) => attempt === NO_WINNER).length,
       bytes: tasks[task]!.bytesOut,
       records: tasks[task]!.recordsOut,
     }));
-    return { outputs, tasks };
+    const tables = this.loads().map(({ task, destination }) => ({ ...destination, rows: tasks[task]!.recordsOut }));
+    const byTask = <Key extends 'values' | 'failed'>(key: Key) => {
+      const entries = [...this.#outcomes].flatMap(([task, outcome]) => (outcome[key] ? [[task, outcome[key]]] : []));
+      return entries.length > 0 ? { [key]: Object.fromEntries(entries) } : {};
+    };
+    return { outputs, tasks, ...(tables.length > 0 ? { tables } : {}), ...byTask('values'), ...byTask('failed') };
   }
 
   // ---- checks of requests ----
@@ -312,27 +346,13 @@ export class JobState {
     return progress;
   }
 
-  #outputs(): { task: string; directory: string; overwrite: boolean }[] {
+  #outputs(): Omit<TaskPublication, 'winners'>[] {
     return this.#job.order.flatMap((task) => {
-      const output = publishedOutput(this.#job.tasks[task]!);
-      return output ? [{ task, directory: output.directory, overwrite: output.overwrite }] : [];
+      const { directory, overwrite = false, ending } = publishedOutput(this.#job.tasks[task]!) ?? {};
+      return directory === undefined ? [] : [{ task, directory, overwrite, ...(ending ? { ending } : {}) }];
     });
   }
 }
 
 /** Shards numbered from here up rerun instances whose outputs were lost. */
 export const RERUN_SHARD = 10_000;
-
-const SQL_SHOWN_MAX = 100;
-
-function describeProgram({ program }: Task): string {
-  if ('operator' in program) {
-    if (program.operator === 'copy') return `copy to ${program.to}`;
-    return program.operator === 'query' ? `stage ${program.stage} of a query` : program.operator;
-  }
-  if ('module' in program) return program.module;
-  if ('function' in program) return program.function;
-  if ('command' in program) return program.command.join(' ');
-  const sql = program.sql.trim().replace(/\s+/g, ' ');
-  return sql.length > SQL_SHOWN_MAX ? `${sql.slice(0, SQL_SHOWN_MAX)}…` : sql;
-}

@@ -1,7 +1,11 @@
 /** The types of a parsed job: defaults are filled in, and the document's pipes have become the inputs and outputs of its tasks. */
 import type { Problem } from '../../base/problems.ts';
 import type { InputFormat, TableFormat } from '../../datasets/contract.ts';
+import type { Binding, LibraryRequest } from '../contract.ts';
 import { outputsOf, type Program, type Resources, type Shuffle, type TableOptions } from '../contract.ts';
+import type { TableDestination } from '../tables-contract.ts';
+import type { ForEach } from './for-each.ts';
+import type { TaskPublication } from './planned-job.ts';
 import type { JobPrerequisites } from './run-fields.ts';
 import type { SubmitterStatement } from './submission.ts';
 
@@ -19,6 +23,9 @@ export interface FilesInput {
   table?: TableOptions;
 }
 
+/** Where a table comes from. The format of files is detected if it is not given. */
+export type TableSource = { task: string } | { sqlTable: string } | { files: FileSource[]; format?: TableFormat; options?: TableOptions };
+
 export type TaskSource = { kind: 'none' } | FilesInput | { kind: 'shuffle'; from: string[] };
 
 export type TaskDestination = { kind: 'none' } | OneDestination | { kind: 'several'; outputs: OneDestination[] };
@@ -26,8 +33,16 @@ export type TaskDestination = { kind: 'none' } | OneDestination | { kind: 'sever
 export type OneDestination =
   /** `by`: the kind of shuffle; absent for `hash`. `asIs`: the program's `combine` function is not applied to the records. */
   | { kind: 'shuffle'; to: string; by?: Shuffle; asIs?: true }
-  /** `partitions` (a number of files, chosen by the hash of the key) is set only until `splitPartitions` has added a task that writes them. */
-  | { kind: 'files'; directory: string; overwrite: boolean; format?: TableFormat; partitions?: number };
+  | FilesDestination
+  /** The task's rows with their types, in the job's private directory: for later tasks, checks, the job's result, or a SQL table. */
+  | { kind: 'table' };
+
+export interface FilesDestination extends Pick<TaskPublication, 'directory' | 'overwrite' | 'ending'> {
+  kind: 'files';
+  format?: TableFormat;
+  /** A number of files, chosen by the hash of the key. Set only until `splitPartitions` has added a task that writes them. */
+  partitions?: number;
+}
 
 export interface Task {
   name: string;
@@ -52,6 +67,36 @@ export interface Task {
   /** Files that each instance reads in full, by name. */
   sideInputs?: Record<string, FilesInput>;
   output: TaskDestination;
+  /** The tables that the task reads, by the names that its program uses. `input` is its main input. */
+  tables?: Record<string, TableSource>;
+  /** Column types that are not inferred, by the name of a table of CSV or JSON files. */
+  types?: Record<string, Record<string, string>>;
+  /** The table `input` is divided among the instances. */
+  isBatched?: true;
+  /** The SQL table or partition that the task's rows replace. */
+  load?: TableDestination;
+  /** The task's rows become values of the job's result. */
+  isResult?: true;
+  /** Set for the task that runs the `checks` of this other task. */
+  checksOf?: string;
+  /** Tasks with checks that must pass before this one starts. */
+  afterChecks?: string[];
+  needs?: string[];
+  when?: 'published' | 'failed';
+  forEach?: ForEach;
+  atOnce?: number;
+  /** How many instances may fail: a number, or a share such as `5%`. */
+  mayFail?: number | string;
+  /** The time limit of one attempt. */
+  timeoutMs?: number;
+  retryDelayMs?: number;
+  /** The most memory that an attempt gets after earlier ones ran out of it. */
+  memoryMiBMax?: number;
+  env?: Record<string, string>;
+  /** The names of secrets, by environment variable. */
+  secrets?: Record<string, string>;
+  bind?: Binding;
+  libraries?: LibraryRequest;
 }
 
 export interface Job {
@@ -69,24 +114,41 @@ export interface Job {
   due?: { at: string; timezone: string };
   /** Run id of a failed run of the same job. The outputs of its finished tasks are reused. */
   retryOf?: string;
+  /** The texts of the document's `files`, by path. */
+  files?: Record<string, string>;
   tasks: Record<string, Task>;
-  /** Task names in topological order: each comes after all tasks that it reads from. */
+  /** Task names in topological order: each comes after all tasks that it waits for. */
   order: string[];
   submitter?: SubmitterStatement;
 }
 
 export type ParsedJob = { ok: true; job: Job } | { ok: false; problems: Problem[] };
 
+export const readsTables = (program: Program): boolean => 'sql' in program || 'function' in program || 'stdin' in program;
+export const writesTable = (program: Program): boolean => 'sql' in program || 'function' in program || 'stdout' in program;
+
+/** The position of a task's table among its outputs; -1 if it has none. */
+export const tablePositionOf = ({ output }: Task): number => outputsOf<OneDestination>(output).findIndex(({ kind }) => kind === 'table');
+
+/** The patterns of all files that a task reads. */
+export function fileSourcesOf({ input, sideInputs = {}, tables = {} }: Task): FileSource[] {
+  const piped = [input, ...Object.values(sideInputs)].flatMap((each) => (each.kind === 'files' ? each.sources : []));
+  return [...piped, ...Object.values(tables).flatMap((table) => ('files' in table ? table.files : []))];
+}
+
 /** The output of a task that goes to a directory, which is published when the job ends. Undefined if it has none. */
-export const publishedOutput = ({ output }: Task): (OneDestination & { kind: 'files' }) | undefined =>
+export const publishedOutput = ({ output }: Task): FilesDestination | undefined =>
   outputsOf<OneDestination>(output).find((one) => one.kind === 'files');
 
 /** The output of a task that another task reads, and its position among the outputs. */
-export function outputTo({ output }: Task, reader: string): { output: OneDestination & { kind: 'shuffle' }; position: number } | undefined {
+export function outputTo(
+  { output }: Pick<Task, 'output'>,
+  reader: string,
+): { output: OneDestination & { kind: 'shuffle' }; position: number } | undefined {
   for (const [position, one] of outputsOf<OneDestination>(output).entries())
     if (one.kind === 'shuffle' && one.to === reader) return { output: one, position };
   return undefined;
 }
 
 /** How the records of one task reach another. */
-export const shuffleBetween = (task: Task, reader: string): Shuffle => outputTo(task, reader)?.output.by ?? 'hash';
+export const shuffleBetween = (task: Pick<Task, 'output'>, reader: string): Shuffle => outputTo(task, reader)?.output.by ?? 'hash';

@@ -1,6 +1,7 @@
 /** Decides which finished tasks of a failed run a retry must not reuse, because a fresh run could give a different result. */
 import type { Job, Task } from './job.ts';
 import type { Fingerprints, FinishedTasks } from './planned-job.ts';
+import { predecessorsOf, sourcesOf } from './task-graph.ts';
 
 /** Returns the reason for each outdated task, by name. `present` has the current fingerprints (hashes of input file versions) of each task. */
 export function outdatedTasks(job: Job, { planned, done }: FinishedTasks, present: ReadonlyMap<string, Fingerprints>): Map<string, string> {
@@ -8,8 +9,11 @@ export function outdatedTasks(job: Job, { planned, done }: FinishedTasks, presen
   for (const name of job.order) {
     if (!Object.hasOwn(done, name)) continue;
     const task = job.tasks[name]!;
-    const source = task.input.kind === 'shuffle' ? task.input.from.find((each) => outdated.has(each)) : undefined;
-    const reason = source === undefined ? whyChanged(task, planned[name]!.fingerprints, present.get(name)!) : `it reads from ${source}`;
+    const source = predecessorsOf(task).find((each) => outdated.has(each));
+    const reason =
+      source === undefined
+        ? whyChanged(task, planned[name]!.fingerprints, present.get(name)!)
+        : `it ${sourcesOf(task).includes(source) ? 'reads from' : 'comes after'} ${source}`;
     if (reason !== undefined) outdated.set(name, reason);
   }
   return outdated;

@@ -4,6 +4,8 @@
  */
 import type { Problem } from '../../base/problems.ts';
 import { dateOf, localMsOf, type Timetable } from '../../base/timetable.ts';
+import { FuxiError, type InstanceValues } from '../contract.ts';
+import { valueText } from './for-each.ts';
 
 const PLACEHOLDER = /\{(\{[A-Za-z_][^{}\s]*\})\}|(?<!\$)\{([A-Za-z_]\w*)([+-]\d+[A-Za-z]*)?(?::([^{}\s][^{}]*))?\}/g;
 const FORMATS: Readonly<Record<string, string>> = { date: 'yyyy-MM-dd', hour: 'HH' };
@@ -38,10 +40,12 @@ export function fillDocument(document: object, values: PlaceholderValues): { fil
     if (Array.isArray(value)) return value.map((item, i) => fill(item, `${path}[${i}]`));
     if (typeof value === 'object' && value !== null)
       return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, fill(field, path === '' ? key : `${path}.${key}`)]));
-    if (typeof value !== 'string' || !FIELDS_WITH_PLACEHOLDERS.test(path)) return value;
+    if (typeof value !== 'string' || !(FIELDS_WITH_PLACEHOLDERS.test(path) || DATA_FIELDS.test(path))) return value;
     try {
-      if (path.endsWith('.sql')) assertQuoted(value);
-      return fillText(value, values, /\.command\[\d+\]$/.test(path));
+      if (/\.(run|checks)\.sql(\[\d+\])?$/.test(path)) assertQuoted(value);
+      const isArgument = /\.command\[\d+\]$/.test(path);
+      const task = isArgument ? (document as { tasks: Record<string, object> }).tasks[path.split('.')[1]!] : undefined;
+      return fillText(value, values, { isArgument, isData: DATA_FIELDS.test(path), hasForEach: task !== undefined && 'forEach' in task });
     } catch (error) {
       if (!(error instanceof PlaceholderError)) throw error;
       problems.push({ path, message: error.message });
@@ -52,7 +56,10 @@ export function fillDocument(document: object, values: PlaceholderValues): { fil
 }
 
 const FIELDS_WITH_PLACEHOLDERS =
-  /^(tasks\.[^.]+\.run\.(command\[\d+\]|sql|options\.to)|pipes\[\d+\]\.\w+\.filePattern|after\.(jobs|files)\[\d+\])$/;
+  /^(tasks\.[^.]+\.(run\.(command\[\d+\]|sql|options\.to)|(in|out)put(\.path|\.table)?|checks\.sql(\[\d+\])?)|pipes\[\d+\]\.\w+\.filePattern|after\.(jobs|files)\[\d+\])$/;
+
+/** Fields that nothing interprets, so they can take any value. */
+const DATA_FIELDS = /^tasks\.[^.]+\.(env\.|output\.partition\.|forEach[.[])/;
 
 /** Rejects an unquoted date placeholder, because SQL evaluates 2026-03-01 as a subtraction. */
 function assertQuoted(sql: string): void {
@@ -61,17 +68,24 @@ function assertQuoted(sql: string): void {
   if (found) throw new PlaceholderError(`has ${found} without quotes, which SQL takes for a calculation; write '${found}'`);
 }
 
-/** `isArgument`: the text is a command argument. An argument that consists only of a placeholder can take any value. */
-function fillText(text: string, values: PlaceholderValues, isArgument: boolean): string {
+interface TextUse {
+  /** An argument of a command can take any value if it consists only of the placeholder. */
+  isArgument?: boolean;
+  isData?: boolean;
+  /** Unknown names and escapes are left for `fillCommand`. */
+  hasForEach?: boolean;
+}
+
+function fillText(text: string, values: PlaceholderValues, { isArgument, isData, hasForEach }: TextUse = {}): string {
   const { parameters } = values;
   const [spaced] = /(?<![${])\{(?:date|hour)(?: +[-+:]|[-+] )[^{}]*\}/.exec(text) ?? [];
   if (spaced) throw new PlaceholderError(`has ${spaced}; write it without spaces, as in {date-1d}`);
   return text.replace(PLACEHOLDER, (found, escaped?: string, name = '', shift?: string, format?: string) => {
-    if (escaped !== undefined) return escaped;
+    if (escaped !== undefined) return hasForEach ? found : escaped;
     if (Object.hasOwn(FORMATS, name)) return formatDate(shiftDate(values, shift), format ?? FORMATS[name]!);
     const isKnown = Object.hasOwn(parameters, name);
     // Not a placeholder, but for example the SQL struct {a:1}.
-    if (!isKnown && format?.search(FORMAT_TOKEN) === -1) return found;
+    if (!isKnown && (hasForEach || format?.search(FORMAT_TOKEN) === -1)) return found;
     if (!isKnown) {
       const known = [...Object.keys(FORMATS), ...Object.keys(parameters)].join(', ');
       throw new PlaceholderError(`has ${found}, but there is no parameter ${name}, only ${known}; for the text itself, write {${found}}`);
@@ -79,13 +93,35 @@ function fillText(text: string, values: PlaceholderValues, isArgument: boolean):
     if (shift !== undefined || format !== undefined)
       throw new PlaceholderError(`has ${found}, but only date and hour can be moved or formatted`);
     const value = parameters[name] ?? name;
-    if (SAFE_VALUE.test(value) || (isArgument && found === text)) return value;
+    if (isData || SAFE_VALUE.test(value) || (isArgument && found === text)) return value;
     const variable = variableOf(name);
     throw new PlaceholderError(
       `has ${found}, whose value ${JSON.stringify(value)} could change its meaning; pass it as an argument of its own, or read ${variable}`,
     );
   });
 }
+
+/** Substitutes the values of `forEach` into the arguments of a command, by the same rules. Errors: InvalidJob. */
+export function fillCommand(command: readonly string[], values: InstanceValues): string[] {
+  return command.map((argument) =>
+    argument.replace(PLACEHOLDER, (found, escaped?: string, name = '', shift?: string, format?: string) => {
+      if (escaped !== undefined) return escaped;
+      if (shift !== undefined || format !== undefined) return found;
+      const refuse = (why: string): never => {
+        throw new FuxiError('InvalidJob', `its command has ${found}, ${why}`);
+      };
+      if (!Object.hasOwn(values, name))
+        refuse(`but "forEach" gives only ${Object.keys(values).join(', ')}; for the text itself, write {${found}}`);
+      const value = valueText(values[name]!);
+      if (found === argument || SAFE_VALUE.test(value)) return value;
+      return refuse(
+        `whose value ${JSON.stringify(value)} could change its meaning; pass it as an argument of its own, or read ${eachVariableOf(name)}`,
+      );
+    }),
+  );
+}
+
+export const eachVariableOf = (name: string): string => `FEITIAN_EACH_${name.toUpperCase()}`;
 
 /** Shifts the date. Days are calendar days, even across clock changes. One month before 31 March is the last day of February. */
 function shiftDate({ date, timetable }: PlaceholderValues, shift = '+0d'): string {
@@ -113,7 +149,7 @@ const variableOf = (parameter: string): string => `FEITIAN_PARAMETER_${parameter
 
 /** The environment variables that pass the date and the parameters to programs. */
 export const variablesOf = (values: PlaceholderValues): Record<string, string> => ({
-  FEITIAN_DATE: fillText('{date}', values, false),
-  FEITIAN_HOUR: fillText('{hour}', values, false),
+  FEITIAN_DATE: fillText('{date}', values),
+  FEITIAN_HOUR: fillText('{hour}', values),
   ...Object.fromEntries(Object.entries(values.parameters).map(([name, value]) => [variableOf(name), String(value)])),
 });

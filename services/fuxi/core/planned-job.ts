@@ -1,7 +1,8 @@
 /** The types of a job's plan, which the activity `planJob` returns, and of the finished tasks that a failed run keeps for a retry. */
 import type { Splits } from '../../datasets/contract.ts';
-import type { SideInputs, TaskProgress, Winners } from '../contract.ts';
+import type { BatchRequest, FailedInstance, InstanceValues, SideInputs, TaskInput, TaskProgress, Winners } from '../contract.ts';
 import type { Task } from './job.ts';
+import type { JobLinks } from './link-tables.ts';
 
 /** The input size and the data locality of each instance of a task, as planned. All lists are empty if the task reads no files. */
 export interface InstanceInputs {
@@ -20,7 +21,14 @@ export interface PlannedTask extends InstanceInputs {
   facts?: string;
   /** Set if the task reads files. */
   splits?: Splits;
+  /** How the splits are read, if they are those of the table `input`. */
+  table?: Omit<TaskInput & { kind: 'files' }, 'kind' | 'splits'>;
   sideInputs?: SideInputs;
+  /** The task is planned when its predecessors are done, because its input depends on them. Until then `instances` is a guess. */
+  isDeferred?: true;
+  instanceValues?: BatchRequest['instanceValues'];
+  /** The variables and secrets that `bind` gives. */
+  bound?: { env: Record<string, string>; secrets: Record<string, string> };
   inputBytes: number;
   inputFiles: number;
   /** Identify the inputs as they were when the job was planned. Plans of older versions have none. */
@@ -35,10 +43,29 @@ export interface PlannedJob {
   tasks: Record<string, PlannedTask>;
   /** Hash of the document's tasks. A failed run keeps its files for a retry only if its plan has a digest. */
   digest?: string;
+  links?: JobLinks;
   /** The stage tasks that replace an SQL task, by the name of that task (task-stages.ts). */
   stages?: Record<string, Task[]>;
   /** The finished tasks that a retry has taken over from the failed run. */
-  finished?: Pick<FinishedTasks, 'done' | 'repairs'>;
+  finished?: Pick<FinishedTasks, 'done' | 'repairs' | 'isPublished'>;
+}
+
+/** The plan of one task: its own, and those of its stages if it has any. */
+export type TaskPlan = Pick<PlannedJob, 'tasks' | 'stages'>;
+
+/** Locates the table of a finished task: its position among the task's outputs, and the attempts that wrote it. */
+export interface TaskTable {
+  task: string;
+  position: number;
+  winners: Winners;
+}
+
+/** What a finished task has produced, besides its files. */
+export interface TaskOutcome {
+  winners: Winners;
+  /** Its rows, if it has `result`. */
+  values?: InstanceValues[];
+  failed?: FailedInstance[];
 }
 
 /** The description of its finished tasks that a failed run leaves for a retry, next to their directories. */
@@ -48,7 +75,9 @@ export interface FinishedTasks {
   digest: string;
   /** The plan of all tasks. Its paths are in the private directory of `runId`. */
   planned: Record<string, PlannedTask>;
-  done: Record<string, { winners: Winners; progress: TaskProgress }>;
+  done: Record<string, TaskOutcome & { progress: TaskProgress }>;
+  /** The run failed after it had published, so a retry runs only the tasks that come after that. */
+  isPublished?: true;
   /** Number of times that instances were rerun because their output was lost. Each such repair has its own range of attempt numbers. */
   repairs: number;
   /** Tasks that a retry has removed from `done` because their input changed, each with the reason. */

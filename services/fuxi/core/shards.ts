@@ -1,3 +1,5 @@
+export const INSTANCES_MAX = 100_000;
+
 /**
  * A large task is divided into shards, each with its own TaskMaster, so that no workflow history comes near Temporal's limits. An instance in a batch
  * of its own costs about seven events, and retries and backup attempts cost more. Histories become slow to replay at about 10,000 events.
@@ -11,8 +13,11 @@ export const INSTANCES_IN_JOB_MAX = 200;
 /** How many TaskMasters of a task run at once, with up to 200 containers each. More would mostly wait, and each would report to the job less often. */
 export const SHARDS_AT_ONCE = 20;
 
-export function shardsOf(instances: number): { from: number; to: number }[] {
-  const count = Math.ceil(instances / SHARD_INSTANCES_MAX);
+/** The size of a shard if all its instances may use up their attempts, as those of `forEach` and `mayFail` can. */
+export const RETRYING_SHARD_INSTANCES_MAX = 250;
+
+export function shardsOf(instances: number, sizeMax = SHARD_INSTANCES_MAX): { from: number; to: number }[] {
+  const count = Math.ceil(instances / sizeMax);
   return Array.from({ length: count }, (_, i) => ({
     from: Math.floor((i * instances) / count),
     to: Math.floor(((i + 1) * instances) / count),

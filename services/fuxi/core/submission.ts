@@ -1,5 +1,5 @@
 import { outputsOf } from '../contract.ts';
-import type { Job, OneDestination } from './job.ts';
+import { fileSourcesOf, type Job, type OneDestination } from './job.ts';
 
 /**
  * The statement that a submitter signs if the cluster requires signed jobs: this job, under this workflow id, valid until this time.
@@ -40,11 +40,10 @@ export interface FileAccess {
 
 /** All files that the job reads or writes on behalf of its submitter. Its private files belong to the cluster and are not listed. */
 export function fileAccessesOf(job: Job): FileAccess[] {
-  const accesses = Object.values(job.tasks).flatMap(
-    ({ input, sideInputs, output, package: archive, programs, image, program }): FileAccess[] => [
-      ...[...(input.kind === 'files' ? [input] : []), ...Object.values(sideInputs ?? {})].flatMap(({ sources }) =>
-        sources.map(({ filePattern }) => reads(baseDirectoryOf(filePattern))),
-      ),
+  const accesses = Object.values(job.tasks).flatMap((task): FileAccess[] => {
+    const { output, package: archive, programs, image, program } = task;
+    return [
+      ...fileSourcesOf(task).map(({ filePattern }) => reads(baseDirectoryOf(filePattern))),
       ...outputsOf<OneDestination>(output).flatMap((one) =>
         one.kind === 'files' ? [{ operation: 'write', path: one.directory } as const] : [],
       ),
@@ -52,8 +51,8 @@ export function fileAccessesOf(job: Job): FileAccess[] {
       ...[archive, programs, image].filter((path) => path !== undefined).map(reads),
       ...('operator' in program && program.operator === 'query' ? [reads(program.plan)] : []),
       ...('module' in program && program.module.startsWith('pangu://') ? [reads(program.module.replace(/#[^#]*$/, ''))] : []),
-    ],
-  );
+    ];
+  });
   accesses.push(...(job.after?.files ?? []).map((pattern) => reads(baseDirectoryOf(pattern))));
   return [...new Map(accesses.map((each) => [`${each.operation} ${each.path}`, each])).values()];
 }
@@ -65,7 +64,8 @@ const WILDCARD = /[*?[\]{}()!+@|\\]/;
 
 /** The directory that contains all files that match a pattern. A path without wildcards is returned as it is. */
 function baseDirectoryOf(pattern: string): string {
-  const [scheme = '', empty = '', cluster = '', ...segments] = pattern.split('/');
+  const [, root = '', path = ''] = /^(\w+:\/\/[^/]*)?(.*)$/s.exec(pattern)!;
+  const segments = path.split('/').slice(1);
   const wild = segments.findIndex((segment) => WILDCARD.test(segment));
-  return [scheme, empty, cluster, ...(wild < 0 ? segments : segments.slice(0, wild))].join('/').replace(/^(pangu:\/\/[^/]+)$/, '$1/');
+  return [root, ...(wild < 0 ? segments : segments.slice(0, wild))].join('/').replace(/^(pangu:\/\/[^/]+)?$/, '$&/');
 }

@@ -11,7 +11,8 @@ interface PlannedRun {
 
 /** Builds a task's input. `winners` returns, for each upstream task, the attempts whose output is to be read. */
 export function taskInputOf({ runId, job, planned }: PlannedRun, { name, input }: Task, winners: (source: string) => Winners): TaskInput {
-  const { splits, instances } = planned.tasks[name]!;
+  const { splits, table, instances } = planned.tasks[name]!;
+  if (table) return { kind: 'files', splits: splits!, ...table };
   if (input.kind === 'none') return { kind: 'none' };
   if (input.kind === 'files') return { kind: 'files', splits: splits!, format: input.format };
   const from = input.from.map((source) => {
@@ -24,7 +25,8 @@ export function taskInputOf({ runId, job, planned }: PlannedRun, { name, input }
 }
 
 /** A stage of a SQL query writes one output, which all downstream tasks read. The query's plan says which rows each of them takes. */
-const hasOneOutput = ({ program }: Task): boolean => 'operator' in program && program.operator === 'query';
+const hasOneOutput = ({ program, output }: Task): boolean =>
+  'operator' in program && program.operator === 'query' && outputsOf<OneDestination>(output).every(({ kind }) => kind === 'shuffle');
 
 /**
  * Builds a task's output. A shuffle with `asIs` skips the program's combiner. In a one-to-one shuffle to a command, lines are `verbatim`: they keep a
@@ -33,6 +35,7 @@ const hasOneOutput = ({ program }: Task): boolean => 'operator' in program && pr
 export function taskOutputOf({ runId, job, planned }: PlannedRun, task: Task): TaskOutput {
   const outputs = outputsOf<OneDestination>(task.output).map((output, position): OneOutput => {
     const directory = outputDirectory(runId, task.name, position);
+    if (output.kind === 'table') return { kind: 'files', directory, format: 'parquet', isTable: true };
     if (output.kind === 'files') return { kind: 'files', directory, ...(output.format ? { format: output.format } : {}) };
     const by = output.by ?? 'hash';
     const partitions = by === 'hash' ? planned.tasks[output.to]!.instances : 1;

@@ -6,13 +6,23 @@
  * Attempts are sent to a container in batches, and run there in turn. An attempt is `open` in its batch until it has a result, and `live` in its
  * instance while it runs. Only the last open attempt of a batch (`alone`) can get a backup. If upstream output was lost, a repair reruns the
  * instances that produced it; `generation` counts the repairs. Only `counted` failures use up `maxAttempts`. Invariants:
- * - an instance is `waiting`, `running` (at least one attempt is running), `awaiting-repair` or `done` (exactly one winner, which never changes);
+ * - an instance is `waiting`, `running` (at least one attempt is running), `awaiting-repair` or `done` (it has one winner, which only the restart
+ *   of a gang takes back, or none if it failed as `mayFail` allows);
  * - a container runs at most one batch;
  * - attempt numbers of an instance are never reused, so no two attempts share an output path;
  * - an attempt's result counts only once; later results for it are ignored.
  */
 import { assertInvariant } from '../../base/assert.ts';
-import type { AttemptResult, Container, Decision, FuxiCode, TaskProgress, Winners } from '../contract.ts';
+import {
+  type AttemptResult,
+  type Container,
+  type Decision,
+  type FailedInstance,
+  type FuxiCode,
+  NO_WINNER,
+  type TaskProgress,
+  type Winners,
+} from '../contract.ts';
 import type { GiveBackSignal } from '../master-contract.ts';
 import { type BackupRule, stragglerAgeMs } from './backup.ts';
 import type { Batch, RunningBatch } from './batch.ts';
@@ -32,10 +42,17 @@ import { type Instance, mayRunOn, newInstance, wakeTimesOf } from './instance.ts
 import { NodeOutcomes } from './node-outcomes.ts';
 import { chooseInstances } from './placement.ts';
 import { noProgress } from './progress.ts';
+import { tooManyFailures } from './task-limits.ts';
+import { TaskMemory } from './task-memory.ts';
 import { expectedMs, noTimings, recordTiming } from './timings.ts';
 
 /** Number of recent decisions that the query `why` returns. Older ones are in the workflow history. */
 const DECISIONS_MAX = 200;
+
+/** Length of the message of a tolerated failure. The attempt's log has all of it. */
+const FAILURE_TEXT_MAX = 200;
+
+type Failure = AttemptResult & { ok: false };
 
 export interface TaskMasterOptions {
   task: string;
@@ -46,6 +63,16 @@ export interface TaskMasterOptions {
   firstAttempt?: number;
   /** Gang scheduling: all instances start at once, each in its own container. */
   gang?: boolean;
+  /** Whether all instances of the gang start again when one of them stops. False in tasks that an older version started. */
+  restartsAsOne?: boolean;
+  /** The most instances that run at once. */
+  atOnce?: number | undefined;
+  /** How many instances may fail without failing the task. @default 0 */
+  failuresAllowed?: number | undefined;
+  /** The wait after a failure. If it is set, the user expects transient failures. @default a short, growing delay */
+  retryDelayMs?: number | undefined;
+  /** The memory of a container, and whether it may grow. `mayGrow` is called only when an attempt has run out of it. @default it never grows */
+  memory?: { initialMiB: number; maxMiB?: number | undefined; mayGrow: () => boolean };
   /** Whether a missing program fails the task at once. Called only when one is missing. @default it is retried like any failure */
   missingProgramIsFatal?: () => boolean;
   /**
@@ -62,7 +89,7 @@ export interface TaskMasterOptions {
 export type { Attempt, Batch } from './batch.ts';
 export type { Decisions } from './decisions.ts';
 
-/** `isLeaving`: the container is being preempted, so it starts no further batch. */
+/** `isLeaving`: the container is being preempted, or has the wrong size, so it starts no further batch. */
 interface HeldContainer {
   container: Container;
   batch?: number;
@@ -85,6 +112,10 @@ export class TaskMaster {
   #paused = false;
   #backup: BackupRule;
   #doneCount = 0;
+  readonly #memory: TaskMemory;
+  /** `stopping`: an instance of the gang has stopped, and the others are being killed. */
+  #gangState: 'idle' | 'running' | 'stopping' = 'idle';
+  readonly failedInstances: FailedInstance[] = [];
   readonly progress: TaskProgress;
   readonly decisions: Decision[] = [];
   #newDecisions: Decision[] = [];
@@ -92,6 +123,7 @@ export class TaskMaster {
   constructor(options: TaskMasterOptions, nowMs: number) {
     this.#options = options;
     this.#backup = options.backup;
+    this.#memory = new TaskMemory(options.memory?.initialMiB ?? 0, options.memory?.maxMiB);
     const lastAttempt = (options.firstAttempt ?? 1) - 1;
     this.#instances = new Map(
       options.instances.map(({ index, bytes, preferred }) => [index, newInstance(index, bytes, preferred, lastAttempt)]),
@@ -102,9 +134,12 @@ export class TaskMaster {
 
   // ---- events ----
 
-  grant(containers: Container[]): void {
+  /** @param isOutdated the containers were requested before the task's memory changed, so they are released */
+  grant(containers: Container[], isOutdated = false): void {
     delete this.progress.waits;
-    for (const container of containers) if (!this.#containers.has(container.id)) this.#containers.set(container.id, { container });
+    for (const container of containers)
+      if (!this.#containers.has(container.id))
+        this.#containers.set(container.id, { container, ...(isOutdated ? { isLeaving: true } : {}) });
   }
 
   /** Containers were lost. Attempts that ran in them fail with `NodeLost`. */
@@ -177,6 +212,10 @@ export class TaskMaster {
 
   /** Records why the task waits: no node of the cluster is large enough at present. It does not fail, because larger nodes may be added. */
   waitsFor(reason: string, nowMs: number): void {
+    if (this.#memory.shrink()) {
+      this.#note(nowMs, 'memory', `the task stays at ${this.memoryMiB} MiB, because it can't get more: ${reason}`);
+      return this.#wants.forget();
+    }
     if (this.progress.waits === reason) return;
     this.progress.waits = reason;
     this.#note(nowMs, 'wait', reason);
@@ -210,6 +249,11 @@ export class TaskMaster {
     return [...this.#containers.values()].map((held) => held.container);
   }
 
+  /** The memory of the containers that the task wants now. */
+  get memoryMiB(): number {
+    return this.#memory.currentMiB;
+  }
+
   get winners(): Winners {
     const first = this.#options.firstAttempt ?? 1;
     const exceptions: Record<string, number> = {};
@@ -222,9 +266,11 @@ export class TaskMaster {
   decide(nowMs: number): Decisions {
     const wakeTimes: number[] = [];
     const start: Batch[] = [];
-    const held = this.#paused || this.#waitsForRepair();
+    if (this.#options.restartsAsOne && !this.#failure) this.#maybeStopGang(nowMs);
+    const held = this.#paused || this.#waitsForRepair() || this.#gangState === 'stopping';
     if (!this.#failure && !held) {
-      this.#startWaiting(nowMs, start, wakeTimes);
+      if (this.#options.restartsAsOne) this.#startGang(nowMs, start, wakeTimes);
+      else this.#startWaiting(nowMs, start, wakeTimes);
       this.#startBackups(nowMs, start, wakeTimes);
     }
     const cancel = this.#batchesToCancel.splice(0);
@@ -259,7 +305,7 @@ export class TaskMaster {
     }
     const badNodes = this.#nodes.nodesToAvoid();
     for (const held of this.#containers.values()) {
-      if (waiting.length === 0) return;
+      if (waiting.length === 0 || this.#isAtLimit()) return;
       const { node } = held.container;
       if (held.batch !== undefined || held.isLeaving || badNodes.includes(node)) continue;
       const next = chooseInstances(waiting, node, nowMs, this.#containers.size, this.#timings, this.#options.hasCurrentBatches);
@@ -268,6 +314,55 @@ export class TaskMaster {
       start.push(this.#begin(held, chosen, false, nowMs));
       waiting = waiting.filter((instance) => instance.state === 'waiting');
     }
+  }
+
+  #isAtLimit(): boolean {
+    return this.#batches.size >= (this.#options.atOnce ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** Starts all instances with the same attempt number, once each of them has a container. */
+  #startGang(nowMs: number, start: Batch[], wakeTimes: number[]): void {
+    if (this.#gangState !== 'idle') return;
+    const instances = [...this.#instances.values()];
+    const containers = [...this.#containers.values()].filter(({ isLeaving }) => !isLeaving);
+    wakeTimes.push(...instances.map(({ notBeforeMs }) => notBeforeMs));
+    if (containers.length < instances.length || instances.some(({ state, notBeforeMs }) => state !== 'waiting' || notBeforeMs > nowMs))
+      return;
+    this.#gangState = 'running';
+    for (const [i, instance] of instances.entries()) start.push(this.#begin(containers[i]!, [instance], false, nowMs));
+  }
+
+  /** The instances of a gang work together, so when one has stopped, the others are killed and the results of the finished ones are dropped. */
+  #maybeStopGang(nowMs: number): void {
+    const instances = [...this.#instances.values()];
+    const stopped = instances.find(({ state }) => state === 'waiting' || state === 'awaiting-repair');
+    if (!stopped || this.#gangState === 'idle') return;
+    if (this.#gangState === 'running') {
+      this.#batchesToCancel.push(...this.#batches.keys());
+      this.#note(nowMs, 'gang', `instance ${stopped.index} has stopped, so all ${instances.length} instances start again`);
+    }
+    this.#gangState = this.#batches.size > 0 ? 'stopping' : 'idle';
+    if (this.#gangState === 'stopping') return;
+    const most = (key: 'counted' | 'uncounted' | 'notBeforeMs' | 'lastAttempt'): number => Math.max(...instances.map((each) => each[key]));
+    const shared = {
+      counted: most('counted'),
+      uncounted: most('uncounted'),
+      notBeforeMs: most('notBeforeMs'),
+      lastAttempt: most('lastAttempt'),
+    };
+    for (const instance of instances)
+      Object.assign(instance, shared, instance.state === 'done' ? { state: 'waiting', winner: undefined } : {});
+    const { lostMs = 0, attemptMs } = this.progress;
+    Object.assign(this.progress, {
+      done: 0,
+      bytesIn: 0,
+      bytesOut: 0,
+      recordsIn: 0,
+      recordsOut: 0,
+      attemptMs: 0,
+      lostMs: lostMs + attemptMs,
+    });
+    this.#doneCount = 0;
   }
 
   #startBackups(nowMs: number, start: Batch[], wakeTimes: number[]): void {
@@ -280,7 +375,7 @@ export class TaskMaster {
       const idle = [...this.#containers.values()].find(
         (held) => held.batch === undefined && !held.isLeaving && held.container.node !== node,
       );
-      if (!idle) continue;
+      if (!idle || this.#isAtLimit()) continue;
       this.progress.backups++;
       const usualMs = expectedMs(this.#timings, instance.bytes);
       this.#note(
@@ -295,6 +390,7 @@ export class TaskMaster {
 
   /** Attempts that run alone in their batch and have no backup, if the age at which they count as stragglers (`limitMs`) is known. */
   #backupCandidates(nowMs: number): { batch: RunningBatch; instance: Instance; limitMs: number; overdue: boolean }[] {
+    if (this.#options.restartsAsOne) return [];
     const view = { rule: this.#backup, instances: this.#instances.size, done: this.#doneCount, timings: this.#timings };
     return [...this.#batches.values()].flatMap((batch) => {
       const instance = batch.alone && batch.open[0] ? this.#instances.get(batch.open[0].instance)! : undefined;
@@ -316,7 +412,15 @@ export class TaskMaster {
     });
     held.batch = id;
     const alone = attempts.length === 1;
-    this.#batches.set(id, { id, container: held.container, attempts, open: [...attempts], openSinceMs: nowMs, alone });
+    this.#batches.set(id, {
+      id,
+      container: held.container,
+      attempts,
+      open: [...attempts],
+      openSinceMs: nowMs,
+      alone,
+      memoryMiB: this.memoryMiB,
+    });
     return { id, container: held.container, attempts };
   }
 
@@ -328,7 +432,8 @@ export class TaskMaster {
     const waiting = [...this.#instances.values()].filter((instance) => instance.state === 'waiting' && instance.notBeforeMs <= nowMs);
     const stragglers = this.#backupCandidates(nowMs).flatMap(({ batch, overdue }) => (overdue ? [batch.container.node] : []));
     const avoid = this.#uselessNodes(waiting, stragglers, nowMs);
-    const startable = held ? 0 : waiting.length + stragglers.length;
+    const belowLimit = Math.max(0, (this.#options.atOnce ?? Number.POSITIVE_INFINITY) - busy);
+    const startable = held ? 0 : Math.min(belowLimit, waiting.length + stragglers.length);
     const wants = this.#wants.decide({ nowMs, busy, idle, leaving, startable, avoid });
     if (wants.wakeAtMs !== undefined) wakeTimes.push(wants.wakeAtMs);
     if (!wants.tell) return undefined;
@@ -366,16 +471,13 @@ export class TaskMaster {
       const outdated = result.code === 'ShuffleLost' && generation !== this.#generation;
       const missing = result.code === 'ProgramNotFound' && this.#options.missingProgramIsFatal?.();
       const kind = outdated ? 'uncounted' : missing ? 'fatal' : failureKind(result.code);
-      return this.#handleFailure(instance, batch.container.node, result, kind, nowMs);
+      return this.#handleFailure(instance, batch, result, kind, nowMs);
     }
 
-    instance.state = 'done';
-    instance.winner = result.attempt;
-    this.#doneCount++;
+    this.#markDone(instance, result.hasNoFiles ? NO_WINNER : result.attempt);
     recordTiming(this.#timings, instance.bytes, result.ms);
     this.#nodes.recordSuccess(batch.container.node);
     const { progress } = this;
-    progress.done = this.#doneCount;
     progress.bytesIn += result.bytesIn;
     progress.bytesOut += result.bytesOut;
     progress.recordsIn += result.recordsIn;
@@ -391,38 +493,39 @@ export class TaskMaster {
     }
   }
 
-  #handleFailure(instance: Instance, node: string, result: AttemptResult & { ok: false }, kind: FailureKind, nowMs: number): void {
+  #markDone(instance: Instance, winner: number): void {
+    instance.state = 'done';
+    instance.winner = winner;
+    this.progress.done = ++this.#doneCount;
+  }
+
+  #handleFailure(instance: Instance, batch: RunningBatch, result: Failure, kind: FailureKind, nowMs: number): void {
+    const { node } = batch.container;
+    const { maxAttempts, restartsAsOne, retryDelayMs: givenDelayMs } = this.#options;
     this.progress.failedAttempts++;
     const hasOtherAttempt = instance.live.size > 0;
     if (kind === 'fatal') return this.giveUp(result.code, `instance ${instance.index} on ${node}: ${result.message}`);
-    if (kind === 'counted') {
+    const hasMoreMemory = result.isOutOfMemory === true && instance.counted + 1 < maxAttempts && this.#growMemory(instance, batch, nowMs);
+
+    // The other instances of a gang usually fail because the first one did, so only the first failure counts.
+    const followsOther = restartsAsOne && [...this.#instances.values()].some(({ state }) => state !== 'running' && state !== 'done');
+    if (kind === 'counted' && !followsOther) {
       instance.counted++;
-      this.#nodes.recordFailure(node, instance.index);
-    } else instance.uncounted++;
-    if (instance.counted >= this.#options.maxAttempts)
-      return this.giveUp(
-        result.code,
-        `instance ${instance.index} failed ${times(instance.counted)}, the last time on ${node}: ${result.message}`,
-      );
-    // The same message twice indicates a bug, unless the user has raised `maxAttempts` and so expects transient failures.
-    const isBug =
-      hasErrorMessage(result.code, result.message) &&
-      normalizeMessage(result.message) === instance.lastFailure &&
-      this.#options.maxAttempts <= ATTEMPTS_DEFAULT;
-    if (isBug && this.#options.sameFailureIsFatal?.())
-      return this.giveUp(
-        result.code,
-        `instance ${instance.index} failed twice in the same way, the last time on ${node}: ${result.message}`,
-      );
+      if (!restartsAsOne && !hasMoreMemory) this.#nodes.recordFailure(node, instance.index);
+    } else if (!followsOther) instance.uncounted++;
+    const how = `the last time on ${node}: ${result.message}`;
+    if (instance.counted >= maxAttempts) return this.#failInstance(instance, result, `failed ${times(instance.counted)}, ${how}`, nowMs);
+    // The same message twice indicates a bug, unless the user expects transient failures, and has set a delay or raised `maxAttempts`.
+    const expectsFailures = maxAttempts > ATTEMPTS_DEFAULT || givenDelayMs !== undefined;
+    const isRepeated = hasErrorMessage(result.code, result.message) && normalizeMessage(result.message) === instance.lastFailure;
+    if (isRepeated && !expectsFailures && !hasMoreMemory && !followsOther && this.#options.sameFailureIsFatal?.())
+      return this.#failInstance(instance, result, `failed twice in the same way, ${how}`, nowMs);
     if (kind === 'counted') instance.lastFailure = normalizeMessage(result.message);
     if (instance.uncounted >= UNCOUNTED_MAX)
-      return this.giveUp(
-        result.code,
-        `instance ${instance.index} was interrupted ${times(instance.uncounted)}, the last time on ${node}: ${result.message}`,
-      );
+      return this.giveUp(result.code, `instance ${instance.index} was interrupted ${times(instance.uncounted)}, ${how}`);
 
-    // If the attempt could not read its inputs from other nodes, its own node is not the cause.
-    if (result.code !== 'ShuffleLost') instance.avoidUntilMs.set(node, nowMs + AVOID_NODE_MS);
+    // If the attempt could not read its inputs from other nodes, or had too little memory, its own node is not the cause.
+    if (result.code !== 'ShuffleLost' && !hasMoreMemory) instance.avoidUntilMs.set(node, nowMs + AVOID_NODE_MS);
     if (kind === 'awaits-repair' && result.lost) {
       const lost = this.#lostInputs.get(result.lost.task) ?? new Set<number>();
       for (const index of result.lost.instances) lost.add(index);
@@ -430,7 +533,7 @@ export class TaskMaster {
     }
     if (hasOtherAttempt) return; // another attempt is still running
     instance.state = kind === 'awaits-repair' ? 'awaiting-repair' : 'waiting';
-    const delayMs = kind === 'counted' ? retryDelayMs(instance.counted) : 0;
+    const delayMs = kind === 'counted' && !followsOther ? (givenDelayMs ?? retryDelayMs(instance.counted)) : 0;
     instance.notBeforeMs = nowMs + delayMs;
     this.#note(
       nowMs,
@@ -441,6 +544,36 @@ export class TaskMaster {
           ? 'waits until its lost input is produced again'
           : `retry after ${seconds(delayMs)}, on another node if possible`),
     );
+  }
+
+  /** Gives later attempts more memory than the one of `batch` had, if possible. @returns whether they have more */
+  #growMemory(instance: Instance, batch: RunningBatch, nowMs: number): boolean {
+    if (this.#options.memory?.mayGrow() && this.#memory.grow(batch.memoryMiB)) {
+      for (const held of this.#containers.values()) held.isLeaving = true;
+      this.#wants.forget();
+      this.#note(
+        nowMs,
+        'memory',
+        `instance ${instance.index} ran out of memory with ${batch.memoryMiB} MiB; the next attempts get ${this.memoryMiB} MiB`,
+      );
+    }
+    return this.memoryMiB > batch.memoryMiB;
+  }
+
+  /** An instance has no attempts left. That fails the task, unless its program was the cause and `mayFail` allows it. */
+  #failInstance(instance: Instance, { code, message }: Failure, what: string, nowMs: number): void {
+    const { failuresAllowed = 0 } = this.#options;
+    const isProgramsFault = code === 'ProgramFailed' || code === 'TimedOut';
+    if (!isProgramsFault || failuresAllowed === 0) return this.giveUp(code, `instance ${instance.index} ${what}`);
+    if (this.failedInstances.length >= failuresAllowed)
+      return this.giveUp(code, `${tooManyFailures(failuresAllowed)}; instance ${instance.index} ${what}`);
+    this.#markDone(instance, NO_WINNER);
+    this.progress.failed = this.failedInstances.push({
+      instance: instance.index,
+      message: message.split('\n', 1)[0]!.slice(0, FAILURE_TEXT_MAX),
+    });
+    for (const { batch } of instance.live.values()) this.#batchesToCancel.push(batch);
+    this.#note(nowMs, 'may-fail', `the task goes on without instance ${instance.index}, which ${what}`);
   }
 
   #failOpen(batchId: number, code: FuxiCode, message: string, nowMs: number): void {

@@ -21,7 +21,8 @@ export function withTaskNames(task: string, plan: QueryPlan): QueryPlan {
 
 /** Creates one task per stage. The plan's stages already have their task names; `path` is the plan's path in Pangu. */
 export function tasksOfStages({ stages, partitions }: QueryPlan, path: string, task: Task): Task[] {
-  const { labels, resources, maxAttempts, backup } = task;
+  const { labels, resources, maxAttempts, backup, atOnce, timeoutMs, retryDelayMs, memoryMiBMax, when } = task;
+  const inherited = Object.entries({ atOnce, timeoutMs, retryDelayMs, memoryMiBMax, when }).filter(([, value]) => value !== undefined);
   return stages.map((stage): Task => {
     const from = upstreamStages(stage).map(({ name }) => name);
     const outputs = stages.flatMap((reader) =>
@@ -39,6 +40,7 @@ export function tasksOfStages({ stages, partitions }: QueryPlan, path: string, t
       ...(labels ? { labels } : {}),
       maxAttempts,
       backup,
+      ...Object.fromEntries(inherited),
       input: from.length > 0 ? { kind: 'shuffle', from } : { kind: 'none' },
       output: isLast ? task.output : outputs.length === 1 ? outputs[0]! : { kind: 'several', outputs },
     };

@@ -9,6 +9,7 @@
  */
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { createMask, type MaskStream } from '../../secrets/core/mask.ts';
 import { STDERR_TAIL_BYTES } from './failures.ts';
 
 export const LOG_BEGINNING_BYTES = 8 * 1024 * 1024;
@@ -30,21 +31,30 @@ export class AttemptLog {
   #tail: Buffer = Buffer.alloc(0);
   readonly #takeChildOutput: () => Iterable<Uint8Array>;
   #polledAtMs = 0;
+  /** Each source has its own stream, so that output of the other can't divide a secret. */
+  readonly #masks: { own: MaskStream; children: MaskStream };
 
   /** `takeChildOutput` returns what child processes have printed since the last call. `writeOthers` writes that, before own output. */
-  constructor(path: string, takeChildOutput: () => Iterable<Uint8Array> = () => []) {
+  constructor(path: string, takeChildOutput: () => Iterable<Uint8Array> = () => [], secrets: readonly string[] = []) {
+    const mask = createMask(secrets);
+    this.#masks = { own: mask.stream(), children: mask.stream() };
     this.#path = path;
     this.#takeChildOutput = takeChildOutput;
   }
 
   write(bytes: Uint8Array): void {
     if (performance.now() - this.#polledAtMs > POLL_MS) this.writeOthers();
-    this.#write(bytes);
+    this.#write(this.#masks.own.push(bytes));
   }
 
   writeOthers(): void {
     this.#polledAtMs = performance.now();
-    for (const bytes of this.#takeChildOutput()) this.#write(bytes);
+    for (const bytes of this.#takeChildOutput()) this.#write(this.#masks.children.push(bytes));
+  }
+
+  /** Writes the last bytes, which were held back because they could have begun a secret. */
+  #flush(): void {
+    for (const stream of Object.values(this.#masks)) this.#write(stream.end());
   }
 
   #write(bytes: Uint8Array): void {
@@ -72,8 +82,9 @@ export class AttemptLog {
     if (this.#parts.length > 2) rmSync(this.#parts.shift()!, { force: true });
   }
 
-  /** The last bytes as text, starting at the beginning of a line if possible. */
+  /** The last bytes as text, starting at the beginning of a line if possible. For a program that has ended. */
   get tail(): string {
+    this.#flush();
     const text = this.#tail.toString('utf8');
     if (this.#tail.length < STDERR_TAIL_BYTES) return text;
     const newline = text.indexOf('\n');
@@ -82,6 +93,7 @@ export class AttemptLog {
 
   close(): void {
     this.writeOthers();
+    this.#flush();
     this.#closeFile();
   }
 

@@ -10,6 +10,7 @@
  */
 import { join } from 'node:path';
 import type { ImageOfTask } from './messages.ts';
+import { UNWRAP_AND_EXEC } from './wrapped-variables.ts';
 
 /** The working directory in an image. */
 export const WORK_IN_IMAGE = '/feitian/work';
@@ -33,7 +34,7 @@ const BECOME_PROGRAM = `read -r entered < "$1" && cd ${WORK_IN_IMAGE} || exit 12
 shift
 while [ "$1" != -- ]; do export "$1"; shift; done
 shift
-exec "$@"`;
+${UNWRAP_AND_EXEC}`;
 
 const ENTER = `root=$1 uid=$2 work=$3 tmp=$4 become=$5; shift 5
 mount --bind "$root" "$root" && mount -o remount,bind,ro "$root" && mount --rbind /dev "$root/dev" && mount --bind /proc "$root/proc" &&

@@ -5,6 +5,7 @@
 import { UTF8_LOCALE } from '../../base/locale.ts';
 import type { AttemptAssignment } from './messages.ts';
 import type { RunnerServices } from './runner-services.ts';
+import { wrapVariables } from './wrapped-variables.ts';
 
 const PASSED = ['PATH', 'HOME', 'USER', 'LOGNAME', 'SHELL', 'TZ'];
 
@@ -20,9 +21,15 @@ export function passedEnvironment(env: NodeJS.ProcessEnv): Record<string, string
   return passed;
 }
 
-/** Selects the job's date and parameter variables. Any other variable, such as `LD_PRELOAD`, could subvert the programs that set up the sandbox. */
+const JOB_VARIABLE = /^(FEITIAN_(DATE|HOUR|(PARAMETER|EACH)_\w+)|CUDA_VISIBLE_DEVICES|(LOCAL_)?RANK|WORLD_SIZE|MASTER_(ADDR|PORT))$/;
+
+/** Selects the variables that Feitian sets for a job. Any other variable, such as `LD_PRELOAD`, could subvert the programs that set up the sandbox. */
 export const jobVariables = ({ variables = {} }: AttemptAssignment): Record<string, string> =>
-  Object.fromEntries(Object.entries(variables).filter(([name]) => /^FEITIAN_(DATE|HOUR|PARAMETER_\w+)$/.test(name)));
+  Object.fromEntries(Object.entries(variables).filter(([name]) => JOB_VARIABLE.test(name)));
+
+/** The values that logs and messages must not show. */
+export const secretValuesOf = ({ env = {}, secretVariables = [] }: AttemptAssignment): string[] =>
+  secretVariables.map((name) => env[name]!);
 
 /** The environment of a task's command. `directories.sent` has the programs that were uploaded with the job. */
 export function programEnvironment(assignment: AttemptAssignment, services: RunnerServices): Record<string, string> {
@@ -37,5 +44,6 @@ export function programEnvironment(assignment: AttemptAssignment, services: Runn
     FEITIAN_NODE: services.node,
     ...(assignment.trace === undefined ? {} : { TRACEPARENT: assignment.trace }),
     FEITIAN_PROGRAMS_DIR: services.directories.package ?? services.directories.sent ?? services.directories.programs[0] ?? '',
+    ...(services.sandbox?.hasNamespaces ? wrapVariables(assignment.env) : assignment.env),
   };
 }

@@ -24,7 +24,12 @@ export async function prepareModule(module: string, assignment: AttemptAssignmen
     await services.pangu();
     becomeUser(services.sandbox);
   }
-  const program = (services.module ??= await loadModule(module, assignment.input.kind, jobVariables(assignment), services));
+  const program = (services.module ??= await loadModule(
+    module,
+    assignment.input.kind,
+    { ...jobVariables(assignment), ...assignment.env },
+    services,
+  ));
   const call: PreparedProgram['run'] = (input, output, counts) => {
     const { task, instance, attempt } = assignment;
     const context: ProgramContext = {

@@ -2,13 +2,14 @@
 import type { SpawnOptions } from 'node:child_process';
 import { enterImage } from './enter-image.ts';
 import type { ImageOfTask, RunnerSandbox } from './messages.ts';
+import { UNWRAP_AND_EXEC } from './wrapped-variables.ts';
 
 /** Command prefix that starts a command in new namespaces, which end when it exits. */
 export const NAMESPACES = ['unshare', '--mount', '--pid', '--ipc', '--fork', '--kill-child', '--mount-proc'];
 
 /** The script that root runs in these namespaces: mounts a private /tmp, and starts the command as its user. The working directory stays valid. */
-const ENTER = `tmp=$0 uid=$1; shift
-mount --bind "$tmp" /tmp && exec setpriv --reuid "$uid" --regid "$uid" --clear-groups --no-new-privs --inh-caps=-all -- "$@"`;
+const ENTER = `tmp=$0 uid=$1 become=$2; shift 2
+mount --bind "$tmp" /tmp && exec setpriv --reuid "$uid" --regid "$uid" --clear-groups --no-new-privs --inh-caps=-all -- sh -c "$become" feitian "$@"`;
 
 export interface SandboxOptions {
   workDirectory: string;
@@ -32,7 +33,9 @@ export function sandboxed(
   if (!hasNamespaces) return { command: [...command], options: { uid, gid: uid }, env: {} };
   const { image, network, tmpDirectory } = sandboxOptions;
   const namespaces = network === false ? [...NAMESPACES, '--net'] : NAMESPACES;
-  const entered = image ? enterImage(command, { ...sandboxOptions, image, uid }) : ['sh', '-c', ENTER, tmpDirectory, `${uid}`, ...command];
+  const entered = image
+    ? enterImage(command, { ...sandboxOptions, image, uid })
+    : ['sh', '-c', ENTER, tmpDirectory, `${uid}`, UNWRAP_AND_EXEC, ...command];
   return { command: [...namespaces, ...entered], options: {}, env: { TMPDIR: '/tmp' } };
 }
 

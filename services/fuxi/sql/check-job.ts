@@ -4,8 +4,9 @@ import { queryProblem, syntaxProblem } from '../../datasets/duckdb/check-query.t
 import { type Database, openDatabase } from '../../datasets/duckdb/database.ts';
 import { outputsOf } from '../contract.ts';
 import type { Job, OneDestination, Task } from '../core/job.ts';
+import { queryPathOf } from '../core/link-tables.ts';
 
-/** Validates the SQL of a job before submission. On a host without DuckDB it finds nothing, and the first attempt reports the errors. */
+/** Validates the SQL of a linked job before submission. On a host without DuckDB it finds nothing, and the first attempt reports the errors. */
 export async function sqlProblems(job: Job): Promise<Problem[]> {
   const tasks = Object.values(job.tasks).filter(({ program }) => 'sql' in program);
   if (tasks.length === 0) return [];
@@ -16,20 +17,23 @@ export async function sqlProblems(job: Job): Promise<Problem[]> {
   const problems: Problem[] = [];
   for (const task of tasks) {
     const message = await problemOf(task, database);
-    if (message) problems.push({ path: `tasks.${task.name}.run.sql`, message });
+    if (message) problems.push({ path: queryPathOf(task), message });
   }
   database.close();
   return problems;
 }
 
-async function problemOf({ program, input, sideInputs, output }: Task, { connection }: Database): Promise<string | undefined> {
+async function problemOf(
+  { program, input, sideInputs, tables, forEach, output }: Task,
+  { connection }: Database,
+): Promise<string | undefined> {
   const { sql } = program as { sql: string };
   const problem = await syntaxProblem(connection, sql);
   if (problem) return problem;
   const columns =
     input.kind === 'shuffle' ? ['key', 'value'] : input.kind === 'files' && input.format.kind === 'lines' ? ['line'] : undefined;
   // The columns of other files are not known here.
-  if ((input.kind === 'files' && !columns) || sideInputs) return undefined;
+  if ((input.kind === 'files' && !columns) || sideInputs || tables || forEach) return undefined;
   await connection.run('drop view if exists input');
   if (columns) await connection.run(`create view input as select ${columns.map((name) => `'' as ${name}`).join(', ')}`);
   const found = await queryProblem(

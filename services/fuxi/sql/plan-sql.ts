@@ -1,6 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { DuckDBConnection } from '@duckdb/node-api';
 import { hasCode, tryOr } from '../../base/errors.ts';
 import { analyzeQuery } from '../../datasets/duckdb/analyze-query.ts';
 import { type Database, openDatabase } from '../../datasets/duckdb/database.ts';
@@ -9,8 +10,13 @@ import { asTableFiles } from '../../datasets/files/table-files.ts';
 import { inferParquetSchema } from '../../datasets/parquet/infer-parquet-schema.ts';
 import { inferTable } from '../../datasets/schema/infer-table.ts';
 import { FuxiError } from '../contract.ts';
-import type { SqlPlanner } from '../sql-contract.ts';
+import type { NameTables, SqlPlanner } from '../sql-contract.ts';
+import { readTableSchema } from '../tables/read-schema.ts';
 import { sqlProblems } from './check-job.ts';
+import { describeQuery } from './describe-query.ts';
+import { detectFormat, readRowGroupSizes } from './inspect-files.ts';
+import { linkQueries } from './link-queries.ts';
+import { readValues } from './read-values.ts';
 
 /** Enough for a DuckDB that only parses queries. */
 const MEMORY_MIB = 64;
@@ -20,7 +26,7 @@ const MEMORY_MIB = 64;
  * `analyze`, to learn which columns a query names and whether it works row by row. It passes those columns to `read`, which infers the table's schema
  * and dialect from its files.
  */
-export function createSqlPlanner(storage: Storage, sharedDirectories: readonly string[]): SqlPlanner {
+export function createSqlPlanner(storage: Storage, sharedDirectories: readonly string[], nameTables: NameTables): SqlPlanner {
   let opening: Promise<Database> | undefined;
   const scratch = join(tmpdir(), `feitian-plans-${process.pid}`);
   const database = (): Promise<Database> =>
@@ -28,7 +34,26 @@ export function createSqlPlanner(storage: Storage, sharedDirectories: readonly s
       opening = undefined;
       throw error;
     }));
+  /** A connection of its own, whose temporary views no other job sees. */
+  const connect = async () => {
+    const connection = await (await database()).connect();
+    return { connection, close: () => connection.closeSync() };
+  };
+  const withConnection = async <T>(use: (connection: DuckDBConnection) => Promise<T>): Promise<T> => {
+    const { connection, close } = await connect();
+    return use(connection).finally(close);
+  };
+  const parquet = new FileInput(storage, sharedDirectories, { kind: 'parquet' });
   return {
+    link: (job) => linkQueries(job, nameTables, connect),
+    describe: (sql, tables) => withConnection((connection) => describeQuery(connection, sql, tables)),
+    formatOf: (input) => detectFormat(asTableFiles(parquet, input)),
+    async readTaskTable(input, onFile) {
+      await mkdir(scratch, { recursive: true });
+      return withConnection((connection) => readTableSchema(connection, asTableFiles(parquet, input, onFile), scratch));
+    },
+    rowGroups: (input, onFile) => readRowGroupSizes(asTableFiles(parquet, input, onFile)),
+    values: (splits, rowsMax) => readValues(parquet, splits, rowsMax),
     async analyze(sql) {
       try {
         return await analyzeQuery((await database()).connection, sql);

@@ -121,7 +121,7 @@ export class AttemptIdentities {
       if (typeof splits === 'string') reads.push(splits);
       readFiles(inputFilesOf(typeof splits === 'string' ? await this.#readJson<SplitsFile>(splits) : splits, part));
     };
-    if (input.kind === 'files') await readSplits(input, instance);
+    if (input.kind === 'files') await readSplits(input, input.isWhole ? 0 : instance);
     for (const side of Object.values(sideInputs)) await readSplits(side, 0);
     if ('operator' in program && program.operator === 'query') {
       reads.push(program.plan);

@@ -9,8 +9,8 @@ import { backoffMs } from '../../base/backoff.ts';
 import { systemClock } from '../../base/clock.ts';
 import type { Logger } from '../../base/log.ts';
 import { systemRandom } from '../../base/random.ts';
-import { currentTrace } from '../../base/trace.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
+import { createMask } from '../../secrets/client.ts';
 import {
   type AttemptResult,
   attemptPath,
@@ -25,9 +25,12 @@ import {
   SIGNALS,
   type WorkflowPort,
 } from '../contract.ts';
+import { describeValues } from '../core/for-each.ts';
 import type { NodeHealth } from '../core/node-health.ts';
+import { secretValuesOf } from '../runner/environment.ts';
 import { attemptFailure } from '../runner/failures.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
+import type { Assignments } from './assignments.ts';
 import type { AttemptIdentities, RunningIdentity } from './attempt-identity.ts';
 import { type AttemptTable, logFile } from './attempt-table.ts';
 import type { Container } from './container.ts';
@@ -35,11 +38,14 @@ import type { AttemptMetrics } from './report-metrics.ts';
 import type { RunnerProcess } from './runner-process.ts';
 
 const HEARTBEAT_MS = 1_000;
+/** Length of an instance's values of `forEach` in its failure message. */
+const VALUES_TEXT_MAX = 100;
 
 export interface BatchServices {
   pangu: PanguClient;
   workflows: WorkflowPort;
   table: AttemptTable;
+  assignments: Assignments;
   metrics?: AttemptMetrics;
   health?: NodeHealth;
   /** Absent if the cluster does not authenticate callers. */
@@ -52,6 +58,8 @@ export interface BatchControl {
   /** Ends the batch. Its reason is a FuxiError (`Killed`, `NodeLost`) with the cause. */
   signal: AbortSignal;
   heartbeat(details: BatchHeartbeat): void;
+  /** The ids of the container's GPUs. */
+  devices?: readonly string[] | undefined;
 }
 
 export async function runBatchInContainer(
@@ -60,7 +68,7 @@ export async function runBatchInContainer(
   control: BatchControl,
   services: BatchServices,
 ): Promise<BatchResult> {
-  const batch = new Batch(request, container, control.signal, services);
+  const batch = new Batch(request, container, control, services);
   const beat = setInterval(() => control.heartbeat(batch.state), HEARTBEAT_MS);
   const kill = (): void => void container.kill();
   control.signal.addEventListener('abort', kill);
@@ -75,6 +83,7 @@ export async function runBatchInContainer(
 class Batch {
   readonly #request: BatchRequest;
   readonly #container: Container;
+  readonly #control: BatchControl;
   readonly #signal: AbortSignal;
   readonly #services: BatchServices;
   readonly #waiting: BatchRequest['attempts'];
@@ -87,10 +96,11 @@ class Batch {
   /** Attempts without input or output share an identity (a key and token), because making one takes longer than a short attempt. */
   #sharedIdentity: RunningIdentity | undefined;
 
-  constructor(request: BatchRequest, container: Container, signal: AbortSignal, services: BatchServices) {
+  constructor(request: BatchRequest, container: Container, control: BatchControl, services: BatchServices) {
     this.#request = request;
     this.#container = container;
-    this.#signal = signal;
+    this.#control = control;
+    this.#signal = control.signal;
     this.#services = services;
     this.#waiting = [...request.attempts];
   }
@@ -120,7 +130,7 @@ class Batch {
   }
 
   async #attempt({ instance, attempt }: BatchRequest['attempts'][number]): Promise<AttemptResult> {
-    const { table, logsDirectory } = this.#services;
+    const { table, assignments, logsDirectory } = this.#services;
     const { job, task } = this.#request;
     const startedAtMs = Date.now();
     const attemptId = { runId: job.runId, task, instance, attempt };
@@ -128,7 +138,9 @@ class Batch {
     let result: AttemptResult | undefined;
     let identity: RunningIdentity | undefined;
     try {
+      const settings = await assignments.settingsOf(this.#request, instance, this.#control.devices, this.#signal);
       while (!result) {
+        this.#signal.throwIfAborted();
         const runner = await this.#container.runner(this.#request);
         row.pid = runner.pid;
         if (this.#signal.aborted) await runner.kill();
@@ -139,10 +151,11 @@ class Batch {
         if (!hasFiles(this.#request)) this.#sharedIdentity = identity;
         const file = logFile(logsDirectory, attemptId);
         await this.#container.prepareLog(file);
-        const assignment = { ...this.#assignmentOf(instance, attempt, file), identity: identity?.identity };
-        result = await runner.run(assignment, ({ bytesIn, recordsIn }) => {
-          this.#running = { instance, attempt, bytesIn, recordsIn };
+        const assignment = await assignments.assign(this.#request, { instance, attempt, logFile: file }, settings, {
+          container: this.#container,
+          runner,
         });
+        result = await this.#runIn(runner, { ...assignment, identity: identity?.identity });
         if (!result) await this.#container.end();
       }
     } catch (error) {
@@ -162,27 +175,25 @@ class Batch {
     return result;
   }
 
-  #assignmentOf(instance: number, attempt: number, file: string): AttemptAssignment {
-    const { job, task, resources, program, input, sideInputs, output, package: archive, programs, network, variables } = this.#request;
-    const { image } = this.#container;
-    const unpacked = archive !== undefined ? 'package' : programs !== undefined ? 'sent' : undefined;
-    return {
-      job,
-      task,
-      resources,
-      program,
-      input,
-      ...(sideInputs ? { sideInputs } : {}),
-      output,
-      instance,
-      attempt,
-      ...(unpacked ? { unpacked } : {}),
-      ...(image ? { image } : {}),
-      ...(network === false ? { network } : {}),
-      ...(variables ? { variables } : {}),
-      logFile: file,
-      trace: currentTrace(),
+  /** Runs an attempt within its task's time limit. @returns undefined if it needs a new runner */
+  async #runIn(runner: RunnerProcess, assignment: AttemptAssignment): Promise<AttemptResult | undefined> {
+    const { instance, attempt, values } = assignment;
+    const { timeoutMs } = this.#request;
+    let isLate = false;
+    const killLate = (): void => {
+      isLate = true;
+      void runner.kill();
     };
+    const timer = timeoutMs === undefined ? undefined : setTimeout(killLate, timeoutMs);
+    const result = await runner.run(assignment, ({ bytesIn, recordsIn }) => {
+      this.#running = { instance, attempt, bytesIn, recordsIn };
+    });
+    clearTimeout(timer);
+    if (!result || result.ok) return result;
+    const late = { code: 'TimedOut', message: `the attempt did not end within the task's timeout of ${timeoutMs! / 1_000} s` } as const;
+    const { code, message } = isLate ? late : result;
+    const described = values ? message.replace(/$/m, () => ` (with ${describeValues(values).slice(0, VALUES_TEXT_MAX)})`) : message;
+    return { ...result, code, message: createMask(secretValuesOf(assignment)).text(described) };
   }
 
   #whyAborted(): { code: FuxiCode; message: string } {
@@ -194,7 +205,8 @@ class Batch {
     const { pangu, log } = this.#services;
     const { output } = this.#request;
     try {
-      if (result.ok && this.#container.isTidy) return;
+      // A program must not take its connections into the gang's next round.
+      if (result.ok && this.#container.isTidy && !this.#request.gang) return;
       await this.#container.end();
       if (result.ok) return;
       for (const { directory } of outputsOf<OneOutput>(output))

@@ -15,7 +15,6 @@
  */
 import { chmod, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { assertInvariant } from '../../base/assert.ts';
 import { hasCode } from '../../base/errors.ts';
 import { killProcessesWithEnv } from '../../base/process.ts';
 import type { Libraries } from '../../libraries/client.ts';
@@ -36,13 +35,15 @@ import type { MonitoredContainer } from './watch-use.ts';
 
 /** The next batch usually arrives within a few round trips to Temporal. A runner that is idle for longer is stopped. */
 const IDLE_MS = 30_000;
+/** A function may hold much memory, and any program may hold secrets. These stay only until the next batch of their task would have come. */
+const SHORT_IDLE_MS = 3_000;
 
 export interface ContainerOptions {
   directory: string;
   env: Record<string, string>;
   packages: Packages;
   /** The node's libraries, and the directory of the attempts' logs, which get the output of installers. */
-  libraries?: { cache: Libraries; logsDirectory: string };
+  libraries: { cache: Libraries; logsDirectory: string };
   programs: readonly string[];
   sandbox?: RunnerSandbox;
   groups?: ControlGroups;
@@ -88,9 +89,10 @@ export class Container {
     return !hasModule || this.#history.onlyUser === job.user;
   }
 
-  /** Whether the container has this task's files. Compared by job and task, because a large task has several TaskMasters. */
-  #isPrepared({ job, task }: BatchRequest): boolean {
-    return this.#lastRequest?.job.runId === job.runId && this.#lastRequest.task === task;
+  /** Whether the container has this task's files and memory limit. Compared by job and task, because a large task has several TaskMasters. */
+  #isPrepared({ job, task, resources }: BatchRequest): boolean {
+    const last = this.#lastRequest;
+    return last?.job.runId === job.runId && last.task === task && last.resources.memoryMiB === resources.memoryMiB;
   }
 
   /** Returns the runner for this batch, and starts one if necessary. */
@@ -153,7 +155,6 @@ export class Container {
     this.#releaseLibraries();
     if (request.libraries === undefined) return;
     const { directory, env, sandbox, libraries } = this.#options;
-    assertInvariant(libraries !== undefined, 'a container that runs tasks with libraries has their cache');
     const { job, task, attempts, resources } = request;
     const log = logFile(libraries.logsDirectory, { runId: job.runId, task, ...attempts[0]! });
     await this.prepareLog(log);
@@ -220,9 +221,13 @@ export class Container {
     return this.#runner?.isTidy ?? false;
   }
 
-  /** Call when a batch has ended. If no other batch comes within IDLE_MS, the container is ended, and `ended` is called. */
+  /** Call when a batch has ended. If no other batch comes soon, the container is ended, and `ended` is called. */
   rest(ended: () => void): void {
-    this.#idleTimer = setTimeout(() => void this.end().then(ended), IDLE_MS);
+    const last = this.#lastRequest;
+    this.#idleTimer = setTimeout(
+      () => void this.end().then(ended),
+      last && (last.secrets || 'function' in last.program) ? SHORT_IDLE_MS : IDLE_MS,
+    );
     this.#idleTimer.unref();
   }
 

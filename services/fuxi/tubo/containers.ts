@@ -1,15 +1,19 @@
 import { basename, dirname } from 'node:path';
 import { systemClock } from '../../base/clock.ts';
 import { type BatchRequest, type BatchResult, FuxiError } from '../contract.ts';
+import { chooseDevices, type DeviceShares, GPU } from '../core/devices.ts';
 import { type BatchControl, type BatchServices, runBatchInContainer } from './batch.ts';
 import type { Container } from './container.ts';
 import type { MonitoredContainer } from './watch-use.ts';
 
 /** How often `idle` calls its `onWaiting`. */
 const POLL_MS = 1_000;
+const DEVICES_POLL_MS = 100;
 
 interface ContainerEntry {
   container: Container;
+  /** The GPUs that its processes may use, and the task that they were chosen for. */
+  devices?: { task: string; shares: DeviceShares };
   batch?: { abort: (reason: FuxiError) => void; ended: Promise<unknown> };
 }
 
@@ -20,11 +24,13 @@ interface ContainerEntry {
 export class Containers {
   readonly #create: (id: string) => Container;
   readonly #services: BatchServices;
+  readonly #deviceIds: readonly string[];
   readonly #entries = new Map<string, ContainerEntry>();
   /** If set, new batches are rejected with this reason. */
   #refusal: string | undefined;
 
-  constructor(create: (id: string) => Container, services: BatchServices) {
+  constructor(create: (id: string) => Container, services: BatchServices, deviceIds: readonly string[] = []) {
+    this.#deviceIds = deviceIds;
     this.#create = create;
     this.#services = services;
   }
@@ -41,17 +47,60 @@ export class Containers {
     if (this.#refusal !== undefined) throw new FuxiError('NodeLost', this.#refusal);
     const batchAbort = new AbortController();
     const signal = AbortSignal.any([control.signal, batchAbort.signal]);
-    const running = runBatchInContainer(request, entry.container, { ...control, signal }, this.#services);
+    const run = (devices?: string[]) => runBatchInContainer(request, entry.container, { ...control, signal, devices }, this.#services);
+    const running =
+      entry.devices || request.resources.virtual[GPU] ? this.#claimDevices(entry, request, { ...control, signal }).then(run) : run();
     const batch = { abort: (reason: FuxiError) => batchAbort.abort(reason), ended: running };
     entry.batch = batch;
     try {
       return await running;
     } finally {
       delete entry.batch;
-      entry.container.rest(() => {
-        if (!entry.batch && this.#entries.get(id) === entry) this.#entries.delete(id);
-      });
+      entry.container.rest(() => this.#forget(entry));
     }
+  }
+
+  /**
+   * Chooses the GPUs of a container. Idle processes may still hold the memory of theirs, so they are ended first. If the devices are busy, as when
+   * a killed batch has not ended yet, this waits.
+   */
+  async #claimDevices(
+    entry: ContainerEntry,
+    { job, task: name, resources }: BatchRequest,
+    control: BatchControl,
+  ): Promise<string[] | undefined> {
+    const [task, amount] = [`${job.runId}/${name}`, resources.virtual[GPU]];
+    if (entry.devices?.task === task) return Object.keys(entry.devices.shares);
+    if (entry.devices) await this.#endIdle(entry);
+    while (amount && !control.signal.aborted) {
+      const holders = [...this.#entries.values()].filter(({ devices }) => devices);
+      const shares = chooseDevices(
+        this.#deviceIds,
+        holders.map(({ devices }) => devices!.shares),
+        amount,
+      );
+      if (shares) {
+        entry.devices = { task, shares };
+        return Object.keys(shares);
+      }
+      const idle = holders.find(({ batch }) => !batch);
+      control.heartbeat({ done: 0, of: 1 });
+      await (idle ? this.#endIdle(idle) : systemClock.sleep(DEVICES_POLL_MS));
+    }
+    return undefined;
+  }
+
+  async #endIdle(entry: ContainerEntry): Promise<void> {
+    const { devices, container } = entry;
+    // A batch that arrives meanwhile must choose anew.
+    const ending = (entry.devices = { task: '', shares: devices!.shares });
+    await container.end();
+    if (entry.devices === ending) delete entry.devices;
+    if (!entry.batch) container.rest(() => this.#forget(entry));
+  }
+
+  #forget(entry: ContainerEntry): void {
+    for (const [id, each] of this.#entries) if (each === entry && !entry.batch) this.#entries.delete(id);
   }
 
   /** Finds a container whose idle runner this batch can reuse, and removes its entry, so that the caller can store it under the new id. */

@@ -12,11 +12,11 @@ export function startRetentionSweeps(
   directories: string[],
   inUse: () => ReadonlySet<string>,
   onError: (error: unknown) => void,
-  libraries?: Libraries,
+  libraries: Libraries,
 ): () => void {
   const sweep = (): void => {
     for (const directory of directories) removeOld(directory, Date.now() - KEEP_MS, inUse()).catch(onError);
-    libraries?.sweep(Date.now() - KEEP_MS).catch(onError);
+    libraries.sweep(Date.now() - KEEP_MS).catch(onError);
   };
   sweep();
   const timer = setInterval(sweep, SWEEP_MS);

@@ -8,7 +8,9 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { processStartTime, sendSignal } from '../../base/process.ts';
+import { createMask } from '../../secrets/client.ts';
 import { type AttemptResult, FuxiError } from '../contract.ts';
+import { secretValuesOf } from '../runner/environment.ts';
 import { STDERR_TAIL_BYTES, withStandardError } from '../runner/failures.ts';
 import type { AttemptAssignment, AttemptIdentity, IdentityRenewal, RunnerMessage } from '../runner/messages.ts';
 import { addToLog, PrintedPipe } from './printed-pipe.ts';
@@ -64,6 +66,8 @@ export class RunnerProcess {
   /** The tail of the output that Tubo has read from the pipe, for failure messages. */
   #outputTail: Buffer = Buffer.alloc(0);
   #killReason: string | undefined;
+  /** Masks the secrets of the last attempt in what Tubo reads from the pipe. */
+  #mask = createMask([]).stream();
 
   private constructor(child: ChildProcess, printed: PrintedPipe) {
     this.#child = child;
@@ -151,6 +155,7 @@ export class RunnerProcess {
       this.#lastMessageAtMs = performance.now();
       this.#pending = { order: assignment, startedAtMs: this.#lastMessageAtMs, onProgress, resolve: settle };
       this.isTidy = false;
+      this.#mask = createMask(secretValuesOf(assignment)).stream();
       this.#outputTail = Buffer.alloc(0);
       if (this.#ended) void this.exited.then(() => this.#fail());
       // Ignore send errors: if the process has ended, `exited` reports it.
@@ -165,10 +170,11 @@ export class RunnerProcess {
 
   /** Copies one read of the output pipe to the log. @returns false if there is nothing to copy */
   async #copyNext(logFile?: string): Promise<boolean> {
-    const bytes = await this.#printed.read();
+    const read = await this.#printed.read();
+    const bytes = Buffer.concat([this.#mask.push(read), ...(this.#ended ? [this.#mask.end()] : [])]);
     this.#outputTail = Buffer.concat([this.#outputTail, bytes]).subarray(-STDERR_TAIL_BYTES);
     if (logFile !== undefined) await addToLog(logFile, bytes).catch(() => {}); // the failure message still includes the tail
-    return bytes.length > 0;
+    return read.length > 0;
   }
 
   /** Sends a renewed identity for the running attempt. */
@@ -220,7 +226,9 @@ export class RunnerProcess {
           )
         : withStandardError('ProgramFailed', how, this.#outputTail.toString());
     const ms = Math.round(performance.now() - startedAtMs);
-    resolve({ instance: assignment.instance, attempt: assignment.attempt, ok: false, ms, code: failure.code, message: failure.reason });
+    const { instance, attempt } = assignment;
+    const memory = failure.reason.includes('"resources.memoryMiB"') ? ({ isOutOfMemory: true } as const) : {};
+    resolve({ instance, attempt, ok: false, ms, code: failure.code, message: failure.reason, ...memory });
   }
 }
 

@@ -7,23 +7,29 @@ import { availableParallelism, totalmem } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createLogger, type Logger } from '../../base/log.ts';
+import { parseAddress } from '../../kuafu/client.ts';
 import { implement } from '../../kuafu/server.ts';
+import { Libraries } from '../../libraries/client.ts';
 import type { Registration } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
 import type { RoleConfig } from '../../roles/config-contract.ts';
+import { connectSecrets } from '../../secrets/client.ts';
 import {
   type BatchRequest,
   type BatchResult,
+  CURRENT_NODE_LABEL,
   FuxiError,
   SANDBOX_NODE_LABEL,
   TUBO_SERVICE,
   tuboService,
   type WorkflowPort,
 } from '../contract.ts';
+import { deviceIds, GPU } from '../core/devices.ts';
 import { NodeHealth } from '../core/node-health.ts';
 import { attributesOf, attributesOfServices, type ServicesUsage } from '../core/pool/registration.ts';
 import { passedEnvironment } from '../runner/environment.ts';
 import { toEnvironment } from '../runner/messages.ts';
+import { Assignments } from './assignments.ts';
 import { AttemptIdentities } from './attempt-identity.ts';
 import { AttemptTable, escapeFileName } from './attempt-table.ts';
 import type { BatchControl, BatchServices } from './batch.ts';
@@ -81,7 +87,7 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
   if (leftovers > 0) log.warn({ leftovers }, 'containers.killed');
   for (const directory of Object.values(directories)) await mkdir(directory, { recursive: true });
 
-  return runRole(config, { service: TUBO_SERVICE, instance: node.id, log }, async ({ nuwa, openPangu, addCleanup }) => {
+  return runRole(config, { service: TUBO_SERVICE, instance: node.id, log }, async ({ nuwa, kuafu, openPangu, addCleanup }) => {
     const pangu = await openPangu();
     const table = new AttemptTable();
     const metrics = reportAttempts(table);
@@ -92,6 +98,7 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
       registration: 'own', // Tubo registers itself in Nuwa below, unless the node is leaving
       async begin({ address }) {
         const packages = new Packages(directories.packages, pangu);
+        const libraries = new Libraries({ directory: join(dataDir, 'libraries'), pangu, nuwa, log, env: process.env });
         const own = config.identity;
         const tls = config.security?.tls;
         const identities = own && new AttemptIdentities({ own, cluster, pangu, nuwa, log });
@@ -100,6 +107,7 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
           pangu,
           workflows: ports.workflows,
           table,
+          assignments: new Assignments({ pangu, secrets: connectSecrets(kuafu, cluster), host: hostOf(address) }),
           metrics,
           health,
           identities,
@@ -118,19 +126,34 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
           await chmod(directories.packages, 0o700);
         }
         let created = 0;
-        const containers: Containers = new Containers((id) => {
-          if (containers.limited().length === 0) for (const watch of watches) watch.wake();
-          // The counter keeps directories unique: a container can be reused under another id, and its first id can then appear again.
-          const directory = join(directories.containers, `${escapeFileName(id)}.${++created}`);
-          const own = sandbox?.next(containers.users());
-          const shared = { cluster, node: node.id, nuwa: config.nuwa, tls, programs, sharedDirectories: config.sharedDirectories ?? [] };
-          const env = { ...passedEnvironment(process.env), ...toEnvironment({ ...shared, directory, ...(own ? { sandbox: own } : {}) }) };
-          return new Container({ directory, env, packages, programs, ...(own ? { sandbox: own } : {}), ...(groups ? { groups } : {}) });
-        }, services);
+        const containers: Containers = new Containers(
+          (id) => {
+            if (containers.limited().length === 0) for (const watch of watches) watch.wake();
+            // The counter keeps directories unique: a container can be reused under another id, and its first id can then appear again.
+            const directory = join(directories.containers, `${escapeFileName(id)}.${++created}`);
+            const own = sandbox?.next(containers.users());
+            const shared = { cluster, node: node.id, nuwa: config.nuwa, tls, programs, sharedDirectories: config.sharedDirectories ?? [] };
+            const env = { ...passedEnvironment(process.env), ...toEnvironment({ ...shared, directory, ...(own ? { sandbox: own } : {}) }) };
+            return new Container({
+              directory,
+              env,
+              packages,
+              libraries: { cache: libraries, logsDirectory: directories.logs },
+              programs,
+              ...(own ? { sandbox: own } : {}),
+              ...(groups ? { groups } : {}),
+            });
+          },
+          services,
+          deviceIds(config.resources?.virtual?.[GPU] ?? 0, process.env.CUDA_VISIBLE_DEVICES),
+        );
         const inUse = (): Set<string> =>
           new Set([...table.list(undefined).map(({ runId }) => escapeFileName(runId)), ...containers.images()]);
-        const stopTidying = startRetentionSweeps([directories.logs, directories.packages], inUse, (error) =>
-          log.warn({ error }, 'retention.failed'),
+        const stopTidying = startRetentionSweeps(
+          [directories.logs, directories.packages],
+          inUse,
+          (error) => log.warn({ error }, 'retention.failed'),
+          libraries,
         );
         const watches = [watchDisk(directories.containers, () => containers.limited(), log)];
         if (sandbox) watches.push(enforceLimits(() => containers.limited(), log));
@@ -141,7 +164,7 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
           memoryMiB,
           virtual = {},
         } = config.resources ?? { cpu: availableParallelism(), memoryMiB: Math.floor(totalmem() / 2 ** 20 / 2) };
-        const labels = { ...config.labels, ...(sandbox?.hasNamespaces ? SANDBOX_NODE_LABEL : {}) };
+        const labels = { ...config.labels, ...CURRENT_NODE_LABEL, ...(sandbox?.hasNamespaces ? SANDBOX_NODE_LABEL : {}) };
         const attributes = { cpu, memoryMiB, ...attributesOf(virtual, labels) };
         const info = { address, node: node.id, rack: node.rack, pid: process.pid, attributes };
         let registration: Registration | undefined;
@@ -206,4 +229,9 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
       },
     };
   });
+}
+
+function hostOf(address: string): string {
+  const parsed = parseAddress(address);
+  return 'host' in parsed ? parsed.host : '127.0.0.1';
 }

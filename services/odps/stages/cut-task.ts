@@ -63,8 +63,8 @@ async function cutTask(services: SourceServices, planner: Planner, request: Task
   };
   const needed = await pruneInput({ ...query, connection });
   const partitions = partitionsFor(bytesRead(tables, needed), 1, request.partBytes);
-  if (partitions === 1) return { notes: [] };
+  if (partitions === 1 && !request.prunes) return { notes: [] };
   // Produce a single result file, as one instance would.
   const { plan, notes } = await splitQuery({ ...query, needed: async () => needed }, partitions, true);
-  return plan.stages.length > 1 ? { plan, notes } : { notes };
+  return plan.stages.length > 1 || request.prunes ? { plan, notes } : { notes };
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { DuckDBInstance } from '@duckdb/node-api';
 import { MockActivityEnvironment } from '@temporalio/testing';
-import { createLoadTable } from '../../../activities/fuxi/load-table.ts';
+import { loadTable } from '../../../activities/fuxi/load-table.ts';
 import { createPublishJob, type PublishRequest } from '../../../activities/fuxi/publish-job.ts';
 import { newId } from '../../../services/base/ids.ts';
 import { attemptPath, taskDirectory } from '../../../services/fuxi/contract.ts';
@@ -45,7 +45,7 @@ export async function startPublishing(options: PanguClusterOptions = {}) {
   }
 
   const loadRows = (runId: string, destination: TableDestination, rows: TableRows, activity = new MockActivityEnvironment()) =>
-    activity.run(createLoadTable(services), { runId, task: 'rows', destination, rows, owner: 'ann' }) as Promise<LoadedTable>;
+    activity.run(loadTable, services, { runId, task: 'rows', destination, rows, owner: 'ann' }) as Promise<LoadedTable>;
   const load = async (runId: string, destination: TableDestination, ...queries: string[]) =>
     loadRows(runId, destination, await rowsOf(runId, queries));
   const publish = (request: PublishRequest) => new MockActivityEnvironment().run(createPublishJob(services), request);

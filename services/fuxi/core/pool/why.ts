@@ -93,10 +93,11 @@ export function whyNeverFits(pool: Pool, requester: Requester): string | undefin
 }
 
 function describeLabels(wanted: Labels): string {
-  const { 'feitian.fence': sandbox, ...labels } = wanted;
+  const { 'feitian.fence': sandbox, 'feitian.tables': current, ...labels } = wanted;
   const named = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
   return [
     ...(sandbox ? ['a sandbox (its Tubo runs as root with --sandbox)'] : []),
+    ...(current ? ['Feitian 0.2 or later'] : []),
     ...(named.length > 0 ? [`the label ${named.join(' and ')}`] : []),
   ].join(' and ');
 }

@@ -116,7 +116,9 @@ describe('parseJob', () => {
     const [told] = problems((document) => {
       document.tasks.map.run = run;
     });
-    expect(told).toMatch(/^tasks\.map\.run: must (be an object with|have exactly one of) a "command", a "module", "sql" or an "operator"/);
+    expect(told).toMatch(
+      /^tasks\.map\.run: must (be an object with|have exactly one of) "python", "typescript", "sql", "command", "module" or "operator"/,
+    );
   });
 
   it.each([null, 1, 'text', [], [1], { tasks: 1, pipes: 1 }, { tasks: { a: null }, pipes: [null] }])(
@@ -150,8 +152,16 @@ describe('parseJob', () => {
     ['an empty command', (d) => (d.tasks.map.run = { command: [] }), 'tasks.map.run.command: must name a program'],
     ['an empty query', (d) => (d.tasks.map.run = { sql: ' ' }), 'tasks.map.run.sql: must be a query'],
     ['an unknown format', (d) => (d.pipes[0].source.format = 'xml'), 'pipes[0].source.format: must be "lines", "file", "csv"'],
-    ['a table for a module', (d) => (d.pipes[0].source.format = 'csv'), 'pipes[0].source.format: only a task with "sql" reads "csv"'],
-    ['a table from a command', (d) => (d.pipes[2].destination.format = 'csv'), 'pipes[2].destination.format: only a task with "sql"'],
+    [
+      'a table for a module',
+      (d) => (d.pipes[0].source.format = 'csv'),
+      'pipes[0].source.format: only SQL, functions and commands with "stdin" read "csv"',
+    ],
+    [
+      'a table from a command',
+      (d) => (d.pipes[2].destination.format = 'csv'),
+      'pipes[2].destination.format: only SQL, functions and commands',
+    ],
     [
       'whole files for SQL',
       (d) => {

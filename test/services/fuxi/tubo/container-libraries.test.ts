@@ -7,6 +7,7 @@ import { processStartTime } from '../../../../services/base/process.ts';
 import type { BatchRequest } from '../../../../services/fuxi/contract.ts';
 import { passedEnvironment } from '../../../../services/fuxi/runner/environment.ts';
 import { toEnvironment } from '../../../../services/fuxi/runner/messages.ts';
+import { Assignments } from '../../../../services/fuxi/tubo/assignments.ts';
 import { AttemptTable, logFile } from '../../../../services/fuxi/tubo/attempt-table.ts';
 import { runBatchInContainer } from '../../../../services/fuxi/tubo/batch.ts';
 import { Container } from '../../../../services/fuxi/tubo/container.ts';
@@ -84,7 +85,8 @@ function start(fields: Partial<BatchRequest>, { sandbox, signal }: { sandbox?: S
     ...fields,
   };
   const workflows = { signal: async () => 'sent' as const, listRunning: async () => [] };
-  const services = { pangu, workflows, table: new AttemptTable(), logsDirectory, log: silentLogger };
+  const assignments = new Assignments({ pangu, secrets: { read: async () => ({}) }, host: '127.0.0.1' });
+  const services = { pangu, workflows, assignments, table: new AttemptTable(), logsDirectory, log: silentLogger };
   const control = { signal: signal ?? new AbortController().signal, heartbeat: () => {} };
   const file = logFile(logsDirectory, { runId, task: 't', instance: 0, attempt: 1 });
   const results = runBatchInContainer(request, container, control, services).then((batch) => batch.results);

@@ -1,0 +1,88 @@
+/** Finds the files and the columns of the tables that tasks read: files, SQL tables, and the tables of earlier tasks. */
+import { heartbeat } from '@temporalio/activity';
+import type { TableFormat, TableReading } from '../../services/datasets/contract.ts';
+import { describeReading } from '../../services/datasets/core/describe-reading.ts';
+import { attemptPath, NO_WINNER, outputDirectory } from '../../services/fuxi/contract.ts';
+import type { TableSource, Task } from '../../services/fuxi/core/job.ts';
+import type { TaskTable } from '../../services/fuxi/core/planned-job.ts';
+import { winningAttempt } from '../../services/fuxi/core/winners.ts';
+import type { TableInput } from '../../services/fuxi/sql-contract.ts';
+import { CHUNK_BYTES_DEFAULT } from '../../services/pangu/contract.ts';
+import { asReadFailure, refuse } from './failures.ts';
+import { findInput, type InputServices, locateFiles, type PlannedFile, versionsOf } from './find-input.ts';
+import type { FuxiServices } from './services.ts';
+
+export type StoredSource = Exclude<TableSource, { task: string }>;
+
+/** The files of a table. Only a SQL table has a `reading` before its files are opened. */
+export interface TableFiles {
+  files: PlannedFile[];
+  reading?: TableReading;
+}
+
+export interface FoundTable extends Required<TableFiles> {
+  format: TableFormat;
+  /** Notices for the user, such as what was guessed. */
+  notes: string[];
+}
+
+/** Failures: InputNotFound, InvalidJob. */
+export async function findTableFiles(services: InputServices, task: string, source: StoredSource): Promise<TableFiles> {
+  if ('files' in source) return { files: await findInput(services, task, source.files) };
+  const table = await services.sqlTables.read(source.sqlTable).catch((error) => Promise.reject(asReadFailure(error, `task ${task}: `)));
+  if (!table) throw refuse('InputNotFound', `task ${task}: there is no earlier task and no SQL table "${source.sqlTable}"`);
+  if ('query' in table)
+    throw refuse('InvalidJob', `task ${task}: ${source.sqlTable} is a view, and a job reads only tables; put its query into the task`);
+  const files = table.files.map(({ path, size }) => ({ path, size, splitBytes: CHUNK_BYTES_DEFAULT, chunks: [] }));
+  return { files, reading: { columns: table.columns } };
+}
+
+/** Detects the format, and infers the columns, of the table `name` of a task. Failures: InputCorrupt, InvalidJob. */
+export async function readTableFiles({ sql }: FuxiServices, task: Task, name: string, { files, reading }: TableFiles): Promise<FoundTable> {
+  if (reading) return { files, reading, format: 'parquet', notes: [] };
+  const source = task.tables![name] as Extract<TableSource, { files: unknown }>;
+  const types = task.types?.[name];
+  const options = types ? { ...source.options, types: { ...source.options?.types, ...types } } : source.options;
+  const named = 'sql' in task.program ? (await sql.analyze(task.program.sql)).columns : new Set<string>();
+  try {
+    const format = source.format ?? (await sql.formatOf(tableInputOf(files, 'parquet')));
+    if (options && format === 'parquet')
+      throw refuse('InvalidJob', `task ${task.name}: ${name} is Parquet, which has no options and its own types`);
+    const read = await sql.read({ ...tableInputOf(files, format), ...(options ? { options } : {}) }, named, () => heartbeat());
+    const notes = [...(format === 'parquet' ? [] : [describeReading(read, format)]), ...(read.notes ?? [])];
+    return { files, reading: read, format, notes: name === 'input' ? notes : notes.map((note) => `${name}: ${note}`) };
+  } catch (error) {
+    throw asReadFailure(error, `task ${task.name}: `);
+  }
+}
+
+/** Failures: StorageFailed, InvalidJob (the instances gave a column types that can't be merged). */
+export async function findTaskTable(
+  { pangu, sql }: Pick<FuxiServices, 'pangu' | 'sql'>,
+  runId: string,
+  { task, position, winners }: TaskTable,
+): Promise<FoundTable> {
+  const directory = outputDirectory(runId, task, position);
+  const written = new Map((await pangu.glob(`${directory}/*`)).map((file) => [file.path.slice(file.path.lastIndexOf('/')), file]));
+  const won = Array.from({ length: winners.instances }, (_, instance) => [instance, winningAttempt(winners, instance)] as const)
+    .filter(([, attempt]) => attempt !== NO_WINNER)
+    .map(([instance, attempt]) => {
+      const file = written.get(attemptPath('', instance, attempt));
+      if (!file) throw refuse('StorageFailed', `the table of ${task} has lost the rows of instance ${instance}; run the job again`);
+      return file;
+    });
+  const files = await locateFiles(pangu, won);
+  const reading = await sql
+    .readTaskTable(tableInputOf(files, 'parquet'), () => heartbeat())
+    .catch((error) => {
+      throw asReadFailure(error, `the table of ${task}: `);
+    });
+  return { files, reading, format: 'parquet', notes: [] };
+}
+
+export const tableInputOf = (files: readonly PlannedFile[], format: TableFormat): TableInput => ({
+  files: files.map(({ path }) => path),
+  ...versionsOf(files),
+  sizes: files.map(({ size }) => size),
+  format,
+});

@@ -1,0 +1,27 @@
+/**
+ * The GPUs of a node. FuxiMaster grants the virtual resource `gpu` as an amount, and the node decides which devices that is. An amount of 1 or more
+ * gets whole devices. Smaller ones share a device, the fullest that they fit on, so that whole devices stay free.
+ */
+
+export const GPU = 'gpu';
+
+/** How much of each device a container uses, by the device's id. */
+export type DeviceShares = Readonly<Record<string, number>>;
+
+/** Rounding errors of sums such as 0.1 + 0.2 are smaller. */
+const TOLERANCE = 1e-9;
+
+/** The ids of a node's devices: those that Tubo itself may see, or else the numbers from 0. */
+export function deviceIds(count: number, visible: string | undefined): string[] {
+  const ids = visible ? visible.split(',').map((id) => id.trim()) : Array.from({ length: Math.ceil(count) }, (_, i) => String(i));
+  if (ids.length < count) throw new Error(`the node offers ${count} of "${GPU}", but CUDA_VISIBLE_DEVICES names only ${ids.length}`);
+  return ids.slice(0, Math.ceil(count));
+}
+
+/** @returns undefined if the amount does not fit beside the shares that are `taken` */
+export function chooseDevices(ids: readonly string[], taken: readonly DeviceShares[], amount: number): DeviceShares | undefined {
+  const used = (id: string): number => taken.reduce((sum, shares) => sum + (shares[id] ?? 0), 0);
+  const [count, share] = amount < 1 ? [1, amount] : [Math.ceil(amount), 1];
+  const fitting = ids.filter((id) => used(id) + share <= 1 + TOLERANCE).sort((a, b) => used(b) - used(a));
+  return fitting.length < count ? undefined : Object.fromEntries(fitting.slice(0, count).map((id) => [id, share]));
+}

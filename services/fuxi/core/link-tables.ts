@@ -1,0 +1,63 @@
+/**
+ * Completes a parsed job with the tables that its queries name. The planner finds these *links* with DuckDB's parser, and the workflow applies them
+ * here, so both get the same job. Linking also gives a task an output for its table if anything reads that table, and makes the readers of a task
+ * wait for its checks.
+ */
+import type { Problem } from '../../base/problems.ts';
+import { outputsOf } from '../contract.ts';
+import { checksNameOf } from './checks.ts';
+import type { Job, OneDestination, ParsedJob, TableSource, Task } from './job.ts';
+import { ancestorsOf, orderTasks, predecessorsOf, tableSourcesOf } from './task-graph.ts';
+
+/** The tables that a query names. `sql` is set if the query had to be rewritten, so that each of them has a single identifier. */
+export interface QueryLinks {
+  tables: Record<string, TableSource>;
+  sql?: string;
+}
+
+/** By task. A job has none unless a query names more than its pipes give it. */
+export type JobLinks = Record<string, QueryLinks>;
+
+export function linkTables(job: Job, links: JobLinks = {}): ParsedJob {
+  const problems: Problem[] = [];
+  const refuse = (path: string, message: string): void => void problems.push({ path, message });
+  const tasks: Record<string, Task> = {};
+  for (const [name, task] of Object.entries(job.tasks))
+    tasks[name] = Object.hasOwn(links, name) ? withLinks(task, links[name]!) : { ...task };
+  orderTasks(tasks, refuse);
+  if (problems.length > 0) return { ok: false, problems };
+
+  const read = new Set(Object.values(tasks).flatMap(tableSourcesOf));
+  for (const task of Object.values(tasks)) if (read.has(task.name) || task.load || task.isResult || task.checksOf) addTableOutput(task);
+  for (const task of Object.values(tasks)) waitForChecks(tasks, task);
+  return { ok: true, job: { ...job, tasks, order: orderTasks(tasks, refuse) } };
+}
+
+const withLinks = (task: Task, { tables, sql }: QueryLinks): Task => ({
+  ...task,
+  ...(sql === undefined ? {} : { program: { sql } }),
+  tables: { ...task.tables, ...tables },
+});
+
+function addTableOutput(task: Task): void {
+  const outputs: OneDestination[] = [...outputsOf<OneDestination>(task.output), { kind: 'table' }];
+  task.output = outputs.length === 1 ? outputs[0]! : { kind: 'several', outputs };
+}
+
+/** Keeps bad rows from later tasks, except from those that the checks themselves read. */
+function waitForChecks(tasks: Record<string, Task>, task: Task): void {
+  if (task.when) return;
+  for (const checks of predecessorsOf(task).map(checksNameOf))
+    if (Object.hasOwn(tasks, checks) && checks !== task.name && !ancestorsOf(tasks, checks).has(task.name))
+      task.afterChecks = [...(task.afterChecks ?? []), checks];
+}
+
+/** The task that a name in the query of `reader` means. After publishing, and in a task's own query, such a name means a SQL table instead. */
+export function tasksNamed(job: Job, reader: Task, name: string): string[] {
+  if (reader.when) return [];
+  return Object.keys(job.tasks).filter((each) => each !== reader.name && !each.includes('.') && each.toLowerCase() === name);
+}
+
+/** Where the document has a task's query. */
+export const queryPathOf = ({ name, checksOf }: Task): string =>
+  checksOf === undefined ? `tasks.${name}.run.sql` : `tasks.${checksOf}.checks`;

@@ -1,0 +1,41 @@
+/** Combines a task with its plan into what its TaskMaster sends to the nodes. */
+import { type BatchRequest, CURRENT_NODE_LABEL, inlineFilesPath } from '../contract.ts';
+import { type Job, publishedOutput, type Task, tablePositionOf } from './job.ts';
+import type { PlannedTask } from './planned-job.ts';
+import { runsUserCode } from './task-options.ts';
+
+/** The fields of a batch that a Tubo of version 0.1 would ignore. */
+export type TaskSettings = Pick<BatchRequest, 'files' | 'env' | 'secrets' | 'libraries' | 'instanceValues' | 'timeoutMs'>;
+
+export function taskSettingsOf(runId: string, job: Job, task: Task, { bound, instanceValues }: PlannedTask): TaskSettings {
+  const settings = {
+    files: job.files && (runsUserCode(task.program) || 'sql' in task.program) ? inlineFilesPath(runId) : undefined,
+    // The task's own variables take precedence over those of `bind`.
+    env: bound ? { ...bound.env, ...task.env } : task.env,
+    secrets: bound ? { ...withoutKeys(bound.secrets, task.env), ...task.secrets } : task.secrets,
+    libraries: task.libraries,
+    instanceValues,
+    timeoutMs: task.timeoutMs,
+  };
+  return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
+}
+
+const withoutKeys = (record: Record<string, string>, keys: object = {}): Record<string, string> =>
+  Object.fromEntries(Object.entries(record).filter(([key]) => !Object.hasOwn(keys, key)));
+
+/** The task without the values of `forEach`, which are in its plan. During an upgrade, it keeps off the nodes that could not honour it. */
+export function taskToRun({ forEach: _, ...task }: Task, settings: TaskSettings): Task {
+  const { program, tables } = task;
+  const usesTables = tables !== undefined || 'function' in program || 'stdout' in program || tablePositionOf(task) >= 0;
+  return usesTables || Object.keys(settings).length > 0 ? { ...task, labels: { ...task.labels, ...CURRENT_NODE_LABEL } } : task;
+}
+
+/** Whether a worker of version 0.1 would plan or publish this job wrongly. */
+export const needsCurrentWorker = ({ files, tasks }: Job): boolean =>
+  files !== undefined ||
+  Object.values(tasks).some((task) => {
+    const { tables, load, forEach, needs, when, secrets, bind, mayFail, isResult, checksOf, program } = task;
+    const { overwrite, ending } = publishedOutput(task) ?? {};
+    const fields = [tables, load, forEach, needs, when, secrets, bind, mayFail, isResult, checksOf, ending];
+    return fields.some((field) => field !== undefined) || overwrite === 'parts' || 'function' in program || 'stdout' in program;
+  });

@@ -1,0 +1,62 @@
+/** Finds out what the names in a job's queries mean: an input of a pipe, an earlier task, files, or a SQL table, in this order. */
+import type { DuckDBConnection } from '@duckdb/node-api';
+import { hasCode, ignoreCodes } from '../../base/errors.ts';
+import type { Problem } from '../../base/problems.ts';
+import { quotedName } from '../../base/sql-quote.ts';
+import { tableOptionsSchema } from '../../datasets/contract.ts';
+import { queryProblem } from '../../datasets/duckdb/check-query.ts';
+import { openDatabase } from '../../datasets/duckdb/database.ts';
+import { FuxiError } from '../contract.ts';
+import type { Job, TableSource, Task } from '../core/job.ts';
+import { type JobLinks, linkTables, queryPathOf, tasksNamed } from '../core/link-tables.ts';
+import type { LinkedJob, NamedTable, NameTables } from '../sql-contract.ts';
+
+/** On a host without DuckDB it finds no links, and the first attempt of a query reports a missing table. */
+export async function linkQueries(job: Job, nameTables: NameTables, connect = connectAlone): Promise<LinkedJob> {
+  const queries = Object.values(job.tasks).filter(({ program }) => 'sql' in program);
+  const database = queries.length > 0 ? await connect().catch(ignoreCodes('ProgramNotFound')) : undefined;
+  const links: JobLinks = {};
+  const problems: Problem[] = [];
+  for (const task of database ? queries : []) {
+    try {
+      const { tables: named, sql } = await nameTables(database!.connection, (task.program as { sql: string }).sql);
+      const tables: Record<string, TableSource> = {};
+      for (const [name, table] of Object.entries(named)) {
+        const source = await sourceOf(job, task, table, database!.connection);
+        if (source) tables[name] = source;
+      }
+      if (Object.keys(tables).length > 0) links[task.name] = { tables, ...(sql === undefined ? {} : { sql }) };
+    } catch (error) {
+      if (!hasCode(error, 'InvalidSql', 'InvalidJob')) throw error;
+      problems.push({ path: queryPathOf(task), message: error.reason });
+    }
+  }
+  database?.close();
+  const linked = problems.length > 0 ? ({ ok: false, problems } as const) : linkTables(job, links);
+  return linked.ok ? { ...linked, links } : linked;
+}
+
+const connectAlone = (): Promise<{ connection: DuckDBConnection; close(): void }> =>
+  openDatabase({ threads: 1, memoryMiB: 64, directories: [], spillDirectory: '' });
+
+/** Undefined if the query needs no link for this table. */
+async function sourceOf(job: Job, task: Task, named: NamedTable, connection: DuckDBConnection): Promise<TableSource | undefined> {
+  if ('path' in named) {
+    const options = named.options && Object.keys(named.options).length > 0 ? tableOptionsSchema.safeParse(named.options) : undefined;
+    const [issue] = options?.error?.issues ?? [];
+    if (issue) throw new FuxiError('InvalidJob', `${issue.path.join('.')} of ${named.path} ${issue.message}`);
+    return {
+      files: [{ filePattern: named.path }],
+      ...(named.format ? { format: named.format } : {}),
+      ...(options?.data ? { options: options.data } : {}),
+    };
+  }
+  const piped = ['input', ...Object.keys({ ...task.sideInputs, ...task.tables })];
+  if (piped.some((name) => name.toLowerCase() === named.name) && !(named.name === 'input' && task.checksOf)) return undefined;
+  const [source, other] = tasksNamed(job, task, named.name);
+  if (other !== undefined) throw new FuxiError('InvalidJob', `${named.name} could be the task ${source} or ${other}; rename one of them`);
+  if (source !== undefined) return { task: source };
+  const isBuiltIn =
+    /^(duckdb|pg|sqlite|pragma)_/.test(named.name) && !(await queryProblem(connection, `from ${quotedName(named.name)}`, false));
+  return isBuiltIn ? undefined : { sqlTable: named.table };
+}

@@ -1,0 +1,129 @@
+/** Builds what a runner gets for one attempt: the batch's fields, the instance's values of `forEach`, and the program's variables and secrets. */
+import { hasCode } from '../../base/errors.ts';
+import { currentTrace } from '../../base/trace.ts';
+import type { PanguClient } from '../../pangu/contract.ts';
+import type { Secrets } from '../../secrets/client.ts';
+import { type BatchRequest, FuxiError, type InstanceValues } from '../contract.ts';
+import { valueText } from '../core/for-each.ts';
+import { eachVariableOf, fillCommand } from '../core/placeholders.ts';
+import { storageFailure } from '../runner/failures.ts';
+import type { AttemptAssignment } from '../runner/messages.ts';
+import type { Container } from './container.ts';
+import { gangVariables } from './gang.ts';
+import type { RunnerProcess } from './runner-process.ts';
+
+export interface AssignmentServices {
+  pangu: PanguClient;
+  secrets: Pick<Secrets, 'read'>;
+  /** The address under which other nodes reach this one. */
+  host: string;
+}
+
+/** The variables that Tubo itself sets for an attempt, and its values of `forEach`. */
+export interface InstanceSettings {
+  variables: Record<string, string>;
+  values: InstanceValues | undefined;
+}
+
+/** How many files with values a node keeps in memory. */
+const VALUE_FILES_MAX = 4;
+
+export class Assignments {
+  readonly #services: AssignmentServices;
+  readonly #valueFiles = new Map<string, Promise<InstanceValues[]>>();
+  /** A program may live as long as its runner, with the secrets that it was started with. So those stay in use, and masked, if they are changed. */
+  readonly #secrets = new WeakMap<RunnerProcess, { task: string; values: Record<string, string> }>();
+
+  constructor(services: AssignmentServices) {
+    this.#services = services;
+  }
+
+  /** Waits until the instance's gang has an address, if it has a gang. Errors: StorageFailed. */
+  async settingsOf(
+    request: BatchRequest,
+    instance: number,
+    devices: readonly string[] | undefined,
+    signal: AbortSignal,
+  ): Promise<InstanceSettings> {
+    try {
+      const values = await this.#valuesOf(request, instance);
+      const variables = {
+        ...request.variables,
+        ...('function' in request.program ? {} : variablesOfValues(values)),
+        ...(devices ? { CUDA_VISIBLE_DEVICES: devices.join(',') } : {}),
+        ...(await gangVariables(request, instance, this.#services, signal)),
+      };
+      return { variables, values };
+    } catch (error) {
+      throw storageFailure(error, 'prepare the attempt');
+    }
+  }
+
+  /** Errors: SecretNotFound, StorageFailed. */
+  async assign(
+    request: BatchRequest,
+    attempt: Pick<AttemptAssignment, 'instance' | 'attempt' | 'logFile'>,
+    { variables, values }: InstanceSettings,
+    { container, runner }: { container: Container; runner: RunnerProcess },
+  ): Promise<AttemptAssignment> {
+    const { job, task, resources, program, input, sideInputs, output, package: archive, programs, files, network } = request;
+    const { image, libraryEnvironment } = container;
+    const unpacked = archive !== undefined ? 'package' : (programs ?? files) !== undefined ? 'sent' : undefined;
+    const secrets = await this.#secretsOf(request, runner);
+    const env = withSearchPaths({ ...request.env, ...secrets }, libraryEnvironment);
+    return {
+      ...{ job, task, resources, input, output, ...attempt },
+      program: values && 'command' in program ? { ...program, command: fillCommand(program.command, values) } : program,
+      ...(sideInputs ? { sideInputs } : {}),
+      ...(unpacked ? { unpacked } : {}),
+      ...(image ? { image } : {}),
+      ...(network === false ? { network } : {}),
+      ...(values ? { values } : {}),
+      ...(Object.keys(variables).length > 0 ? { variables } : {}),
+      ...(Object.keys(env).length > 0 ? { env } : {}),
+      ...(request.secrets ? { secretVariables: Object.keys(secrets) } : {}),
+      trace: currentTrace(),
+    };
+  }
+
+  async #valuesOf({ instanceValues: given }: BatchRequest, instance: number): Promise<InstanceValues | undefined> {
+    if (typeof given !== 'string') return given?.[instance];
+    const reading =
+      this.#valueFiles.get(given) ?? this.#services.pangu.readFile(given).then((bytes) => JSON.parse(String(bytes)) as InstanceValues[]);
+    this.#valueFiles.set(given, reading);
+    if (this.#valueFiles.size > VALUE_FILES_MAX) this.#valueFiles.delete(this.#valueFiles.keys().next().value!);
+    try {
+      return (await reading)[instance];
+    } catch (error) {
+      this.#valueFiles.delete(given);
+      throw error;
+    }
+  }
+
+  /** The values by variable. */
+  async #secretsOf({ job, task: name, secrets }: BatchRequest, runner: RunnerProcess): Promise<Record<string, string>> {
+    if (!secrets) return {};
+    const task = `${job.runId}/${name}`;
+    const known = this.#secrets.get(runner);
+    if (known?.task === task) return known.values;
+    const stored = await this.#services.secrets.read(job.quotaGroup!, Object.values(secrets)).catch((error) => {
+      throw hasCode(error, 'UnknownSecret', 'UnreadableSecret')
+        ? new FuxiError('SecretNotFound', error.reason)
+        : storageFailure(error, 'read the secrets');
+    });
+    const values = Object.fromEntries(Object.entries(secrets).map(([variable, reference]) => [variable, stored[reference]!]));
+    this.#secrets.set(runner, { task, values });
+    return values;
+  }
+}
+
+const variablesOfValues = (values: InstanceValues = {}): Record<string, string> =>
+  Object.fromEntries(Object.entries(values).map(([name, value]) => [eachVariableOf(name), valueText(value)]));
+
+/** A search path that the user sets, such as PYTHONPATH, comes before that of the libraries, and does not replace it. */
+function withSearchPaths(own: Record<string, string>, libraries: Record<string, string>): Record<string, string> {
+  const joined = Object.entries(libraries).flatMap(([name, value]) =>
+    name.endsWith('PATH') && own[name] ? [[name, `${own[name]}:${value}`]] : [],
+  );
+  return { ...libraries, ...own, ...Object.fromEntries(joined) };
+}

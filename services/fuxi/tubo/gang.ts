@@ -1,0 +1,57 @@
+/**
+ * Tells the instances of a gang where to meet, by the variables that PyTorch and other frameworks read. The node of instance 0 chooses a free port and
+ * writes its address to the task's private directory, and the other nodes wait for that file. Each round has a new port, so that a leftover process
+ * of an earlier round can't join.
+ */
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ignoreCodes, tryOr } from '../../base/errors.ts';
+import type { PanguClient } from '../../pangu/contract.ts';
+import { type BatchRequest, taskDirectory } from '../contract.ts';
+
+const POLL_MS_MIN = 10;
+const POLL_MS_MAX = 500;
+
+interface Rendezvous {
+  host: string;
+  port: number;
+}
+
+/** @param host the address under which other nodes reach this one */
+export async function gangVariables(
+  { job, task, gang }: BatchRequest,
+  instance: number,
+  { pangu, host }: { pangu: PanguClient; host: string },
+  signal: AbortSignal,
+): Promise<Record<string, string>> {
+  if (!gang) return {};
+  const path = `${taskDirectory(job.runId, task)}/.gang-${gang.round}`;
+  const rendezvous = instance === 0 ? await announce(pangu, path, host) : await awaitAnnouncement(pangu, path, signal);
+  return {
+    RANK: `${instance}`,
+    WORLD_SIZE: `${gang.size}`,
+    LOCAL_RANK: '0',
+    MASTER_ADDR: rendezvous.host,
+    MASTER_PORT: `${rendezvous.port}`,
+  };
+}
+
+async function announce(pangu: PanguClient, path: string, host: string): Promise<Rendezvous> {
+  const server = createServer().listen(0);
+  await once(server, 'listening');
+  const rendezvous = { host, port: (server.address() as AddressInfo).port };
+  await once(server.close(), 'close');
+  await pangu.writeFile(path, JSON.stringify(rendezvous), { parents: true });
+  return rendezvous;
+}
+
+async function awaitAnnouncement(pangu: PanguClient, path: string, signal: AbortSignal): Promise<Rendezvous> {
+  for (let pauseMs = POLL_MS_MIN; ; pauseMs = Math.min(POLL_MS_MAX, 2 * pauseMs)) {
+    const bytes = await pangu.readFile(path).catch(ignoreCodes('ENOENT'));
+    // The file is empty while it is being written.
+    const rendezvous = tryOr((): Rendezvous => JSON.parse(String(bytes)), undefined);
+    if (rendezvous) return rendezvous;
+    await sleep(pauseMs, undefined, { signal });
+  }
+}

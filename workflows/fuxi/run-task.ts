@@ -1,0 +1,135 @@
+/**
+ * Runs one task of a job. A deferred task is planned first, which can divide its query into stages. A large task is divided into shards, each with its
+ * own TaskMaster. When all instances are done, the rows of checks and of `result` are read.
+ */
+import { ApplicationFailure, condition, proxyActivities, workflowInfo } from '@temporalio/workflow';
+import type { Activities } from '../../activities/index.ts';
+import type { InstanceValues, Winners } from '../../services/fuxi/contract.ts';
+import { type Task, tablePositionOf } from '../../services/fuxi/core/job.ts';
+import type { TaskOutcome, TaskTable } from '../../services/fuxi/core/planned-job.ts';
+import { RETRYING_SHARD_INSTANCES_MAX, shardsOf } from '../../services/fuxi/core/shards.ts';
+import { predecessorsOf, tableSourcesOf } from '../../services/fuxi/core/task-graph.ts';
+import { concurrencyOf, failuresAllowed, joinFailures, tooManyFailures } from '../../services/fuxi/core/task-limits.ts';
+import { joinWinners } from '../../services/fuxi/core/winners.ts';
+import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
+import type { TaskRunResult } from './task-master-runner.ts';
+import type { TaskMasters } from './task-masters.ts';
+
+const { planDeferredTask, readRows } = proxyActivities<Activities>(PLAN_OPTIONS);
+
+/** Starts each of the tasks, which are in topological order, when its predecessors among them are done. */
+export function startTasks(run: JobRun, masters: TaskMasters, tasks: readonly Task[]): Promise<void>[] {
+  const started = new Map<string, Promise<void>>();
+  for (const task of tasks) {
+    const predecessors = predecessorsOf(task).map((earlier) => started.get(earlier));
+    started.set(
+      task.name,
+      Promise.all(predecessors).then(() => runTask(run, masters, task)),
+    );
+  }
+  return [...started.values()];
+}
+
+/** `giveBack` releases the task's containers in the end, unless a successor starts at once and can reuse them. */
+async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<void> {
+  if (run.state.isFinished(task.name)) return;
+  if (run.planned!.tasks[task.name]!.isDeferred) return runDeferred(run, masters, task);
+  const results = await Promise.all(startShards(run, masters, task));
+  const failed = joinFailures(results.map((result) => result.failed ?? []));
+  const outcome: TaskOutcome = { winners: joinWinners(results.map((result) => result.winners)), ...(failed.length > 0 ? { failed } : {}) };
+  // The last stage of a query has the name of its task, but not its other fields.
+  const declared = run.linkedJob.tasks[task.name];
+  if (declared?.checksOf !== undefined) await assertChecksPass(run, declared, outcome.winners);
+  if (declared?.isResult) outcome.values = await rowsOf(run, declared, outcome.winners);
+  run.state.finishTask(task.name, outcome, Date.now());
+  run.show();
+  const reusesContainers = (name: string): boolean =>
+    !run.planned!.tasks[name]!.isDeferred && run.runsInJob(name) === run.runsInJob(task.name);
+  if (!run.state.unblockedBy(task.name).some(reusesContainers)) masters.giveBack();
+}
+
+async function runDeferred(run: JobRun, masters: TaskMasters, task: Task): Promise<void> {
+  const { tasks: planned } = run.planned!;
+  const sources = (task.input.kind === 'shuffle' ? task.input.from : []).map((name) => ({
+    name,
+    output: run.job.tasks[name]!.output,
+    ...planned[name]!,
+  }));
+  const plan = await planDeferredTask.executeWithOptions({ summary: `plan ${task.name}: its inputs and instances` }, [
+    {
+      runId: workflowInfo().runId,
+      task,
+      deferred: planned[task.name]!,
+      shuffleSources: sources.map(({ name, output, instances, inputBytes }) => ({ name, output, instances, inputBytes })),
+      tables: Object.fromEntries(tableSourcesOf(task).map((name) => [name, tableOf(run, name)])),
+      secrets: secretsOf(run),
+    },
+  ]);
+  run.addPlan(plan);
+  await Promise.all(startTasks(run, masters, plan.stages?.[task.name] ?? [task]));
+}
+
+function startShards(run: JobRun, masters: TaskMasters, task: Task): Promise<TaskRunResult>[] {
+  const { instances } = run.planned!.tasks[task.name]!;
+  const shards = shardsOf(instances, task.forEach || task.mayFail ? RETRYING_SHARD_INSTANCES_MAX : undefined);
+  const { shardsAtOnce, atOnce } = concurrencyOf(task.atOnce, shards.length);
+  const allowed = failuresAllowed(task.mayFail, instances);
+  let [shardsEnded, failures] = [0, 0];
+  const runShard = ({ from, to }: { from: number; to: number }, shard: number): Promise<TaskRunResult> => {
+    const indexes = Array.from({ length: to - from }, (_, i) => from + i);
+    const suffix = shards.length > 1 ? `.${shard}` : '';
+    const running = masters.runInstances(task, indexes, { shard, shards: shards.length, firstAttempt: 1, suffix, atOnce });
+    const counted = allowed === 0 ? running : running.then(countFailures);
+    counted.then(
+      () => shardsEnded++,
+      () => {},
+    );
+    return counted;
+  };
+  // Each TaskMaster knows only the failures of its own shard.
+  const countFailures = (result: TaskRunResult): TaskRunResult => {
+    failures += result.failed?.length ?? 0;
+    if (failures <= allowed) return result;
+    const { instance, message } = result.failed?.at(-1) ?? {};
+    throw ApplicationFailure.nonRetryable(
+      `${task.name}: ${tooManyFailures(allowed)}; instance ${instance} failed: ${message}`,
+      'ProgramFailed',
+    );
+  };
+  return shards.map((range, shard) =>
+    shard < shardsAtOnce ? runShard(range, shard) : condition(() => shardsEnded > shard - shardsAtOnce).then(() => runShard(range, shard)),
+  );
+}
+
+export const tableOf = (run: JobRun, task: string, winners = run.state.winners(task)): TaskTable => ({
+  task,
+  position: tablePositionOf(run.linkedJob.tasks[task]!),
+  winners,
+});
+
+/** All secrets of the job, whose values are masked in the rows that get into its history. */
+export function secretsOf({ linkedJob, planned }: JobRun): { group: string; names: string[] } {
+  const names = linkedJob.order.flatMap((name) =>
+    Object.values({ ...planned!.tasks[name]!.bound?.secrets, ...linkedJob.tasks[name]!.secrets }),
+  );
+  return { group: linkedJob.quotaGroup, names: [...new Set(names)] };
+}
+
+function rowsOf(run: JobRun, { name, checksOf }: Task, winners: Winners): Promise<InstanceValues[]> {
+  const summary = checksOf === undefined ? `read the result of ${name}` : `see whether the checks of ${checksOf} have passed`;
+  const request = {
+    runId: workflowInfo().runId,
+    table: tableOf(run, name, winners),
+    secrets: secretsOf(run),
+    isChecks: checksOf !== undefined,
+  };
+  return readRows.executeWithOptions({ summary }, [request]);
+}
+
+async function assertChecksPass(run: JobRun, task: Task, winners: Winners): Promise<void> {
+  const problems = (await rowsOf(run, task, winners)).map(({ problem }) => problem).sort();
+  if (problems.length > 0)
+    throw ApplicationFailure.nonRetryable(`${task.checksOf} has failed its checks: ${problems.join('\n')}`, 'CheckFailed', {
+      task: task.checksOf,
+    });
+}
