@@ -1,6 +1,6 @@
 /** Finds the files and the columns of the tables that tasks read: files, SQL tables, and the tables of earlier tasks. */
 import { heartbeat } from '@temporalio/activity';
-import type { TableFormat, TableReading } from '../../services/datasets/contract.ts';
+import type { TableFormat, TableOptions, TableReading } from '../../services/datasets/contract.ts';
 import { describeReading } from '../../services/datasets/core/describe-reading.ts';
 import { attemptPath, NO_WINNER, outputDirectory } from '../../services/fuxi/contract.ts';
 import type { TableSource, Task } from '../../services/fuxi/core/job.ts';
@@ -41,8 +41,7 @@ export async function findTableFiles(services: InputServices, task: string, sour
 export async function readTableFiles({ sql }: FuxiServices, task: Task, name: string, { files, reading }: TableFiles): Promise<FoundTable> {
   if (reading) return { files, reading, format: 'parquet', notes: [] };
   const source = task.tables![name] as Extract<TableSource, { files: unknown }>;
-  const types = task.types?.[name];
-  const options = types ? { ...source.options, types: { ...source.options?.types, ...types } } : source.options;
+  const options = optionsOf(task, name, source.options);
   const named = 'sql' in task.program ? (await sql.analyze(task.program.sql)).columns : new Set<string>();
   try {
     const format = source.format ?? (await sql.formatOf(tableInputOf(files, 'parquet')));
@@ -79,6 +78,10 @@ export async function findTaskTable(
     });
   return { files, reading, format: 'parquet', notes: [] };
 }
+
+/** The options for reading the table `name`, with the task's `types` for it. */
+export const optionsOf = ({ types }: Task, name: string, given: TableOptions | undefined): TableOptions | undefined =>
+  types?.[name] ? { ...given, types: { ...given?.types, ...types[name] } } : given;
 
 export const tableInputOf = (files: readonly PlannedFile[], format: TableFormat): TableInput => ({
   files: files.map(({ path }) => path),

@@ -5,7 +5,7 @@ import type { TableOptions } from '../../services/fuxi/contract.ts';
 import { publishedOutput, type Task, tablePositionOf } from '../../services/fuxi/core/job.ts';
 import { asReadFailure } from './failures.ts';
 import type { PlannedFile } from './find-input.ts';
-import { type FoundTable, tableInputOf } from './find-tables.ts';
+import { type FoundTable, optionsOf, tableInputOf } from './find-tables.ts';
 import type { FuxiServices } from './services.ts';
 
 interface PlannedQuery {
@@ -30,7 +30,8 @@ export async function planQuery(
   const { isRowByRow } = await services.sql.analyze(program.sql);
   const hasResult = publishedOutput(task) !== undefined || tablePositionOf(task) >= 0;
   const needsSingleInstance = !isRowByRow && instances === 'auto' && hasResult;
-  const piped = input.kind === 'files' ? await readTable(services, task, files, input.format, input.table) : undefined;
+  const piped =
+    input.kind === 'files' ? await readTable(services, task, files, input.format, optionsOf(task, 'input', input.table)) : undefined;
   const notes = [
     ...(piped && input.kind === 'files' ? [describeReading(piped, input.format.kind), ...(piped.notes ?? [])] : (found?.notes ?? [])),
     ...(needsSingleInstance || isRowByRow || instances === 1 || task.forEach ? [] : [PARTIAL_RESULTS_NOTE]),

@@ -15,7 +15,7 @@ import type { PanguClient } from '../../services/pangu/contract.ts';
 import { cutTask } from './cut-task.ts';
 import { refuse } from './failures.ts';
 import { type PlannedFile, versionsOf } from './find-input.ts';
-import { type FoundTable, findTaskTable, readTableFiles } from './find-tables.ts';
+import { type FoundTable, findTaskTable, optionsOf, readTableFiles } from './find-tables.ts';
 import { planCopy } from './plan-copy.ts';
 import { planQuery, readTable } from './plan-query.ts';
 import { planStages } from './plan-stages.ts';
@@ -115,6 +115,8 @@ async function planInput(
       : await splitFiles(services, request, files, format, query);
   if (splits.instances.length > INSTANCES_MAX) throw limitExceeded(task, `${splits.instances.length} instances`, INSTANCES_MAX);
   const directory = taskDirectory(runId, task.name);
+  const isRepeated = isWhole && instances > 1 && !task.gang;
+  const notes = [...query.notes, ...(isRepeated ? ['each instance gets the whole input; to divide it, set "batches"'] : [])];
   return {
     ...(await storeInputsIfLarge(services.pangu, directory, inputs)),
     instances: isWhole ? instances : splits.instances.length,
@@ -122,7 +124,7 @@ async function planInput(
     ...(table || isWhole ? { table: { format, ...(isWhole ? { isWhole } : {}), ...(countsRows ? { countsRows } : {}) } } : {}),
     inputBytes: files.reduce((sum, file) => sum + file.size, 0),
     inputFiles: files.length,
-    ...(query.notes.length > 0 ? { notes: query.notes } : {}),
+    ...(notes.length > 0 ? { notes } : {}),
   };
 }
 
@@ -168,7 +170,7 @@ async function planSideInputs(
     planned[name] = { kind: 'files', format, splits: await storeIfLarge(services.pangu, `${directory}/splits`, splits) };
   };
   for (const [name, { format, table: options }] of Object.entries(task.sideInputs ?? {}))
-    await add(name, piped[name]!, format, await readTable(services, task, piped[name]!, format, options));
+    await add(name, piped[name]!, format, await readTable(services, task, piped[name]!, format, optionsOf(task, name, options)));
   for (const [name, { files, format, reading }] of Object.entries(tables)) await add(name, files, { kind: format }, reading);
   return Object.keys(planned).length > 0 ? planned : undefined;
 }

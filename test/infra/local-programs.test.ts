@@ -37,6 +37,31 @@ describe('programs beside a job document', () => {
     }
   };
   const pack = (tasks: Record<string, unknown>, more = {}) => packPrograms({ name: 'x', tasks, ...more }, directory, 'local');
+
+  test.each([
+    [{ python: 'plain.py#f' }, ['requirements.txt'], undefined],
+    [{ command: ['python3', 'plain.py'] }, [], undefined],
+    [{ command: ['python3', 'frames.py'] }, ['requirements.txt'], true],
+    [{ command: ['python3', '-c', 'import os, pandas'] }, ['requirements.txt'], true],
+    [{ command: ['python3', '-m', 'dbt'] }, ['requirements.txt'], true],
+    [{ module: 'plain.ts#map' }, [], undefined],
+    [{ module: 'pads.ts#map' }, ['package.json'], true],
+    [{ typescript: 'pads.ts#f' }, ['package.json'], undefined],
+  ])('%j gets the requirement files %j', async (run, expected, requirements) => {
+    await write({
+      'requirements.txt': 'pandas\n',
+      'package.json': '{ "dependencies": { "left-pad": "1" } }',
+      'plain.py': 'import sys, os.path as p\nfrom lib.text import words\nfrom . import other\nfrom __future__ import annotations\n',
+      'lib/text.py': 'import re\n',
+      'frames.py': 'def f():\n    from pandas.io import json\n',
+      'plain.ts': "import type { X } from 'types';\nimport { job } from 'feitian/sdk';\nimport fs from 'fs';\n",
+      'pads.ts': "import {\n  pad,\n} from 'left-pad';\n",
+    });
+    const { archives, document } = await pack({ a: { run } });
+    expect(archives.flatMap(({ names }) => names).filter((name) => /\.(txt|json)$/.test(name))).toEqual(expected);
+    expect((document as { requirements?: true }).requirements).toBe(requirements);
+  });
+
   const namesSent = async (...command: string[]): Promise<string[]> =>
     (await pack({ map: { run: { command } } })).archives.flatMap(({ names }) => names);
 

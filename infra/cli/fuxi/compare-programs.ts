@@ -29,7 +29,10 @@ export async function comparePrograms({ document, source }: PreparedJob, cluster
   if (!source) return unknown('the job does not say where its document is');
   if (!existsSync(source.directory)) return unknown(`there is no ${source.directory} here`);
   if (hasUploadPath(JSON.stringify(tasks))) return unknown('its document no longer names its packages');
-  const { programs, ...others } = document;
+  // `job submit` has added these two fields, unless the document itself asks for its requirements.
+  const { programs, requirements, ...rest } = document;
+  const others =
+    requirements === undefined || (requirements === true && currentDocument?.requirements !== true) ? rest : { ...rest, requirements };
   try {
     const packed = await packPrograms({ ...(hasUploadPath(programs) ? others : document), tasks }, source.directory, cluster);
     if (isDeepStrictEqual(asJson(packed.document), document)) return { isEdited, state: 'same' };

@@ -1,7 +1,6 @@
 /** For `job submit`: finds the files beside a job document that the nodes need to install its libraries. */
 import { statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { hasCode } from '../../../services/base/errors.ts';
 import type { FoundEntry } from '../../../services/dayu/package/walk.ts';
@@ -9,6 +8,7 @@ import type { Language } from '../../../services/libraries/contract.ts';
 import { planInstalls } from '../../../services/libraries/core/plan-installs.ts';
 import { openProject } from '../../../services/libraries/project-reader.ts';
 import { UsageError } from '../../terminal/action.ts';
+import { importsNpmPackage, importsPythonPackage } from './imported-packages.ts';
 
 export interface LibraryFiles {
   /** Sorted by path. They are sent unchanged, because the nodes decode them. */
@@ -18,8 +18,8 @@ export interface LibraryFiles {
 }
 
 /**
- * The requirement files that the programs of a job need, and the fields that make the nodes install them. A job that has no use for a language gets
- * none of its libraries, since its directory may belong to a larger project.
+ * The requirement files that the programs of a job need, and the fields that make the nodes install them. Commands and modules that import no package
+ * get no libraries, since their directory may belong to a larger project.
  * @param programs the files that are sent for the document's tasks
  */
 export async function findLibraries(
@@ -32,11 +32,17 @@ export async function findLibraries(
   );
   const isAsked = document.requirements === true || tasks.some((task) => task!.requirements === true);
   if (document.requirements === false && !isAsked) return { files: [], fields: {} };
-  const startsPython = tasks.some((task) => task!.run!.python || /(^|\/)python[\d.]*$/.test(String(task!.run!.command?.[0])));
-  const usesPython = !Array.isArray(document.requirements) && (startsPython || programs.some(({ path }) => path.endsWith('.py')));
+  const sourcesOf = (ending: RegExp): Promise<string[]> =>
+    Promise.all(programs.filter(({ path }) => ending.test(path)).map(({ path }) => readFile(join(directory, path), 'utf8')));
+  const commands = tasks.map((task) => [task!.run!.command].flat().join('\n'));
+  const pythonLines = [...commands, ...(await sourcesOf(/\.(ba)?sh$/))].filter((text) => /\bpython/.test(text));
+  const ownModules = new Set(programs.flatMap(({ path }) => path.replace(/\.py$/, '').split('/')));
+  const needsPython =
+    tasks.some((task) => task!.run!.python) ||
+    [...pythonLines, ...(await sourcesOf(/\.py$/))].some((text) => importsPythonPackage(text, ownModules));
   const found = [
-    ...(isAsked || usesPython ? [findLibraryFiles(directory, 'python')] : []),
-    ...(isAsked || (await importsPackages(programs, directory)) ? [findLibraryFiles(directory, 'node')] : []),
+    ...(isAsked || (needsPython && !Array.isArray(document.requirements)) ? [findLibraryFiles(directory, 'python')] : []),
+    ...(isAsked || (await sourcesOf(/\.[cm]?[jt]sx?$/)).some(importsNpmPackage) ? [findLibraryFiles(directory, 'node')] : []),
   ];
   const files = found.flatMap((each) => each.files);
   const hasOtherPrograms = tasks.some((task) => task!.run!.command ?? task!.run!.module);
@@ -49,16 +55,6 @@ interface TaskLike {
   package?: unknown;
   image?: unknown;
   requirements?: unknown;
-}
-
-const IMPORT = /(?:\b(?:import|export)\s+(?!type\b)[^;'"]*?\bfrom|\bimport|\b(?:import|require)\s*\()\s*['"]([^'"./][^'"]*)['"]/g;
-
-/** Whether a JavaScript or TypeScript program imports an npm package other than Feitian. */
-async function importsPackages(programs: readonly FoundEntry[], directory: string): Promise<boolean> {
-  for (const { path } of programs.filter((file) => /\.[cm]?[jt]sx?$/.test(file.path)))
-    for (const [, name] of (await readFile(join(directory, path), 'utf8')).matchAll(IMPORT))
-      if (!isBuiltin(name!) && !/^feitian(\/|$)/.test(name!)) return true;
-  return false;
 }
 
 /** @throws UsageError if the files can't be installed on a node */

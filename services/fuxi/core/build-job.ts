@@ -17,6 +17,9 @@ import { taskOptionsOf } from './task-options.ts';
 
 export const TASKS_MAX = 100;
 
+/** The parsed job is passed to the planner, and a payload has at most 2 MiB. */
+const INLINE_MIB_MAX = 1;
+
 const MEMORY_MIB_DEFAULT = 256;
 /** Python with Arrow and pandas takes 150 MiB before it has read a row. */
 const FUNCTION_MEMORY_MIB_DEFAULT = 512;
@@ -31,6 +34,11 @@ export function buildJob(document: UsableDocument): ParsedJob {
   expandTasks(document, tasks, refuse);
   refuseClashingOutputs(document, tasks, refuse);
   const order = orderTasks(tasks, refuse);
+  if (JSON.stringify([document.files, Object.values(tasks).map(({ forEach }) => forEach)]).length > INLINE_MIB_MAX * 2 ** 20)
+    refuse(
+      'tasks',
+      `"files" and the values of "forEach" have more than ${INLINE_MIB_MAX} MiB; let an earlier task give the values as rows`,
+    );
   if (problems.length > 0) return { ok: false, problems };
 
   const { name, user, quotaGroup, priority, timeout, retryOf, files, submitter } = document;

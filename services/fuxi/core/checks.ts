@@ -9,10 +9,12 @@ import type { Checks } from './task-fields.ts';
 
 export const checksNameOf = (task: string): string => `${task}.checks`;
 
-export function checksTaskOf({ name, resources, labels, backup }: Task, checks: Checks): Task {
+export function checksTaskOf({ name, resources, labels, backup, programs, package: archive }: Task, checks: Checks): Task {
   return {
     name: checksNameOf(name),
     program: { sql: checksQuery(name, checks) },
+    ...(archive === undefined ? {} : { package: archive }),
+    ...(programs === undefined ? {} : { programs }),
     instances: 'auto',
     resources: { cpu: 1, memoryMiB: Math.max(256, resources.memoryMiB), virtual: {} },
     ...(labels ? { labels } : {}),
@@ -24,7 +26,7 @@ export function checksTaskOf({ name, resources, labels, backup }: Task, checks: 
   };
 }
 
-export function checksQuery(task: string, { unique, notNull = [], rowsMin, rowsMax, sql = [] }: Checks): string {
+function checksQuery(task: string, { unique, notNull = [], rowsMin, rowsMax, sql = [] }: Checks): string {
   const table = quotedName(task);
   const rowCount = (name: string, condition: string): string =>
     `select ${quoted(`${name}: the number of rows is `)} || count(*) as problem from ${table} having count(*) ${condition}`;

@@ -3,7 +3,7 @@
  * here, so both get the same job. Linking also gives a task an output for its table if anything reads that table, and makes the readers of a task
  * wait for its checks.
  */
-import type { Problem } from '../../base/problems.ts';
+import type { Problem, ReportProblem } from '../../base/problems.ts';
 import { outputsOf } from '../contract.ts';
 import { checksNameOf } from './checks.ts';
 import type { Job, OneDestination, ParsedJob, TableSource, Task } from './job.ts';
@@ -24,6 +24,7 @@ export function linkTables(job: Job, links: JobLinks = {}): ParsedJob {
   const tasks: Record<string, Task> = {};
   for (const [name, task] of Object.entries(job.tasks))
     tasks[name] = Object.hasOwn(links, name) ? withLinks(task, links[name]!) : { ...task };
+  for (const task of Object.values(tasks)) refuseUnused(task, refuse);
   orderTasks(tasks, refuse);
   if (problems.length > 0) return { ok: false, problems };
 
@@ -38,6 +39,23 @@ const withLinks = (task: Task, { tables, sql }: QueryLinks): Task => ({
   ...(sql === undefined ? {} : { program: { sql } }),
   tables: { ...task.tables, ...tables },
 });
+
+/** Refuses the fields that turn out to have no use, once all tables of a task are known. */
+function refuseUnused({ name, program, instances, input, sideInputs, tables = {}, types = {} }: Task, refuse: ReportProblem): void {
+  const hasOnlyWholeTables = 'sql' in program && input.kind === 'none' && !tables.input && Object.keys(tables).length > 0;
+  if (hasOnlyWholeTables && instances !== 'auto' && instances > 1)
+    refuse(
+      `tasks.${name}.instances`,
+      'would run the whole query that many times; leave it out, or name the table to divide as the "input"',
+    );
+  const piped = Object.entries({ input, ...sideInputs }).filter(([, each]) => each.kind === 'files');
+  const files = [...piped, ...Object.entries(tables).filter(([, source]) => 'files' in source)].map(([table]) => table);
+  for (const table of Object.keys(types).filter((each) => !files.includes(each)))
+    refuse(
+      `tasks.${name}.types.${table}`,
+      `is no table of files that ${name} reads${files.length > 0 ? `; those are ${files.join(', ')}` : ''}`,
+    );
+}
 
 function addTableOutput(task: Task): void {
   const outputs: OneDestination[] = [...outputsOf<OneDestination>(task.output), { kind: 'table' }];

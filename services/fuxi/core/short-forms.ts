@@ -8,6 +8,7 @@ import { checksTaskOf } from './checks.ts';
 import { addFiles, addOutput, fileOutput } from './connect-pipes.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
 import { readsTables, type TableSource, type Task, writesTable } from './job.ts';
+import { mentionsDate } from './job-dates.ts';
 import { ANY_PATH } from './task-fields.ts';
 
 const ENDINGS: Readonly<Record<TableFormat, string>> = { csv: '.csv', json: '.json', parquet: '.parquet' };
@@ -58,6 +59,8 @@ function addDestination(task: Task, given: NonNullable<TaskSpec['output']>, at: 
       refuse(at, '"format" and "overwrite" are for a "path"; a table or its partition is always replaced');
     if (!writesTable(task.program)) refuse(at, `is a table, but ${task.name} ${NO_TABLE_OUTPUT}`);
     const values = Object.entries(partition ?? {}).map(([column, value]) => [column, String(value)]);
+    if (mentionsDate(partition ?? {}))
+      refuse(`${at}.partition`, 'has {date} or {hour}, but the job has no date; add a "timezone" or a "date" to it');
     task.load = { table, ...(values.length > 0 ? { partition: Object.fromEntries(values) } : {}) };
     return;
   }

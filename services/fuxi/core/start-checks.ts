@@ -70,15 +70,23 @@ export function scheduleNotes(document: JsonObject, schedule: ScheduleFields, pl
   ];
 }
 
+/** A backfill's history holds the document once per date, and Temporal ends a workflow at 50 MB. */
+const BACKFILL_BYTES_MAX = 30_000_000;
+
 /** Validates a backfill (one job run for many dates): finds an invalid document, future dates, which have no data yet, and duplicates. */
 export function backfillProblems(job: JsonObject, dates: readonly string[], nowMs: number): Problem[] {
   const parsed = parseJob({ ...job, date: dates[0] });
   if (!parsed.ok) return parsed.problems.map(({ path, message }) => ({ path: path === '' ? 'job' : `job.${path}`, message }));
   const now = timetableOf({ timezone: job.timezone }).dateAt(nowMs + CLOCK_SKEW_MS);
   const times = dates.map(localMsOf);
+  const hasInlineData = job.files !== undefined || Object.values(parsed.job.tasks).some(({ forEach }) => forEach);
+  const datesMax = hasInlineData ? Math.floor(BACKFILL_BYTES_MAX / JSON.stringify(job).length) : dates.length;
   const future = times.findIndex((ms) => ms > localMsOf(now));
   const twice = times.findIndex((ms, i) => times.indexOf(ms) < i);
   return [
+    ...(dates.length > datesMax
+      ? [{ path: 'dates', message: `has ${dates.length} dates, but a document of this size allows ${datesMax} at a time` }]
+      : []),
     ...(future < 0 ? [] : [{ path: `dates[${future}]`, message: `is in the future: it is ${now}` }]),
     ...(twice < 0 ? [] : [{ path: `dates[${twice}]`, message: 'is in the list twice' }]),
   ];

@@ -21,7 +21,8 @@ const SENT_FILE = /[/\\]|\.(csv|tsv|json|jsonl|ndjson|parquet|gz|zst)$/i;
 /** Errors: InvalidSql. */
 export async function nameJobTables(connection: DuckDBConnection, sql: string): Promise<NamedTables> {
   const tokens = sqlTokens(sql);
-  const { statements } = await parseSql(connection, withoutPivots(sql, tokens));
+  const parsed = await parseSql(connection, sql);
+  const { statements } = parsed.error ? await parseSql(connection, withoutPivots(sql, tokens)) : parsed;
   const nodes = nodesIn(statements?.[0]?.node);
   const ctes = new Set(cteReferences(nodes[0]));
   const tables = new Map<string, NamedTable>();
