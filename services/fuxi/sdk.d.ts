@@ -15,13 +15,10 @@ export type * from './job-document.d.ts';
 /**
  * Makes a job document, which any Temporal client can start:
  *
- *     const count = job('wordcount')
- *       .task('map', { run: { command: ['tr', '-s', ' ', '\n'] } })
- *       .task('reduce', { run: { command: ['uniq', '-c'] } })
- *       .pipe('pangu://local/books/**', 'map')
- *       .pipe('map', 'reduce')
- *       .pipe('reduce', 'pangu://local/out/words', { overwrite: true });
- *     await client.workflow.start('fuxiJob', { taskQueue: 'feitian', workflowId: 'count', args: [count] });
+ *     const sales = job('sales', { timezone: 'Europe/Berlin' })
+ *       .task('orders', { run: { sql: "from '/orders/{date}/*.csv' where amount > 0" } })
+ *       .task('totals', { run: { sql: 'select city, sum(amount) as total from orders group by city' }, output: { table: 'totals' } });
+ *     await client.workflow.start('fuxiJob', { taskQueue: 'feitian', workflowId: 'sales', args: [sales] });
  */
 export declare function job(name: string, options?: JobOptions): JobBuilder;
 
@@ -45,8 +42,8 @@ export type PipeOptions<From, To> = From extends FilePath
 export interface JobBuilder<Tasks extends string = never> extends JobDocument {
   task<Name extends string>(name: Name, task: JobTask): JobBuilder<Tasks | Name>;
   /**
-   * A pipe from files or a task to a task, or from a task to a directory. Between two tasks, `shuffle` is `hash` unless given. Files can also go to a side input, such
-   * as `map:names`.
+   * A pipe from files or a task to a task, or from a task to a directory. Between two tasks, `shuffle` is `hash` unless given; to pass a table,
+   * set the reader's `input` instead. Files can also go to a side input, such as `map:names`.
    */
   pipe<From extends Tasks | FilePath, To extends Tasks | `${Tasks}:${string}` | FilePath>(
     from: From,

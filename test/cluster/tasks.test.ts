@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe } from 'vitest';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
+import { jobInitSuite } from './job-init.suite.ts';
 import { salesSuite } from './sales.suite.ts';
 import { taskControlSuite } from './task-control.suite.ts';
 import { taskTablesSuite } from './task-tables.suite.ts';
@@ -16,4 +17,5 @@ describe('tasks on tables', () => {
   taskTablesSuite(cluster);
   taskControlSuite(cluster);
   salesSuite(cluster);
+  jobInitSuite(cluster);
 });

@@ -1,22 +1,36 @@
+import { readFileSync } from 'node:fs';
 import { z } from 'zod';
-import { jobSchema } from '../../../services/fuxi/core/document-schema.ts';
+import { jobSchema, taskSchema } from '../../../services/fuxi/core/document-schema.ts';
 import { INSTANCES_MAX } from '../../../services/fuxi/core/shards.ts';
 import { sortOptionsSchema } from '../../../services/fuxi/core/sort-options.ts';
+import { describeFields } from './schema-descriptions.ts';
+
+const DOCUMENT_TYPES = new URL('../../../services/fuxi/job-document.d.ts', import.meta.url);
+
+/** What the Zod schema does not say, by the end of a field's path. Defaults that depend on other fields are filled in after parsing. */
+const ADDITIONS: Readonly<Record<string, z.core.JSONSchema.JSONSchema>> = {
+  'properties.instances': { anyOf: [{ const: 'auto' }, { type: 'integer', minimum: 1, maximum: INSTANCES_MAX }] },
+  'resources.properties.memoryMiB': { default: 256, description: 'Default: 256, or 512 for a function.' },
+  'backup.properties.enabled': { default: true, description: 'Default: true, or false with `forEach`.' },
+};
 
 /** The JSON Schema of job documents, for editors. It also allows shorthands of `job submit` (paths without a cluster, local packages) and `$schema`. */
 export function jobJsonSchema(): object {
   const schema = z.toJSONSchema(jobSchema, {
     io: 'input',
     unrepresentable: 'any',
-    override({ jsonSchema, path }) {
-      if (jsonSchema.pattern?.includes('pangu:')) delete jsonSchema.pattern;
-      if (path.at(-1) === 'options') {
+    override({ zodSchema, jsonSchema, path }) {
+      const isAt = (end: string): boolean => path.join('.').endsWith(end);
+      // The names in `after.jobs` are checked after their placeholders are filled in.
+      if (jsonSchema.pattern?.includes('pangu:') || isAt('jobs.items')) delete jsonSchema.pattern;
+      if (zodSchema === taskSchema.shape.run.shape.options) {
         delete jsonSchema.propertyNames;
         Object.assign(jsonSchema, z.toJSONSchema(sortOptionsSchema, { io: 'input' }));
         delete jsonSchema.$schema;
       }
-      if (path.at(-1) === 'instances') jsonSchema.anyOf = [{ const: 'auto' }, { type: 'integer', minimum: 1, maximum: INSTANCES_MAX }];
+      for (const [end, addition] of Object.entries(ADDITIONS)) if (isAt(end)) Object.assign(jsonSchema, addition);
     },
   });
+  describeFields(schema, 'JobDocument', readFileSync(DOCUMENT_TYPES, 'utf8'));
   return { ...schema, title: 'Feitian job', properties: { $schema: { type: 'string' }, ...schema.properties } };
 }

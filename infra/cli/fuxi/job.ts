@@ -18,6 +18,7 @@ import { jobDocumentOf, requireJob } from './existing-job.ts';
 import { followJob, jobStatus } from './follow-job.ts';
 import { untilBackfillEnds } from './job-backfill.ts';
 import { registerControlVerbs } from './job-control.ts';
+import { registerInit } from './job-init.ts';
 import { type JobFilter, jobTable, listJobs } from './job-list.ts';
 import { registerNotify } from './job-notify.ts';
 import { registerPlan } from './job-plan.ts';
@@ -39,6 +40,7 @@ const WHY_QUERY_TIMEOUT_MS = 15_000;
 export function register(program: Command): void {
   const job = program.command('job').description('jobs: documents that run over files in Pangu');
 
+  registerInit(job);
   registerSubmit(job);
   registerPlan(job);
 

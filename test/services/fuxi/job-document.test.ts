@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { expect, expectTypeOf, test } from 'vitest';
+import { parse } from 'yaml';
 import type { z } from 'zod';
 import { parseJob } from '../../../services/fuxi/core/document.ts';
 import type { jobSchema } from '../../../services/fuxi/core/document-schema.ts';
@@ -77,4 +78,22 @@ test('job() passes every option on, so the schema refuses one that does not belo
   // @ts-expect-error a source is not overwritten
   document.pipe('pangu://local/names', 'total:names', { overwrite: true });
   expect(JSON.stringify(parseJob(JSON.parse(JSON.stringify(document))))).toMatch(/"ok":false.*overwrite/);
+});
+
+test('job() makes the short form of the manual', () => {
+  const document = job('sales', { timezone: 'Europe/Berlin' })
+    .task('orders', { run: { python: 'shop.py#orders' }, secrets: ['SHOP_TOKEN'], env: { REGION: 'eu' }, retry: { delay: '1m' } })
+    .task('totals', {
+      run: { sql: "select city, sum(amount) as total from orders join '/customers.csv' using (customer) group by city" },
+      checks: { unique: ['city'], rowsMin: 1 },
+      output: { table: 'totals', partition: { day: '{date-1d}' } },
+    })
+    .task('train', {
+      run: { python: 'model.py#fit' },
+      input: 'totals',
+      forEach: { rate: [0.1, 1, 10] },
+      output: { path: '/scores/{date}', format: 'csv' },
+    });
+  const [, yaml] = readFileSync(new URL('../../../docs/job-document.md', import.meta.url), 'utf8').split(/^```(?:yaml)?$/m);
+  expect(JSON.parse(JSON.stringify(document))).toEqual({ ...parse(yaml!), pipes: [] });
 });
