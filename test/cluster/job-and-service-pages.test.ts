@@ -1,4 +1,4 @@
-import { symlink } from 'node:fs/promises';
+import { readFile, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -6,7 +6,7 @@ import { type ClusterHandle, startCluster } from '../../infra/cluster/launch.ts'
 import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
 import { Page } from '../helpers/page.ts';
 
-/** Every command of docs/first-job.md, docs/services.md and the first job of README.md, typed as it stands there, and what the pages say one sees. */
+/** Every command of docs/first-job.md, word-count.md, services.md and the first job of README.md, typed as it stands there, and what the pages say one sees. */
 let place: string;
 let cluster: ClusterHandle;
 beforeAll(async () => {
@@ -22,21 +22,33 @@ afterAll(async () => {
 });
 
 describe('docs/first-job.md', () => {
+  it.each(['Run a project', 'Read a file and load a table', 'From a Temporal client'])(
+    '"%s" gives what the page shows',
+    { timeout: 300_000 },
+    async (title) => {
+      const page = await Page.open('first-job.md', place);
+      expect(await page.section(title)).toContain(page.blocks(title, '').at(-1));
+    },
+  );
+
+  it('shows the files that `job init` writes', async () => {
+    const page = await Page.open('first-job.md', place);
+    for (const [file, language] of Object.entries({ 'job.yaml': 'yaml', 'shop.py': 'python' }))
+      expect(page.blocks('What is in it', language)).toEqual([await readFile(join(place, 'first-job', file), 'utf8')]);
+  });
+});
+
+describe('docs/word-count.md', () => {
   let page: Page;
   beforeAll(async () => {
-    page = await Page.open('first-job.md', place);
-    await page.section('Your first job');
+    page = await Page.open('word-count.md', place);
+    await page.section('Counting words');
   });
 
   it.each(['Python', 'CSV in Python', 'Shell', 'TypeScript'])('the job of "%s" gives what the page shows', async (language) => {
     const output = await page.section(language);
     expect(output).toMatch(/phase +done/);
     expect(output).toContain(page.blocks(language, '').at(-1));
-  });
-
-  it('a Temporal client runs a job', async () => {
-    const output = await page.section('From a Temporal client');
-    expect(output).toContain(page.blocks('From a Temporal client', '').at(-1));
   });
 });
 
@@ -61,8 +73,8 @@ describe('docs/services.md', () => {
 });
 
 describe('README.md', () => {
-  it('the first job counts the words of the manual', async () => {
+  it('the first job runs', async () => {
     const page = await Page.open('../README.md', place, (commands) => commands.replace('npm ci', 'true'));
-    expect(await page.section('Run a job')).toMatch(/phase +done.*\nthe\t\d+\n/s);
+    expect(await page.section('Run a job')).toMatch(/phase +done.*\nLyon,15,0.75\n/s);
   });
 });
