@@ -64,10 +64,15 @@ it('the nightly report of the manual waits for its files, and is counted', async
   const user = process.env.USER || userInfo().username;
   expect(await page.section('Usage and health')).toMatch(new RegExp(`^${user} +sales +1 +0 .*^trial +completed .* ${user} +default`, 'ms'));
   const [used] = JSON.parse(await ran('usage', '--by', 'job', '--json'));
-  expect(used.bytesStored).toBeGreaterThan(0);
   expect(used.cpuSeconds).toBeGreaterThan(0);
   expect(await ran('job', 'list', '--user', "no'body\\", '--json')).toBe('[]\n');
   await ran('job', 'schedules', 'remove', 'sales');
+});
+
+it('usage counts the bytes that a job has published', async () => {
+  await (await test.submit({ name: 'stored', tasks: { t: { run: { command: ['echo', 'hello'] }, output: '/stored' } } })).result();
+  const { bytesStored } = JSON.parse(await ran('usage', '--by', 'job', '--json')).find((row: UsageRow) => row.job === 'stored');
+  expect(bytesStored).toBe('hello\n'.length);
 });
 
 describe('a schedule', () => {

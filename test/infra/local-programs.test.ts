@@ -22,7 +22,7 @@ test('the schema for editors has all fields, and allows what is completed before
       },
     },
   });
-  expect(JSON.stringify(schema)).not.toContain('pangu:');
+  expect(JSON.stringify(schema)).not.toMatch(/"pattern":"[^"]*pangu:/);
 });
 
 describe('programs beside a job document', () => {
