@@ -59,6 +59,7 @@ export type JobRequirements = string[] | boolean;
 export type JobValue = string | number | boolean | null | JobValue[] | { [key: string]: JobValue };
 
 export interface JobTask {
+  /** The program of the task. */
   run: JobProgram;
   /** The name of an earlier task, a path, or an object with a `path` or a SQL `table`. */
   input?: string | JobInput;
@@ -90,6 +91,7 @@ export interface JobTask {
   secrets?: string[] | Record<string, string>;
   /** Gives the program credentials for just this RDS database, OSS bucket and OTS table. */
   bind?: { database?: string; bucket?: string; table?: string };
+  /** The libraries of this task, instead of those of the job. */
   requirements?: JobRequirements;
   /** A tar archive in Pangu, unpacked into the directory where the program runs. */
   package?: string;
@@ -201,7 +203,7 @@ export interface JobPipe {
 export interface JobFileSource {
   /** Such as `pangu://local/books/*.txt`, `oss://bucket/books/*.txt`, or `file:///data/*.txt` in a directory that all nodes see and the operator allows. */
   filePattern: string;
-  /** What one record is. `csv`, `json` and `parquet` are for tasks with `sql`. @default 'lines' */
+  /** What one record is. `csv`, `json` and `parquet` are for SQL, functions, and commands with `stdin`. @default 'lines' */
   format?: 'lines' | 'file' | 'csv' | 'json' | 'parquet' | { fixedBytes: number };
   /** How `csv` or `json` files are read. Overrides automatic detection. */
   table?: JobTableOptions;
@@ -230,7 +232,7 @@ export interface JobFileDestination {
   filePattern: string;
   /** @default false */
   overwrite?: boolean;
-  /** The format of the files that a task with `sql` writes. @default lines with tabs between the values */
+  /** The format of the files that SQL, a function or a command with `stdout` writes. @default for SQL, lines with tabs between the values */
   format?: 'csv' | 'json' | 'parquet';
   /** Writes this many files, with all records of a key in the same one. @default a file for each instance */
   partitions?: number;

@@ -12,6 +12,7 @@ import { mentionsDate } from './job-dates.ts';
 import { ANY_PATH } from './task-fields.ts';
 
 const ENDINGS: Readonly<Record<TableFormat, string>> = { csv: '.csv', json: '.json', parquet: '.parquet' };
+const NO_DATE = 'has {date} or {hour}, but the job has no date; add a "timezone" or a "date" to it';
 export const NO_TABLE_OUTPUT = 'gives no table; only "sql", "python", "typescript" and a "command" with "stdout" do';
 
 export function expandShortForms(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
@@ -59,12 +60,12 @@ function addDestination(task: Task, given: NonNullable<TaskSpec['output']>, at: 
       refuse(at, '"format" and "overwrite" are for a "path"; a table or its partition is always replaced');
     if (!writesTable(task.program)) refuse(at, `is a table, but ${task.name} ${NO_TABLE_OUTPUT}`);
     const values = Object.entries(partition ?? {}).map(([column, value]) => [column, String(value)]);
-    if (mentionsDate(partition ?? {}))
-      refuse(`${at}.partition`, 'has {date} or {hour}, but the job has no date; add a "timezone" or a "date" to it');
+    if (mentionsDate(partition ?? {})) refuse(`${at}.partition`, NO_DATE);
     task.load = { table, ...(values.length > 0 ? { partition: Object.fromEntries(values) } : {}) };
     return;
   }
   if (partition) refuse(`${at}.partition`, 'is for a "table"; for files, put the value into the "path"');
+  if (mentionsDate(path)) return refuse(at, NO_DATE);
   const format = rest.format ?? (writesTable(task.program) ? 'parquet' : undefined);
   const refuseHere: ReportProblem = (_, message) => refuse(at, message);
   const output = fileOutput(task, { filePattern: path!, overwrite: false, ...(format ? { format } : {}) }, at, refuseHere);

@@ -10,7 +10,7 @@ export function usageOf(job: Job, { tasks, phase }: JobProgress, takenOver: read
   const usage = { cpuSeconds: 0, memoryGiBSeconds: 0, bytesRead: 0, bytesStored: 0 };
   for (const [name, { instances, done, attemptMs, lostMs = 0, bytesIn, bytesOut }] of Object.entries(tasks)) {
     const task = job.tasks[name]!;
-    if (phase === 'done' && publishedOutput(task)) usage.bytesStored += bytesOut;
+    if (phase === 'done' && (publishedOutput(task) || task.load)) usage.bytesStored += bytesOut;
     if (takenOver.includes(name)) continue;
     const seconds = Math.max(attemptMs + lostMs, done < instances ? busyMs(name) : 0) / 1_000;
     usage.cpuSeconds += seconds * task.resources.cpu;

@@ -43,7 +43,7 @@ export async function prepareSql(template: string, assignment: AttemptAssignment
     if (!main && input.kind !== 'none') return false;
     assertQueryFitsInput(await chooseColumnTypes(connection, sql, tables, feedsShuffle));
     const queryWithNumericSorting = await rewriteNumericSorts(connection, sql, tables);
-    for (const table of tables) await table.fill(table === main ? counts : { bytesIn: 0, recordsIn: 0 });
+    for (const table of tables) await table.fill(!main || table === main ? counts : { bytesIn: 0, recordsIn: 0 });
     const rows = await deliverResult(connection, queryWithNumericSorting, outputs, join(directory, 'result'), output);
     return rows > 0 || !(hasGuessedColumns && analysis.isStar);
   };
