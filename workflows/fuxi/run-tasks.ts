@@ -11,6 +11,8 @@ import type { TaskMasters } from './task-masters.ts';
  * @param when selects the tasks that run after publishing or after a failure, instead of the ordinary ones
  */
 export async function runTasks(run: JobRun, masters: TaskMasters, when?: Task['when']): Promise<void> {
+  // Outputs that the ordinary tasks have missed need no repair any more.
+  if (when) run.lostOutputs.length = 0;
   const scope = new CancellationScope();
   await scope.run(async () => {
     const tasks = run.job.order.map((name) => run.job.tasks[name]!).filter((task) => task.when === when);

@@ -32,8 +32,10 @@ import type {
 } from '../../services/fuxi/contract.ts';
 import { tuboQueue } from '../../services/fuxi/contract.ts';
 import { BATCH_BUDGET_MS } from '../../services/fuxi/core/batching.ts';
+import { withPackableGpus } from '../../services/fuxi/core/devices.ts';
 import type { Task } from '../../services/fuxi/core/job.ts';
 import type { InstanceInputs } from '../../services/fuxi/core/planned-job.ts';
+import { joinFailures } from '../../services/fuxi/core/task-limits.ts';
 import { type Batch, type Decisions, TaskMaster } from '../../services/fuxi/core/task-master.ts';
 import type { TaskSettings } from '../../services/fuxi/core/task-settings.ts';
 import type { ContainersLostSignal, Exchange, GiveBackSignal, GrantSignal } from '../../services/fuxi/master-contract.ts';
@@ -172,7 +174,7 @@ export class TaskMasterRunner {
   }
 
   get #resources(): Resources {
-    return { ...this.#input.task.resources, memoryMiB: this.master.memoryMiB };
+    return { ...withPackableGpus(this.#input.task.resources), memoryMiB: this.master.memoryMiB };
   }
 
   #applyEvent(apply: () => void): void {
@@ -206,7 +208,7 @@ export class TaskMasterRunner {
       return;
     }
     this.#grantSeen = grant.number;
-    this.#applyEvent(() => this.master.grant(grant.containers, this.#grantedMiB !== this.master.memoryMiB));
+    this.#applyEvent(() => this.master.grant(grant.containers, this.#grantedMiB));
     const next = this.#earlyGrants.find(({ number }) => number === grant.number + 1);
     if (next) this.onGrant(next);
   }
@@ -273,7 +275,7 @@ export class TaskMasterRunner {
     const { winners, progress, failedInstances: failed } = this.master;
     return {
       winners,
-      ...(failed.length > 0 ? { failed } : {}),
+      ...(failed.length > 0 ? { failed: joinFailures([failed]) } : {}),
       progress: { ...progress, finishedAtMs: Date.now() },
       decisions: this.master.takeNewDecisions(),
     };

@@ -2,6 +2,7 @@
  * The GPUs of a node. FuxiMaster grants the virtual resource `gpu` as an amount, and the node decides which devices that is. An amount of 1 or more
  * gets whole devices. Smaller ones share a device, the fullest that they fit on, so that whole devices stay free.
  */
+import type { Resources } from '../contract.ts';
 
 export const GPU = 'gpu';
 
@@ -16,6 +17,17 @@ export function deviceIds(count: number, visible: string | undefined): string[] 
   const ids = visible ? visible.split(',').map((id) => id.trim()) : Array.from({ length: Math.ceil(count) }, (_, i) => String(i));
   if (ids.length < count) throw new Error(`the node offers ${count} of "${GPU}", but CUDA_VISIBLE_DEVICES names only ${ids.length}`);
   return ids.slice(0, Math.ceil(count));
+}
+
+/**
+ * Rounds a task's GPUs up to whole devices, or to an even share of one. Otherwise FuxiMaster would grant three times 0.6 on a node with two devices,
+ * and the third instance of a gang would wait for a device forever.
+ */
+export function withPackableGpus(resources: Resources): Resources {
+  const amount = resources.virtual[GPU];
+  if (!amount) return resources;
+  const rounded = amount < 1 ? 1 / Math.floor(1 / amount + TOLERANCE) : Math.ceil(amount);
+  return { ...resources, virtual: { ...resources.virtual, [GPU]: rounded } };
 }
 
 /** @returns undefined if the amount does not fit beside the shares that are `taken` */

@@ -1,3 +1,5 @@
+import { ATTEMPTS_DEFAULT } from './failure-policy.ts';
+
 export const INSTANCES_MAX = 100_000;
 
 /**
@@ -13,8 +15,12 @@ export const INSTANCES_IN_JOB_MAX = 200;
 /** How many TaskMasters of a task run at once, with up to 200 containers each. More would mostly wait, and each would report to the job less often. */
 export const SHARDS_AT_ONCE = 20;
 
-/** The size of a shard if all its instances may use up their attempts, as those of `forEach` and `mayFail` can. */
-export const RETRYING_SHARD_INSTANCES_MAX = 250;
+/** A job's history has about ten events for each shard. */
+const SHARDS_MAX = 500;
+
+/** The size of a shard if all its instances may use up their attempts, as those of `forEach` and `mayFail` can. Each attempt may need its own batch. */
+export const retryingShardSize = (instances: number, maxAttempts: number): number =>
+  Math.max(Math.ceil(instances / SHARDS_MAX), Math.floor(SHARD_INSTANCES_MAX / Math.max(ATTEMPTS_DEFAULT, maxAttempts)));
 
 export function shardsOf(instances: number, sizeMax = SHARD_INSTANCES_MAX): { from: number; to: number }[] {
   const count = Math.ceil(instances / sizeMax);

@@ -27,37 +27,25 @@ import type { GiveBackSignal } from '../master-contract.ts';
 import { type BackupRule, stragglerAgeMs } from './backup.ts';
 import type { Batch, RunningBatch } from './batch.ts';
 import { ContainerWants } from './container-wants.ts';
+import { DecisionLog } from './decision-log.ts';
 import type { Decisions } from './decisions.ts';
-import {
-  ATTEMPTS_DEFAULT,
-  AVOID_NODE_MS,
-  type FailureKind,
-  failureKind,
-  hasErrorMessage,
-  normalizeMessage,
-  retryDelayMs,
-  UNCOUNTED_MAX,
-} from './failure-policy.ts';
+import { AVOID_NODE_MS, failureKind } from './failure-policy.ts';
+import { Gang } from './gang.ts';
 import { type Instance, mayRunOn, newInstance, wakeTimesOf } from './instance.ts';
 import { NodeOutcomes } from './node-outcomes.ts';
 import { chooseInstances } from './placement.ts';
 import { noProgress } from './progress.ts';
+import { countFailure, type FailedAttempt, type RetryRules } from './retry-rules.ts';
 import { tooManyFailures } from './task-limits.ts';
 import { TaskMemory } from './task-memory.ts';
 import { expectedMs, noTimings, recordTiming } from './timings.ts';
 
-/** Number of recent decisions that the query `why` returns. Older ones are in the workflow history. */
-const DECISIONS_MAX = 200;
-
 /** Length of the message of a tolerated failure. The attempt's log has all of it. */
 const FAILURE_TEXT_MAX = 200;
 
-type Failure = AttemptResult & { ok: false };
-
-export interface TaskMasterOptions {
+export interface TaskMasterOptions extends RetryRules {
   task: string;
   instances: { index: number; bytes: number; preferred: string[] }[];
-  maxAttempts: number;
   backup: BackupRule;
   /** The first attempt's number. @default 1 */
   firstAttempt?: number;
@@ -69,8 +57,6 @@ export interface TaskMasterOptions {
   atOnce?: number | undefined;
   /** How many instances may fail without failing the task. @default 0 */
   failuresAllowed?: number | undefined;
-  /** The wait after a failure. If it is set, the user expects transient failures. @default a short, growing delay */
-  retryDelayMs?: number | undefined;
   /** The memory of a container, and whether it may grow. `mayGrow` is called only when an attempt has run out of it. @default it never grows */
   memory?: { initialMiB: number; maxMiB?: number | undefined; mayGrow: () => boolean };
   /** Whether a missing program fails the task at once. Called only when one is missing. @default it is retried like any failure */
@@ -80,8 +66,6 @@ export interface TaskMasterOptions {
    * an instance awaits a repair. @default instances that have not hit the lost input still start
    */
   waitsForRepair?: () => boolean;
-  /** Whether the same error message twice fails the task. Called only when that happens. @default all attempts are used */
-  sameFailureIsFatal?: () => boolean;
   /** False when replaying a task that an older version started, which sized its batches differently (see `batchSize`). */
   hasCurrentBatches?: () => boolean;
 }
@@ -113,12 +97,11 @@ export class TaskMaster {
   #backup: BackupRule;
   #doneCount = 0;
   readonly #memory: TaskMemory;
-  /** `stopping`: an instance of the gang has stopped, and the others are being killed. */
-  #gangState: 'idle' | 'running' | 'stopping' = 'idle';
+  readonly #gang: Gang | undefined;
+  readonly #log = new DecisionLog();
   readonly failedInstances: FailedInstance[] = [];
   readonly progress: TaskProgress;
-  readonly decisions: Decision[] = [];
-  #newDecisions: Decision[] = [];
+  readonly decisions: readonly Decision[] = this.#log.latest;
 
   constructor(options: TaskMasterOptions, nowMs: number) {
     this.#options = options;
@@ -128,14 +111,17 @@ export class TaskMaster {
     this.#instances = new Map(
       options.instances.map(({ index, bytes, preferred }) => [index, newInstance(index, bytes, preferred, lastAttempt)]),
     );
+    this.#gang = options.restartsAsOne ? new Gang([...this.#instances.values()]) : undefined;
     const bytesInTotal = options.instances.reduce((sum, instance) => sum + instance.bytes, 0);
     this.progress = { ...noProgress(options.instances.length, bytesInTotal), startedAtMs: nowMs };
   }
 
   // ---- events ----
 
-  /** @param isOutdated the containers were requested before the task's memory changed, so they are released */
-  grant(containers: Container[], isOutdated = false): void {
+  /** @param memoryMiB the size of the containers. They are released if the task's memory has grown since they were requested. */
+  grant(containers: Container[], memoryMiB = this.memoryMiB): void {
+    const isOutdated = memoryMiB < this.memoryMiB;
+    if (!isOutdated) this.#memory.confirm();
     delete this.progress.waits;
     for (const container of containers)
       if (!this.#containers.has(container.id))
@@ -152,6 +138,7 @@ export class TaskMaster {
         this.#batchesToCancel.push(held.batch);
         this.#failOpen(held.batch, 'NodeLost', reason, nowMs);
       }
+      this.#releaseIncompleteGang();
     }
   }
 
@@ -161,7 +148,9 @@ export class TaskMaster {
       const held = this.#containers.get(id);
       if (!held) continue;
       held.isLeaving = true;
+      this.#releaseIncompleteGang();
       if (!kill || held.batch === undefined) continue;
+      this.#gang?.interrupt();
       this.#batchesToCancel.push(held.batch);
       this.#note(nowMs, 'give-back', `the program on ${held.container.node} is killed, and runs again later: ${reason}`);
     }
@@ -233,6 +222,7 @@ export class TaskMaster {
   retry(index: number, nowMs: number): void {
     const instance = this.#instances.get(index);
     if (instance?.state !== 'running') return;
+    this.#gang?.interrupt();
     const nodes = [...instance.live.values()].map(({ node }) => node);
     for (const attempt of instance.live.values()) {
       this.#batchesToCancel.push(attempt.batch);
@@ -242,7 +232,7 @@ export class TaskMaster {
   }
 
   takeNewDecisions(): Decision[] {
-    return this.#newDecisions.splice(0);
+    return this.#log.takeUnreported();
   }
 
   get holding(): Container[] {
@@ -266,10 +256,10 @@ export class TaskMaster {
   decide(nowMs: number): Decisions {
     const wakeTimes: number[] = [];
     const start: Batch[] = [];
-    if (this.#options.restartsAsOne && !this.#failure) this.#maybeStopGang(nowMs);
-    const held = this.#paused || this.#waitsForRepair() || this.#gangState === 'stopping';
+    if (this.#gang && !this.#failure) this.#maybeStopGang(this.#gang, nowMs);
+    const held = this.#paused || this.#waitsForRepair() || this.#gang?.state === 'stopping';
     if (!this.#failure && !held) {
-      if (this.#options.restartsAsOne) this.#startGang(nowMs, start, wakeTimes);
+      if (this.#gang) this.#startGang(this.#gang, nowMs, start, wakeTimes);
       else this.#startWaiting(nowMs, start, wakeTimes);
       this.#startBackups(nowMs, start, wakeTimes);
     }
@@ -320,49 +310,37 @@ export class TaskMaster {
     return this.#batches.size >= (this.#options.atOnce ?? Number.POSITIVE_INFINITY);
   }
 
-  /** Starts all instances with the same attempt number, once each of them has a container. */
-  #startGang(nowMs: number, start: Batch[], wakeTimes: number[]): void {
-    if (this.#gangState !== 'idle') return;
+  #startGang(gang: Gang, nowMs: number, start: Batch[], wakeTimes: number[]): void {
     const instances = [...this.#instances.values()];
-    const containers = [...this.#containers.values()].filter(({ isLeaving }) => !isLeaving);
+    const containers = this.#usableContainers();
     wakeTimes.push(...instances.map(({ notBeforeMs }) => notBeforeMs));
-    if (containers.length < instances.length || instances.some(({ state, notBeforeMs }) => state !== 'waiting' || notBeforeMs > nowMs))
-      return;
-    this.#gangState = 'running';
+    if (!gang.maybeStart(containers.length, nowMs)) return;
     for (const [i, instance] of instances.entries()) start.push(this.#begin(containers[i]!, [instance], false, nowMs));
   }
 
-  /** The instances of a gang work together, so when one has stopped, the others are killed and the results of the finished ones are dropped. */
-  #maybeStopGang(nowMs: number): void {
-    const instances = [...this.#instances.values()];
-    const stopped = instances.find(({ state }) => state === 'waiting' || state === 'awaiting-repair');
-    if (!stopped || this.#gangState === 'idle') return;
-    if (this.#gangState === 'running') {
+  #maybeStopGang(gang: Gang, nowMs: number): void {
+    const stopped = gang.maybeStop();
+    if (stopped) {
       this.#batchesToCancel.push(...this.#batches.keys());
-      this.#note(nowMs, 'gang', `instance ${stopped.index} has stopped, so all ${instances.length} instances start again`);
+      this.#note(nowMs, 'gang', `instance ${stopped.index} has stopped, so all ${this.#instances.size} instances start again`);
     }
-    this.#gangState = this.#batches.size > 0 ? 'stopping' : 'idle';
-    if (this.#gangState === 'stopping') return;
-    const most = (key: 'counted' | 'uncounted' | 'notBeforeMs' | 'lastAttempt'): number => Math.max(...instances.map((each) => each[key]));
-    const shared = {
-      counted: most('counted'),
-      uncounted: most('uncounted'),
-      notBeforeMs: most('notBeforeMs'),
-      lastAttempt: most('lastAttempt'),
-    };
-    for (const instance of instances)
-      Object.assign(instance, shared, instance.state === 'done' ? { state: 'waiting', winner: undefined } : {});
-    const { lostMs = 0, attemptMs } = this.progress;
-    Object.assign(this.progress, {
-      done: 0,
-      bytesIn: 0,
-      bytesOut: 0,
-      recordsIn: 0,
-      recordsOut: 0,
-      attemptMs: 0,
-      lostMs: lostMs + attemptMs,
-    });
+    if (gang.state !== 'stopping' || this.#batches.size > 0) return;
+    if (gang.cause) this.#handleFailure(gang.cause, nowMs);
+    gang.endRound();
+    this.#releaseIncompleteGang();
     this.#doneCount = 0;
+    const lostMs = (this.progress.lostMs ?? 0) + this.progress.attemptMs;
+    Object.assign(this.progress, { done: 0, bytesIn: 0, bytesOut: 0, recordsIn: 0, recordsOut: 0, attemptMs: 0, lostMs });
+  }
+
+  /** Two gangs that each kept some containers could wait for each other forever. So one that lacks any asks for all of them anew. */
+  #releaseIncompleteGang(): void {
+    const usable = this.#usableContainers();
+    if (this.#gang?.state === 'idle' && usable.length < this.#instances.size) for (const held of usable) held.isLeaving = true;
+  }
+
+  #usableContainers(): HeldContainer[] {
+    return [...this.#containers.values()].filter(({ isLeaving }) => !isLeaving);
   }
 
   #startBackups(nowMs: number, start: Batch[], wakeTimes: number[]): void {
@@ -390,7 +368,7 @@ export class TaskMaster {
 
   /** Attempts that run alone in their batch and have no backup, if the age at which they count as stragglers (`limitMs`) is known. */
   #backupCandidates(nowMs: number): { batch: RunningBatch; instance: Instance; limitMs: number; overdue: boolean }[] {
-    if (this.#options.restartsAsOne) return [];
+    if (this.#gang) return [];
     const view = { rule: this.#backup, instances: this.#instances.size, done: this.#doneCount, timings: this.#timings };
     return [...this.#batches.values()].flatMap((batch) => {
       const instance = batch.alone && batch.open[0] ? this.#instances.get(batch.open[0].instance)! : undefined;
@@ -471,7 +449,11 @@ export class TaskMaster {
       const outdated = result.code === 'ShuffleLost' && generation !== this.#generation;
       const missing = result.code === 'ProgramNotFound' && this.#options.missingProgramIsFatal?.();
       const kind = outdated ? 'uncounted' : missing ? 'fatal' : failureKind(result.code);
-      return this.#handleFailure(instance, batch, result, kind, nowMs);
+      const failure: FailedAttempt = { instance, batch, result, kind };
+      this.progress.failedAttempts++;
+      if (this.#gang?.recordFailure(failure) ?? true) this.#handleFailure(failure, nowMs);
+      else instance.state = 'waiting';
+      return;
     }
 
     this.#markDone(instance, result.hasNoFiles ? NO_WINNER : result.attempt);
@@ -499,30 +481,15 @@ export class TaskMaster {
     this.progress.done = ++this.#doneCount;
   }
 
-  #handleFailure(instance: Instance, batch: RunningBatch, result: Failure, kind: FailureKind, nowMs: number): void {
+  #handleFailure(failure: FailedAttempt, nowMs: number): void {
+    const { instance, batch, result, kind } = failure;
     const { node } = batch.container;
-    const { maxAttempts, restartsAsOne, retryDelayMs: givenDelayMs } = this.#options;
-    this.progress.failedAttempts++;
-    const hasOtherAttempt = instance.live.size > 0;
+    const { maxAttempts } = this.#options;
     if (kind === 'fatal') return this.giveUp(result.code, `instance ${instance.index} on ${node}: ${result.message}`);
     const hasMoreMemory = result.isOutOfMemory === true && instance.counted + 1 < maxAttempts && this.#growMemory(instance, batch, nowMs);
-
-    // The other instances of a gang usually fail because the first one did, so only the first failure counts.
-    const followsOther = restartsAsOne && [...this.#instances.values()].some(({ state }) => state !== 'running' && state !== 'done');
-    if (kind === 'counted' && !followsOther) {
-      instance.counted++;
-      if (!restartsAsOne && !hasMoreMemory) this.#nodes.recordFailure(node, instance.index);
-    } else if (!followsOther) instance.uncounted++;
-    const how = `the last time on ${node}: ${result.message}`;
-    if (instance.counted >= maxAttempts) return this.#failInstance(instance, result, `failed ${times(instance.counted)}, ${how}`, nowMs);
-    // The same message twice indicates a bug, unless the user expects transient failures, and has set a delay or raised `maxAttempts`.
-    const expectsFailures = maxAttempts > ATTEMPTS_DEFAULT || givenDelayMs !== undefined;
-    const isRepeated = hasErrorMessage(result.code, result.message) && normalizeMessage(result.message) === instance.lastFailure;
-    if (isRepeated && !expectsFailures && !hasMoreMemory && !followsOther && this.#options.sameFailureIsFatal?.())
-      return this.#failInstance(instance, result, `failed twice in the same way, ${how}`, nowMs);
-    if (kind === 'counted') instance.lastFailure = normalizeMessage(result.message);
-    if (instance.uncounted >= UNCOUNTED_MAX)
-      return this.giveUp(result.code, `instance ${instance.index} was interrupted ${times(instance.uncounted)}, ${how}`);
+    if (kind === 'counted' && !this.#gang && !hasMoreMemory) this.#nodes.recordFailure(node, instance.index);
+    const verdict = countFailure(failure, this.#options, hasMoreMemory);
+    if (verdict.kind === 'exhausted') return this.#failInstance(failure, verdict.what, nowMs);
 
     // If the attempt could not read its inputs from other nodes, or had too little memory, its own node is not the cause.
     if (result.code !== 'ShuffleLost' && !hasMoreMemory) instance.avoidUntilMs.set(node, nowMs + AVOID_NODE_MS);
@@ -531,18 +498,17 @@ export class TaskMaster {
       for (const index of result.lost.instances) lost.add(index);
       this.#lostInputs.set(result.lost.task, lost);
     }
-    if (hasOtherAttempt) return; // another attempt is still running
+    if (instance.live.size > 0) return; // another attempt is still running
     instance.state = kind === 'awaits-repair' ? 'awaiting-repair' : 'waiting';
-    const delayMs = kind === 'counted' && !followsOther ? (givenDelayMs ?? retryDelayMs(instance.counted)) : 0;
-    instance.notBeforeMs = nowMs + delayMs;
+    instance.notBeforeMs = nowMs + verdict.delayMs;
     this.#note(
       nowMs,
       'retry',
       `instance ${instance.index}, attempt ${result.attempt} on ${node}: ${result.message}; ` +
-        `${instance.counted} of ${this.#options.maxAttempts} failures counted, ` +
+        `${instance.counted} of ${maxAttempts} failures counted, ` +
         (kind === 'awaits-repair'
           ? 'waits until its lost input is produced again'
-          : `retry after ${seconds(delayMs)}, on another node if possible`),
+          : `retry after ${seconds(verdict.delayMs)}${this.#gang ? '' : ', on another node if possible'}`),
     );
   }
 
@@ -561,7 +527,7 @@ export class TaskMaster {
   }
 
   /** An instance has no attempts left. That fails the task, unless its program was the cause and `mayFail` allows it. */
-  #failInstance(instance: Instance, { code, message }: Failure, what: string, nowMs: number): void {
+  #failInstance({ instance, result: { code, message } }: FailedAttempt, what: string, nowMs: number): void {
     const { failuresAllowed = 0 } = this.#options;
     const isProgramsFault = code === 'ProgramFailed' || code === 'TimedOut';
     if (!isProgramsFault || failuresAllowed === 0) return this.giveUp(code, `instance ${instance.index} ${what}`);
@@ -609,12 +575,8 @@ export class TaskMaster {
   }
 
   #note(atMs: number, rule: string, because: string): void {
-    const decision = { atMs, task: this.#options.task, rule, because };
-    this.decisions.push(decision);
-    this.#newDecisions.push(decision);
-    if (this.decisions.length > DECISIONS_MAX) this.decisions.shift();
+    this.#log.add({ atMs, task: this.#options.task, rule, because });
   }
 }
 
-const times = (n: number): string => (n === 1 ? 'once' : `${n} times`);
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;

@@ -7,30 +7,36 @@
 const GROWTH_DEFAULT = 8;
 
 export class TaskMemory {
-  #sizes: number[];
+  #currentMiB: number;
+  /** The last size that FuxiMaster could grant. */
+  #confirmedMiB: number;
   #maxMiB: number;
 
   constructor(initialMiB: number, maxMiB = GROWTH_DEFAULT * initialMiB) {
-    this.#sizes = [initialMiB];
+    this.#currentMiB = this.#confirmedMiB = initialMiB;
     this.#maxMiB = maxMiB;
   }
 
   get currentMiB(): number {
-    return this.#sizes.at(-1)!;
+    return this.#currentMiB;
   }
 
   /** Doubles the memory after an attempt with `usedMiB` ran out of it. @returns false if it has grown since then, or is at its limit */
   grow(usedMiB: number): boolean {
     if (usedMiB < this.currentMiB || this.currentMiB >= this.#maxMiB) return false;
-    this.#sizes.push(Math.min(2 * this.currentMiB, this.#maxMiB));
+    this.#currentMiB = Math.min(2 * this.currentMiB, this.#maxMiB);
     return true;
   }
 
-  /** Takes back the last growth for good, because no node is that large. @returns false if the memory has not grown */
+  /** Call when a container of the current size is granted. From then on the task waits for such a node, which may only be restarting. */
+  confirm(): void {
+    this.#confirmedMiB = this.#currentMiB;
+  }
+
+  /** Takes back the last growth for good, because no node is that large. @returns false if there is no unconfirmed growth */
   shrink(): boolean {
-    if (this.#sizes.length === 1) return false;
-    this.#sizes.pop();
-    this.#maxMiB = this.currentMiB;
+    if (this.#currentMiB === this.#confirmedMiB) return false;
+    this.#currentMiB = this.#maxMiB = this.#confirmedMiB;
     return true;
   }
 }

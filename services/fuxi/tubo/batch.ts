@@ -192,8 +192,10 @@ class Batch {
     if (!result || result.ok) return result;
     const late = { code: 'TimedOut', message: `the attempt did not end within the task's timeout of ${timeoutMs! / 1_000} s` } as const;
     const { code, message } = isLate ? late : result;
-    const described = values ? message.replace(/$/m, () => ` (with ${describeValues(values).slice(0, VALUES_TEXT_MAX)})`) : message;
-    return { ...result, code, message: createMask(secretValuesOf(assignment)).text(described) };
+    const mask = createMask(secretValuesOf(assignment));
+    // The values are masked before they are cut, because a part of a secret would not be recognized.
+    const suffix = values ? ` (with ${mask.text(describeValues(values)).slice(0, VALUES_TEXT_MAX)})` : '';
+    return { ...result, code, message: mask.text(message).replace(/$/m, () => suffix) };
   }
 
   #whyAborted(): { code: FuxiCode; message: string } {

@@ -223,6 +223,8 @@ export class Container {
 
   /** Call when a batch has ended. If no other batch comes soon, the container is ended, and `ended` is called. */
   rest(ended: () => void): void {
+    // A batch can end before it has asked for a runner. The earlier timer would then kill a later batch.
+    this.#stopWaiting();
     const last = this.#lastRequest;
     this.#idleTimer = setTimeout(
       () => void this.end().then(ended),
