@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe } from 'vitest';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
 import { fuxiMasterKillsSuite } from './fuxi-master-kills.suite.ts';
 import { killedInMidJobSuite } from './killed-in-mid-job.suite.ts';
+import { killedTablesSuite } from './killed-tables.suite.ts';
 import { teamsSuite } from './teams.suite.ts';
 
 const NODES = 4;
@@ -15,6 +16,7 @@ describe('jobs go on', () => {
   afterAll(() => test?.stop());
 
   const cluster = (): TestCluster => test;
+  killedTablesSuite(cluster);
   killedInMidJobSuite(cluster);
   fuxiMasterKillsSuite(cluster);
   teamsSuite(cluster, NODES * CPU_PER_NODE);

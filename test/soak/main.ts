@@ -12,6 +12,7 @@ const SOAKS: Record<
   'database-standbys': testFile('database-standbys'),
   day: () => import('./day.ts'),
   ecs: testFile('ecs'),
+  'for-each': testFile('for-each'),
   'kuafu-stall': () => import('./kuafu-stall.ts'),
   'like-postgres': () => import('./like-postgres.ts'),
   machines: () => import('./machines.ts'),

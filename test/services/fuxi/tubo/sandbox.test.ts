@@ -108,8 +108,8 @@ describe.skipIf(lacksRoot())('inside a sandbox', () => {
   test('a program that takes more memory than its grant is killed with that reason', async () => {
     const job = await node.job();
     const hog = sh(`exec awk 'BEGIN { s = "0123456789abcdef"; while (length(s) < 5e8) s = s s; system("sleep 60") }'`);
-    const { code, message } = failureOf(await job.run({ task: 'hog', program: hog, memoryMiB: 64 }));
-    expect(code).toBe('ProgramFailed');
+    const { code, message, isOutOfMemory } = failureOf(await job.run({ task: 'hog', program: hog, memoryMiB: 64 }));
+    expect([code, isOutOfMemory]).toEqual(['ProgramFailed', true]);
     expect(message).toMatch(/^the program was killed: it used \d+ MiB, but "resources.memoryMiB" of its task is 64/);
   });
 });
