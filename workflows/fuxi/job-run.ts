@@ -5,7 +5,7 @@ import type { Job } from '../../services/fuxi/core/job.ts';
 import { JobState } from '../../services/fuxi/core/job-state.ts';
 import { linkTables } from '../../services/fuxi/core/link-tables.ts';
 import type { PlannedJob, TaskPlan } from '../../services/fuxi/core/planned-job.ts';
-import { INSTANCES_IN_JOB_MAX } from '../../services/fuxi/core/shards.ts';
+import { historyWeightOf, INSTANCES_IN_JOB_MAX } from '../../services/fuxi/core/shards.ts';
 import { withStages } from '../../services/fuxi/core/task-stages.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import type { ShuffleLostSignal } from './messages.ts';
@@ -93,8 +93,9 @@ export class JobRun {
   }
 
   #instancesInJob(): number {
+    const weightOf = (name: string): number => (this.job.tasks[name] ? historyWeightOf(this.job.tasks[name]) : 1);
     return Object.entries(this.planned!.tasks).reduce(
-      (sum, [name, { instances }]) => sum + (this.#childTasks.has(name) ? 0 : instances),
+      (sum, [name, { instances }]) => sum + (this.#childTasks.has(name) ? 0 : instances * weightOf(name)),
       0,
     );
   }

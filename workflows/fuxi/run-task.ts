@@ -7,7 +7,7 @@ import type { Activities } from '../../activities/index.ts';
 import type { InstanceValues, Winners } from '../../services/fuxi/contract.ts';
 import { type Task, tablePositionOf } from '../../services/fuxi/core/job.ts';
 import type { TaskOutcome, TaskTable } from '../../services/fuxi/core/planned-job.ts';
-import { retryingShardSize, shardsOf } from '../../services/fuxi/core/shards.ts';
+import { shardSizeOf, shardsOf } from '../../services/fuxi/core/shards.ts';
 import { predecessorsOf, tableSourcesOf } from '../../services/fuxi/core/task-graph.ts';
 import { concurrencyOf, failuresAllowed, joinFailures, tooManyFailures } from '../../services/fuxi/core/task-limits.ts';
 import { joinWinners } from '../../services/fuxi/core/winners.ts';
@@ -71,7 +71,7 @@ async function runDeferred(run: JobRun, masters: TaskMasters, task: Task): Promi
 
 function startShards(run: JobRun, masters: TaskMasters, task: Task): Promise<TaskRunResult>[] {
   const { instances } = run.planned!.tasks[task.name]!;
-  const shards = shardsOf(instances, task.forEach || task.mayFail ? retryingShardSize(instances, task.maxAttempts) : undefined);
+  const shards = shardsOf(instances, shardSizeOf(task, instances));
   const { shardsAtOnce, atOnce } = concurrencyOf(task.atOnce, shards.length);
   const allowed = failuresAllowed(task.mayFail, instances);
   let [shardsEnded, failures] = [0, 0];

@@ -1,4 +1,5 @@
 import { ATTEMPTS_DEFAULT } from './failure-policy.ts';
+import type { Task } from './job.ts';
 
 export const INSTANCES_MAX = 100_000;
 
@@ -18,9 +19,16 @@ export const SHARDS_AT_ONCE = 20;
 /** A job's history has about ten events for each shard. */
 const SHARDS_MAX = 500;
 
-/** The size of a shard if all its instances may use up their attempts, as those of `forEach` and `mayFail` can. Each attempt may need its own batch. */
-export const retryingShardSize = (instances: number, maxAttempts: number): number =>
-  Math.max(Math.ceil(instances / SHARDS_MAX), Math.floor(SHARD_INSTANCES_MAX / Math.max(ATTEMPTS_DEFAULT, maxAttempts)));
+/** All instances of such a task may use up their attempts, each in its own batch. */
+const mayUseAllAttempts = ({ forEach, mayFail }: Task): boolean => Boolean(forEach || mayFail);
+
+/** How many ordinary instances add as much to a history as one of this task. */
+export const historyWeightOf = (task: Task): number => (mayUseAllAttempts(task) ? Math.max(1, task.maxAttempts / ATTEMPTS_DEFAULT) : 1);
+
+export const shardSizeOf = (task: Task, instances: number): number =>
+  mayUseAllAttempts(task)
+    ? Math.max(Math.ceil(instances / SHARDS_MAX), Math.floor(SHARD_INSTANCES_MAX / ATTEMPTS_DEFAULT / historyWeightOf(task)))
+    : SHARD_INSTANCES_MAX;
 
 export function shardsOf(instances: number, sizeMax = SHARD_INSTANCES_MAX): { from: number; to: number }[] {
   const count = Math.ceil(instances / sizeMax);

@@ -23,7 +23,6 @@ describe('forEach over many values', () => {
       return client.workflow.execute('fuxiJob', { taskQueue: FEITIAN_QUEUE, workflowId, args: [{ name: 'each', tasks: { each: task } }] });
     });
     const history = await largestHistory(client, workflowId);
-    console.log('HISTORY', history);
     expect(history.events).toBeLessThan(HISTORY_EVENTS_MAX);
     return { result, jobBytes: (await client.workflow.getHandle(workflowId).describe()).historySize! };
   }
