@@ -128,7 +128,7 @@ export class TaskMasterRunner {
   #epoch = '';
   #grantSeen = 0;
   #hasExchanged = false;
-  /** The memory in the last exchange that FuxiMaster has answered. Its grants have that size. */
+  /** The memory in the last exchange that FuxiMaster has answered. A grant that states no size is taken to have this one. */
   #grantedMiB: number;
   /** Grants that arrived out of order and wait for their predecessors. */
   #earlyGrants: GrantSignal[] = [];
@@ -208,7 +208,7 @@ export class TaskMasterRunner {
       return;
     }
     this.#grantSeen = grant.number;
-    this.#applyEvent(() => this.master.grant(grant.containers, this.#grantedMiB));
+    this.#applyEvent(() => this.master.grant(grant.containers, grant.memoryMiB ?? this.#grantedMiB));
     const next = this.#earlyGrants.find(({ number }) => number === grant.number + 1);
     if (next) this.onGrant(next);
   }

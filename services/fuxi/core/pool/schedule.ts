@@ -83,7 +83,8 @@ export function schedule(pool: Pool, nowMs: number): { effects: PoolEffect[]; wa
   const grants = [...granted].map(([requester, containers]): PoolEffect => {
     const { taskWorkflowId, taskRunId, task } = requester;
     const number = ++requester.grants;
-    return { kind: 'grant', to: { taskWorkflowId, taskRunId, task }, signal: { epoch: epochName(pool), number, containers, task } };
+    const signal = { epoch: epochName(pool), number, containers, memoryMiB: requester.resources.memoryMiB, task };
+    return { kind: 'grant', to: { taskWorkflowId, taskRunId, task }, signal };
   });
   const wakeAtMs = isIndexing ? nowMs : Math.min(preemption.wakeAtMs ?? Number.POSITIVE_INFINITY, ...localityWaits.values());
   return { effects: [...grants, ...preemption.effects], wakeAtMs: wakeAtMs === Number.POSITIVE_INFINITY ? undefined : wakeAtMs };
