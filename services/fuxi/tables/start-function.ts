@@ -53,7 +53,7 @@ function pythonCommand(server: string): string[] {
 }
 
 function nodeCommand(server: string, { image, resources }: AttemptAssignment): string[] {
-  const loader = join(dirname(createRequire(import.meta.url).resolve('tsx/package.json')), 'dist/esm/api/index.mjs');
+  const loader = join(dirname(createRequire(import.meta.url).resolve('tsx/package.json')), 'dist/loader.mjs');
   const heap = `--max-old-space-size=${Math.floor(resources.memoryMiB * HEAP_SHARE)}`;
   return [image ? 'node' : process.execPath, heap, join(server, 'serve.mjs'), pathToFileURL(loader).href];
 }

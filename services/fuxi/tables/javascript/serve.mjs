@@ -57,8 +57,8 @@ async function load({ programDirectory, file, name }) {
 
 async function registerLoader() {
   try {
-    const { register } = await import(process.argv[2]);
-    register();
+    // Importing it registers it, for ES modules and for CommonJS.
+    await import(process.argv[2]);
   } catch (error) {
     // An image lacks the loader, but a recent Node strips types itself.
     if (!process.features.typescript) throw new Refusal(`the TypeScript loader can't be read here: ${error.message}`, 'ProgramNotFound');

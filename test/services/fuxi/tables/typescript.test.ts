@@ -24,6 +24,8 @@ test('a class is constructed once, imports files and packages, and gets batches 
     }`;
   const { program, files } = typescript(source, 2);
   const others = {
+    // Without a type, the files are CommonJS.
+    'package.json': '{}',
     'helper.ts': 'export const twice = (n: number) => 2 * n;',
     'node_modules/library/index.js': "exports.name = 'library';",
   };
