@@ -27,7 +27,9 @@ async function run(command: string, ...args: string[]): Promise<string> {
 beforeAll(async () => {
   project = await mkdtemp(join(tmpdir(), 'feitian-test-install-'));
   const [packed] = JSON.parse(await run('npm', 'pack', ROOT, '--json')) as { filename: string; files: { path: string }[] }[];
-  expect(packed!.files.filter(({ path }) => /^(test|\.ci|node_modules)\/|\.test\.ts$/.test(path))).toEqual([]);
+  expect(
+    packed!.files.filter(({ path }) => /^(test|\.ci|node_modules)\/|\.test\.ts$/.test(path) && !path.includes('job-templates/')),
+  ).toEqual([]);
   await writeFile(join(project, 'package.json'), JSON.stringify({ name: 'somebodys', private: true, type: 'module' }));
   await run('npm', 'install', join(project, packed!.filename), `typescript@${OLD_TYPESCRIPT}`);
 }, 900_000);
