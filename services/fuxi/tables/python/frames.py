@@ -39,11 +39,11 @@ def _from_arrow(schema, batches):
 
 
 def _from_pandas(frame, pandas):
-    step = rows_within(SLICE_BYTES, len(frame), int(frame.memory_usage().sum()))
+    columns = [(_column_name(label), series) for label, series in frame.items()]
+    columns = _index_columns(frame.index, dict(columns), pandas) + columns
+    step = rows_within(SLICE_BYTES, len(frame), sum(series.nbytes for _, series in columns))
     for start in range(0, max(1, len(frame)), step):
-        part = frame.iloc[start : start + step] if len(frame) > step else frame
-        columns = [(_column_name(label), series) for label, series in part.items()]
-        yield _index_columns(part.index, dict(columns), pandas) + columns
+        yield [(name, series.iloc[start : start + step]) for name, series in columns] if len(frame) > step else columns
 
 
 def _column_name(label):

@@ -101,8 +101,20 @@ def _rows_to_read(file, bytes_max):
     rows = min((rows_within(bytes_max, *size) for size in sizes), default=1)
     if min(rows, file.metadata.num_rows) <= SAMPLE_ROWS:
         return rows
-    sample = next(file.iter_batches(SAMPLE_ROWS, use_threads=False))
-    return min(rows, rows_within(bytes_max, sample.num_rows, sample.nbytes))
+    return min(rows, rows_within(bytes_max, 1, _sampled_row_bytes(file, next(group for group in groups if group.num_rows > 0))))
+
+
+def _sampled_row_bytes(file, group):
+    """Plain text has its true size in the footer. It is not sampled, since that would decompress its first page twice, which can be a whole group."""
+    chunks = [group.column(index) for index in range(group.num_columns)]
+    plain = {chunk.path_in_schema: chunk.total_uncompressed_size for chunk in chunks if _is_plain_text(chunk)}
+    others = [chunk.path_in_schema for chunk in chunks if chunk.path_in_schema not in plain]
+    sample = next(file.iter_batches(SAMPLE_ROWS, columns=others, use_threads=False))
+    return sum(plain.values()) // group.num_rows + sample.nbytes // sample.num_rows
+
+
+def _is_plain_text(chunk):
+    return chunk.physical_type == 'BYTE_ARRAY' and '.' not in chunk.path_in_schema and set(chunk.encodings) <= {'PLAIN', 'RLE', 'BIT_PACKED'}
 
 
 def _durations(column):

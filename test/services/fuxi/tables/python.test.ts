@@ -116,6 +116,19 @@ def fit():
   });
 
   test.each([
+    ['plain', "range || repeat('x', 100000) as text"],
+    ['in a dictionary beside plain text', "range::varchar as id, repeat('x', 100000) as text"],
+    ['nested beside plain text', "range::varchar as id, {'texts': [repeat('x', 100000)]} as nested"],
+  ])('reads few rows at a time if they have long text that is %s', async (_, columns) => {
+    const input = await tasks.userFiles('parquet', await tasks.parquetOf(`select ${columns} from range(500)`));
+    // A batch is a slice of what was read, and keeps all its buffers.
+    const source = "def fit(table): return {'rows': table.num_rows, 'mib': table.get_total_buffer_size() >> 20}";
+    const table = await tasks.tableOf({ ...python(source, 1000), input, memoryMiB: 256 });
+    const query = 'select sum(rows) = 500 as complete, max(mib) <= 32 as bounded from input';
+    expect(await tasks.rows(table, query)).toEqual([{ complete: true, bounded: true }]);
+  });
+
+  test.each([
     [
       "def fit():\n    helper()\ndef helper():\n    import json\n    {}['city']",
       'ProgramFailed',
