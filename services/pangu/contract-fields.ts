@@ -12,6 +12,8 @@ export const idSchema = z.string().regex(/^[0-9a-z-]{1,64}$/);
 export const requestIdSchema = z.string().min(1).max(256);
 /** A path. Its segments are validated later, when it is parsed. */
 export const pathSchema = z.string().min(1).max(8192);
+/** A digest has no colon, so it never equals a version that is made of a file's id. */
+export const digestSchema = z.string().regex(/^[\w.-]{1,64}$/);
 export const nodeSchema = z.string().min(1).max(255);
 export const bytesSchema = z.int().min(0);
 export const crcSchema = z.int().min(0).max(0xffff_ffff);
@@ -40,6 +42,7 @@ export const replicaSchema = z.object({ node: nodeSchema, address: z.string().op
 export const statSchema = z.object({
   /** Masters of earlier versions don't send it. */
   id: idSchema.optional(),
+  version: z.string().optional(),
   type: z.enum(INODE_TYPES),
   kind: z.enum(FILE_KINDS),
   size: bytesSchema,

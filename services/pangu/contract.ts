@@ -17,7 +17,7 @@ export const PANGU_CODES = [
   'ENAMETOOLONG',
   'EBADF', // the file is closed, or was opened in another mode, or is of another kind
   'EBUSY', // another writer has it open; details.holder
-  'ESTALE', // the writer lost its lease: its session expired, and the file was closed or has another writer now
+  'ESTALE', // the writer lost its lease: its session expired, and the file was closed or has another writer now; or a version differs
   'ENOSPC', // no chunk server has enough space
   'EDQUOT', // the quota of a directory above would be exceeded; details.path, .limit ('files' or 'bytes'), .max, .wanted
   'ENODATA', // no such extended attribute
@@ -46,6 +46,11 @@ export interface FileStat {
   path: string;
   /** The file's id, which survives a rename. A new file at the same path has a new id. Absent while masters run an earlier version. */
   id?: string | undefined;
+  /**
+   * Files with equal versions have equal bytes. It is the `digest` of the writer's `close`, until the file is opened for writing again; otherwise it
+   * is made of id, lease epoch and size. Absent for a directory, for a file that is being written, and while masters run an earlier version.
+   */
+  version?: string | undefined;
   type: 'file' | 'directory';
   /** Bytes in sealed chunks; 0 for a directory. */
   size: number;
@@ -191,8 +196,11 @@ export interface PanguFile {
   flush(): Promise<void>;
   /** Resolves when everything written so far is on the disks of all live replicas and visible to readers. */
   sync(): Promise<void>;
-  /** Syncs and closes a file. Safe to call twice. */
-  close(): Promise<FileStat>;
+  /**
+   * Syncs and closes a file. Safe to call twice. `digest` is a hash of all its bytes, in up to 64 letters, digits and `._-`. It becomes the version
+   * of a new append-only file, and is ignored for others.
+   */
+  close(options?: { digest?: string }): Promise<FileStat>;
   /** Cancels writing and removes the file. A file that was opened with `a` is closed instead, and keeps the new bytes that were synced. */
   abort(): Promise<void>;
 }
@@ -214,7 +222,8 @@ export interface PanguLog {
 /** A directory that appears atomically with exactly these files. */
 export interface Publication {
   directory: string;
-  files: { from: string; name: string }[];
+  /** A file with a `version` must still have that version. It may come from the directory that is replaced, which goes to the trash without it. */
+  files: { from: string; name: string; version?: string | undefined }[];
   /** Replace an existing directory. `parts`: only if it holds nothing but files named `part-NNNNN`, with or without `ending`. @default false */
   overwrite?: boolean | 'parts';
   ending?: string;
@@ -310,9 +319,10 @@ export interface PanguClient {
   locate(path: string): Promise<ChunkLocation[]>;
   /**
    * Publishes all directories in one transaction, or none. If it is called again with the same `publishId` after it succeeded, it succeeds and
-   * changes nothing. `changes` are committed in the same transaction, each by the participant of that name (participant-contract.ts). They and
-   * `overwrite: 'parts'` need the right `admin`.
-   * Errors: EEXIST (a directory exists and `overwrite` is not set), ENOENT (a source is missing).
+   * changes nothing. `changes` are committed in the same transaction, each by the participant of that name (participant-contract.ts). They,
+   * versions and `overwrite: 'parts'` need the right `admin`.
+   * Errors: EEXIST (a directory exists and `overwrite` is not set), ENOENT (a source is missing), ESTALE (a source with a version is
+   * missing or has another one).
    */
   publish(publishId: string, publications: Publication[], changes?: Readonly<Record<string, unknown>>): Promise<void>;
   close(): Promise<void>;

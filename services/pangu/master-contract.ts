@@ -12,6 +12,7 @@ import { PanguError } from './contract.ts';
 import {
   bytesSchema,
   chunkBytesSchema,
+  digestSchema,
   idSchema,
   nodeSchema,
   pathSchema,
@@ -41,6 +42,10 @@ export type Replica = z.infer<typeof replicaSchema>;
 /** Compact list of files in one directory, as pairs of old and new name, so that a hundred thousand files fit into a request. */
 const manyFilesSchema = z.object({ directory: pathSchema, names: z.array(z.tuple([z.string(), z.string()])) });
 export type ManyFiles = z.infer<typeof manyFilesSchema>;
+
+/** Files in one directory that must have a certain version, as old name, new name and version. */
+const versionedFilesSchema = z.object({ directory: pathSchema, names: z.array(z.tuple([z.string(), z.string(), z.string()])) });
+export type VersionedFiles = z.infer<typeof versionedFilesSchema>;
 
 const publicationSchema = z.object({
   directory: pathSchema,
@@ -168,7 +173,7 @@ export const masterService = defineService('pangu-master', {
     }),
     /** Records what was written. `close` also closes the file: unrecorded chunks are deleted, and a file written in mode `w` appears at its path. */
     commit: idempotentMethod({
-      request: z.object({ file: idSchema, chunks: z.array(writtenChunkSchema), close: z.boolean(), epoch: leaseFields.epoch }),
+      request: z.object({ file: idSchema, chunks: z.array(writtenChunkSchema), close: z.boolean(), epoch: leaseFields.epoch, digest: digestSchema.optional() }),
       response: statSchema,
       access: BY_FILE_ID,
     }),
@@ -206,7 +211,7 @@ export const masterService = defineService('pangu-master', {
       request: z.object({
         publishId: requestIdSchema,
         publications: z.array(
-          publicationSchema.extend({ overwrite: z.union([z.boolean(), z.literal('parts')]), ending: z.string().optional() }),
+          publicationSchema.extend({ overwrite: z.union([z.boolean(), z.literal('parts')]), ending: z.string().optional(), versioned: z.array(versionedFilesSchema).optional() }),
         ),
       }),
       access: ADMIN,

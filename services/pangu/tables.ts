@@ -52,6 +52,8 @@ export const inodes = pangu.table(
     owner: text('owner').notNull().default(''),
     createdAt: time('created_at').notNull().defaultNow(),
     modifiedAt: time('modified_at').notNull().defaultNow(),
+    /** The hash of the bytes, as given by the file's creator. It is outdated once `epoch` has grown (core/file-version.ts). */
+    digest: text('digest'),
     /** The path at which a hidden file appears when it is closed. */
     target: text('target'),
     /** When the inode was removed. A clone that is not published yet has a time in the future here (master/ops/random-clone.ts). */

@@ -1,16 +1,21 @@
 /** Base class for an attempt's outputs that are not sorted. Records are collected in blocks, which wait in a queue until `drain` writes them. */
 
+import type { Hash } from 'node:crypto';
 import { DECIMAL_BYTES_MAX, writeDecimal } from '../../datasets/core/bytes.ts';
 import { allocate } from '../../datasets/core/memory.ts';
 import type { PanguFile } from '../../pangu/contract.ts';
 import { type AttemptOutput, type OutputCounts, withWriteErrors } from './output.ts';
 
 const BLOCK_BYTES = 1 << 20;
+/** In base64 characters: 132 bits. */
+const HASH_LENGTH = 22;
 
 export abstract class BlockOutput implements AttemptOutput {
   protected block: Uint8Array = allocate(1 << 16);
   protected used = 0;
   protected recordsOut = 0;
+  /** Set if the file is closed with a digest, which becomes its version. */
+  protected readonly hash: Hash | undefined;
   readonly #file: PanguFile;
   readonly #queue: Uint8Array[] = [];
   #bytesOut = 0;
@@ -40,6 +45,7 @@ export abstract class BlockOutput implements AttemptOutput {
   async drain(): Promise<void> {
     for (let block = this.#queue.shift(); block; block = this.#queue.shift()) {
       const bytes = block;
+      this.hash?.update(bytes);
       await withWriteErrors(this.#file, () => this.#file.write(bytes));
       this.#bytesOut += bytes.length;
     }
@@ -56,7 +62,8 @@ export abstract class BlockOutput implements AttemptOutput {
     const tail = this.tail(this.#bytesOut);
     if (tail) this.#queue.push(tail);
     await this.drain();
-    await withWriteErrors(this.#file, () => this.#file.close());
+    const options = this.hash && { digest: `${this.hash.digest('base64url').slice(0, HASH_LENGTH)}.${this.recordsOut}` };
+    await withWriteErrors(this.#file, () => this.#file.close(options));
     return { bytesOut: this.#bytesOut, recordsOut: this.recordsOut };
   }
 

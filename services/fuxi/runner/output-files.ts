@@ -1,4 +1,5 @@
 /** An attempt's output to a file of the job's result: `key\tvalue\n` for each record of a module, or the unchanged bytes of a command. */
+import { createHash } from 'node:crypto';
 import { copyBytes, countNewlines } from '../../datasets/core/bytes.ts';
 import { BlockOutput } from './output-blocks.ts';
 
@@ -6,6 +7,8 @@ const TAB = 0x09;
 const NEWLINE = 0x0a;
 
 export class FilesOutput extends BlockOutput {
+  protected override readonly hash = createHash('sha256');
+
   record(key: Uint8Array, keyStart: number, keyEnd: number, value: Uint8Array, valueStart: number, valueEnd: number): void {
     const length = keyEnd - keyStart + valueEnd - valueStart + 2;
     if (this.used + length > this.block.length) this.startBlock(length);

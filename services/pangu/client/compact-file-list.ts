@@ -1,4 +1,4 @@
-import type { ManyFiles } from '../master-contract.ts';
+import type { ManyFiles, VersionedFiles } from '../master-contract.ts';
 
 interface Source {
   from: string;
@@ -22,4 +22,17 @@ export function compactFileList(files: Source[]): Source[] | ManyFiles {
   )
     return files;
   return { directory, names: files.map(({ from, name }) => [from.slice(directory.length), name]) };
+}
+
+/** Groups the files that have a version by their directory. */
+export function groupVersioned(files: readonly (Source & { version?: string | undefined })[]): VersionedFiles[] {
+  const groups = new Map<string, VersionedFiles>();
+  for (const { from, name, version } of files) {
+    if (version === undefined) continue;
+    const directory = from.slice(0, from.lastIndexOf('/') + 1);
+    const group = groups.get(directory) ?? { directory, names: [] };
+    groups.set(directory, group);
+    group.names.push([from.slice(directory.length), name, version]);
+  }
+  return [...groups.values()];
 }

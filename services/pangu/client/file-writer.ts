@@ -158,10 +158,10 @@ export class FileWriter implements PanguFile, ChunkRangeOwner {
     });
   }
 
-  close(): Promise<FileStat> {
+  close({ digest }: { digest?: string } = {}): Promise<FileStat> {
     if (this.#state === 'open') {
       this.#state = 'closing';
-      this.#stat = this.#enqueue(() => this.#close().catch((error) => this.#releaseAfterFailure(error)));
+      this.#stat = this.#enqueue(() => this.#close(digest).catch((error) => this.#releaseAfterFailure(error)));
       this.#stat.catch(() => {});
     }
     return this.#stat ?? Promise.reject(new PanguError('EBADF', `${this.path} was aborted`));
@@ -214,11 +214,11 @@ export class FileWriter implements PanguFile, ChunkRangeOwner {
     }).catch(() => {});
   }
 
-  async #close(): Promise<FileStat> {
+  async #close(digest: string | undefined): Promise<FileStat> {
     if (this.#run) this.#dispatch('seal');
     await this.#settled();
     await this.#nextAllocation?.catch(() => {}); // an unused pre-allocation must finish before the master cleans up
-    const stat = await this.#commit(true);
+    const stat = await this.#commit(true, digest);
     this.#state = 'closed';
     return { path: this.path, ...stat };
   }
@@ -239,11 +239,11 @@ export class FileWriter implements PanguFile, ChunkRangeOwner {
     throw error;
   }
 
-  async #commit(close: boolean) {
+  async #commit(close: boolean, digest?: string) {
     const chunks = [...this.#unreported.values()];
     this.#unreported.clear();
     try {
-      return await this.context.masters.commit({ file: this.file, chunks, close, epoch: this.#epoch });
+      return await this.context.masters.commit({ file: this.file, chunks, close, epoch: this.#epoch, digest });
     } catch (error) {
       const failure = this.#translateError(error);
       this.failed(failure);

@@ -12,14 +12,15 @@ export interface CloseRequest {
   readonly epoch: number;
   readonly chunk: string;
   readonly length: number;
+  readonly digest?: string | undefined;
 }
 
 /** Converts a `commit` request for the batched fast path; undefined unless it closes a file of one sealed chunk without lost replicas. */
-export function toCloseRequest({ file, chunks, close, epoch }: Request): CloseRequest | undefined {
+export function toCloseRequest({ file, chunks, close, epoch, digest }: Request): CloseRequest | undefined {
   const [written, ...more] = chunks;
   if (!close || !written || more.length > 0 || epoch === undefined) return undefined;
   const { chunk, offset, length, state, lost } = written;
-  return state === 'sealed' && offset === 0 && length > 0 && lost.length === 0 ? { file, epoch, chunk, length } : undefined;
+  return state === 'sealed' && offset === 0 && length > 0 && lost.length === 0 ? { file, epoch, chunk, length, digest } : undefined;
 }
 
 /**
@@ -43,10 +44,10 @@ async function closeAtPaths(db: Database, requests: CloseRequest[]): Promise<Map
     db,
     sql`
       with requested as materialized (
-        select * from jsonb_to_recordset(${JSON.stringify(requests)}::jsonb) as requested (file text, epoch bigint, chunk text, length bigint)
+        select * from jsonb_to_recordset(${JSON.stringify(requests)}::jsonb) as requested (file text, epoch bigint, chunk text, length bigint, digest text)
         where ${sql.raw(singleRowHint('file'))} order by file
       ), file as materialized (
-        select i.id, i.row_id, requested.chunk, requested.length from requested cross join lateral (
+        select i.id, i.row_id, requested.chunk, requested.length, requested.digest from requested cross join lateral (
           select i.id, i.ctid as row_id from pangu.inodes i
           where i.id = requested.file and i.type = 'file' and i.kind = 'append' and i.state = 'open' and i.deleted_at is null and i.target is null
             and i.epoch = requested.epoch and i.chunk_bytes >= requested.length
@@ -56,9 +57,9 @@ async function closeAtPaths(db: Database, requests: CloseRequest[]): Promise<Map
         update pangu.chunks c set "offset" = 0, length = file.length, state = 'sealed' from file
         where c.id = file.chunk and c.file = file.id and c.state = 'open' and c.length <= file.length
           and not exists (select 1 from pangu.chunks other where other.file = file.id and other.id <> c.id)
-        returning file.row_id, file.length
+        returning file.row_id, file.length, file.digest
       )
-      update pangu.inodes i set state = 'closed', writer = null, recovery_until = null, size = chunk.length, modified_at = now()
+      update pangu.inodes i set state = 'closed', writer = null, recovery_until = null, size = chunk.length, digest = chunk.digest, modified_at = now()
       from chunk where i.ctid = chunk.row_id
       returning ${INODE_COLUMNS}`,
   );

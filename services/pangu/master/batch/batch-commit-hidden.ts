@@ -8,6 +8,7 @@ interface HiddenFile {
   readonly id: string;
   readonly chunk: string;
   readonly length: number;
+  readonly digest: string | null;
   readonly target: string;
 }
 
@@ -42,10 +43,10 @@ function lockHidden(tx: Queryable, requests: readonly CloseRequest[]): Promise<H
     tx,
     sql`
       with requested as materialized (
-        select * from jsonb_to_recordset(${JSON.stringify(requests)}::jsonb) as requested (file text, epoch bigint, chunk text, length bigint)
+        select * from jsonb_to_recordset(${JSON.stringify(requests)}::jsonb) as requested (file text, epoch bigint, chunk text, length bigint, digest text)
         where ${sql.raw(singleRowHint('file'))} order by file
       )
-      select i.id, i.target, requested.chunk, requested.length from requested cross join lateral (
+      select i.id, i.target, requested.chunk, requested.length, requested.digest from requested cross join lateral (
         select i.id, i.target from pangu.inodes i
         where i.id = requested.file and i.type = 'file' and i.kind = 'append' and i.state = 'open' and i.deleted_at is null and i.target is not null
           and i.epoch = requested.epoch and i.chunk_bytes >= requested.length
@@ -92,23 +93,24 @@ async function removeReplaced(tx: Queryable, resolved: readonly ResolvedFile[]):
 }
 
 function moveToTargets(tx: Queryable, resolved: readonly ResolvedFile[]): Promise<Inode[]> {
-  const wanted = resolved.map(({ id, chunk, length, parent, name }) => ({ file: id, chunk, length, parent, name }));
+  const wanted = resolved.map(({ id, chunk, length, digest, parent, name }) => ({ file: id, chunk, length, digest, parent, name }));
   return rows<Inode>(
     tx,
     sql`
       with wanted as materialized (
-        select * from jsonb_to_recordset(${JSON.stringify(wanted)}::jsonb) as wanted (file text, chunk text, length bigint, parent text, name text)
+        select * from jsonb_to_recordset(${JSON.stringify(wanted)}::jsonb) as wanted (file text, chunk text, length bigint, digest text, parent text, name text)
         where ${sql.raw(singleRowHint('file'))} order by parent, name collate "C"
       ), chunk as (
         update pangu.chunks c set "offset" = 0, length = wanted.length, state = 'sealed' from wanted
         where c.id = wanted.chunk and c.file = wanted.file and c.state = 'open' and c.length <= wanted.length
           and not exists (select 1 from pangu.chunks other where other.file = wanted.file and other.id <> c.id)
-        returning wanted.file, wanted.length, wanted.parent, wanted.name
+        returning wanted.file, wanted.length, wanted.digest, wanted.parent, wanted.name
       ), file as materialized (
         select chunk.*, i.row_id from chunk cross join lateral (select i.ctid as row_id from pangu.inodes i where i.id = chunk.file limit 1) i
       )
       update pangu.inodes i
-      set state = 'closed', writer = null, recovery_until = null, size = file.length, modified_at = now(), parent = file.parent, name = file.name, target = null
+      set state = 'closed', writer = null, recovery_until = null, size = file.length, digest = file.digest, modified_at = now(),
+        parent = file.parent, name = file.name, target = null
       from file where i.ctid = file.row_id
       returning ${INODE_COLUMNS}`,
   );

@@ -39,13 +39,14 @@ export async function recordChunks(tx: Queryable, inode: Inode, chunks: Request<
  * Closes the file, and moves it to `destination` if given. Its lease epoch stays the same until the next writer. In the SQL, `tiles.whole` means that
  * all chunks are sealed and cover the file without gaps or overlaps. Errors: EINVAL.
  */
-export async function closeFile(tx: Queryable, file: string, destination?: { parent: string; name: string }): Promise<Inode> {
+export async function closeFile(tx: Queryable, file: string, { destination, digest }: { destination?: { parent: string; name: string } | undefined; digest?: string | undefined } = {}): Promise<Inode> {
   const moved = destination ? sql`, parent = ${destination.parent}, name = ${destination.name}, target = null` : sql``;
   const close = () =>
     rows<Inode>(
       tx,
       sql`
-        update pangu.inodes i set state = 'closed', writer = null, recovery_until = null, size = tiles.size, modified_at = now() ${moved}
+        update pangu.inodes i set state = 'closed', writer = null, recovery_until = null, size = tiles.size, modified_at = now(),
+          digest = ${digest ?? null} ${moved}
         from (
           select coalesce(sum(length), 0)::bigint as size, coalesce(bool_and(state = 'sealed' and "offset" = before), true) as whole
           from (

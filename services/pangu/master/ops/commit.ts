@@ -12,7 +12,7 @@ import { detachInode } from '../tree/tree.ts';
 
 /** Records a writer's chunks, and optionally closes the file. Idempotent, because it sets absolute values. A closed file is not changed. */
 export async function commit({ db, batched }: MasterContext, request: Request<'commit'>) {
-  const { file, chunks, close, epoch } = request;
+  const { file, chunks, close, epoch, digest } = request;
   const batchable = toCloseRequest(request);
   const closed = batchable && (batched ? await batched.close.add(batchable) : (await closeInBatch(db, [batchable]))[0]);
   if (closed) {
@@ -30,7 +30,7 @@ export async function commit({ db, batched }: MasterContext, request: Request<'c
     if (inode.state === 'closed') return statOf(inode);
     if (chunks.length > 0) await recordChunks(tx, inode, chunks);
     const destination = close && inode.target ? await clearTarget(tx, inode.target) : undefined;
-    const updated = close ? await closeFile(tx, file, destination) : await updateSize(tx, file);
+    const updated = close ? await closeFile(tx, file, { destination, digest }) : await updateSize(tx, file);
     faultPoint('commit.recorded');
     return statOf(updated);
   });

@@ -4,16 +4,17 @@ import { type Queryable, rows } from '../../../base/database.ts';
 import { faultPoint } from '../../../base/fault-points.ts';
 import { isPartName } from '../../../base/part-names.ts';
 import { PanguError } from '../../contract.ts';
+import { fileVersion } from '../../core/file-version.ts';
 import { checkName, formatPath, isWithin, type ParsedPath, parsePath } from '../../core/path.ts';
 import { checkFilePath } from '../../core/trash.ts';
-import type { ManyFiles } from '../../master-contract.ts';
+import type { ManyFiles, VersionedFiles } from '../../master-contract.ts';
 import type { MasterContext, Request } from '../context.ts';
 import { sealRemovedLogs } from '../logs/removed-logs.ts';
 import { transactOnce } from '../once.ts';
 import { trashRetentionMs } from '../settings.ts';
 import { type Child, childrenOf } from '../tree/children.ts';
 import { findInode, type Inode, inodeAtPath, parentOf, walkPaths } from '../tree/inodes.ts';
-import { avoidCachedPlans, checkSource, moveAll } from '../tree/move-files.ts';
+import { avoidCachedPlans, checkSource, findDirectory, moveAll } from '../tree/move-files.ts';
 import { lockQuotasForMove, lockTree } from '../tree/quotas.ts';
 import { moveToTrash } from '../tree/trash.ts';
 import { detachInode, insertDirectory, makeDirectories } from '../tree/tree.ts';
@@ -42,7 +43,7 @@ export async function publish(
   const replaced = await transactOnce(context.db, `publish:${publishId}`, PUBLISH_KEEP_MS, async (tx) => {
     await avoidCachedPlans(
       tx,
-      publications.reduce((sum, { files }) => sum + newNames(files).length, 0),
+      publications.reduce((sum, publication) => sum + newNames(publication).length, 0),
     );
     // Overwriting usually removes a directory with everything in it, which needs the lock on the tree.
     if (publications.some(({ overwrite }) => overwrite)) await lockTree(tx);
@@ -55,7 +56,8 @@ export async function publish(
     const moves: Move[] = files.map(({ from, parsed, into, name }, i) => {
       return { source: checkSource(inodeAtPath(found[directories.length + i]!, parsed, from), from), into, name };
     });
-    for (const [into, { files }] of publications.entries()) {
+    for (const [into, { files, versioned = [] }] of publications.entries()) {
+      for (const group of versioned) for (const move of await versionedMovesOf(tx, group, into)) moves.push(move);
       if (!Array.isArray(files)) for (const move of await movesOf(tx, files, into)) moves.push(move);
     }
     if (new Set(moves.map(({ source }) => source.id)).size < moves.length) throw new PanguError('EINVAL', 'a file is published twice');
@@ -68,7 +70,7 @@ export async function publish(
       if (existing && !overwrite) throw new PanguError('EEXIST', `${directory} exists`, { details: { path: formatPath(parsed.names) } });
       if (existing && moves.some(({ source }) => source.id === existing.id))
         throw new PanguError('EINVAL', `${directory} is one of the files to publish`);
-      if (existing && publications[i]!.useTrash && (await trashRetentionMs(tx)) > 0) {
+      if (existing && publications[i]!.useTrash && (await trashRetentionMs(tx)) > 0 && !(await isEmptiedBy(tx, existing, moves))) {
         await moveToTrash(tx, existing, parsed.names, owner, systemClock.nowMs());
       } else if (existing) {
         if (existing.type === 'directory') await lockQuotasForMove(tx, existing.parent, null);
@@ -108,18 +110,44 @@ async function movesOf(tx: Queryable, { directory, names }: ManyFiles, into: num
   return names.map(([from, name], i) => ({ source: checkSource(found[i], `${directory}${from}`), into, name }));
 }
 
-const newNames = (files: Publication['files']): string[] =>
-  Array.isArray(files) ? files.map(({ name }) => name) : files.names.map(([, name]) => name);
+/** Errors: ESTALE. `moveAll` detects a file that is written after this check. */
+async function versionedMovesOf(tx: Queryable, { directory, names }: VersionedFiles, into: number): Promise<Move[]> {
+  const parent = await findDirectory(tx, parsePath(directory).names);
+  const found = parent === undefined ? [] : await childrenOf(tx, parent, names.map(([name]) => name));
+  return names.map(([from, name, version], i) => {
+    const source = found[i];
+    if (source && fileVersion(source) === version) return { source, into, name };
+    const path = `${directory}${from}`;
+    throw new PanguError('ESTALE', `${path} ${source ? 'has changed' : 'does not exist any more'}`, { details: { path } });
+  });
+}
+
+/** Whether all entries of a replaced directory move on, so that the trash would get nothing to restore. */
+async function isEmptiedBy(tx: Queryable, directory: Inode, moves: readonly Move[]): Promise<boolean> {
+  const moved = moves.filter(({ source }) => source.parent === directory.id).length;
+  if (moved === 0) return false;
+  // The lock waits for transactions that are adding children. It needs the quota lock first, like every row lock.
+  await lockQuotasForMove(tx, directory.parent, null);
+  await tx.execute(sql`select from pangu.inodes where id = ${directory.id} for update`);
+  const [all] = await rows<{ count: number }>(tx, sql`select count(*)::int from pangu.inodes where parent = ${directory.id}`);
+  return all!.count === moved;
+}
+
+const newNames = ({ files, versioned = [] }: Publication): string[] => [
+  ...(Array.isArray(files) ? files.map(({ name }) => name) : files.names.map(([, name]) => name)),
+  ...versioned.flatMap(({ names }) => names.map(([, name]) => name)),
+];
 
 function checkPublications(publications: readonly Publication[], directories: readonly ParsedPath[]): void {
-  for (const { directory, files } of publications) {
-    const names = newNames(files);
+  for (const publication of publications) {
+    const { directory } = publication;
+    const names = newNames(publication);
     for (const name of names) checkName(name, directory);
     if (new Set(names).size < names.length) throw new PanguError('EINVAL', `${directory} would contain a name twice`);
   }
   for (const [i, inner] of directories.entries()) {
     if (inner.names.length === 0) throw new PanguError('EINVAL', 'the root directory cannot be published');
-    for (const name of newNames(publications[i]!.files)) checkFilePath([...inner.names, name]);
+    for (const name of newNames(publications[i]!)) checkFilePath([...inner.names, name]);
     const outer = directories.findIndex((other, j) => i !== j && isWithin(inner.names, other.names));
     if (outer >= 0) throw new PanguError('EINVAL', `${publications[i]!.directory} is inside ${publications[outer]!.directory}`);
   }

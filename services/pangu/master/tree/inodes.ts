@@ -2,6 +2,7 @@
 import { type SQL, sql } from 'drizzle-orm';
 import { type Database, type Queryable, retryConflicts, rows, TransactionConflict } from '../../../base/database.ts';
 import { CHUNK_BYTES_DEFAULT, PanguError } from '../../contract.ts';
+import { fileVersion } from '../../core/file-version.ts';
 import { type ParsedPath, parsePath } from '../../core/path.ts';
 import type { FileKind, FileState, InodeType } from '../../core/states.ts';
 
@@ -18,6 +19,7 @@ export interface Inode {
   replicas: number;
   minReplicas: number;
   epoch: number;
+  digest: string | null;
   writer: string | null;
   owner: string;
   createdAtMs: number;
@@ -28,7 +30,7 @@ export interface Inode {
 
 /** The columns of an `Inode`, for a table or alias `i`. */
 export const INODE_COLUMNS = sql.raw(`
-  i.id, i.parent, i.name, i.type, i.kind, i.state, i.size, i.reserved, i.chunk_bytes as "chunkBytes", i.replicas, i.min_replicas as "minReplicas", i.epoch, i.writer, i.owner, i.target, i.deleted_at is not null as "deleted",
+  i.id, i.parent, i.name, i.type, i.kind, i.state, i.size, i.reserved, i.chunk_bytes as "chunkBytes", i.replicas, i.min_replicas as "minReplicas", i.epoch, i.digest, i.writer, i.owner, i.target, i.deleted_at is not null as "deleted",
   (extract(epoch from i.created_at) * 1000)::float8 as "createdAtMs", (extract(epoch from i.modified_at) * 1000)::float8 as "modifiedAtMs"`);
 
 /**
@@ -41,8 +43,10 @@ export function singleRowHint(textColumn: string): string {
 
 export function statOf(inode: Inode) {
   const { id, type, kind, size, state, chunkBytes, replicas, owner } = inode;
+  const version = fileVersion(inode);
   return {
     id,
+    ...(version === undefined ? {} : { version }),
     type,
     kind,
     size,

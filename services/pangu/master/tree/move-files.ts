@@ -85,7 +85,7 @@ async function lookUp(
   return all;
 }
 
-async function findDirectory(tx: Queryable, names: readonly string[]): Promise<string | undefined> {
+export async function findDirectory(tx: Queryable, names: readonly string[]): Promise<string | undefined> {
   const [inodes] = await walkPaths(tx, [names]);
   return inodes![names.length]?.id;
 }
@@ -103,6 +103,8 @@ export async function moveAll(tx: Queryable, moves: readonly InodeMove[]): Promi
     id: source.id,
     from_parent: source.parent,
     from_name: source.name,
+    epoch: source.epoch,
+    size: source.size,
     parent,
     name,
   }));
@@ -110,8 +112,10 @@ export async function moveAll(tx: Queryable, moves: readonly InodeMove[]): Promi
     tx,
     sql`
       update pangu.inodes i set parent = m.parent, name = m.name
-      from jsonb_to_recordset(${JSON.stringify(list)}::jsonb) as m (id text, from_parent text, from_name text, parent text, name text)
-      where i.id = m.id and i.parent = m.from_parent and i.name = m.from_name returning i.id`,
+      from jsonb_to_recordset(${JSON.stringify(list)}::jsonb) as m (id text, from_parent text, from_name text, epoch bigint, size bigint, parent text, name text)
+      where i.id = m.id and i.parent = m.from_parent and i.name = m.from_name
+        and i.state = 'closed' and i.epoch = m.epoch and i.size = m.size
+      returning i.id`,
   );
-  if (moved.length !== moves.length) throw new TransactionConflict('a source moved');
+  if (moved.length !== moves.length) throw new TransactionConflict('a source was moved or written');
 }

@@ -1,0 +1,108 @@
+/**
+ * Lineage: what made each published output, and whether it is still up to date. An *output* is a directory, a prefix of objects, a SQL table or a
+ * partition. Its *record* describes its latest publication only, so a job that replaces the same output every day has one record.
+ *
+ * A caller gets the records of the outputs that it may read. `withheld` counts the others.
+ */
+import { z } from 'zod';
+import { defineService, idempotentMethod } from '../kuafu/contract.ts';
+
+export const LINEAGE_SERVICE = 'lineage';
+
+const textsSchema = z.record(z.string(), z.string());
+
+export const outputSchema = z.object({
+  /** `/a/b` for a directory, `oss://bucket/a/b` for a prefix, or the name of a SQL table. */
+  location: z.string().min(1).max(8192),
+  /** The values of the partition columns. Absent for a whole table. */
+  partition: textsSchema.optional(),
+});
+export type Output = z.output<typeof outputSchema>;
+
+/** `unknown`: nothing has changed as far as versions tell, but the output depends on something that has none. */
+export const FRESHNESS = ['fresh', 'unknown', 'stale'] as const;
+export type Freshness = (typeof FRESHNESS)[number];
+
+export const STALE_REASONS = ['outputChanged', 'outputGone', 'inputNew', 'inputChanged', 'inputGone', 'inputStale'] as const;
+export const UNKNOWN_REASONS = ['unversioned', 'untracked', 'inputUnknown'] as const;
+
+const reasonSchema = z.object({
+  kind: z.enum([...STALE_REASONS, ...UNKNOWN_REASONS]),
+  /** The file, table or output that the reason is about; for `untracked`, a sentence about a task. Absent if the caller may not read it. */
+  subject: z.string().optional(),
+  /** How many further files of the same input have this reason, but are not listed. */
+  more: z.int().optional(),
+});
+export type Reason = z.output<typeof reasonSchema>;
+
+export const runSchema = z.object({
+  job: z.string(),
+  quotaGroup: z.string(),
+  workflowId: z.string(),
+  runId: z.string(),
+  /** `date`, `period`, `isDated` and `parameters` are as in Shennong's record of the run. */
+  date: z.string(),
+  period: z.string(),
+  isDated: z.boolean(),
+  parameters: textsSchema,
+});
+export type Run = z.output<typeof runSchema>;
+
+export const recordSchema = runSchema.extend({
+  output: outputSchema,
+  /** A hash of the names and versions of the output's files, as they were published. */
+  version: z.string(),
+  publishedAtMs: z.number(),
+  task: z.string(),
+  /** `PlannedTask.programs` of the task and of its ancestors, by task. */
+  programs: z.record(z.string(), textsSchema),
+});
+export type LineageRecord = z.output<typeof recordSchema>;
+
+/** Freshness is about data alone. Only the holder of a job's document can tell whether its programs have changed. */
+const checkedRecordSchema = recordSchema.extend({ freshness: z.enum(FRESHNESS), reasons: z.array(reasonSchema) });
+export type CheckedRecord = z.output<typeof checkedRecordSchema>;
+
+const inputSchema = z.object({
+  /** The file pattern or the SQL table. Absent if the caller may not read it. */
+  source: z.string().optional(),
+  files: z.int(),
+  /** A hash of the names and versions of the files, as they were read. */
+  version: z.string(),
+  /** The recorded outputs among these files. */
+  outputs: z.array(outputSchema),
+});
+export type RecordedInput = z.output<typeof inputSchema>;
+
+const checkedRecordsSchema = z.object({ records: z.array(checkedRecordSchema), withheld: z.int() });
+
+const lineageSchema = z.object({
+  /** The outputs at, above or below the target. */
+  records: z.array(checkedRecordSchema.extend({ inputs: z.array(inputSchema) })),
+  /** The outputs that those were made from, directly or not. */
+  upstream: z.array(checkedRecordSchema.extend({ inputs: z.array(inputSchema) })),
+  /** The outputs that were made directly from the target. */
+  downstream: z.array(checkedRecordSchema),
+  withheld: z.int(),
+});
+export type Lineage = z.output<typeof lineageSchema>;
+
+/** Workers that have the database serve these calls. */
+export const lineageService = defineService('lineage', {
+  methods: {
+    /** The lineage of a file, directory, object, prefix, table or partition. Errors: PermissionDenied if the caller may not read it. */
+    describe: idempotentMethod({ request: outputSchema, response: lineageSchema, access: 'identified' }),
+    /** The records of a job, ordered by date and then by time of publication. `fromDate` and `toDate` are date prefixes, and both are included. */
+    recordsOfJob: idempotentMethod({
+      request: z.object({ job: z.string(), quotaGroup: z.string().optional(), fromDate: z.string().optional(), toDate: z.string().optional() }),
+      response: checkedRecordsSchema,
+      access: 'identified',
+    }),
+    /** For each output, the records whose tasks have read any version of it. They are not checked for freshness. */
+    readersOf: idempotentMethod({
+      request: z.object({ outputs: z.array(outputSchema).max(10_000) }),
+      response: z.object({ readers: z.array(z.array(recordSchema)), withheld: z.int() }),
+      access: 'identified',
+    }),
+  },
+});
