@@ -9,6 +9,7 @@ import { isSharedDirectoryPath } from '../../services/datasets/core/shared-path.
 import { type FileFinder, versionOf } from '../../services/datasets/files-contract.ts';
 import type { FileSource } from '../../services/fuxi/core/job.ts';
 import type { InputFile } from '../../services/fuxi/core/splits.ts';
+import { objectContentVersion } from '../../services/oss/files-contract.ts';
 import { CHUNK_BYTES_DEFAULT, type FileStat, type PanguClient } from '../../services/pangu/contract.ts';
 import { refuse } from './failures.ts';
 import type { FuxiServices } from './services.ts';
@@ -19,6 +20,8 @@ const HEARTBEAT_MS = 5_000;
 export interface PlannedFile extends InputFile {
   /** Version of the file at planning time. Readers fail if the path has a different version when they open it. */
   version?: string | undefined;
+  /** Files with equal content versions have equal bytes. Absent if unknown, as for `file://` and for files that are being written. */
+  contentVersion?: string | undefined;
   /** Modification time. Reveals changes that keep the size and the version, such as writes to a random-access file. */
   changedAtMs?: number | undefined;
   /** The file pattern that matched this file. */
@@ -77,9 +80,9 @@ export async function locateFiles(pangu: PanguClient, found: readonly FileStat[]
     found.entries(),
     LOCATE_CONCURRENCY,
     () => true,
-    async ([i, { path, id, size, modifiedAtMs, chunkBytes }]) => {
+    async ([i, { path, id, version, size, modifiedAtMs, chunkBytes }]) => {
       const chunks = size > 0 ? await locateChunks(pangu, path) : [];
-      files[i] = { path, size, splitBytes: chunkBytes, chunks, version: id, changedAtMs: modifiedAtMs };
+      files[i] = { path, size, splitBytes: chunkBytes, chunks, version: id, contentVersion: version, changedAtMs: modifiedAtMs };
       heartbeat(path);
     },
   );
@@ -93,7 +96,7 @@ export async function locateChunks(pangu: PanguClient, path: string): Promise<Pl
 
 async function findInBucket(files: FuxiServices['ossFiles'], pattern: string): Promise<PlannedFile[]> {
   const found = await findObjects(files, pattern, () => heartbeat(pattern));
-  return found.map((object) => ({ ...object, splitBytes: CHUNK_BYTES_DEFAULT, chunks: [] }));
+  return found.map((object) => ({ ...object, contentVersion: objectContentVersion(object), splitBytes: CHUNK_BYTES_DEFAULT, chunks: [] }));
 }
 
 /** Finds files in a directory that all nodes share. Such files have no data locality. */

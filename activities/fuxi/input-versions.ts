@@ -15,12 +15,18 @@ export function storeInputVersions(pangu: PanguClient, runId: string, task: Task
 
 function inputVersionsOf(task: Task, { files, sideInputs, tables }: TaskInputs): InputVersions[] {
   const patterns = new Map<string, Map<string, string | null>>();
-  for (const { pattern, path, contentVersion } of [files, ...Object.values(sideInputs), ...Object.values(tables).map((table) => table.files)].flat())
+  for (const { pattern, path, contentVersion } of [
+    files,
+    ...Object.values(sideInputs),
+    ...Object.values(tables).map((table) => table.files),
+  ].flat())
     if (pattern !== undefined) patterns.set(pattern, (patterns.get(pattern) ?? new Map()).set(path, contentVersion ?? null));
   const hidden = isCopyTask(task) ? { withHidden: true as const } : {};
   return [
     ...[...patterns].map(([pattern, versions]) => ({ source: { pattern, ...hidden }, files: [...versions] })),
-    ...Object.entries(task.tables ?? {}).flatMap(([name, source]) => ('sqlTable' in source ? [{ source, files: tableVersions(tables[name]!) }] : [])),
+    ...Object.entries(task.tables ?? {}).flatMap(([name, source]) =>
+      'sqlTable' in source ? [{ source, files: tableVersions(tables[name]!) }] : [],
+    ),
   ];
 }
 

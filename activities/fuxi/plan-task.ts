@@ -16,6 +16,7 @@ import { cutTask } from './cut-task.ts';
 import { refuse } from './failures.ts';
 import { type PlannedFile, versionsOf } from './find-input.ts';
 import { type FoundTable, findTaskTable, optionsOf, readTableFiles } from './find-tables.ts';
+import { storeInputVersions } from './input-versions.ts';
 import { planCopy } from './plan-copy.ts';
 import { planQuery, readTable } from './plan-query.ts';
 import { planStages } from './plan-stages.ts';
@@ -66,7 +67,8 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
   for (const each of stages ?? []) await makeDirectories(pangu, runId, each);
   const tasks = stages ? Object.fromEntries(await planStages(pangu, stages)) : { [name]: planned };
   const notes = [...(planned.notes ?? []), ...Object.values(tables).flatMap((table) => table.notes), ...cutNotes];
-  tasks[name] = { ...tasks[name]!, ...(notes.length > 0 ? { notes } : {}), fingerprints: found.fingerprints };
+  const inputs = await storeInputVersions(pangu, runId, task, found);
+  tasks[name] = { ...tasks[name]!, ...(notes.length > 0 ? { notes } : {}), fingerprints: found.fingerprints, inputs };
   return { tasks, ...(stages ? { stages: { [name]: stages } } : {}) };
 }
 

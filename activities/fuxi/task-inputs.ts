@@ -13,16 +13,19 @@ export interface TaskInputs {
   /** The tables that are not those of earlier tasks. */
   tables: Record<string, TableFiles>;
   fingerprints: Fingerprints;
+  /** The keys of `fingerprints` that cover a file without a content version, so that an equal fingerprint does not prove equal bytes. */
+  unversioned: string[];
 }
+
+type FileIdentity = Pick<PlannedFile, 'path' | 'pattern' | 'size' | 'version' | 'contentVersion' | 'changedAtMs'>;
 
 /** In base64 characters: 96 bits make a collision negligible and keep the plan small. */
 const FINGERPRINT_LENGTH = 16;
 
 /** Finds a task's main input, side inputs and tables, and fingerprints them. Failures: InputNotFound. */
 export async function findTaskInputs(services: InputServices, task: Task): Promise<TaskInputs> {
-  const { name, input, program } = task;
-  const isCopy = 'operator' in program && program.operator === 'copy';
-  const files = input.kind === 'files' ? await findInput(services, name, input.sources, isCopy) : [];
+  const { name, input } = task;
+  const files = input.kind === 'files' ? await findInput(services, name, input.sources, isCopyTask(task)) : [];
   const sideInputs: TaskInputs['sideInputs'] = {};
   for (const [side, { sources }] of Object.entries(task.sideInputs ?? {})) sideInputs[side] = await findInput(services, name, sources);
 
@@ -30,8 +33,12 @@ export async function findTaskInputs(services: InputServices, task: Task): Promi
   const add = (source: string, identity: unknown[]): void => {
     hashes.set(source, (hashes.get(source) ?? createHash('sha256')).update(JSON.stringify(identity)));
   };
-  const addFiles = (found: readonly PlannedFile[]): void => {
-    for (const { pattern, path, size, version, changedAtMs } of found) add(pattern ?? path, [path, size, version, changedAtMs]);
+  const unversioned = new Set<string>();
+  const addFiles = (found: readonly FileIdentity[]): void => {
+    for (const { path, pattern = path, size, version, contentVersion, changedAtMs } of found) {
+      add(pattern, contentVersion === undefined ? [path, size, version, changedAtMs] : [path, contentVersion]);
+      if (contentVersion === undefined) unversioned.add(pattern);
+    }
   };
   addFiles([files, ...Object.values(sideInputs)].flat());
   const tables: TaskInputs['tables'] = {};
@@ -42,10 +49,12 @@ export async function findTaskInputs(services: InputServices, task: Task): Promi
     if ('sqlTable' in source) add(`the table ${source.sqlTable}`, [reading, files.map(({ path }) => path)]);
     else addFiles(files);
   }
-  for (const path of programFiles(task)) add(path, await programVersion(services.pangu, path));
+  for (const path of programFiles(task)) addFiles([await findProgramFile(services.pangu, path)]);
   const fingerprints = [...hashes].map(([source, hash]) => [source, hash.digest('base64url').slice(0, FINGERPRINT_LENGTH)]);
-  return { files, sideInputs, tables, fingerprints: Object.fromEntries(fingerprints) };
+  return { files, sideInputs, tables, fingerprints: Object.fromEntries(fingerprints), unversioned: [...unversioned] };
 }
+
+export const isCopyTask = ({ program }: Task): boolean => 'operator' in program && program.operator === 'copy';
 
 /** The files in Pangu that hold a task's code. The uploaded archive `programs` is left out, because its name is the hash of its content. */
 function programFiles({ program, package: archive, image }: Task): string[] {
@@ -54,12 +63,12 @@ function programFiles({ program, package: archive, image }: Task): string[] {
 }
 
 /** Returns the metadata that identifies a version of a program file. A missing file is not an error here: the attempt that needs it reports it. */
-async function programVersion(pangu: PanguClient, path: string): Promise<unknown[]> {
+async function findProgramFile(pangu: PanguClient, path: string): Promise<FileIdentity> {
   try {
-    const { id, size, modifiedAtMs } = await pangu.stat(path);
-    return [id, size, modifiedAtMs];
+    const { id, version, size, modifiedAtMs } = await pangu.stat(path);
+    return { path, size, version: id, contentVersion: version, changedAtMs: modifiedAtMs };
   } catch (error) {
-    if (hasCode(error, 'ENOENT', 'ENOTDIR', 'EINVAL', 'ENAMETOOLONG')) return [];
+    if (hasCode(error, 'ENOENT', 'ENOTDIR', 'EINVAL', 'ENAMETOOLONG')) return { path, size: 0 };
     throw error;
   }
 }

@@ -94,7 +94,12 @@ export const lineageService = defineService('lineage', {
     describe: idempotentMethod({ request: outputSchema, response: lineageSchema, access: 'identified' }),
     /** The records of a job, ordered by date and then by time of publication. `fromDate` and `toDate` are date prefixes, and both are included. */
     recordsOfJob: idempotentMethod({
-      request: z.object({ job: z.string(), quotaGroup: z.string().optional(), fromDate: z.string().optional(), toDate: z.string().optional() }),
+      request: z.object({
+        job: z.string(),
+        quotaGroup: z.string().optional(),
+        fromDate: z.string().optional(),
+        toDate: z.string().optional(),
+      }),
       response: checkedRecordsSchema,
       access: 'identified',
     }),

@@ -56,6 +56,9 @@ export interface PrefixPublication {
   readonly files: readonly { readonly from: string; readonly name: string }[];
 }
 
+/** Identifies the bytes of an object that `list` has returned, by its size and the ETag in its `version`. An equal upload keeps it. */
+export const objectContentVersion = ({ size, version }: { size: number; version: string }): string => `${version.split(' ')[1]}:${size}`;
+
 const objectFields = { bucket: z.string().min(1), key: z.string().min(1) };
 
 export const ossFilesService = defineService('oss-files', {

@@ -269,7 +269,9 @@ class Client implements PanguClient {
     });
     const count = publications.reduce((sum, { files }) => sum + files.length, 0);
     const timeoutMs = MASTER_TIMEOUT_MS + count * PUBLISH_MS_PER_FILE;
-    const plain = wanted.flatMap(({ overwrite, versioned, ending: _, ...others }) => (overwrite === 'parts' || versioned.length > 0 ? [] : [{ ...others, overwrite }]));
+    const plain = wanted.flatMap(({ overwrite, versioned, ending: _, ...others }) =>
+      overwrite === 'parts' || versioned.length > 0 ? [] : [{ ...others, overwrite }],
+    );
     if (plain.length === wanted.length && Object.keys(changes).length === 0) {
       await this.#masters.publish({ publishId, publications: plain }, { timeoutMs });
     } else {

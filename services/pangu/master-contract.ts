@@ -173,7 +173,13 @@ export const masterService = defineService('pangu-master', {
     }),
     /** Records what was written. `close` also closes the file: unrecorded chunks are deleted, and a file written in mode `w` appears at its path. */
     commit: idempotentMethod({
-      request: z.object({ file: idSchema, chunks: z.array(writtenChunkSchema), close: z.boolean(), epoch: leaseFields.epoch, digest: digestSchema.optional() }),
+      request: z.object({
+        file: idSchema,
+        chunks: z.array(writtenChunkSchema),
+        close: z.boolean(),
+        epoch: leaseFields.epoch,
+        digest: digestSchema.optional(),
+      }),
       response: statSchema,
       access: BY_FILE_ID,
     }),
@@ -211,7 +217,11 @@ export const masterService = defineService('pangu-master', {
       request: z.object({
         publishId: requestIdSchema,
         publications: z.array(
-          publicationSchema.extend({ overwrite: z.union([z.boolean(), z.literal('parts')]), ending: z.string().optional(), versioned: z.array(versionedFilesSchema).optional() }),
+          publicationSchema.extend({
+            overwrite: z.union([z.boolean(), z.literal('parts')]),
+            ending: z.string().optional(),
+            versioned: z.array(versionedFilesSchema).optional(),
+          }),
         ),
       }),
       access: ADMIN,

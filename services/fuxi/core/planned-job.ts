@@ -1,6 +1,7 @@
 /** The types of a job's plan, which the activity `planJob` returns, and of the finished tasks that a failed run keeps for a retry. */
 import type { Splits } from '../../datasets/contract.ts';
 import type { BatchRequest, FailedInstance, InstanceValues, SideInputs, TaskInput, TaskProgress, Winners } from '../contract.ts';
+import type { StoredInputs } from '../inputs-contract.ts';
 import type { Task } from './job.ts';
 import type { JobLinks } from './link-tables.ts';
 
@@ -33,6 +34,8 @@ export interface PlannedTask extends InstanceInputs {
   inputFiles: number;
   /** Identify the inputs as they were when the job was planned. Plans of older versions have none. */
   fingerprints?: Fingerprints;
+  /** The versions of the files and SQL tables that the task reads, for lineage. Plans of older versions have none. */
+  inputs?: StoredInputs;
   /** Notices for the user; see `JobProgress`. */
   notes?: string[];
 }

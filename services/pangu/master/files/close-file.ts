@@ -39,7 +39,11 @@ export async function recordChunks(tx: Queryable, inode: Inode, chunks: Request<
  * Closes the file, and moves it to `destination` if given. Its lease epoch stays the same until the next writer. In the SQL, `tiles.whole` means that
  * all chunks are sealed and cover the file without gaps or overlaps. Errors: EINVAL.
  */
-export async function closeFile(tx: Queryable, file: string, { destination, digest }: { destination?: { parent: string; name: string } | undefined; digest?: string | undefined } = {}): Promise<Inode> {
+export async function closeFile(
+  tx: Queryable,
+  file: string,
+  { destination, digest }: { destination?: { parent: string; name: string } | undefined; digest?: string | undefined } = {},
+): Promise<Inode> {
   const moved = destination ? sql`, parent = ${destination.parent}, name = ${destination.name}, target = null` : sql``;
   const close = () =>
     rows<Inode>(

@@ -113,7 +113,14 @@ async function movesOf(tx: Queryable, { directory, names }: ManyFiles, into: num
 /** Errors: ESTALE. `moveAll` detects a file that is written after this check. */
 async function versionedMovesOf(tx: Queryable, { directory, names }: VersionedFiles, into: number): Promise<Move[]> {
   const parent = await findDirectory(tx, parsePath(directory).names);
-  const found = parent === undefined ? [] : await childrenOf(tx, parent, names.map(([name]) => name));
+  const found =
+    parent === undefined
+      ? []
+      : await childrenOf(
+          tx,
+          parent,
+          names.map(([name]) => name),
+        );
   return names.map(([from, name, version], i) => {
     const source = found[i];
     if (source && fileVersion(source) === version) return { source, into, name };

@@ -1,0 +1,1 @@
+ALTER TABLE "pangu"."inodes" ADD COLUMN "digest" text;
