@@ -5,9 +5,19 @@
  * A caller gets the records of the outputs that it may read. `withheld` counts the others.
  */
 import { z } from 'zod';
+import { FeitianError } from '../base/errors.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 
 export const LINEAGE_SERVICE = 'lineage';
+
+export const LINEAGE_CODES = [
+  'InvalidTarget', // not a path in Pangu or OSS, nor the name of a table
+  'OutputChanged', // a publication meant to leave an output as it was, but somebody has changed it meanwhile
+] as const;
+
+export class LineageError extends FeitianError<(typeof LINEAGE_CODES)[number]> {
+  static readonly codes = LINEAGE_CODES;
+}
 
 const textsSchema = z.record(z.string(), z.string());
 
@@ -89,6 +99,7 @@ export type Lineage = z.output<typeof lineageSchema>;
 
 /** Workers that have the database serve these calls. */
 export const lineageService = defineService('lineage', {
+  errors: LineageError,
   methods: {
     /** The lineage of a file, directory, object, prefix, table or partition. Errors: PermissionDenied if the caller may not read it. */
     describe: idempotentMethod({ request: outputSchema, response: lineageSchema, access: 'identified' }),

@@ -72,7 +72,7 @@ function documentIn(root: string): object {
 function plan(document: object, runId: string, retryOf?: string): Promise<PlannedJob> {
   const parsed = parseJob({ ...document, ...(retryOf ? { retryOf } : {}) });
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems));
-  const ossFiles = { list: async () => ({ objects: [{ key: 'object', size: 4, version: String(objectVersion) }] }) };
+  const ossFiles = { list: async () => ({ objects: [{ key: 'object', size: 4, version: `null etag${objectVersion} 0` }] }) };
   const services = { pangu: cluster.pangu, sharedFiles: new SharedFiles([shared]), ossFiles } as unknown as FuxiServices;
   return new MockActivityEnvironment().run(createPlanJob(services), { runId, job: parsed.job });
 }

@@ -94,7 +94,9 @@ test('ten thousand files are kept within seconds, and the trash gets no empty di
     insert into pangu.inodes (id, parent, name, type, state, epoch, digest)
     select 'many' || i, ${id}, i, 'file', 'closed', 1, i from generate_series(0, 9999) i`);
   const files = Array.from({ length: 10_000 }, (_, i) => ({ from: `/many/${i}`, name: `part-${i}`, version: `${i}` }));
+  const startMs = performance.now();
   await pangu.publish(newId(), [{ directory: '/many', files, overwrite: true, useTrash: true }]);
+  expect(performance.now() - startMs).toBeLessThan(5_000);
   expect(await versionOf('/many/part-9999')).toBe('9999');
   expect(await pangu.glob('/.trash/*/*/many', { directories: true })).toEqual([]);
-}, 10_000);
+});

@@ -108,14 +108,14 @@ export async function moveAll(tx: Queryable, moves: readonly InodeMove[]): Promi
     parent,
     name,
   }));
-  const moved = await rows(
+  // Writes are detected in `returning`. As conditions, they would make Postgres expect few rows and join in quadratic time.
+  const moved = await rows<{ isUnchanged: boolean }>(
     tx,
     sql`
       update pangu.inodes i set parent = m.parent, name = m.name
       from jsonb_to_recordset(${JSON.stringify(list)}::jsonb) as m (id text, from_parent text, from_name text, epoch bigint, size bigint, parent text, name text)
       where i.id = m.id and i.parent = m.from_parent and i.name = m.from_name
-        and i.state = 'closed' and i.epoch = m.epoch and i.size = m.size
-      returning i.id`,
+      returning i.state = 'closed' and i.epoch = m.epoch and i.size = m.size as "isUnchanged"`,
   );
-  if (moved.length !== moves.length) throw new TransactionConflict('a source was moved or written');
+  if (moved.filter(({ isUnchanged }) => isUnchanged).length !== moves.length) throw new TransactionConflict('a source was moved or written');
 }
