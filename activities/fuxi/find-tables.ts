@@ -1,10 +1,12 @@
 /** Finds the files and the columns of the tables that tasks read: files, SQL tables, and the tables of earlier tasks. */
 import { heartbeat } from '@temporalio/activity';
+import { hasCode } from '../../services/base/errors.ts';
 import type { TableFormat, TableOptions, TableReading } from '../../services/datasets/contract.ts';
 import { describeReading } from '../../services/datasets/core/describe-reading.ts';
 import { attemptPath, NO_WINNER, outputDirectory } from '../../services/fuxi/contract.ts';
 import type { TableSource, Task } from '../../services/fuxi/core/job.ts';
 import type { TaskTable } from '../../services/fuxi/core/planned-job.ts';
+import { selectFiles } from '../../services/fuxi/core/table-partitions.ts';
 import { winningAttempt } from '../../services/fuxi/core/winners.ts';
 import type { TableInput } from '../../services/fuxi/sql-contract.ts';
 import { CHUNK_BYTES_DEFAULT } from '../../services/pangu/contract.ts';
@@ -33,8 +35,12 @@ export async function findTableFiles(services: InputServices, task: string, sour
   if (!table) throw refuse('InputNotFound', `task ${task}: there is no earlier task and no SQL table "${source.sqlTable}"`);
   if ('query' in table)
     throw refuse('InvalidJob', `task ${task}: ${source.sqlTable} is a view, and a job reads only tables; put its query into the task`);
-  const files = table.files.map(({ path, size }) => ({ path, size, splitBytes: CHUNK_BYTES_DEFAULT, chunks: [] }));
-  return { files, reading: { columns: table.columns } };
+  try {
+    const files = selectFiles(table, source).map(({ path, size }) => ({ path, size, splitBytes: CHUNK_BYTES_DEFAULT, chunks: [] }));
+    return { files, reading: { columns: table.columns } };
+  } catch (error) {
+    throw hasCode(error, 'InvalidJob') ? refuse('InvalidJob', `task ${task}: ${error.reason}`) : error;
+  }
 }
 
 /** Detects the format, and infers the columns, of the table `name` of a task. Failures: InputCorrupt, InvalidJob. */

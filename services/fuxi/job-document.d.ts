@@ -117,6 +117,8 @@ export interface JobInput {
   /** Such as `/sales/*.csv` or `oss://bucket/sales`. */
   path?: string;
   table?: string;
+  /** The task gets only the rows of `table` with these values of partition columns. */
+  partition?: Record<string, string | number>;
   /** @default detected for a program that reads tables, and `lines` for others */
   format?: 'lines' | 'file' | 'csv' | 'json' | 'parquet';
   options?: JobTableOptions;

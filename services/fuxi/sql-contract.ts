@@ -7,6 +7,7 @@ import type { Job } from './core/job.ts';
 import type { JobLinks } from './core/link-tables.ts';
 import type { RowGroupSize } from './core/row-ranges.ts';
 import type { QueryPlan, QueryTablePlan } from './query-contract.ts';
+import type { ColumnCondition } from './tables-contract.ts';
 
 /** Files of an input, as the plan of a job lists them. */
 export interface TableInput extends Pick<SplitsFile, 'files' | 'versions'> {
@@ -38,8 +39,10 @@ export interface TaskStages {
 
 export type CutTask = (query: TaskQuery) => Promise<TaskStages>;
 
-/** What a query names as a table: files of the cluster, or a `name`, which is `table` in the catalogue. */
-export type NamedTable = { path: string; format?: TableFormat; options?: object } | { name: string; table: string };
+/** What a query names as a table: files of the cluster, or a `name`, which is `table` in the catalogue. `filters` are those of a `SqlTableSource`. */
+export type NamedTable =
+  | { path: string; format?: TableFormat; options?: object }
+  | { name: string; table: string; filters?: ColumnCondition[][] };
 
 /** The tables by the identifiers that `sql` has for them. `sql` is absent if the query needed no change. */
 export interface NamedTables {

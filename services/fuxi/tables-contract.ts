@@ -14,6 +14,26 @@ export interface TableRows {
   columns: TableColumn[];
 }
 
+export interface PartitionedRows extends TableRows {
+  /** `partition` has the file's values of the partition columns, as text. */
+  files: { path: string; size: number; partition: (string | null)[] }[];
+  /** The names of the partition columns. */
+  partitionedBy: string[];
+}
+
+/** A constant of a query: `'eu'`, `date '2026-01-31'` or `7`. */
+export interface SqlLiteral {
+  kind: 'text' | 'date' | 'integer';
+  text: string;
+}
+
+/** A comparison of a column with constants. An equality is `in` with one value. */
+export interface ColumnCondition {
+  column: string;
+  operator: 'in' | 'between' | '<' | '<=' | '>' | '>=';
+  values: SqlLiteral[];
+}
+
 export interface TableLoad {
   destination: TableDestination;
   rows: TableRows;
@@ -32,7 +52,7 @@ export interface LoadedTable {
 /** Methods throw a DatasetError for what no retry can fix. */
 export interface SqlTables {
   /** The current version of a table, or the query of a view. Undefined if there is none. */
-  read(name: string): Promise<(TableRows & { version: number }) | { query: string } | undefined>;
+  read(name: string): Promise<(PartitionedRows & { version: number }) | { query: string } | undefined>;
   /** Why rows with these columns can't go there. Called while a job is planned; without `columns` if they aren't known yet. */
   loadProblem(destination: TableDestination, columns?: TableColumn[]): Promise<string | undefined>;
   /** Checks the rows and writes them as the table's new files, below `directory`. The caller removes that directory in the end. */

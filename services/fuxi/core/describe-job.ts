@@ -2,6 +2,7 @@
 import { outputsOf } from '../contract.ts';
 import type { TableDestination } from '../tables-contract.ts';
 import type { FileSource, Job, OneDestination, TableSource, Task } from './job.ts';
+import { describeSqlTable } from './table-partitions.ts';
 
 const SQL_SHOWN_MAX = 100;
 
@@ -41,7 +42,13 @@ function pipesInto({ name, input, sideInputs, tables = {}, forEach }: Task): Pip
   const fromTable = ([port, source]: [string, TableSource]): PipeDescription[] =>
     'files' in source
       ? fromFiles(port, source.files, source.format ?? 'table')
-      : [{ from: 'task' in source ? `${source.task}:output` : `SQL table ${source.sqlTable}`, to: `${name}:${port}`, carries: 'table' }];
+      : [
+          {
+            from: 'task' in source ? `${source.task}:output` : `SQL table ${describeSqlTable(source)}`,
+            to: `${name}:${port}`,
+            carries: 'table',
+          },
+        ];
   return [
     ...Object.entries({ input, ...sideInputs }).flatMap(([port, each]) =>
       each.kind === 'files' ? fromFiles(port, each.sources, each.format.kind) : [],

@@ -3,7 +3,7 @@ import type { Problem } from '../../base/problems.ts';
 import type { InputFormat, TableFormat } from '../../datasets/contract.ts';
 import type { Binding, LibraryRequest } from '../contract.ts';
 import { outputsOf, type Program, type Resources, type Shuffle, type TableOptions } from '../contract.ts';
-import type { TableDestination } from '../tables-contract.ts';
+import type { ColumnCondition, TableDestination } from '../tables-contract.ts';
 import type { ForEach } from './for-each.ts';
 import type { TaskPublication } from './planned-job.ts';
 import type { JobPrerequisites } from './run-fields.ts';
@@ -23,8 +23,16 @@ export interface FilesInput {
   table?: TableOptions;
 }
 
+export interface SqlTableSource {
+  sqlTable: string;
+  /** The task gets only the rows with these values of partition columns. */
+  partition?: Record<string, string>;
+  /** For each reference to the table in the task's query, the conditions that its rows must meet. @default the query can read all rows */
+  filters?: ColumnCondition[][];
+}
+
 /** Where a table comes from. The format of files is detected if it is not given. */
-export type TableSource = { task: string } | { sqlTable: string } | { files: FileSource[]; format?: TableFormat; options?: TableOptions };
+export type TableSource = { task: string } | SqlTableSource | { files: FileSource[]; format?: TableFormat; options?: TableOptions };
 
 export type TaskSource = { kind: 'none' } | FilesInput | { kind: 'shuffle'; from: string[] };
 

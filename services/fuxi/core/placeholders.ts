@@ -59,7 +59,7 @@ const FIELDS_WITH_PLACEHOLDERS =
   /^(tasks\.[^.]+\.(run\.(command\[\d+\]|sql|options\.to)|(in|out)put(\.path|\.table)?|checks\.sql(\[\d+\])?)|pipes\[\d+\]\.\w+\.filePattern|after\.(jobs|files)\[\d+\])$/;
 
 /** Fields that nothing interprets, so they can take any value. */
-const DATA_FIELDS = /^tasks\.[^.]+\.(env\.|output\.partition\.|forEach[.[])/;
+const DATA_FIELDS = /^tasks\.[^.]+\.(env\.|(in|out)put\.partition\.|forEach[.[])/;
 
 /** Rejects an unquoted date placeholder, because SQL evaluates 2026-03-01 as a subtraction. */
 function assertQuoted(sql: string): void {

@@ -13,6 +13,7 @@ import { ANY_PATH } from './task-fields.ts';
 
 const ENDINGS: Readonly<Record<TableFormat, string>> = { csv: '.csv', json: '.json', parquet: '.parquet' };
 const NO_DATE = 'has {date} or {hour}, but the job has no date; add a "timezone" or a "date" to it';
+const PARTITION_OF_PATH = 'is for a "table"; for files, put the value into the "path"';
 export const NO_TABLE_OUTPUT = 'gives no table; only "sql", "python", "typescript" and a "command" with "stdout" do';
 
 export function expandShortForms(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
@@ -42,12 +43,25 @@ function addInput(task: Task, given: NonNullable<TaskSpec['input']>, names: stri
   if (typeof given === 'string' && names.includes(given)) return setTable({ task: given });
   if (typeof given === 'string' && !ANY_PATH.test(given))
     return refuse(at, `there is no task "${given}"; the tasks are ${names.join(', ')}. For a SQL table, write { "table": "${given}" }`);
-  const { path, table, format, options } = typeof given === 'string' ? ({ path: given } as Exclude<typeof given, string>) : given;
-  if (table !== undefined) return format || options ? refuse(at, '"format" and "options" are for a "path"') : setTable({ sqlTable: table });
+  const { path, table, partition, format, options } =
+    typeof given === 'string' ? ({ path: given } as Exclude<typeof given, string>) : given;
+  if (table !== undefined && (format || options)) return refuse(at, '"format" and "options" are for a "path"');
+  if (table !== undefined) return setTable({ sqlTable: table, ...partitionField(partition, at, refuse) });
+  if (partition) refuse(`${at}.partition`, PARTITION_OF_PATH);
   if (readsTables(task.program) && format === undefined)
     return setTable({ files: [{ filePattern: path! }], ...(options ? { options } : {}) });
   const source = { filePattern: path!, format: format ?? 'lines', ...(options ? { table: options } : {}) };
   addFiles(task, source, at, (_, message) => refuse(at, message));
+}
+
+function partitionField(
+  given: Record<string, string | number> = {},
+  at: string,
+  refuse: ReportProblem,
+): { partition?: Record<string, string> } {
+  if (mentionsDate(given)) refuse(`${at}.partition`, NO_DATE);
+  const values = Object.entries(given).map(([column, value]) => [column, String(value)]);
+  return values.length > 0 ? { partition: Object.fromEntries(values) } : {};
 }
 
 function addDestination(task: Task, given: NonNullable<TaskSpec['output']>, at: string, refuse: ReportProblem): void {
@@ -59,12 +73,10 @@ function addDestination(task: Task, given: NonNullable<TaskSpec['output']>, at: 
     if (rest.format || overwrite !== undefined)
       refuse(at, '"format" and "overwrite" are for a "path"; a table or its partition is always replaced');
     if (!writesTable(task.program)) refuse(at, `is a table, but ${task.name} ${NO_TABLE_OUTPUT}`);
-    const values = Object.entries(partition ?? {}).map(([column, value]) => [column, String(value)]);
-    if (mentionsDate(partition ?? {})) refuse(`${at}.partition`, NO_DATE);
-    task.load = { table, ...(values.length > 0 ? { partition: Object.fromEntries(values) } : {}) };
+    task.load = { table, ...partitionField(partition, at, refuse) };
     return;
   }
-  if (partition) refuse(`${at}.partition`, 'is for a "table"; for files, put the value into the "path"');
+  if (partition) refuse(`${at}.partition`, PARTITION_OF_PATH);
   if (mentionsDate(path)) return refuse(at, NO_DATE);
   const format = rest.format ?? (writesTable(task.program) ? 'parquet' : undefined);
   const refuseHere: ReportProblem = (_, message) => refuse(at, message);

@@ -13,6 +13,7 @@ const sqlTableSchema = z
   .string()
   .regex(/^([^\s./\\"]+\.)?[^\s./\\"]+$/, 'must be the name of a SQL table, such as "totals" or "sales.totals"')
   .toLowerCase();
+const partitionSchema = z.record(z.string().min(1), z.union([z.string(), z.int()], { error: 'must be text or a whole number' }));
 
 const hasOneOf =
   (...names: string[]) =>
@@ -26,12 +27,13 @@ export const inputSchema = z.union(
       .strictObject({
         path: pathSchema.optional(),
         table: sqlTableSchema.optional(),
+        partition: partitionSchema.optional(),
         format: z.enum(['lines', 'file', ...TABLE_FORMATS], { error: mustBeOneOf(['lines', 'file', ...TABLE_FORMATS]) }).optional(),
         options: tableOptionsSchema.optional(),
       })
       .refine(hasOneOf('path', 'table'), 'must have either a "path" or a "table"'),
   ],
-  { error: 'must be the name of a task, a path, { "path", "format"? } or { "table" }' },
+  { error: 'must be the name of a task, a path, { "path", "format"? } or { "table", "partition"? }' },
 );
 
 export const outputSchema = z.union(
@@ -43,7 +45,7 @@ export const outputSchema = z.union(
         format: tableFormatSchema.optional(),
         overwrite: z.boolean().optional(),
         table: sqlTableSchema.optional(),
-        partition: z.record(z.string().min(1), z.union([z.string(), z.int()], { error: 'must be text or a whole number' })).optional(),
+        partition: partitionSchema.optional(),
       })
       .refine(hasOneOf('path', 'table'), 'must have either a "path" or a "table"'),
   ],

@@ -51,6 +51,10 @@ async function sourceOf(job: Job, task: Task, named: NamedTable, connection: Duc
       ...(options?.data ? { options: options.data } : {}),
     };
   }
+  const filters = named.filters ? { filters: named.filters } : {};
+  const input = named.name === 'input' && !task.checksOf ? task.tables?.input : undefined;
+  // Fewer files would change which rows each of several instances gets.
+  if (input && 'sqlTable' in input && named.filters && task.instances === 'auto' && !task.isBatched) return { ...input, ...filters };
   const piped = ['input', ...Object.keys({ ...task.sideInputs, ...task.tables })];
   if (piped.some((name) => name.toLowerCase() === named.name) && !(named.name === 'input' && task.checksOf)) return undefined;
   const [source, other] = tasksNamed(job, task, named.name);
@@ -58,5 +62,5 @@ async function sourceOf(job: Job, task: Task, named: NamedTable, connection: Duc
   if (source !== undefined) return { task: source };
   const isBuiltIn =
     /^(duckdb|pg|sqlite|pragma)_/.test(named.name) && !(await queryProblem(connection, `from ${quotedName(named.name)}`, false));
-  return isBuiltIn ? undefined : { sqlTable: named.table };
+  return isBuiltIn ? undefined : { sqlTable: named.table, ...filters };
 }

@@ -13,7 +13,7 @@ import { DatasetError } from '../../datasets/contract.ts';
 import type { LoadedTable, SqlTables, TableLoad } from '../../fuxi/tables-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { SqlError } from '../contract.ts';
-import { isSameLayout, type TableLayout } from '../core/load-target.ts';
+import { isSameLayout, partitionColumns, type TableLayout } from '../core/load-target.ts';
 import { jobTableName } from '../core/table-name.ts';
 import { sqlErrorOf } from '../engine/errors.ts';
 import { interruptOn } from '../interrupt-on.ts';
@@ -73,7 +73,8 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
       if (table.query !== null) return { query: table.query };
       return {
         version: table.version,
-        files: table.files.map(({ path, size }) => ({ path, size })),
+        files: table.files.map(({ path, size, partition }) => ({ path, size, partition })),
+        partitionedBy: partitionColumns(table).map(({ name }) => name),
         columns: table.columns.map(({ name, type, key }) => ({ name, type, ...(key === undefined ? {} : { key }) })),
       };
     },

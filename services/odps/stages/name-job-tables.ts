@@ -14,6 +14,7 @@ import { catalogueName, isSystemSchema } from '../core/table-name.ts';
 import { is, refuseIn, TokenReader } from '../core/token-reader.ts';
 import { cteReferences } from '../engine/cte-references.ts';
 import { isFileReaderCall } from '../engine/name-tables.ts';
+import { tableConditions } from './table-conditions.ts';
 
 const CLUSTER_PATH = /^(\/|(pangu|oss|file):\/\/)/;
 const SENT_FILE = /[/\\]|\.(csv|tsv|json|jsonl|ndjson|parquet|gz|zst)$/i;
@@ -29,6 +30,8 @@ export async function nameJobTables(connection: DuckDBConnection, sql: string): 
   const edits: Edit[] = [];
   const references: TableReference[] = [];
   const found = nodes.filter((node) => (node.type === 'BASE_TABLE' && !ctes.has(node)) || isFileReaderCall(node));
+  // A pivot's blanked parts may have further references.
+  const conditions = tableConditions(parsed.error ? [] : nodes);
   // Deduplicate, because the parser copies some subqueries.
   for (const node of new Map(found.map((each) => [each.query_location, each])).values()) {
     const start = String(Buffer.from(sql).subarray(0, Number(node.query_location))).length;
@@ -42,18 +45,25 @@ export async function nameJobTables(connection: DuckDBConnection, sql: string): 
       edits.push(replaceWithName(call[0]!, call.at(-1)!, name));
       continue;
     }
-    const parts = [node.catalog_name, node.schema_name, node.table_name].filter(Boolean).map(String);
+    const parts = namePartsOf(node);
     const written = parts.slice(-2).join('.');
     if (CLUSTER_PATH.test(written)) tables.set(written, { path: written });
     if (SENT_FILE.test(written) || isSystemSchema(String(node.schema_name).toLowerCase())) continue;
     if (node.at_clause) throw new SqlError('InvalidSql', 'a job reads the current version of a table; leave out "at"');
     const name = written.toLowerCase();
-    tables.set(name, { name, table: catalogueName(name) });
+    // `public.sales` and `sales` are one table under two names.
+    const isSameTable = (other: Node): boolean => other.type === 'BASE_TABLE' && lastNameOf(other) === lastNameOf(node);
+    const filters = found.filter(isSameTable).map((reference) => conditions.get(reference) ?? []);
+    tables.set(name, { name, table: catalogueName(name), ...(filters.every((each) => each.length > 0) ? { filters } : {}) });
     references.push({ first, last: first + 2 * (parts.length - 1), table: catalogueName(name), view: name, hasAlias: node.alias !== '' });
   }
   if (references.some(({ first, last }) => last > first)) edits.push(...renameTables(tokens, references, aliasesIn(nodes), refuseIn(sql)));
   return { tables: Object.fromEntries(tables), ...(edits.length > 0 ? { sql: new EditedSql(sql, 0, sql.length, edits).sql } : {}) };
 }
+
+const namePartsOf = (node: Node): string[] => [node.catalog_name, node.schema_name, node.table_name].filter(Boolean).map(String);
+
+const lastNameOf = (node: Node): string => namePartsOf(node).join('.').split('.').at(-1)!.toLowerCase();
 
 const aliasesIn = (nodes: readonly Node[]): Set<string> =>
   new Set(nodes.flatMap((node) => (node.class === undefined && node.alias ? [String(node.alias).toLowerCase()] : [])));
