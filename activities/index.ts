@@ -39,6 +39,7 @@ import { createCheckAfter } from './fuxi/check-after.ts';
 import { createCleanupJob } from './fuxi/cleanup-job.ts';
 import { createExchange } from './fuxi/exchange.ts';
 import { createLoadTaskTable } from './fuxi/load-task-table.ts';
+import { withMaskedFailures } from './fuxi/mask-secrets.ts';
 import { createPlanDeferredTask } from './fuxi/plan-deferred-task.ts';
 import { createPlanFailureTasks, createPlanJob } from './fuxi/plan-job.ts';
 import { createPublishJob } from './fuxi/publish-job.ts';
@@ -84,10 +85,10 @@ export function createActivities(
     exchange: createExchange(services),
     // A worker of version 0.1 lacks this name, so it can't plan a job whose fields it would ignore.
     planTableJob: createPlanJob(services),
-    planDeferredTask: createPlanDeferredTask(services),
+    planDeferredTask: withMaskedFailures(services, createPlanDeferredTask(services), ({ secrets }) => secrets),
     planFailureTasks: createPlanFailureTasks(services),
-    readRows: createReadRows(services),
-    loadTaskTable: createLoadTaskTable(services),
+    readRows: withMaskedFailures(services, createReadRows(services), ({ secrets }) => secrets),
+    loadTaskTable: withMaskedFailures(services, createLoadTaskTable(services), ({ table }) => table.secrets),
     publishJob: createPublishJob(services),
     // The same under a name that older workers don't know. They would ignore `tables` and `ending`.
     publishOutputs: createPublishJob(services),

@@ -17,7 +17,7 @@ export async function planSecrets({ secrets }: FuxiServices, group: string, task
 }
 
 /** Other errors, such as an unreachable store, are returned unchanged, so Temporal retries. */
-export const asSecretFailure = (error: unknown, who: string): unknown =>
+const asSecretFailure = (error: unknown, who: string): unknown =>
   hasCode(error, 'UnknownSecret', 'UnreadableSecret', 'UnknownResource', 'CannotBind')
     ? refuse('SecretNotFound', `${who}: ${error.reason}`, { cause: error })
     : error;

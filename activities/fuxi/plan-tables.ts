@@ -7,7 +7,7 @@ import type { InstanceValues } from '../../services/fuxi/contract.ts';
 import { FOR_EACH_MAX, valueNamesProblem, valuesOf } from '../../services/fuxi/core/for-each.ts';
 import type { Task } from '../../services/fuxi/core/job.ts';
 import { fillCommand } from '../../services/fuxi/core/placeholders.ts';
-import type { InstanceInputs } from '../../services/fuxi/core/planned-job.ts';
+import type { InstanceInputs, JobSecrets } from '../../services/fuxi/core/planned-job.ts';
 import { divideRows } from '../../services/fuxi/core/row-ranges.ts';
 import { instanceInputsOf, planSplits } from '../../services/fuxi/core/splits.ts';
 import { inlineValues } from '../../services/fuxi/core/sql-values.ts';
@@ -15,7 +15,8 @@ import { CHUNK_BYTES_DEFAULT } from '../../services/pangu/contract.ts';
 import { asReadFailure, refuse } from './failures.ts';
 import { type PlannedFile, versionsOf } from './find-input.ts';
 import { type FoundTable, tableInputOf } from './find-tables.ts';
-import { type JobSecrets, maskOf, readSmallTable } from './read-rows.ts';
+import { maskOf } from './mask-secrets.ts';
+import { readSmallTable } from './read-rows.ts';
 import type { FuxiServices } from './services.ts';
 
 /** Each node holds all values of a task in memory. */

@@ -1,14 +1,14 @@
 /** Reads the rows of a small table into the workflow: for the job's result, for checks, or as the values of `forEach`. */
 import { formatBytes } from '../../services/base/units.ts';
 import type { InstanceValues, JsonValue } from '../../services/fuxi/contract.ts';
-import type { TaskTable } from '../../services/fuxi/core/planned-job.ts';
+import type { JobSecrets, TaskTable } from '../../services/fuxi/core/planned-job.ts';
 import { planSplits } from '../../services/fuxi/core/splits.ts';
-import { createMask, type Mask } from '../../services/secrets/client.ts';
+import type { Mask } from '../../services/secrets/client.ts';
 import { withHeartbeats } from '../heartbeats.ts';
 import { asJobFailure, refuse } from './failures.ts';
 import { versionsOf } from './find-input.ts';
 import { type FoundTable, findTaskTable } from './find-tables.ts';
-import { asSecretFailure } from './plan-secrets.ts';
+import { maskOf } from './mask-secrets.ts';
 import type { FuxiServices } from './services.ts';
 
 /** A job's result holds the values of up to 100 tasks, and a payload has at most 2 MiB. */
@@ -19,11 +19,7 @@ const PROBLEM_TEXT_MAX = 400;
 /** A larger table is not fetched. */
 const FILES_BYTES_MAX = 64 << 20;
 
-/** Secrets of a job's quota group, by reference. */
-export interface JobSecrets {
-  group: string;
-  names: string[];
-}
+export type { JobSecrets };
 
 interface RowsRequest {
   runId: string;
@@ -65,10 +61,6 @@ export async function readSmallTable(
   const whole = files.map((file) => ({ ...file, whole: true }));
   const rows = await sql.values({ ...planSplits(whole, 1).splits, ...versionsOf(files), table: reading }, rowsMax + 1);
   return rows.length > rowsMax ? undefined : rows;
-}
-
-export async function maskOf({ secrets }: FuxiServices, { group, names }: JobSecrets): Promise<Mask> {
-  return createMask(Object.values(await secrets.read(group, names).catch((error) => Promise.reject(asSecretFailure(error, 'the job')))));
 }
 
 function masked(value: JsonValue, mask: Mask): JsonValue {

@@ -266,6 +266,8 @@ export interface BatchRequest {
   env?: Record<string, string>;
   /** The names of secrets, by the environment variable that gets the value. */
   secrets?: Record<string, string>;
+  /** The names of the job's other secrets. The program does not get them, but its input may have their values, so they are masked too. */
+  otherSecrets?: string[];
   libraries?: LibraryRequest;
   /** The values of `forEach` by instance, or the Pangu path of a JSON file that has them. */
   instanceValues?: InstanceValues[] | string;

@@ -1,3 +1,4 @@
+import { hasCode } from '../base/errors.ts';
 import { DAYU_MASTER_SERVICE } from '../dayu/contract.ts';
 import type { Implementation, KuafuClient, ServiceClient } from '../kuafu/contract.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';
@@ -31,6 +32,16 @@ export function connectSecrets(kuafu: KuafuClient, cluster: string): Secrets {
     read: async (group, names) => (names.length === 0 ? {} : (await service.read({ group, names: [...names] })).values),
     bind: (group, binding) => service.bind({ group, binding }),
   };
+}
+
+/** The values to mask. A secret that was removed or can't be decrypted is left out, so that it fails only the tasks that name it. */
+export async function readExisting(secrets: Pick<Secrets, 'read'>, group: string, names: readonly string[]): Promise<string[]> {
+  try {
+    return Object.values(await secrets.read(group, names));
+  } catch (error) {
+    if (!hasCode(error, 'UnknownSecret', 'UnreadableSecret')) throw error;
+    return names.length === 1 ? [] : (await Promise.all(names.map((name) => readExisting(secrets, group, [name])))).flat();
+  }
 }
 
 // The functions below are for roles with a database. They import lazily, so that Tubo does not load the Postgres driver.

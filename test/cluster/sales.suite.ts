@@ -109,6 +109,28 @@ export const salesSuite = (cluster: () => TestCluster) =>
       expect((await cli('job', 'logs', handle.workflowId)).stdout).toMatch(/^==> orders 0, attempt 1 on \S+ done <==\nusing \*\*\*\n$/);
     });
 
+    it('masks the token in the tasks and loads that find it in rows', async () => {
+      await sql('create table token_numbers (token integer)');
+      const leak = { run: { python: 'shop.py#leak' }, secrets: ['SHOP_TOKEN'] };
+      const reader = {
+        run: sh('cat >&2; echo "has [$SHOP_TOKEN]" >&2; exit 1', { stdin: 'json' }),
+        input: 'leak',
+        retry: { maxAttempts: 1 },
+      };
+      const jobs = await Promise.all(
+        [
+          { leak, cast: { run: { sql: 'select token::int from leak' }, result: true } },
+          { leak, reader },
+          { leak: { ...leak, output: { table: 'token_numbers' } } },
+        ].map((each) => start(each, { files: FILES })),
+      );
+      expect((await Promise.all(jobs.map(failureOf))).map(({ message }) => message)).toEqual([
+        expect.stringContaining("Could not convert string '***'"),
+        expect.stringContaining('{"token":"***"}\nhas []'),
+        expect.stringContaining('*** does not fit into the column token'),
+      ]);
+    });
+
     it('keeps the token out of histories, messages, logs and files', async () => {
       const secrets = ['SHOP_TOKEN'];
       const once = { secrets, retry: { maxAttempts: 1 } };

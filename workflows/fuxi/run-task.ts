@@ -105,6 +105,7 @@ export const tableOf = (run: JobRun, task: string, winners = run.state.winners(t
   task,
   position: tablePositionOf(run.linkedJob.tasks[task]!),
   winners,
+  secrets: secretsOf(run),
 });
 
 /** All secrets of the job, whose values are masked in the rows that get into its history. */

@@ -8,6 +8,7 @@ import { fuxiTask } from './fuxi-task.ts';
 import type { JobRun } from './job-run.ts';
 import { type Control, controlSignal, type InputsRepaired, inputsRepairedSignal } from './messages.ts';
 import { beginCountingTask } from './metrics.ts';
+import { secretsOf } from './run-task.ts';
 import { runStep } from './short-steps.ts';
 import {
   EXCHANGE_OPTIONS,
@@ -71,7 +72,9 @@ export class TaskMasters {
     const { workflowId, runId, startTime } = workflowInfo();
     const planned = this.#run.planned!.tasks[task.name]!;
     const { bytes, preferred, nodes, facts, sideInputs } = planned;
-    const settings = taskSettingsOf(runId, this.#run.job, task, planned);
+    // A task for failures reads no rows of other tasks, and must also run if their secrets are the cause.
+    const jobSecrets = task.when === 'failed' ? [] : secretsOf(this.#run).names;
+    const settings = taskSettingsOf(runId, this.#run.job, task, planned, jobSecrets);
     if (task.when === 'failed') settings.env = { ...settings.env, ...this.#run.failureVariables };
     const input: TaskMasterRunnerInput = {
       job: {

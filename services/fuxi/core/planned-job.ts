@@ -61,6 +61,14 @@ export interface TaskTable {
   task: string;
   position: number;
   winners: Winners;
+  /** The secrets whose values the rows may hold. */
+  secrets?: JobSecrets;
+}
+
+/** Secrets of a job's quota group, by reference. */
+export interface JobSecrets {
+  group: string;
+  names: string[];
 }
 
 /** What a finished task has produced, besides its files. */

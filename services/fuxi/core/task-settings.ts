@@ -5,14 +5,19 @@ import type { PlannedTask } from './planned-job.ts';
 import { runsUserCode } from './task-options.ts';
 
 /** The fields of a batch that a Tubo of version 0.1 would ignore. */
-export type TaskSettings = Pick<BatchRequest, 'files' | 'env' | 'secrets' | 'libraries' | 'instanceValues' | 'timeoutMs'>;
+export type TaskSettings = Pick<BatchRequest, 'files' | 'env' | 'secrets' | 'otherSecrets' | 'libraries' | 'instanceValues' | 'timeoutMs'>;
 
-export function taskSettingsOf(runId: string, job: Job, task: Task, { bound, instanceValues }: PlannedTask): TaskSettings {
+/** @param jobSecrets the names of the secrets of all tasks */
+export function taskSettingsOf(runId: string, job: Job, task: Task, planned: PlannedTask, jobSecrets: readonly string[]): TaskSettings {
+  const { bound, instanceValues } = planned;
+  const secrets = bound ? { ...withoutKeys(bound.secrets, task.env), ...task.secrets } : task.secrets;
+  const otherSecrets = jobSecrets.filter((name) => !Object.values(secrets ?? {}).includes(name));
   const settings = {
     files: job.files && (runsUserCode(task.program) || 'sql' in task.program) ? inlineFilesPath(runId) : undefined,
     // The task's own variables take precedence over those of `bind`.
     env: bound ? { ...bound.env, ...task.env } : task.env,
-    secrets: bound ? { ...withoutKeys(bound.secrets, task.env), ...task.secrets } : task.secrets,
+    secrets,
+    otherSecrets: otherSecrets.length > 0 ? otherSecrets : undefined,
     libraries: task.libraries,
     instanceValues,
     timeoutMs: task.timeoutMs,

@@ -27,10 +27,6 @@ const JOB_VARIABLE = /^(FEITIAN_(DATE|HOUR|(PARAMETER|EACH)_\w+)|CUDA_VISIBLE_DE
 export const jobVariables = ({ variables = {} }: AttemptAssignment): Record<string, string> =>
   Object.fromEntries(Object.entries(variables).filter(([name]) => JOB_VARIABLE.test(name)));
 
-/** The values that logs and messages must not show. */
-export const secretValuesOf = ({ env = {}, secretVariables = [] }: AttemptAssignment): string[] =>
-  secretVariables.map((name) => env[name]!);
-
 /** The environment of a task's command. `directories.sent` has the programs that were uploaded with the job. */
 export function programEnvironment(assignment: AttemptAssignment, services: RunnerServices): Record<string, string> {
   return {

@@ -20,7 +20,6 @@ import type { InputCounts } from '../../datasets/files/open-input.ts';
 import { runAttempt } from './attempt.ts';
 import { AttemptLog } from './attempt-log.ts';
 import { assertNoLateEmit } from './emit.ts';
-import { secretValuesOf } from './environment.ts';
 import { attemptFailure, storageFailure } from './failures.ts';
 import { ForkServer } from './fork-server.ts';
 import { guardGroup, killOwnGroup } from './guard.ts';
@@ -79,7 +78,7 @@ process.on('exit', () => current?.log.close());
 sendToTubo({ kind: 'ready' });
 
 async function run(assignment: AttemptAssignment): Promise<void> {
-  const log = new AttemptLog(assignment.logFile, readPrintedOutput, secretValuesOf(assignment));
+  const log = new AttemptLog(assignment.logFile, readPrintedOutput, assignment.masked);
   const counts: InputCounts = { bytesIn: 0, recordsIn: 0 };
   current = { order: assignment, log, startedAtMs: performance.now() };
   setProcessTrace(assignment.trace);

@@ -17,8 +17,8 @@ export interface AttemptAssignment
   values?: InstanceValues;
   /** More variables for the program: the user's own, secrets, libraries and devices. Only the program may get them, not what sets up its sandbox. */
   env?: Record<string, string>;
-  /** The variables of `env` whose values are masked in logs and messages. */
-  secretVariables?: string[];
+  /** The values of all secrets of the job, which logs and messages must not show. The program gets only those in `env`. */
+  masked?: string[];
   /** File for standard error. */
   logFile: string;
   /** Absent if the cluster does not authenticate callers. */

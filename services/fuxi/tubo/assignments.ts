@@ -2,7 +2,7 @@
 import { hasCode } from '../../base/errors.ts';
 import { currentTrace } from '../../base/trace.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import type { Secrets } from '../../secrets/client.ts';
+import { readExisting, type Secrets } from '../../secrets/client.ts';
 import { type BatchRequest, FuxiError, type InstanceValues } from '../contract.ts';
 import { valueText } from '../core/for-each.ts';
 import { eachVariableOf, fillCommand } from '../core/placeholders.ts';
@@ -25,6 +25,13 @@ export interface InstanceSettings {
   values: InstanceValues | undefined;
 }
 
+interface TaskSecrets {
+  /** The values of the task's own secrets, by variable. */
+  variables: Record<string, string>;
+  /** The values of all secrets of the job. */
+  masked: string[];
+}
+
 /** How many files with values a node keeps in memory. */
 const VALUE_FILES_MAX = 4;
 
@@ -32,7 +39,7 @@ export class Assignments {
   readonly #services: AssignmentServices;
   readonly #valueFiles = new Map<string, Promise<InstanceValues[]>>();
   /** A program may live as long as its runner, with the secrets that it was started with. So those stay in use, and masked, if they are changed. */
-  readonly #secrets = new WeakMap<RunnerProcess, { task: string; values: Record<string, string> }>();
+  readonly #secrets = new WeakMap<RunnerProcess, { task: string } & TaskSecrets>();
 
   constructor(services: AssignmentServices) {
     this.#services = services;
@@ -69,7 +76,7 @@ export class Assignments {
     const { job, task, resources, program, input, sideInputs, output, package: archive, programs, files, network } = request;
     const { image, libraryEnvironment } = container;
     const unpacked = archive !== undefined ? 'package' : (programs ?? files) !== undefined ? 'sent' : undefined;
-    const secrets = await this.#secretsOf(request, runner);
+    const { variables: secrets, masked } = await this.#secretsOf(request, runner);
     const env = withSearchPaths({ ...request.env, ...secrets }, libraryEnvironment);
     return {
       ...{ job, task, resources, input, output, ...attempt },
@@ -81,7 +88,7 @@ export class Assignments {
       ...(values ? { values } : {}),
       ...(Object.keys(variables).length > 0 ? { variables } : {}),
       ...(Object.keys(env).length > 0 ? { env } : {}),
-      ...(request.secrets ? { secretVariables: Object.keys(secrets) } : {}),
+      ...(masked.length > 0 ? { masked } : {}),
       trace: currentTrace(),
     };
   }
@@ -100,20 +107,24 @@ export class Assignments {
     }
   }
 
-  /** The values by variable. */
-  async #secretsOf({ job, task: name, secrets }: BatchRequest, runner: RunnerProcess): Promise<Record<string, string>> {
-    if (!secrets) return {};
-    const task = `${job.runId}/${name}`;
+  async #secretsOf(request: BatchRequest, runner: RunnerProcess): Promise<TaskSecrets> {
+    const { job, secrets = {}, otherSecrets = [] } = request;
+    if (!request.secrets && !request.otherSecrets) return { variables: {}, masked: [] };
+    const task = `${job.runId}/${request.task}`;
     const known = this.#secrets.get(runner);
-    if (known?.task === task) return known.values;
-    const stored = await this.#services.secrets.read(job.quotaGroup!, Object.values(secrets)).catch((error) => {
+    if (known?.task === task) return known;
+    const [own, others] = await Promise.all([
+      this.#services.secrets.read(job.quotaGroup!, Object.values(secrets)),
+      readExisting(this.#services.secrets, job.quotaGroup!, otherSecrets),
+    ]).catch((error) => {
       throw hasCode(error, 'UnknownSecret', 'UnreadableSecret')
         ? new FuxiError('SecretNotFound', error.reason)
         : storageFailure(error, 'read the secrets');
     });
-    const values = Object.fromEntries(Object.entries(secrets).map(([variable, reference]) => [variable, stored[reference]!]));
-    this.#secrets.set(runner, { task, values });
-    return values;
+    const variables = Object.fromEntries(Object.entries(secrets).map(([variable, reference]) => [variable, own[reference]!]));
+    const found = { task, variables, masked: [...Object.values(own), ...others] };
+    this.#secrets.set(runner, found);
+    return found;
   }
 }
 

@@ -27,7 +27,6 @@ import {
 } from '../contract.ts';
 import { describeValues } from '../core/for-each.ts';
 import type { NodeHealth } from '../core/node-health.ts';
-import { secretValuesOf } from '../runner/environment.ts';
 import { attemptFailure } from '../runner/failures.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import type { Assignments } from './assignments.ts';
@@ -192,7 +191,7 @@ class Batch {
     if (!result || result.ok) return result;
     const late = { code: 'TimedOut', message: `the attempt did not end within the task's timeout of ${timeoutMs! / 1_000} s` } as const;
     const { code, message } = isLate ? late : result;
-    const mask = createMask(secretValuesOf(assignment));
+    const mask = createMask(assignment.masked ?? []);
     // The values are masked before they are cut, because a part of a secret would not be recognized.
     const suffix = values ? ` (with ${mask.text(describeValues(values)).slice(0, VALUES_TEXT_MAX)})` : '';
     return { ...result, code, message: mask.text(message).replace(/$/m, () => suffix) };

@@ -10,7 +10,6 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { processStartTime, sendSignal } from '../../base/process.ts';
 import { createMask } from '../../secrets/client.ts';
 import { type AttemptResult, FuxiError } from '../contract.ts';
-import { secretValuesOf } from '../runner/environment.ts';
 import { STDERR_TAIL_BYTES, withStandardError } from '../runner/failures.ts';
 import type { AttemptAssignment, AttemptIdentity, IdentityRenewal, RunnerMessage } from '../runner/messages.ts';
 import { addToLog, PrintedPipe } from './printed-pipe.ts';
@@ -155,7 +154,7 @@ export class RunnerProcess {
       this.#lastMessageAtMs = performance.now();
       this.#pending = { order: assignment, startedAtMs: this.#lastMessageAtMs, onProgress, resolve: settle };
       this.isTidy = false;
-      this.#mask = createMask(secretValuesOf(assignment)).stream();
+      this.#mask = createMask(assignment.masked ?? []).stream();
       this.#outputTail = Buffer.alloc(0);
       if (this.#ended) void this.exited.then(() => this.#fail());
       // Ignore send errors: if the process has ended, `exited` reports it.
