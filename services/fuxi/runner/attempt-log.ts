@@ -9,7 +9,7 @@
  */
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { createMask, type MaskStream } from '../../secrets/core/mask.ts';
+import { createMask, type Mask, type MaskStream } from '../../secrets/core/mask.ts';
 import { STDERR_TAIL_BYTES } from './failures.ts';
 
 export const LOG_BEGINNING_BYTES = 8 * 1024 * 1024;
@@ -21,6 +21,7 @@ const POLL_MS = 1;
 export const endPartsDirectory = (logFile: string): string => `${logFile}.end`;
 
 export class AttemptLog {
+  readonly mask: Mask;
   readonly #path: string;
   #fd: number | undefined;
   /** Bytes that can still be written to the open file. */
@@ -36,8 +37,8 @@ export class AttemptLog {
 
   /** `takeChildOutput` returns what child processes have printed since the last call. `writeOthers` writes that, before own output. */
   constructor(path: string, takeChildOutput: () => Iterable<Uint8Array> = () => [], secrets: readonly string[] = []) {
-    const mask = createMask(secrets);
-    this.#masks = { own: mask.stream(), children: mask.stream() };
+    this.mask = createMask(secrets);
+    this.#masks = { own: this.mask.stream(), children: this.mask.stream() };
     this.#path = path;
     this.#takeChildOutput = takeChildOutput;
   }

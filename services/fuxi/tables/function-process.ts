@@ -9,7 +9,8 @@ import { STDERR_TAIL_BYTES, withStandardError } from '../runner/failures.ts';
 import type { FunctionInput } from './function-input.ts';
 import type { CallAnswer, CallFailure, CallRequest, CallResult } from './function-messages.ts';
 
-const HEADLINE_LENGTH_MAX = 1_000;
+/** A long line keeps this many characters of its beginning, and of its end, where a headline has the file and line. */
+const LINE_KEPT = { start: 800, end: 200 };
 
 export class FunctionProcess {
   readonly #child: CommandProcess;
@@ -72,11 +73,17 @@ async function readPendingOutput(): Promise<void> {
 
 function callFailure({ code, headline, stack = '', isOutOfMemory }: CallFailure, log: AttemptLog): FuxiError {
   log.write(Buffer.from(`${stack.trimEnd() || headline}\n`));
-  // Texts are cut between words and lines, because half a secret could not be masked.
-  const first = headline.length > HEADLINE_LENGTH_MAX ? `${headline.slice(0, HEADLINE_LENGTH_MAX).replace(/\S*$/, '')}…` : headline;
-  const rest = stack.length > STDERR_TAIL_BYTES ? stack.slice(-STDERR_TAIL_BYTES).replace(/^.*/, '…') : stack;
+  // Texts are masked before they are cut, because a part of a secret would not be recognized.
+  const first = shortenLine(log.mask.text(headline));
+  const lines = log.mask.text(stack).split('\n').map(shortenLine).join('\n');
+  const rest = lines.length > STDERR_TAIL_BYTES ? lines.slice(-STDERR_TAIL_BYTES).replace(/^.*/, '…') : lines;
   const details = isOutOfMemory ? { isOutOfMemory } : {};
   return new FuxiError(FUXI_CODES.includes(code) ? code : 'ProgramFailed', `${first}\n${rest}`.trimEnd(), { details });
+}
+
+function shortenLine(line: string): string {
+  const { start, end } = LINE_KEPT;
+  return line.length <= start + end ? line : `${line.slice(0, start)}…${line.slice(-end)}`.toWellFormed();
 }
 
 function crashFailure({ exitCode, signal }: Exit, tail: string, file: string): FuxiError {
