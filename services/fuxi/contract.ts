@@ -320,6 +320,8 @@ export interface PartialSignal {
   batch: number;
   results: AttemptResult[];
   released: number[];
+  /** If set, the signal only says that the batch has begun or ended an install of libraries. */
+  isInstalling?: boolean;
 }
 
 /** The activity's heartbeat details: `done` attempts out of a total `of`. */
@@ -414,6 +416,8 @@ export interface TaskProgress {
   finishedAtMs?: number;
   /** Set while the task waits because no node is large enough for it: describes what it needs. */
   waits?: string;
+  /** Containers that are installing libraries, if there are any. */
+  installing?: number;
   /** Set if this task is paused individually. */
   paused?: true;
 }

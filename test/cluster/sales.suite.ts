@@ -96,8 +96,19 @@ export const salesSuite = (cluster: () => TestCluster) =>
     }
 
     it('runs from the command', { timeout: 300_000 }, async () => {
-      const { code, stderr } = await cli('job', 'submit', join(project, 'sales.json'), '--id', 'sales-1', '--date', '2026-03-01', '--wait');
+      const { code, stderr } = await cli(
+        'job',
+        'submit',
+        join(project, 'sales.json'),
+        '--id',
+        'sales-1',
+        '--date',
+        '2026-03-01',
+        '--watch',
+      );
       expect(code, stderr).toBe(0);
+      expect((await cli('job', 'status', 'sales-1')).stdout).not.toContain('installs');
+      expect(stderr).toContain('orders installs its libraries');
       await expectOutputs('2026-03-01', '2026-02-28');
       expect((await cli('job', 'logs', 'sales-1', '--task', 'orders')).stdout).toMatch(/pandas[\s\S]*using \*\*\*\n/);
     });
@@ -107,6 +118,12 @@ export const salesSuite = (cluster: () => TestCluster) =>
       await resultOf(handle);
       await expectOutputs('2026-03-01', '2026-02-28');
       expect((await cli('job', 'logs', handle.workflowId)).stdout).toMatch(/^==> orders 0, attempt 1 on \S+ done <==\nusing \*\*\*\n$/);
+    });
+
+    it('says nothing of libraries when they are there', async () => {
+      const { code, stderr } = await cli('job', 'submit', join(project, 'sales.json'), '--date', '2026-03-01', '--watch');
+      expect(code, stderr).toBe(0);
+      expect(stderr).not.toContain('libraries');
     });
 
     it('masks the token in the tasks and loads that find it in rows', async () => {

@@ -118,6 +118,8 @@ export class TaskMasterRunner {
   readonly #input: TaskMasterRunnerInput;
   readonly #owner: TaskOwner;
   readonly #batches = new Map<number, { container: string; scope: CancellationScope; ended: Promise<void> }>();
+  /** The batches that are installing libraries. */
+  readonly #installing = new Set<number>();
   #dirty = true;
   /** Attempts on lost nodes, which could not be killed. The next exchange revokes their tokens. */
   #toRevoke: AttemptId[] = [];
@@ -194,8 +196,16 @@ export class TaskMasterRunner {
     return this.#batches.get(batch)?.container === container;
   }
 
-  partial({ batch, results, released }: PartialSignal): void {
-    this.#applyEvent(() => this.master.partial(batch, results, released, Date.now()));
+  partial({ batch, results, released, isInstalling }: PartialSignal): void {
+    if (isInstalling === undefined) this.#applyEvent(() => this.master.partial(batch, results, released, Date.now()));
+    else if (this.#batches.has(batch)) this.#applyEvent(() => this.#showInstall(batch, isInstalling));
+  }
+
+  #showInstall(batch: number, isInstalling: boolean): void {
+    if (isInstalling) this.#installing.add(batch);
+    else this.#installing.delete(batch);
+    if (this.#installing.size > 0) this.master.progress.installing = this.#installing.size;
+    else delete this.master.progress.installing;
   }
 
   /** Applies grants in the order of their numbers. They arrive in replies and as signals, so one can overtake another. */
@@ -313,6 +323,7 @@ export class TaskMasterRunner {
     const scope = new CancellationScope();
     const ended = this.#followBatch(batch, scope).finally(() => {
       this.#batches.delete(batch.id);
+      this.#showInstall(batch.id, false);
       this.#dirty = true;
     });
     this.#batches.set(batch.id, { container: batch.container.id, scope, ended });

@@ -58,10 +58,6 @@ export function registerSubmit(job: Command): void {
       );
     if (sent.document.schedule && !options.date)
       process.stderr.write(withNpxPrefix('feitian: this runs it once; to run it by its schedule: feitian job apply FILE\n'));
-    if ((options.wait || options.watch) && !options.json && mayInstall(sent.document))
-      process.stderr.write(
-        withNpxPrefix('feitian: new libraries are installed first, which can take minutes; to see that: feitian job logs ID\n'),
-      );
     await submit(sent, options);
   });
 
@@ -109,7 +105,3 @@ async function submit({ document, source }: PreparedJob, options: SubmitOptions)
 /** Whether a task reads tables. Only the plan of such a job has notes that are worth printing. */
 const hasQuery = ({ tasks }: JsonObject): boolean =>
   Object.values(tasks as Record<string, { run: object }>).some((task) => 'sql' in task.run || 'input' in task);
-
-const mayInstall = ({ tasks, requirements }: JsonObject): boolean =>
-  Boolean(requirements) ||
-  Object.values(tasks as Record<string, { run: object; requirements?: unknown }>).some((task) => task.requirements || 'python' in task.run);

@@ -38,9 +38,12 @@ export function taskDetails(task: string, progress: TaskProgress): string {
   return ['```', ...taskTable([[task, progress]]), ...withBlankLines(waitLines({ [task]: progress })), '```'].join('\n');
 }
 
-/** One line for each task that needs more than any node has. */
+/** One line for each task that needs more than any node has, or that installs libraries. */
 export function waitLines(tasks: JobProgress['tasks']): string[] {
-  return Object.entries(tasks).flatMap(([name, { waits }]) => (waits === undefined ? [] : [`${name} waits: ${waits}`]));
+  return Object.entries(tasks).flatMap(([name, { waits, installing, running }]) => [
+    ...(waits === undefined ? [] : [`${name} waits: ${waits}`]),
+    ...(installing && running > 0 ? [`${name} installs its libraries, which can take minutes; the job's logs show how it goes`] : []),
+  ]);
 }
 
 const withBlankLines = (lines: string[]): string[] => lines.flatMap((line) => ['', line]);

@@ -91,6 +91,7 @@ class Batch {
   /** Number of results that the TaskMaster has certainly received. */
   #delivered = 0;
   #sendingPartial: Promise<void> | undefined;
+  #reportingInstall: Promise<void> = Promise.resolve();
   #runner: RunnerProcess | undefined;
   /** Attempts without input or output share an identity (a key and token), because making one takes longer than a short attempt. */
   #sharedIdentity: RunningIdentity | undefined;
@@ -140,7 +141,7 @@ class Batch {
       const settings = await assignments.settingsOf(this.#request, instance, this.#control.devices, this.#signal);
       while (!result) {
         this.#signal.throwIfAborted();
-        const runner = await this.#container.runner(this.#request);
+        const runner = await this.#container.runner(this.#request, (isInstalling) => this.#reportInstall(isInstalling));
         row.pid = runner.pid;
         if (this.#signal.aborted) await runner.kill();
         this.#runner = runner;
@@ -215,6 +216,16 @@ class Batch {
     } catch (error) {
       log.warn({ error, instance: result.instance, attempt: result.attempt }, 'attempt.leftovers');
     }
+  }
+
+  /** The signals go out in order. A lost one is not sent again, since it only informs the user. */
+  #reportInstall(isInstalling: boolean): void {
+    const { workflows, log } = this.#services;
+    const { container, batch, taskWorkflowId, taskRunId } = this.#request;
+    const partial: PartialSignal = { container: container.id, batch, results: [], released: [], isInstalling };
+    this.#reportingInstall = this.#reportingInstall
+      .then(() => workflows.signal(taskWorkflowId, taskRunId, SIGNALS.partial, partial))
+      .catch((error) => log.warn({ error, taskWorkflowId }, 'install.untold'));
   }
 
   /** Sends `partial` until it is delivered or the batch ends. Undelivered results go into the batch's result; the TaskMaster ignores duplicates. */

@@ -32,6 +32,8 @@ export interface ContainerInstallerOptions {
   memoryMiB: number;
   logFile: string;
   signal: AbortSignal;
+  /** Called when an installer starts and ends. */
+  onInstall?: ((isInstalling: boolean) => void) | undefined;
 }
 
 export class ContainerInstaller implements Installer {
@@ -59,7 +61,7 @@ export class ContainerInstaller implements Installer {
   }
 
   async run(installation: Installation, onOutput: (bytes: Buffer) => void): Promise<string | undefined> {
-    const { sandbox, signal, memoryMiB } = this.#options;
+    const { sandbox, signal, memoryMiB, onInstall } = this.#options;
     const { script, directory, workDirectory, writable, env } = installation;
     if (sandbox) for (const each of writable) await chownTree(sandbox.uid, each);
     signal.throwIfAborted();
@@ -84,10 +86,12 @@ export class ContainerInstaller implements Installer {
     this.limited = { directory, pid: child.pid, uid: this.uid, memoryMiB: Math.max(memoryMiB, INSTALL_MIB), stopFor };
     const timer = setTimeout(stopFor, INSTALL_MINUTES_MAX * 60_000, `still running after ${INSTALL_MINUTES_MAX} minutes`);
     signal.addEventListener('abort', kill);
+    onInstall?.(true);
     try {
       const [exitCode, exitSignal] = await once(child, 'exit');
       return stopReason ?? (exitCode === 0 ? undefined : exitSignal ? `killed by ${exitSignal}` : `exit code ${exitCode}`);
     } finally {
+      onInstall?.(false);
       this.limited = undefined;
       clearTimeout(timer);
       signal.removeEventListener('abort', kill);

@@ -24,7 +24,7 @@ import type { BatchRequest } from '../contract.ts';
 import { attemptFailure } from '../runner/failures.ts';
 import type { ImageOfTask, RunnerSandbox } from '../runner/messages.ts';
 import { logFile } from './attempt-table.ts';
-import { ContainerInstaller } from './container-installer.ts';
+import { ContainerInstaller, type ContainerInstallerOptions } from './container-installer.ts';
 import type { ControlGroup, ControlGroups } from './control-groups.ts';
 import { copyPrograms } from './copy-programs.ts';
 import type { Packages } from './packages.ts';
@@ -96,7 +96,7 @@ export class Container {
   }
 
   /** Returns the runner for this batch, and starts one if necessary. */
-  async runner(request: BatchRequest): Promise<RunnerProcess> {
+  async runner(request: BatchRequest, onInstall?: (isInstalling: boolean) => void): Promise<RunnerProcess> {
     this.#stopWaiting();
     if (this.#runner?.alive && this.#isPrepared(request)) return this.#runner;
     if (this.#failedInstall?.request === request) throw this.#failedInstall.error;
@@ -107,7 +107,7 @@ export class Container {
       assertCanIsolate(request, this.#options.sandbox);
       this.#lastRequest = undefined;
       await this.#prepareFiles(request);
-      await this.#prepareLibraries(request, signal);
+      await this.#prepareLibraries(request, { signal, onInstall });
       await this.#giveToUser();
       const { hadModule, onlyUser } = this.#runner ? this.#history : { hadModule: false, onlyUser: request.job.user };
       this.#history = {
@@ -151,14 +151,17 @@ export class Container {
     this.#image = request.image === undefined ? undefined : await this.#options.packages.image(request.image);
   }
 
-  async #prepareLibraries(request: BatchRequest, signal: AbortSignal): Promise<void> {
+  async #prepareLibraries(
+    request: BatchRequest,
+    { signal, onInstall }: Pick<ContainerInstallerOptions, 'signal' | 'onInstall'>,
+  ): Promise<void> {
     this.#releaseLibraries();
     if (request.libraries === undefined) return;
     const { directory, env, sandbox, libraries } = this.#options;
     const { job, task, attempts, resources } = request;
     const log = logFile(libraries.logsDirectory, { runId: job.runId, task, ...attempts[0]! });
     await this.prepareLog(log);
-    const installer = new ContainerInstaller({ env, sandbox, memoryMiB: resources.memoryMiB, logFile: log, signal });
+    const installer = new ContainerInstaller({ env, sandbox, memoryMiB: resources.memoryMiB, logFile: log, signal, onInstall });
     this.#installer = installer;
     try {
       this.#libraries = await provideLibraries(request, { directory, libraries: libraries.cache, installer, signal });
