@@ -38,6 +38,7 @@ import type { EcsServices } from './ecs/services.ts';
 import { createCheckAfter } from './fuxi/check-after.ts';
 import { createCleanupJob } from './fuxi/cleanup-job.ts';
 import { createExchange } from './fuxi/exchange.ts';
+import { createFindLoadNotes } from './fuxi/find-load-notes.ts';
 import { createLoadTaskTable } from './fuxi/load-task-table.ts';
 import { withMaskedFailures } from './fuxi/mask-secrets.ts';
 import { createPlanDeferredTask } from './fuxi/plan-deferred-task.ts';
@@ -88,6 +89,7 @@ export function createActivities(
     planDeferredTask: withMaskedFailures(services, createPlanDeferredTask(services), ({ secrets }) => secrets),
     planFailureTasks: createPlanFailureTasks(services),
     readRows: withMaskedFailures(services, createReadRows(services), ({ secrets }) => secrets),
+    findLoadNotes: withMaskedFailures(services, createFindLoadNotes(services), ({ table }) => table.secrets),
     loadTaskTable: withMaskedFailures(services, createLoadTaskTable(services), ({ table }) => table.secrets),
     publishJob: createPublishJob(services),
     // The same under a name that older workers don't know. They would ignore `tables` and `ending`.

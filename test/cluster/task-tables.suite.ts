@@ -53,6 +53,13 @@ export const taskTablesSuite = (cluster: () => TestCluster) =>
       }
     });
 
+    it('a note names the columns of a SQL table that the rows lack', async () => {
+      await sql('create table wider (ID bigint, bucket bigint, total int, day date) partitioned by (day)');
+      const handle = await start({ numbers: { ...numbers(1), output: { table: 'wider', partition: { day: '2026-01-01' } } } });
+      await resultOf(handle);
+      expect((await progressOf(handle)).notes).toEqual(['numbers: the rows lack columns of the table wider, which get nulls: total']);
+    });
+
     it('a failed check publishes nothing and starts no reader', async () => {
       const handle = await start({
         numbers: {

@@ -2,7 +2,7 @@
  * Runs one task of a job. A deferred task is planned first, which can divide its query into stages. A large task is divided into shards, each with its
  * own TaskMaster. When all instances are done, the rows of checks and of `result` are read.
  */
-import { ApplicationFailure, condition, proxyActivities, workflowInfo } from '@temporalio/workflow';
+import { ApplicationFailure, condition, patched, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import type { InstanceValues, Winners } from '../../services/fuxi/contract.ts';
 import { type Task, tablePositionOf } from '../../services/fuxi/core/job.ts';
@@ -15,7 +15,7 @@ import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import type { TaskRunResult } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
 
-const { planDeferredTask, readRows } = proxyActivities<Activities>(PLAN_OPTIONS);
+const { findLoadNotes, planDeferredTask, readRows } = proxyActivities<Activities>(PLAN_OPTIONS);
 
 /** Starts each of the tasks, which are in topological order, when its predecessors among them are done. */
 export function startTasks(run: JobRun, masters: TaskMasters, tasks: readonly Task[]): Promise<void>[] {
@@ -41,6 +41,7 @@ async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<v
   const declared = run.linkedJob.tasks[task.name];
   if (declared?.checksOf !== undefined) await assertChecksPass(run, declared, outcome.winners);
   if (declared?.isResult) outcome.values = await rowsOf(run, declared, outcome.winners);
+  if (declared?.load && patched('loads-have-notes')) await addLoadNotes(run, declared, outcome.winners);
   run.state.finishTask(task.name, outcome, Date.now());
   run.show();
   const reusesContainers = (name: string): boolean =>
@@ -125,6 +126,12 @@ function rowsOf(run: JobRun, { name, checksOf }: Task, winners: Winners): Promis
     isChecks: checksOf !== undefined,
   };
   return readRows.executeWithOptions({ summary }, [request]);
+}
+
+async function addLoadNotes(run: JobRun, { name, load }: Task, winners: Winners): Promise<void> {
+  const request = { runId: workflowInfo().runId, table: tableOf(run, name, winners), destination: load! };
+  const notes = await findLoadNotes.executeWithOptions({ summary: `compare the columns of ${name} with its SQL table` }, [request]);
+  run.state.endNotes.push(...notes);
 }
 
 async function assertChecksPass(run: JobRun, task: Task, winners: Winners): Promise<void> {

@@ -43,7 +43,7 @@ export class JobState {
   cameAfter: EarlierRun[] = [];
   /** Notes for the user about how the job was started. */
   startNotes: string[] = [];
-  /** Notes for the user about the tasks that ran after the job had failed. */
+  /** Notes for the user about loads, and about the tasks that ran after the job had failed. */
   endNotes: string[] = [];
   isPublished = false;
   readonly decisions: Decision[] = [];

@@ -1,0 +1,30 @@
+import type { TaskTable } from '../../services/fuxi/core/planned-job.ts';
+import type { TableDestination } from '../../services/fuxi/tables-contract.ts';
+import { withHeartbeats } from '../heartbeats.ts';
+import { findTaskTable } from './find-tables.ts';
+import { asLoadFailure } from './load-table.ts';
+import type { FuxiServices } from './services.ts';
+
+interface LoadNotesRequest {
+  runId: string;
+  table: TaskTable;
+  destination: TableDestination;
+}
+
+/** Names the columns of a SQL table that a finished task's rows lack, since the load fills them with nulls. Failures: InvalidJob, StorageFailed. */
+export function createFindLoadNotes(services: FuxiServices) {
+  return ({ runId, table, destination }: LoadNotesRequest): Promise<string[]> =>
+    withHeartbeats(async () => {
+      try {
+        const target = await services.sqlTables.read(destination.table);
+        if (!target || 'query' in target) return [];
+        const { columns } = (await findTaskTable(services, runId, table)).reading;
+        const given = [...columns.map(({ name }) => name), ...Object.keys(destination.partition ?? {})].map((name) => name.toLowerCase());
+        const missing = target.columns.map(({ name }) => name).filter((name) => !given.includes(name.toLowerCase()));
+        if (columns.length === 0 || missing.length === 0) return [];
+        return [`${table.task}: the rows lack columns of the table ${destination.table}, which get nulls: ${missing.join(', ')}`];
+      } catch (error) {
+        throw asLoadFailure(error, `loading ${destination.table}`);
+      }
+    });
+}
