@@ -4,13 +4,15 @@ import { hasCode } from '../../services/base/errors.ts';
 import type { InputFormat, SplitsFile, TableReading } from '../../services/datasets/contract.ts';
 import { formatTraits } from '../../services/datasets/core/formats.ts';
 import type { InstanceValues } from '../../services/fuxi/contract.ts';
+import { parseType } from '../../services/fuxi/core/column-type.ts';
 import { FOR_EACH_MAX, valueNamesProblem, valuesOf } from '../../services/fuxi/core/for-each.ts';
 import type { Task } from '../../services/fuxi/core/job.ts';
 import { fillCommand } from '../../services/fuxi/core/placeholders.ts';
-import type { InstanceInputs, JobSecrets } from '../../services/fuxi/core/planned-job.ts';
+import type { InstanceInputs, JobSecrets, PlannedTask } from '../../services/fuxi/core/planned-job.ts';
 import { divideRows } from '../../services/fuxi/core/row-ranges.ts';
 import { instanceInputsOf, planSplits } from '../../services/fuxi/core/splits.ts';
 import { inlineValues } from '../../services/fuxi/core/sql-values.ts';
+import { unsupportedValueType } from '../../services/fuxi/core/value-types.ts';
 import { CHUNK_BYTES_DEFAULT } from '../../services/pangu/contract.ts';
 import { asReadFailure, refuse } from './failures.ts';
 import { type PlannedFile, versionsOf } from './find-input.ts';
@@ -77,4 +79,15 @@ export async function planValues(
     throw hasCode(error, 'InvalidJob') ? refuse('InvalidJob', `task ${name}: ${error.reason}`) : error;
   }
   return values;
+}
+
+/** The types of the rows that `forEach` takes from an earlier task. Commands and modules get text, so they need none. Failures: InvalidJob. */
+export function planValueTypes({ name: task, program }: Task, { reading: { columns } }: FoundTable): Pick<PlannedTask, 'valueTypes'> {
+  if (!('sql' in program || 'function' in program)) return {};
+  for (const { name, type } of columns) {
+    const unsupported = unsupportedValueType(parseType(type));
+    if (unsupported)
+      throw refuse('InvalidJob', `"forEach" of task ${task} can't pass the ${unsupported} in the column "${name}"; cast it to VARCHAR`);
+  }
+  return { valueTypes: Object.fromEntries(columns.map(({ name, type }) => [name, type])) };
 }

@@ -20,7 +20,7 @@ import { storeInputVersions } from './input-versions.ts';
 import { planCopy } from './plan-copy.ts';
 import { planQuery, readTable } from './plan-query.ts';
 import { planStages } from './plan-stages.ts';
-import { planRowRanges, planValues, wholeSplits } from './plan-tables.ts';
+import { planRowRanges, planValues, planValueTypes, wholeSplits } from './plan-tables.ts';
 import type { JobSecrets } from './read-rows.ts';
 import type { FuxiServices } from './services.ts';
 import { storeIfLarge, storeInputsIfLarge } from './store-plan.ts';
@@ -55,6 +55,7 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
       ? { ...stage, ...(await storeInputsIfLarge(pangu, directory, stage)) }
       : await planInput(services, request, found.files, input)),
     ...(values ? { instances: values.length, instanceValues: await storeIfLarge(pangu, `${directory}/values`, values) } : {}),
+    ...(source ? planValueTypes(task, source) : {}),
     ...(sideInputs ? { sideInputs } : {}),
   };
   if (task.gang && planned.instances > INSTANCES_IN_JOB_MAX)

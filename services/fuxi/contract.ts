@@ -271,6 +271,8 @@ export interface BatchRequest {
   libraries?: LibraryRequest;
   /** The values of `forEach` by instance, or the Pangu path of a JSON file that has them. */
   instanceValues?: InstanceValues[] | string;
+  /** The SQL types of these values by name, if they are the rows of a task. */
+  valueTypes?: Record<string, string>;
   /** An attempt that runs longer is killed. */
   timeoutMs?: number;
   /** Set for a gang of `size` instances. Each restart of the gang is a new `round`. */

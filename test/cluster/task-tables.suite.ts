@@ -60,6 +60,38 @@ export const taskTablesSuite = (cluster: () => TestCluster) =>
       expect((await progressOf(handle)).notes).toEqual(['numbers: the rows lack columns of the table wider, which get nulls: total']);
     });
 
+    it('forEach keeps the types of the rows of a task', { timeout: 300_000 }, async () => {
+      const row = `select 9007199254740993 as id, date '2026-01-01' as day, 1.50 as price, 0.5::float as share, 'nan'::double as nan, true as yes,
+        null::date as nothing, timestamptz '2026-01-02 03:04:05.5+00' as moment, timestamp '2026-01-02 03:04:05' as local, time '03:04:05.25' as clock,
+        [{'n': 2::hugeint}, null] as nested, map {'a': 1.0} as prices, 'it''s' as word`;
+      const names = ['id', 'day', 'price', 'share', 'nan', 'yes', 'nothing', 'moment', 'local', 'clock', 'nested', 'prices', 'word'];
+      const isSame = names.map((name) => `$${name} is not distinct from "${name}" and typeof($${name}) = typeof("${name}")`).join(' and ');
+      const files = {
+        'each.py': `def show(**values): return [{'text': ' '.join(f'{type(v).__name__}:{v}' for v in values.values())}]`,
+        'each.ts': `import { inspect } from 'node:util';
+          export const show = (values) => [{ text: inspect(Object.values(values), { breakLength: Infinity, compact: true }), empty: {} }];`,
+      };
+      const each = (program: object) => ({ run: program, forEach: 'first', result: true });
+      const query = each({ sql: `select ${isSame} as same from first` });
+      const functions = { python: each({ python: 'each.py#show' }), typescript: each({ typescript: 'each.ts#show' }) };
+      const { values } = await run({ first: { run: { sql: row } }, query, ...functions }, { files });
+      expect(values!.query).toEqual([{ same: true }]);
+      expect(values!.python![0]!.text).toBe(
+        'int:9007199254740993 date:2026-01-01 Decimal:1.50 float:0.5 float:nan bool:True NoneType:None datetime:2026-01-02 03:04:05.500000+00:00 ' +
+          "datetime:2026-01-02 03:04:05 time:03:04:05.250000 list:[{'n': 2}, None] dict:{'a': Decimal('1.0')} str:it's",
+      );
+      expect(values!.typescript).toEqual([
+        {
+          text:
+            "[ 9007199254740993n, '2026-01-01', '1.50', 0.5, NaN, true, null, '2026-01-02T03:04:05.5Z', '2026-01-02T03:04:05', '03:04:05.25', " +
+            `[ { n: 2 }, null ], Map(1) { 'a' => '1.0' }, "it's" ]`,
+          empty: {},
+        },
+      ]);
+      const refused = await fail({ first: { run: { sql: 'select interval 1 day as span' } }, query: each({ sql: 'select $span' }) });
+      expect(refused.message).toContain('the INTERVAL in the column "span"');
+    });
+
     it('a failed check publishes nothing and starts no reader', async () => {
       const handle = await start({
         numbers: {

@@ -28,6 +28,7 @@ export interface PlannedTask extends InstanceInputs {
   /** The task is planned when its predecessors are done, because its input depends on them. Until then `instances` is a guess. */
   isDeferred?: true;
   instanceValues?: BatchRequest['instanceValues'];
+  valueTypes?: BatchRequest['valueTypes'];
   /** The variables and secrets that `bind` gives. */
   bound?: { env: Record<string, string>; secrets: Record<string, string> };
   inputBytes: number;

@@ -5,11 +5,14 @@ import type { PlannedTask } from './planned-job.ts';
 import { runsUserCode } from './task-options.ts';
 
 /** The fields of a batch that a Tubo of version 0.1 would ignore. */
-export type TaskSettings = Pick<BatchRequest, 'files' | 'env' | 'secrets' | 'otherSecrets' | 'libraries' | 'instanceValues' | 'timeoutMs'>;
+export type TaskSettings = Pick<
+  BatchRequest,
+  'files' | 'env' | 'secrets' | 'otherSecrets' | 'libraries' | 'instanceValues' | 'valueTypes' | 'timeoutMs'
+>;
 
 /** @param jobSecrets the names of the secrets of all tasks */
 export function taskSettingsOf(runId: string, job: Job, task: Task, planned: PlannedTask, jobSecrets: readonly string[]): TaskSettings {
-  const { bound, instanceValues } = planned;
+  const { bound, instanceValues, valueTypes } = planned;
   const secrets = bound ? { ...withoutKeys(bound.secrets, task.env), ...task.secrets } : task.secrets;
   const otherSecrets = jobSecrets.filter((name) => !Object.values(secrets ?? {}).includes(name));
   const settings = {
@@ -20,6 +23,7 @@ export function taskSettingsOf(runId: string, job: Job, task: Task, planned: Pla
     otherSecrets: otherSecrets.length > 0 ? otherSecrets : undefined,
     libraries: task.libraries,
     instanceValues,
+    valueTypes,
     timeoutMs: task.timeoutMs,
   };
   return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));

@@ -22,7 +22,7 @@ import { deliverResult, isTable } from './deliver-result.ts';
 import { openQueryTables } from './query-tables.ts';
 
 export async function prepareSql(template: string, assignment: AttemptAssignment, services: RunnerServices): Promise<PreparedProgram> {
-  const sql = inlineValues(template, assignment.values);
+  const sql = inlineValues(template, assignment.values, assignment.valueTypes);
   const directory = await mkdtemp(join(services.scratchDirectory, 'sql-'));
   const database = await openAttemptDatabase(assignment.resources, directory, [services.workDirectory]);
   const { connection } = database;

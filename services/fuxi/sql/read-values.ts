@@ -1,4 +1,4 @@
-/** Reads a small table as JSON values, for `forEach`, `result` and checks. A number that JSON can't hold exactly becomes text. */
+/** Reads a small table as JSON values, for `forEach`, `result` and checks. A number that JSON can't hold exactly becomes text, and a map with text keys an object. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -27,8 +27,10 @@ export async function readValues(input: FileInput, splits: SplitsFile, rowsMax: 
 }
 
 async function exactJson(): Promise<DuckDBValueConverter<Json>> {
-  const { DuckDBTypeId, JsonDuckDBValueConverter } = await import('@duckdb/node-api');
+  const { DuckDBMapType, DuckDBMapValue, DuckDBTypeId, JsonDuckDBValueConverter } = await import('@duckdb/node-api');
   return (value, type, converter) => {
+    if (value instanceof DuckDBMapValue && type instanceof DuckDBMapType && type.keyType.typeId === DuckDBTypeId.VARCHAR)
+      return Object.fromEntries(value.entries.map((entry) => [entry.key, converter(entry.value, type.valueType, converter)]));
     const json = JsonDuckDBValueConverter(value, type, converter);
     if (typeof json !== 'string' || (typeof value !== 'bigint' && type.typeId !== DuckDBTypeId.DECIMAL)) return json;
     const shortest = json.includes('.') ? json.replace(/\.?0+$/, '') : json;

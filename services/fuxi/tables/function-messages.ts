@@ -11,6 +11,8 @@ export interface CallRequest {
   file: string;
   name: string;
   values: InstanceValues;
+  /** Set if the values are a row of a task. Each value is then in the encoding of json-rows.ts. */
+  valueColumns?: TypedColumn[];
   /** The environment variables that differ from attempt to attempt. They replace those of the previous one. */
   variables: Record<string, string>;
   /** The directory of the attempt's pieces and segments. */

@@ -7,8 +7,9 @@ import { rm } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { insidePath } from '../../base/inside-path.ts';
 import { type FunctionProgram, FuxiError, type OneOutput, outputsOf } from '../contract.ts';
-import { TEXT_PATTERNS } from '../core/column-type.ts';
+import { parseType, TEXT_PATTERNS } from '../core/column-type.ts';
 import { COLUMNS_KEY } from '../core/merge-columns.ts';
+import { encodeValue } from '../core/value-types.ts';
 import type { AttemptLog } from '../runner/attempt-log.ts';
 import { programEnvironment } from '../runner/environment.ts';
 import { NeedsNewRunner } from '../runner/history.ts';
@@ -42,7 +43,7 @@ export async function prepareFunction(
   services: RunnerServices,
   log: AttemptLog,
 ): Promise<PreparedProgram> {
-  const { resources, values = {} } = assignment;
+  const { resources } = assignment;
   const entries = Object.entries({ ...programEnvironment(assignment, services), ...assignment.env });
   const variables = Object.fromEntries(entries.filter(([name]) => ATTEMPT_VARIABLE.test(name)));
   const environment = JSON.stringify(entries.filter(([name]) => !(name in variables)));
@@ -60,7 +61,7 @@ export async function prepareFunction(
       const batch = input && batchLimits(program, assignment, planned!, input);
       const request: CallRequest = {
         ...running.location,
-        values,
+        ...valuesOfCall(assignment),
         variables,
         directory: seenByProgram(directory, services),
         ...(input ? { input: { columns: input.columns, ...(batch ? { batch } : {}) } } : {}),
@@ -75,6 +76,12 @@ export async function prepareFunction(
       return outputs.length === 0 ? { recordsOut: droppedRows } : segments.length === 0 ? { hasNoFiles: true } : undefined;
     },
   };
+}
+
+function valuesOfCall({ values = {}, valueTypes }: AttemptAssignment): Pick<CallRequest, 'values' | 'valueColumns'> {
+  if (!valueTypes) return { values };
+  const valueColumns = Object.entries(valueTypes).map(([name, type]) => ({ name, type: parseType(type) }));
+  return { valueColumns, values: Object.fromEntries(valueColumns.map(({ name, type }) => [name, encodeValue(values[name]!, type)])) };
 }
 
 async function start(

@@ -86,6 +86,7 @@ export class Assignments {
       ...(image ? { image } : {}),
       ...(network === false ? { network } : {}),
       ...(values ? { values } : {}),
+      ...(request.valueTypes ? { valueTypes: request.valueTypes } : {}),
       ...(Object.keys(variables).length > 0 ? { variables } : {}),
       ...(Object.keys(env).length > 0 ? { env } : {}),
       ...(masked.length > 0 ? { masked } : {}),

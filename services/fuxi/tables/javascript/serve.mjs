@@ -115,7 +115,9 @@ let call;
 let variables = {};
 
 async function run(request) {
-  const { directory, input, values, hasOutput } = request;
+  const { directory, input, valueColumns = [], hasOutput } = request;
+  const decoded = valueColumns.map(({ name, type }) => [name, decoderOf(type)(request.values[name])]);
+  const values = { ...request.values, ...Object.fromEntries(decoded) };
   for (const name in variables) delete process.env[name];
   variables = request.variables;
   Object.assign(process.env, variables);

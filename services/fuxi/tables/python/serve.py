@@ -11,6 +11,7 @@ import sys
 from collections.abc import AsyncIterable, Iterable, Mapping
 
 from .failures import Refusal, describe
+from .values import decode_values
 
 try:
     from . import arrays
@@ -115,7 +116,7 @@ class Server:
             os.environ.pop(name, None)
         self._variables = request['variables']
         os.environ.update(self._variables)
-        source, values = request.get('input'), request['values']
+        source, values = request.get('input'), decode_values(request['values'], request.get('valueColumns'))
         if ARROW_PROBLEM and (source or request['hasOutput']):
             raise Refusal(ARROW_PROBLEM, 'ProgramNotFound')
         if self._function is None:
