@@ -26,7 +26,7 @@ export function withMaskedFailures<Request, Result>(
       const mask = await maskOf(services, secrets);
       const [message, whole] = [messageOf(error), inspect(error, WHOLE)];
       if (mask.text(whole) === whole && mask.text(message) === message) throw error;
-      const { type = null, nonRetryable = false } = error instanceof ApplicationFailure ? error : {};
-      throw ApplicationFailure.create({ message: mask.text(message), type, nonRetryable: nonRetryable === true });
+      const failure = error instanceof ApplicationFailure ? error : undefined;
+      throw new ApplicationFailure(mask.text(message), failure?.type, failure?.nonRetryable);
     });
 }

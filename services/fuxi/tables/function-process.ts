@@ -83,7 +83,9 @@ function callFailure({ code, headline, stack = '', isOutOfMemory }: CallFailure,
 
 function shortenLine(line: string): string {
   const { start, end } = LINE_KEPT;
-  return line.length <= start + end ? line : `${line.slice(0, start)}…${line.slice(-end)}`.toWellFormed();
+  if (line.length <= start + end) return line;
+  // The cuts may have left halves of surrogate pairs.
+  return `${line.slice(0, start)}…${line.slice(-end)}`.replace(/\p{Surrogate}/gu, '');
 }
 
 function crashFailure({ exitCode, signal }: Exit, tail: string, file: string): FuxiError {

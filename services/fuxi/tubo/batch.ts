@@ -91,7 +91,7 @@ class Batch {
   /** Number of results that the TaskMaster has certainly received. */
   #delivered = 0;
   #sendingPartial: Promise<void> | undefined;
-  #reportingInstall: Promise<void> = Promise.resolve();
+  #reportingInstall: Promise<unknown> = Promise.resolve();
   #runner: RunnerProcess | undefined;
   /** Attempts without input or output share an identity (a key and token), because making one takes longer than a short attempt. */
   #sharedIdentity: RunningIdentity | undefined;

@@ -134,6 +134,11 @@ def fit():
       'ProgramFailed',
       /^KeyError: 'city' \(model.py:5, in helper\)\nTraceback.*\n {2}File "model.py", line 2, in fit/,
     ],
+    [
+      "def fit(): raise ValueError('x' * 9000 + 'end')",
+      'ProgramFailed',
+      /^ValueError: x{700,}…x+end \(model.py:1, in fit\)\nTraceback.*\n {2}File "model.py", line 1/,
+    ],
     ['def fit(:', 'ProgramFailed', /^SyntaxError: .* \(model.py:1\)/],
     ['def train(): pass', 'ProgramNotFound', /^model.py has no function or class "fit"; it has train$/],
     ['def fit(table): pass', 'InvalidJob', /^fit\(table\) can't be called as fit\(\): missing/],
