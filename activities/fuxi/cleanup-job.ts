@@ -3,6 +3,7 @@ import type { FinishedTasks } from '../../services/fuxi/core/planned-job.ts';
 import { PanguError } from '../../services/pangu/contract.ts';
 import type { JobRecord } from '../../services/shennong/jobs-contract.ts';
 import { keepFinished } from './finished-tasks.ts';
+import { keepDirectories } from './keep-outputs.ts';
 import type { FuxiServices } from './services.ts';
 
 /** Timeout for recording the job, because a job must end even while Shennong is down. */
@@ -14,6 +15,14 @@ interface Cleanup {
   failed?: true;
   finished?: FinishedTasks;
   record?: JobRecord;
+  /** The tasks whose directories are kept for later runs, and where. */
+  keep?: { directory: string; tasks: string[] };
+}
+
+interface CleanupResult {
+  isUnrecorded?: true;
+  /** Why outputs could not be kept. */
+  notKept?: string;
 }
 
 /**
@@ -21,7 +30,7 @@ interface Cleanup {
  * `finished` tasks is kept for a retry. Copy tasks leave staging files in directories outside Pangu (`copies`), which are removed too.
  */
 export function createCleanupJob({ pangu, sharedFiles, shennong }: Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'shennong'>) {
-  return async function cleanupJob({ runId, copies = [], failed, finished, record }: Cleanup): Promise<{ isUnrecorded: true } | undefined> {
+  return async function cleanupJob({ runId, copies = [], failed, finished, record, keep }: Cleanup): Promise<CleanupResult | undefined> {
     const recording =
       record &&
       shennong.recordJob(record, { timeoutMs: RECORD_MS_MAX }).then(
@@ -30,6 +39,7 @@ export function createCleanupJob({ pangu, sharedFiles, shennong }: Pick<FuxiServ
       );
     // Leftover files in an unreachable directory are harmless, and the job must end.
     for (const directory of copies) await sharedFiles.endCopies(directory, runId).catch(() => {});
+    const notKept = keep && (await keepDirectories(pangu, runId, keep.directory, keep.tasks));
     if (failed) {
       await keepFinished(pangu, runId, finished).catch((error) => {
         // Pangu's errors, such as full disks, are ignored, because the job must still end.
@@ -37,6 +47,6 @@ export function createCleanupJob({ pangu, sharedFiles, shennong }: Pick<FuxiServ
       });
     }
     await pangu.rm(jobDirectory(runId), { recursive: true, force: true, skipTrash: true });
-    return recording;
+    return notKept === undefined ? recording : { ...(await recording), notKept };
   };
 }

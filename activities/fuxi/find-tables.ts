@@ -3,15 +3,14 @@ import { heartbeat } from '@temporalio/activity';
 import { hasCode } from '../../services/base/errors.ts';
 import type { TableFormat, TableOptions, TableReading } from '../../services/datasets/contract.ts';
 import { describeReading } from '../../services/datasets/core/describe-reading.ts';
-import { attemptPath, NO_WINNER, outputDirectory } from '../../services/fuxi/contract.ts';
 import type { TableSource, Task } from '../../services/fuxi/core/job.ts';
 import type { TaskTable } from '../../services/fuxi/core/planned-job.ts';
 import { selectFiles } from '../../services/fuxi/core/table-partitions.ts';
-import { winningAttempt } from '../../services/fuxi/core/winners.ts';
 import type { TableInput } from '../../services/fuxi/sql-contract.ts';
 import { CHUNK_BYTES_DEFAULT } from '../../services/pangu/contract.ts';
 import { asReadFailure, refuse } from './failures.ts';
 import { findInput, type InputServices, locateFiles, type PlannedFile, versionsOf } from './find-input.ts';
+import { outputFiles } from './output-files.ts';
 import type { FuxiServices } from './services.ts';
 
 export type StoredSource = Exclude<TableSource, { task: string }>;
@@ -65,22 +64,13 @@ export async function readTableFiles({ sql }: FuxiServices, task: Task, name: st
 export async function findTaskTable(
   { pangu, sql }: Pick<FuxiServices, 'pangu' | 'sql'>,
   runId: string,
-  { task, position, winners }: TaskTable,
+  table: TaskTable,
 ): Promise<FoundTable> {
-  const directory = outputDirectory(runId, task, position);
-  const written = new Map((await pangu.glob(`${directory}/*`)).map((file) => [file.path.slice(file.path.lastIndexOf('/')), file]));
-  const won = Array.from({ length: winners.instances }, (_, instance) => [instance, winningAttempt(winners, instance)] as const)
-    .filter(([, attempt]) => attempt !== NO_WINNER)
-    .map(([instance, attempt]) => {
-      const file = written.get(attemptPath('', instance, attempt));
-      if (!file) throw refuse('StorageFailed', `the table of ${task} has lost the rows of instance ${instance}; run the job again`);
-      return file;
-    });
-  const files = await locateFiles(pangu, won);
+  const files = await locateFiles(pangu, await outputFiles(pangu, runId, table));
   const reading = await sql
     .readTaskTable(tableInputOf(files, 'parquet'), () => heartbeat())
     .catch((error) => {
-      throw asReadFailure(error, `the table of ${task}: `);
+      throw asReadFailure(error, `the table of ${table.task}: `);
     });
   return { files, reading, format: 'parquet', notes: [] };
 }

@@ -2,11 +2,14 @@
  * When a job fails, its finished tasks are kept for a retry: their directories, and a file that describes them. They move from the private directory of the failed
  * run to `/.fuxi/failed`, and from there to the private directory of the retry. Each move is atomic, so only one run can have them.
  */
+import { createHash, type Hash } from 'node:crypto';
 import { hasCode, ignoreCodes } from '../../services/base/errors.ts';
 import { FAILED_JOBS_DIRECTORY, failedJobDirectory, jobDirectory, taskDirectory } from '../../services/fuxi/contract.ts';
 import type { Job } from '../../services/fuxi/core/job.ts';
+import { REUSED_DIRECTORY } from '../../services/fuxi/core/kept-outputs.ts';
 import { outdatedTasks } from '../../services/fuxi/core/outdated-tasks.ts';
 import type { Fingerprints, FinishedTasks } from '../../services/fuxi/core/planned-job.ts';
+import { isFresh } from '../../services/fuxi/core/skipping.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import type { InputServices } from './find-input.ts';
 import { findTaskInputs } from './task-inputs.ts';
@@ -23,8 +26,9 @@ export async function keepFinished(pangu: PanguClient, runId: string, finished?:
   try {
     if (finished) {
       for await (const { path } of pangu.readdir(directory)) {
-        const isFinished = Object.hasOwn(finished.done, path.slice(path.lastIndexOf('/') + 1));
-        if (!isFinished) await pangu.rm(path, { recursive: true, force: true, skipTrash: true });
+        const name = path.slice(path.lastIndexOf('/') + 1);
+        if (!Object.hasOwn(finished.done, name) && name !== REUSED_DIRECTORY)
+          await pangu.rm(path, { recursive: true, force: true, skipTrash: true });
       }
       await pangu.writeFile(`${directory}/${DESCRIPTION}`, JSON.stringify(finished));
     }
@@ -38,27 +42,60 @@ export async function keepFinished(pangu: PanguClient, runId: string, finished?:
   }
 }
 
+interface Retry {
+  parsed: Job;
+  /** The linked job, and the hashes of its tasks' programs. */
+  job: Job;
+  programs: Record<string, Fingerprints>;
+}
+
+/** Returns the job's digest, and if it retries a failed run, the finished tasks of that run that are still valid. Idempotent. */
+export async function continueFailedRun(
+  services: InputServices,
+  runId: string,
+  { parsed, job, programs }: Retry,
+): Promise<{ digest: string; finished?: FinishedTasks | undefined }> {
+  const digestOf = (...parts: unknown[]): string =>
+    parts.reduce<Hash>((hash, part) => hash.update(JSON.stringify(part) ?? ''), createHash('sha256')).digest('base64url');
+  // Programs are compared task by task. The digests of older versions cover them.
+  const digest = digestOf(Object.values(parsed.tasks).map(({ programs: _, package: __, image: ___, ...task }) => task));
+  if (job.retryOf === undefined) return { digest };
+  const taken = await takeOverFinished(services.pangu, { runId, from: job.retryOf, digests: [digest, digestOf(parsed.tasks, job.files)] });
+  if (!taken?.isPublished) return { digest, finished: taken && (await dropOutdated(services, runId, job, taken, programs)) };
+  // What is published stays, unless the user has asked for some of it again.
+  const isAskedFor = Array.isArray(job.fresh) && job.order.some((name) => !job.tasks[name]!.when && isFresh(job, name));
+  if (!isAskedFor) return { digest, finished: taken };
+  await services.pangu.rm(jobDirectory(runId), { recursive: true, force: true, skipTrash: true });
+  return { digest };
+}
+
 /**
  * Moves the finished tasks of the failed run `from` to its retry `runId`, and returns their description with the new paths. Idempotent. Returns
- * undefined if none were kept, or if `digest` (the hash of the job's task definitions) differs.
+ * undefined if none were kept, or if their digest (the hash of the job's task definitions) is none of `digests`.
  */
 export async function takeOverFinished(
   pangu: PanguClient,
-  { runId, from, digest }: { runId: string; from: string; digest: string },
+  { runId, from, digests }: { runId: string; from: string; digests: string[] },
 ): Promise<FinishedTasks | undefined> {
   const kept = await readDescription(pangu, failedJobDirectory(from));
-  if (kept?.digest === digest) {
+  if (kept && digests.includes(kept.digest)) {
     await pangu.rename(failedJobDirectory(from), jobDirectory(runId)).catch(ignoreCodes('ENOENT')); // a concurrent call may have moved it
   }
   const taken = await readDescription(pangu, jobDirectory(runId));
   return taken && JSON.parse(JSON.stringify(taken).replaceAll(jobDirectory(taken.runId), jobDirectory(runId)));
 }
 
-/** Discards the taken-over tasks of run `runId` whose input has changed, and all downstream ones. Idempotent. On InputNotFound nothing is discarded. */
-export async function dropOutdated(services: InputServices, runId: string, job: Job, finished: FinishedTasks): Promise<FinishedTasks> {
+/** Discards the taken-over tasks of run `runId` whose input or program has changed, and all downstream ones. Idempotent. On InputNotFound nothing is discarded. */
+async function dropOutdated(
+  services: InputServices,
+  runId: string,
+  job: Job,
+  finished: FinishedTasks,
+  programs: Retry['programs'],
+): Promise<FinishedTasks> {
   const present = new Map<string, Fingerprints>();
   for (const name of Object.keys(finished.done)) present.set(name, (await findTaskInputs(services, job.tasks[name]!)).fingerprints);
-  const outdated = outdatedTasks(job, finished, present);
+  const outdated = outdatedTasks(job, finished, present, programs);
   if (outdated.size === 0) return finished;
   const valid: FinishedTasks = {
     ...finished,

@@ -1,16 +1,17 @@
 /** Converts the inputs of a task to what lineage records of them. */
 import { createHash } from 'node:crypto';
-import { taskDirectory } from '../../services/fuxi/contract.ts';
+import { jobDirectory } from '../../services/fuxi/contract.ts';
 import type { Task } from '../../services/fuxi/core/job.ts';
+import { REUSED_DIRECTORY } from '../../services/fuxi/core/kept-outputs.ts';
 import type { FileVersion, InputVersions, StoredInputs } from '../../services/fuxi/inputs-contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import type { TableFiles } from './find-tables.ts';
 import { storeIfLarge } from './store-plan.ts';
 import { isCopyTask, type TaskInputs } from './task-inputs.ts';
 
-/** Returns the value for `PlannedTask.inputs`. A long list goes to a file in the task's private directory. */
+/** Returns the value for `PlannedTask.inputs`. A long list goes to a file in the run's private directory. */
 export function storeInputVersions(pangu: PanguClient, runId: string, task: Task, found: TaskInputs): Promise<StoredInputs> {
-  return storeIfLarge(pangu, `${taskDirectory(runId, task.name)}/inputs`, inputVersionsOf(task, found));
+  return storeIfLarge(pangu, `${jobDirectory(runId)}/${REUSED_DIRECTORY}/${task.name}.inputs`, inputVersionsOf(task, found));
 }
 
 function inputVersionsOf(task: Task, { files, sideInputs, tables }: TaskInputs): InputVersions[] {

@@ -1,11 +1,15 @@
 import { shuffleBetween, type Task } from '../../services/fuxi/core/job.ts';
+import type { KeptScope } from '../../services/fuxi/core/kept-outputs.ts';
 import type { PlannedTask, TaskPlan, TaskTable } from '../../services/fuxi/core/planned-job.ts';
 import { withHeartbeats } from '../heartbeats.ts';
 import { asJobFailure } from './failures.ts';
+import { keptRunsOf, readIndexes } from './kept-indexes.ts';
+import { planOrSkip } from './plan-or-skip.ts';
 import { planShuffle, type ShuffleWriter } from './plan-shuffle.ts';
 import { planTask } from './plan-task.ts';
 import type { JobSecrets } from './read-rows.ts';
 import type { FuxiServices } from './services.ts';
+import { examineTask, type Predecessors } from './task-key.ts';
 
 interface DeferredTask {
   runId: string;
@@ -15,23 +19,34 @@ interface DeferredTask {
   shuffleSources: ShuffleWriter[];
   tables: Record<string, TaskTable>;
   secrets: JobSecrets;
+  /** Set if the task may be skipped. */
+  kept?: KeptScope & Pick<Predecessors, 'ranIn'>;
 }
 
 /** Plans a task whose predecessors are done. `planJob` has checked the submitter's rights. Idempotent. Failures: those of `planTask`. */
 export function createPlanDeferredTask(services: FuxiServices) {
-  return ({ runId, task, deferred, shuffleSources, tables, secrets }: DeferredTask): Promise<TaskPlan> =>
+  return ({ runId, task, deferred, shuffleSources, tables, secrets, kept }: DeferredTask): Promise<TaskPlan> =>
     withHeartbeats(async () => {
       try {
         // The records of a hash shuffle are already partitioned for the planned number of readers.
         const isFixed = shuffleSources.some((source) => shuffleBetween(source, task.name) === 'hash');
         const shuffleInstances =
           shuffleSources.length === 0 ? undefined : isFixed ? deferred.instances : await planShuffle(services, runId, task, shuffleSources);
-        const plan = await planTask(services, { runId, task, shuffleInstances, earlier: { tables, secrets } });
+        const request = { runId, task, shuffleInstances, earlier: { tables, secrets } };
+        const plan = kept
+          ? await planOrSkip(services, {
+              ...request,
+              examined: await examineTask(services, runId, task, deferred.programs!, { tables, ranIn: kept.ranIn }),
+              keptRuns: keptRunsOf(await readIndexes(services.pangu, kept), task.name),
+              isFresh: deferred.skipping!.isFresh,
+            })
+          : await planTask(services, request);
         const planned = plan.tasks[task.name]!;
         const notes = [...(planned.notes ?? []), ...(deferred.notes ?? [])];
         plan.tasks[task.name] = {
           ...planned,
           ...(notes.length > 0 ? { notes } : {}),
+          ...(deferred.programs ? { programs: deferred.programs } : {}),
           ...(deferred.bound ? { bound: deferred.bound } : {}),
         };
         return plan;

@@ -1,52 +1,57 @@
-import { createHash } from 'node:crypto';
-import { activityInfo, heartbeat } from '@temporalio/activity';
+import { heartbeat } from '@temporalio/activity';
 import { newId } from '../../services/base/ids.ts';
-import { describeProblems, type Problem } from '../../services/base/problems.ts';
 import { makeArchive } from '../../services/dayu/client.ts';
 import { inlineFilesPath } from '../../services/fuxi/contract.ts';
 import { countOf } from '../../services/fuxi/core/for-each.ts';
 import { type Job, shuffleBetween, type Task } from '../../services/fuxi/core/job.ts';
-import { type JobLinks, linkTables } from '../../services/fuxi/core/link-tables.ts';
-import type { FinishedTasks, PlannedJob, PlannedTask, TaskPlan } from '../../services/fuxi/core/planned-job.ts';
-import { tableSourcesOf } from '../../services/fuxi/core/task-graph.ts';
+import type { KeptIndex } from '../../services/fuxi/core/kept-outputs.ts';
+import type { Fingerprints, FinishedTasks, PlannedJob, PlannedTask, TaskPlan } from '../../services/fuxi/core/planned-job.ts';
+import { waitsForInput } from '../../services/fuxi/core/task-graph.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
+import { admitJob, assertNone, assertQueriesAreValid } from './admit-job.ts';
 import { columnProblems } from './check-columns.ts';
 import { assertDestinationIsFree } from './check-destination.ts';
-import { checkSubmitter } from './check-submitter.ts';
-import { asJobFailure, refuse } from './failures.ts';
-import { dropOutdated, takeOverFinished } from './finished-tasks.ts';
+import { asJobFailure } from './failures.ts';
+import { continueFailedRun } from './finished-tasks.ts';
+import { keptRunsOf, keptScopeOf, readIndexes } from './kept-indexes.ts';
+import { planOrSkip } from './plan-or-skip.ts';
 import { planSecrets } from './plan-secrets.ts';
-import { planShuffle } from './plan-shuffle.ts';
+import { planShuffle, type ShuffleWriter } from './plan-shuffle.ts';
 import { planStages } from './plan-stages.ts';
 import { planValues } from './plan-tables.ts';
-import { NO_INPUT, planTask } from './plan-task.ts';
+import { NO_INPUT, planTask, type TaskToPlan } from './plan-task.ts';
+import { jobProgramHashes } from './program-hashes.ts';
 import type { FuxiServices } from './services.ts';
+import { skipTasks, type Verdict } from './skip-tasks.ts';
+import { examineTask } from './task-key.ts';
 
 interface PlanRequest {
   runId: string;
   job: Job;
+  /** Absent if no task can be skipped, or the workflow is of an older version. With `nothing`, all tasks run, and their outputs are kept. */
+  skips?: 'unchanged' | 'nothing';
 }
 
 /**
  * Plans a job: links its queries to their tables, checks its columns, secrets and destinations, and plans each task (plan-task.ts), except for those
- * that are deferred until their predecessors are done. Idempotent. A job that retries a failed run takes over that run's finished tasks if their input
+ * that are skipped (skip-tasks.ts) or deferred until their predecessors are done. Idempotent. A job that retries a failed run takes over that run's finished tasks if their input
  * is unchanged, and plans the others anew. If the cluster requires signed jobs, the signature and permissions are checked first, so that nobody learns
  * about files that they may not read. Failures: SubmitterUnknown, PermissionDenied, InputNotFound, InputCorrupt, OutputExists, SecretNotFound,
  * StorageFailed, InvalidJob (a mistake in a query, paths of another cluster, too many instances in a task or in a `gang`).
  */
 export function createPlanJob(services: FuxiServices) {
-  return async function planJob({ runId, job: parsed }: PlanRequest): Promise<PlannedJob> {
+  return async function planJob({ runId, job: parsed, skips }: PlanRequest): Promise<PlannedJob> {
     const { pangu } = services;
-    const { job, links } = await admitJob(services, parsed, parsed);
-    await assertQueriesAreValid(services, job);
+    const { job: linked, links } = await admitJob(services, parsed, parsed);
+    const job: Job = skips === 'nothing' ? { ...linked, fresh: true } : linked;
     try {
-      const digest = createHash('sha256')
-        .update(JSON.stringify(parsed.tasks))
-        .update(JSON.stringify(job.files) ?? '')
-        .digest('base64url');
-      const taken = job.retryOf === undefined ? undefined : await takeOverFinished(pangu, { runId, from: job.retryOf, digest });
-      const finished = taken?.isPublished ? taken : taken && (await dropOutdated(services, runId, job, taken));
-      const toRun = job.order.filter((name) => !Object.hasOwn(finished?.done ?? {}, name));
+      const programs = await jobProgramHashes(pangu, job);
+      const { digest, finished } = await continueFailedRun(services, runId, { parsed, job, programs });
+      const scope = keptScopeOf(job);
+      const indexes = skips ? await readIndexes(pangu, scope) : [];
+      const verdicts = skips ? await skipTasks(services, { runId, job, programs, indexes, finished }) : new Map<string, Verdict>();
+      const toRun = job.order.filter((name) => !Object.hasOwn(finished?.done ?? {}, name) && verdicts.get(name)?.kind !== 'skipped');
+      if (toRun.length > 0) await assertQueriesAreValid(services, job);
       const declaredStages = await planStages(pangu, Object.values(job.tasks));
       if (!finished?.isPublished) for (const name of job.order) await assertDestinationIsFree(services, job, job.tasks[name]!);
       assertNone(await columnProblems(services, job, toRun));
@@ -55,28 +60,22 @@ export function createPlanJob(services: FuxiServices) {
       const { tasks, stages }: Required<TaskPlan> = { tasks: {}, stages: {} };
       for (const name of job.order) {
         const task = job.tasks[name]!;
-        if (!toRun.includes(name)) {
+        if (Object.hasOwn(finished?.done ?? {}, name)) {
           tasks[name] = finished!.planned[name]!;
           continue;
         }
         const secrets = await planSecrets(services, job.quotaGroup, task);
-        const stage = declaredStages.get(name);
         const sources = (task.input.kind === 'shuffle' ? task.input.from : []).map((each) => ({
           ...tasks[each]!,
           name: each,
           output: job.tasks[each]!.output,
         }));
-        const isDeferred = waitsForInput(task) || sources.some((each) => each.isDeferred && shuffleBetween(each, name) === 'one-to-one');
-        const isGuess = isDeferred && sources.some((each) => shuffleBetween(each, name) === 'one-to-one');
-        const readers = sources.length === 0 || stage || isGuess ? undefined : await planShuffle(services, runId, task, sources);
-        const shuffleInstances = fixedInstances(task, finished) ?? readers;
-        const plan: TaskPlan = isDeferred
-          ? { tasks: { [name]: await deferTask(services, task, shuffleInstances) } }
-          : await planTask(services, { runId, task, shuffleInstances, stage });
+        const request = { runId, task, stage: declaredStages.get(name), shuffleInstances: fixedInstances(task, finished) };
+        const plan = await planOrDefer(services, request, sources, { verdict: verdicts.get(name), programs: programs[name]!, indexes });
         Object.assign(tasks, plan.tasks);
         Object.assign(stages, plan.stages);
         const notes = [...(tasks[name]!.notes ?? []), ...outdatedNotes(name, finished)];
-        tasks[name] = { ...tasks[name]!, ...secrets, ...(notes.length > 0 ? { notes } : {}) };
+        tasks[name] = { ...tasks[name]!, programs: programs[name]!, ...secrets, ...(notes.length > 0 ? { notes } : {}) };
         heartbeat(name);
       }
       const { done, repairs, isPublished } = finished ?? {};
@@ -86,12 +85,42 @@ export function createPlanJob(services: FuxiServices) {
         digest,
         ...(Object.keys(links).length > 0 ? { links } : {}),
         ...(Object.keys(stages).length > 0 ? { stages } : {}),
+        ...(Object.values(tasks).some((task) => task.skipping) ? { kept: scope } : {}),
         ...(done ? { finished: { done, repairs: repairs!, ...(isPublished ? { isPublished } : {}) } } : {}),
       };
     } catch (error) {
       throw asJobFailure(error, 'planning');
     }
   };
+}
+
+/** @param sources the tasks whose shuffles it reads */
+async function planOrDefer(
+  services: FuxiServices,
+  request: TaskToPlan,
+  sources: readonly (ShuffleWriter & PlannedTask)[],
+  { verdict, programs, indexes }: { verdict: Verdict | undefined; programs: Fingerprints; indexes: KeptIndex[] },
+): Promise<TaskPlan> {
+  const { runId, task, stage } = request;
+  if (verdict?.kind === 'skipped') return { tasks: { [task.name]: verdict.plan } };
+  const paired = sources.filter((each) => shuffleBetween(each, task.name) === 'one-to-one');
+  const isDeferred = waitsForInput(task) || paired.some((each) => each.isDeferred);
+  const isGuess = isDeferred && paired.length > 0;
+  const readers = sources.length === 0 || stage || isGuess ? undefined : await planShuffle(services, runId, task, sources);
+  const shuffleInstances = request.shuffleInstances ?? readers;
+  if (isDeferred) {
+    const skipping = verdict?.kind === 'open' ? { skipping: verdict.isFresh ? { isFresh: verdict.isFresh } : {} } : {};
+    return { tasks: { [task.name]: { ...(await deferTask(services, task, shuffleInstances)), ...skipping } } };
+  }
+  if (verdict?.kind !== 'open') return planTask(services, { ...request, shuffleInstances });
+  const examined = verdict.examined ?? (await examineTask(services, runId, task, programs, { tables: {}, ranIn: {} }));
+  return planOrSkip(services, {
+    ...request,
+    shuffleInstances,
+    examined,
+    keptRuns: keptRunsOf(indexes, task.name),
+    isFresh: verdict.isFresh,
+  });
 }
 
 /** Plans only the tasks with `when: failed`, for a job that has failed before it had a plan. Failures: as for `planJob`. */
@@ -111,33 +140,6 @@ export function createPlanFailureTasks(services: FuxiServices) {
     }
   };
 }
-
-/** Links the tasks that are `wanted` of a job, and checks that its submitter may run them. */
-async function admitJob({ submitters, sql }: FuxiServices, signed: Job, wanted: Job): Promise<{ job: Job; links: JobLinks }> {
-  const hasQuery = Object.values(wanted.tasks).some(({ program }) => 'sql' in program);
-  const linked = hasQuery ? await sql.link(wanted) : { ...linkTables(wanted), links: {} };
-  if (submitters)
-    await checkSubmitter(submitters, signed, activityInfo().workflowExecution!.workflowId, Date.now(), linked.ok ? linked.job : wanted);
-  if (!linked.ok) throw invalidJob(linked.problems);
-  return linked;
-}
-
-/** Validates SQL up front. Otherwise an error in the query of a downstream task would appear only after the upstream tasks have run. */
-async function assertQueriesAreValid({ sql }: FuxiServices, job: Job): Promise<void> {
-  const hasLaterQuery = Object.values(job.tasks).some(
-    (task) => 'sql' in task.program && (task.input.kind !== 'files' || waitsForInput(task)),
-  );
-  if (hasLaterQuery) assertNone(await sql.problems(job));
-}
-
-const invalidJob = (problems: Problem[]): Error => refuse('InvalidJob', describeProblems(problems), { details: [problems] });
-
-function assertNone(problems: Problem[]): void {
-  if (problems.length > 0) throw invalidJob(problems);
-}
-
-/** Whether the task's input may not exist before other tasks have run. */
-const waitsForInput = (task: Task): boolean => tableSourcesOf(task).length > 0 || task.needs !== undefined || task.when !== undefined;
 
 async function deferTask(services: FuxiServices, task: Task, shuffleInstances: number | undefined): Promise<PlannedTask> {
   const { forEach, instances, when } = task;

@@ -10,6 +10,7 @@ import type { Task } from '../../services/fuxi/core/job.ts';
 import { fillCommand } from '../../services/fuxi/core/placeholders.ts';
 import type { InstanceInputs, JobSecrets, PlannedTask } from '../../services/fuxi/core/planned-job.ts';
 import { divideRows } from '../../services/fuxi/core/row-ranges.ts';
+import { skipsByInstance } from '../../services/fuxi/core/skipping.ts';
 import { instanceInputsOf, planSplits } from '../../services/fuxi/core/splits.ts';
 import { inlineValues } from '../../services/fuxi/core/sql-values.ts';
 import { unsupportedValueType } from '../../services/fuxi/core/value-types.ts';
@@ -45,7 +46,7 @@ export async function planRowRanges(
     .catch((error) => Promise.reject(asReadFailure(error, `task ${task.name}: `)));
   const source = task.tables!.input!;
   const splitBytes = ('files' in source ? source.files[0]!.splitBytes : undefined) ?? CHUNK_BYTES_DEFAULT;
-  const { instances, byteRanges } = divideRows(groups, task.instances, splitBytes);
+  const { instances, byteRanges } = divideRows(groups, task.instances, splitBytes, skipsByInstance(task));
   const splits = { files: input.files, ...versionsOf(files), sizes: [...input.sizes], table: reading, instances };
   return { splits, ...instanceInputsOf(files, byteRanges) };
 }

@@ -10,6 +10,7 @@ import { refusedColumn } from '../../services/fuxi/core/column-support.ts';
 import type { OneDestination, Task } from '../../services/fuxi/core/job.ts';
 import type { InstanceInputs, PlannedTask, TaskPlan, TaskTable } from '../../services/fuxi/core/planned-job.ts';
 import { INSTANCES_IN_JOB_MAX, INSTANCES_MAX } from '../../services/fuxi/core/shards.ts';
+import { skipsByInstance } from '../../services/fuxi/core/skipping.ts';
 import { estimateSplitCounts, planSplits, RANGES_MAX } from '../../services/fuxi/core/splits.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import { cutTask } from './cut-task.ts';
@@ -33,6 +34,8 @@ export interface TaskToPlan {
   shuffleInstances?: number | undefined;
   /** The plan of a task that the document itself declares as a stage of a query. */
   stage?: PlannedTask | undefined;
+  /** Its inputs, if the caller has found them already. */
+  found?: TaskInputs;
   /** The tables of the earlier tasks that this one reads, and the job's secrets. */
   earlier?: { tables: Record<string, TaskTable>; secrets: JobSecrets };
 }
@@ -45,7 +48,7 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
   const { name, forEach } = task;
   const directory = taskDirectory(runId, name);
   await makeDirectories(pangu, runId, task);
-  const found = await findTaskInputs(services, task);
+  const found = request.found ?? (await findTaskInputs(services, task));
   const { input, ...tables } = await openTables(services, request, found);
   const sideInputs = await planSideInputs(services, directory, task, found.sideInputs, tables);
   const source = forEach && 'task' in forEach ? await findTaskTable(services, runId, earlier!.tables[forEach.task]!) : undefined;
@@ -153,7 +156,7 @@ async function splitFiles(
   const { instancesMin, rangesMax } = estimateSplitCounts(files, instances);
   if (instancesMin > INSTANCES_MAX) throw limitExceeded(task, `${instancesMin} instances`, INSTANCES_MAX);
   if (rangesMax > RANGES_MAX) throw limitExceeded(task, `${rangesMax} splits`, RANGES_MAX);
-  const { splits, ...inputs } = planSplits(files, instances);
+  const { splits, ...inputs } = planSplits(files, instances, skipsByInstance(task));
   const { program } = task;
   const copy = 'operator' in program && program.operator === 'copy' ? await planCopy(services, runId, task.name, program.to, files) : {};
   return { splits: { ...splits, ...versionsOf(files), ...copy, decompress, ...(table ? { table } : {}) }, ...inputs };

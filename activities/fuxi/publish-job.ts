@@ -7,10 +7,11 @@ import type { TaskPublication } from '../../services/fuxi/core/planned-job.ts';
 import { winningAttempt } from '../../services/fuxi/core/winners.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
 import type { PrefixPublication } from '../../services/oss/files-contract.ts';
-import { PanguError, type Publication } from '../../services/pangu/contract.ts';
+import { type PanguClient, PanguError, type Publication } from '../../services/pangu/contract.ts';
 import { withHeartbeats } from '../heartbeats.ts';
 import { refuse } from './failures.ts';
 import { asLoadFailure } from './load-table.ts';
+import { reusedFiles } from './output-files.ts';
 import type { FuxiServices } from './services.ts';
 
 export interface PublishRequest {
@@ -26,7 +27,7 @@ export interface PublishRequest {
  */
 export function createPublishJob({ pangu, sqlTables }: Pick<FuxiServices, 'pangu' | 'sqlTables'>) {
   async function publish({ runId, publications, tables = [] }: PublishRequest): Promise<void> {
-    const all = publications.map((publication) => withFiles(runId, publication));
+    const all = await Promise.all(publications.map((publication) => withFiles(pangu, runId, publication)));
     const directories = all.filter(({ directory }) => !isOssPath(directory));
     const objects = all.filter(({ directory }) => isOssPath(directory)).map((publication) => asObjects(runId, publication));
     while (all.length + tables.length > 0) {
@@ -45,6 +46,7 @@ export function createPublishJob({ pangu, sqlTables }: Pick<FuxiServices, 'pangu
     return withHeartbeats(() => publish(request)).catch((error) => {
       if (hasCode(error, 'EEXIST') || participantCode(error) === 'ObjectExists')
         throw refuse('OutputExists', `a destination appeared while the job ran: ${reasonOf(error)}`, { cause: error });
+      if (hasCode(error, 'ESTALE')) throw refuse('KeptOutputLost', `publishing: ${reasonOf(error)}`, { cause: error });
       if (participantCode(error) !== undefined) throw refuse('StorageFailed', `publishing: ${reasonOf(error)}`, { cause: error });
       throw asLoadFailure(error, 'publishing');
     });
@@ -53,18 +55,28 @@ export function createPublishJob({ pangu, sqlTables }: Pick<FuxiServices, 'pangu
 
 const participantCode = (error: unknown): unknown => (error instanceof PanguError ? error.details.participantCode : undefined);
 
-/** An instance whose winning attempt has the number 0 has no file. */
-function withFiles(runId: string, { task, directory, overwrite, useTrash, ending = '', winners }: TaskPublication): Required<Publication> {
-  const files = Array.from({ length: winners.instances }, (_, instance) => winningAttempt(winners, instance)).flatMap(
-    (attempt, instance) =>
-      attempt === 0 ? [] : [{ from: attemptPath(taskDirectory(runId, task), instance, attempt), name: `${partName(instance)}${ending}` }],
-  );
-  return { directory, overwrite, useTrash: useTrash ?? false, ending, files };
+/** An instance whose winning attempt has the number 0 has no file. That of a skipped instance must still have its version. */
+async function withFiles(pangu: PanguClient, runId: string, publication: TaskPublication): Promise<Required<Publication>> {
+  const { task, directory, overwrite, useTrash, ending = '', winners } = publication;
+  const reused = await reusedFiles(pangu, runId, { ...publication, position: 0 });
+  const files = Array.from({ length: winners.instances }, (_, instance): Publication['files'] => {
+    const [name, attempt, kept] = [`${partName(instance)}${ending}`, winningAttempt(winners, instance), reused.get(instance)];
+    if (kept) return [{ from: kept.path, name, version: kept.version }];
+    return attempt === 0 ? [] : [{ from: attemptPath(taskDirectory(runId, task), instance, attempt), name }];
+  });
+  return { directory, overwrite, useTrash: useTrash ?? false, ending, files: files.flat() };
 }
 
 function asObjects(runId: string, { directory, overwrite, ending, files }: Required<Publication>): PrefixPublication {
   const { bucket, key } = parseObjectPath(directory);
-  return { id: `${runId} ${directory}`, bucket, prefix: `${key}/`, overwrite, ending, files };
+  return {
+    id: `${runId} ${directory}`,
+    bucket,
+    prefix: `${key}/`,
+    overwrite,
+    ending,
+    files: files.map(({ from, name }) => ({ from, name })),
+  };
 }
 
 type Listers = Pick<FuxiServices, 'pangu' | 'ossFiles'>;

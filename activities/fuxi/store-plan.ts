@@ -13,6 +13,11 @@ export async function storeIfLarge<Value extends object>(pangu: PanguClient, nam
   return text.length <= INLINE_TEXT_MAX ? value : await writeUniqueFile(pangu, name, text);
 }
 
+/** The inverse of `storeIfLarge`. */
+export async function readStored<Value extends object>(pangu: PanguClient, stored: Value | string): Promise<Value> {
+  return typeof stored === 'string' ? JSON.parse((await pangu.readFile(stored)).toString()) : stored;
+}
+
 /** Moves the input sizes and preferred nodes of a large task's instances to the file `facts`, so that a plan of 100 tasks fits a payload. */
 export async function storeInputsIfLarge(
   pangu: PanguClient,

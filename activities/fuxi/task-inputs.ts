@@ -57,7 +57,7 @@ export async function findTaskInputs(services: InputServices, task: Task): Promi
 export const isCopyTask = ({ program }: Task): boolean => 'operator' in program && program.operator === 'copy';
 
 /** The files in Pangu that hold a task's code. The uploaded archive `programs` is left out, because its name is the hash of its content. */
-function programFiles({ program, package: archive, image }: Task): string[] {
+export function programFiles({ program, package: archive, image }: Task): string[] {
   const module = 'module' in program && program.module.startsWith('pangu://') ? program.module.split('#')[0] : undefined;
   return [archive, image, module].filter((path) => path !== undefined);
 }

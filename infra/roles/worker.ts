@@ -29,6 +29,7 @@ import { createBackupSources } from '../backup/sources.ts';
 import { launcherProcesses } from '../cluster/launcher-processes.ts';
 import { startCleaningEndedJobs } from '../temporal/clean-ended-jobs.ts';
 import { startCleaningFailedJobs } from '../temporal/clean-failed-jobs.ts';
+import { startCleaningKeptOutputs } from '../temporal/clean-kept-outputs.ts';
 import { startCleaningLibraries } from '../temporal/clean-libraries.ts';
 import { startCleaningSentPrograms } from '../temporal/clean-sent-programs.ts';
 import { connectClient } from '../temporal/connect.ts';
@@ -132,6 +133,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     startCleaningEndedJobs({ pangu, client, log }),
     startCleaningLibraries({ pangu, log }),
     startCleaningFailedJobs({ pangu, log }),
+    startCleaningKeptOutputs({ pangu, log }),
     startCleaningSentPrograms({ pangu, client, log }),
   ];
 

@@ -13,6 +13,7 @@ export { isSharedDirectoryPath, pathOnNode } from './core/shared-path.ts';
 export { type SuggestedTypes, withSuggestedTypes } from './core/type-mismatch.ts';
 export { analyzeQuery, type QueryAnalysis } from './duckdb/analyze-query.ts';
 export { type Database, duckDbMessage, openDatabase, withFewCandidates, withoutSql } from './duckdb/database.ts';
+export { isRepeatable } from './duckdb/is-repeatable.ts';
 export { LocalFiles, type UsedFiles } from './duckdb/local-files.ts';
 export { chooseColumnTypes, type QueryMismatch } from './duckdb/needed-types.ts';
 export { openPlanner, type Planner } from './duckdb/planner.ts';

@@ -32,6 +32,7 @@ export const FUXI_CODES = [
   'ProgramFailed', // non-zero exit code, killed by a signal, or the module threw an error; details.exitCode, details.stderr
   'ShuffleLost', // outputs of an earlier task can no longer be read; details.task, details.instances
   'StorageFailed', // Pangu could not read or write, for example for lack of space or replicas; the message has the cause
+  'KeptOutputLost', // the output of a skipped task can no longer be read; the job then starts again, and skips nothing
   'NodeLost', // the node or its Tubo failed during the attempt
   'TimedOut', // the `timeout` of the job or of a task has passed
   'Killed', // stopped on purpose: cancelled, container revoked, or another attempt finished first
@@ -62,9 +63,10 @@ export const jobDirectory = (runId: string): string => `${JOBS_DIRECTORY}/${runI
 export const taskDirectory = (runId: string, task: string): string => `${jobDirectory(runId)}/${task}`;
 /** The archive of a document's `files`. Its name can't be that of a task. */
 export const inlineFilesPath = (runId: string): string => `${jobDirectory(runId)}/.files.tgz`;
+export const outputSubdirectory = (output: number): string => (output === 0 ? '' : `/output-${output}`);
 /** The private directory of one of a task's outputs. */
 export const outputDirectory = (runId: string, task: string, output: number): string =>
-  `${taskDirectory(runId, task)}${output === 0 ? '' : `/output-${output}`}`;
+  `${taskDirectory(runId, task)}${outputSubdirectory(output)}`;
 /** The directory in which the instances of a task that reads a range shuffle agree on the range boundaries. */
 export const rangesDirectory = (runId: string, task: string): string => `${taskDirectory(runId, task)}/ranges`;
 /** The private output of one attempt. */
@@ -410,6 +412,8 @@ export interface TaskProgress {
   recordsOut: number;
   /** Instances among the `done` ones that have failed, as `mayFail` allows. Absent if there are none. */
   failed?: number;
+  /** Instances among the `done` ones whose output is that of an earlier run. Absent if there are none. */
+  skipped?: number;
   /** Total duration of all winning attempts. */
   attemptMs: number;
   /** Total duration of the other attempts that have ended, if there are any. */

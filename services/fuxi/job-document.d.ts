@@ -40,6 +40,8 @@ export interface JobDocument {
   programs?: string;
   /** The run id of a failed run of this job, whose finished tasks are reused if their input is unchanged. Written by `feitian job retry`. */
   retryOf?: string;
+  /** No task is skipped, or none of these and of those that come after them. Written by `--fresh` and `job retry --from`. @default false */
+  fresh?: boolean | string[];
   /** The submitter's signature, added by `feitian job submit --sign`. */
   submitter?: { token: string; proof: string; expires: number };
 }
@@ -85,6 +87,8 @@ export interface JobTask {
   mayFail?: number | string;
   /** Such as `90s` or `30m`: an attempt that runs longer is killed, and counts as failed. */
   timeout?: string;
+  /** Whether the task is skipped if its program and inputs are unchanged. @default true for SQL without the clock or random numbers, and with `network: false` */
+  cache?: boolean;
   /** Environment variables of the program. */
   env?: Record<string, string>;
   /** Secrets that become environment variables: a list of names, or names by variable. */

@@ -74,6 +74,8 @@ export interface SqlPlanner {
   values(splits: SplitsFile, rowsMax: number): Promise<InstanceValues[]>;
   /** The columns that a query names, in lowercase, and whether it works row by row, so that instances can each run it on a part of the input. */
   analyze(sql: string): Promise<{ columns: ReadonlySet<string>; isRowByRow: boolean }>;
+  /** Whether a query certainly uses neither the clock nor random numbers. */
+  isRepeatable(sql: string): Promise<boolean>;
   /** Finds the errors in a job's queries that can be detected without its input. */
   problems(job: Job): Promise<Problem[]>;
   /** Decides how files are read as one table. `named`: the columns that the query names. `onFile`: for heartbeats. Errors: InputCorrupt. */

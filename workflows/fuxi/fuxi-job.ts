@@ -11,11 +11,13 @@ import { parseJob } from '../../services/fuxi/core/document.ts';
 import type { ParsedJob } from '../../services/fuxi/core/job.ts';
 import type { JobControls } from '../../services/fuxi/core/job-state.ts';
 import type { PlannedJob } from '../../services/fuxi/core/planned-job.ts';
+import { maySkip } from '../../services/fuxi/core/skipping.ts';
 import { needsCurrentWorker } from '../../services/fuxi/core/task-settings.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { hasTasksFor, runAfterPublishing, runOnFailure } from './final-tasks.ts';
 import { cleanUp, correctedDocument, jobFailureOf } from './job-end.ts';
 import { setJobHandlers } from './job-handlers.ts';
+import { documentAfterLoss, indexOutputs } from './job-kept.ts';
 import { publish } from './job-publish.ts';
 import { JobRun, PLAN_OPTIONS } from './job-run.ts';
 import { resolveJobStart } from './job-start.ts';
@@ -74,13 +76,14 @@ async function runJob(run: JobRun, masters: TaskMasters): Promise<JobResult> {
   run.turns = run.reportsLess || patched('steps-take-turns') ? new StepQueue() : undefined;
   run.timersWait = run.turns !== undefined || patched('tasks-in-job');
   run.shortSteps = run.timersWait || patched('short-steps');
+  run.skips = maySkip(run.job) && patched('skips-unchanged');
   let failure: unknown;
   let restartDocument: unknown;
   try {
     return await runPhases(run, masters);
   } catch (error) {
     failure = error;
-    restartDocument = correctedDocument(run, error);
+    restartDocument = documentAfterLoss(run, error) ?? correctedDocument(run, error);
     if (restartDocument === undefined) {
       if (hasTasksFor(run, 'failed') && !isCancellation(error)) await runOnFailure(run, masters, error);
       throw jobFailureOf(run, error);
@@ -109,6 +112,7 @@ async function runPhases(run: JobRun, masters: TaskMasters): Promise<JobResult> 
 
   // A small job publishes within milliseconds, so skip the search attribute update, which costs Temporal one more write.
   run.enter('publishing', { isListed: !(run.reportsLess && run.hasTasksInJob) });
+  if (!planned.finished?.isPublished) await indexOutputs(run);
   const hasOutputs = run.state.publications().length + run.state.loads().length > 0;
   if (hasOutputs && !planned.finished?.isPublished) await publish(run);
   run.state.markPublished(Date.now());
@@ -132,7 +136,8 @@ async function planForThisRun(run: JobRun): Promise<PlannedJob> {
 }
 
 function plan(run: JobRun): Promise<PlannedJob> {
-  const input = { runId: workflowInfo().runId, job: run.parsedJob };
+  const skips = run.skips && { skips: run.state.skipsNothing ? ('nothing' as const) : ('unchanged' as const) };
+  const input = { runId: workflowInfo().runId, job: run.parsedJob, ...skips };
   const summary = `plan ${run.job.name}: inputs, splits, destinations`;
   const activity = needsCurrentWorker(run.parsedJob) ? 'planTableJob' : 'planJob';
   return runStep(run.shortSteps, PLAN_OPTIONS, (steps) => steps[activity].executeWithOptions({ summary }, [input]), { turns: run.turns });

@@ -5,6 +5,7 @@ import { sharedCopyDestinations } from '../../services/fuxi/core/copy-task.ts';
 import type { FinishedTasks } from '../../services/fuxi/core/planned-job.ts';
 import { usageOf } from '../../services/fuxi/core/usage.ts';
 import { rootCauseOf, rootFailureOf } from '../root-cause.ts';
+import { noteNotKept, outputsToKeep, withKeptFiles } from './job-kept.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
 import { jobRecordOf, startReport } from './job-times.ts';
 import { countMetric } from './metrics.ts';
@@ -54,12 +55,13 @@ export async function cleanUp(run: JobRun, masters: TaskMasters, failure: unknow
   }
   const { runId } = workflowInfo();
   const failed = outcome === 'failed' && !willRestart;
+  const keep = willRestart ? {} : await outputsToKeep(run);
   const keptForRetry = failed ? { failed, ...finishedTasks(run) } : {};
   const copies = sharedCopyDestinations(run.job);
   const progress = run.state.progress();
   const usage = usageOf(run.job, progress, Object.keys(run.planned?.finished?.done ?? {}), (task) => run.state.busy.msOf(task, Date.now()));
   const record = jobRecordOf(run.document, { outcome, atMs: Date.now(), reason: progress.failure ?? '', usage });
-  const input = { runId, ...(copies.length > 0 ? { copies } : {}), ...keptForRetry, ...(willRestart ? {} : { record }) };
+  const input = { runId, ...(copies.length > 0 ? { copies } : {}), ...keep, ...keptForRetry, ...(willRestart ? {} : { record }) };
   const summary = `remove the job's private files${failed ? ', except for those of finished tasks' : ''}`;
   const cleaned = await runStep(
     run.shortSteps,
@@ -67,6 +69,7 @@ export async function cleanUp(run: JobRun, masters: TaskMasters, failure: unknow
     (steps) => steps.cleanupJob.executeWithOptions({ summary }, [input]),
     { turns: run.turns },
   );
+  if (cleaned?.notKept !== undefined) noteNotKept(run, cleaned.notKept);
   await Promise.all(masters.givingBack);
   if (cleaned?.isUnrecorded) await startReport(record, ParentClosePolicy.ABANDON);
 }
@@ -80,7 +83,7 @@ function finishedTasks(run: JobRun): { finished?: FinishedTasks } {
     finished: {
       runId: workflowInfo().runId,
       digest,
-      planned,
+      planned: withKeptFiles(run, planned),
       done,
       repairs: run.repairs,
       ...(run.state.isPublished ? { isPublished: true } : {}),

@@ -24,7 +24,7 @@ export async function publish(run: JobRun): Promise<void> {
   const summary = `publish ${[...publications.map(({ directory }) => directory), ...tables.map(({ table }) => table)].join(', ')}`;
   const request = { runId, publications, ...(tables.length > 0 ? { tables } : {}) };
   // Publishing can't be cancelled, because the output may already be visible.
-  if (needsCurrentWorker(run.parsedJob))
+  if (needsCurrentWorker(run.parsedJob) || publications.some(({ reused }) => reused))
     return CancellationScope.nonCancellable(() => publishOutputs.executeWithOptions({ summary }, [request]));
   // New runs never use a local activity: if the job is cancelled meanwhile, Temporal may drop the result, and a published job would end as cancelled.
   const isShort = run.shortSteps && !run.reportsLess && !patched('publishing-is-recorded');

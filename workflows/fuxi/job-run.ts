@@ -3,6 +3,7 @@ import type { JobPhase } from '../../services/fuxi/contract.ts';
 import { jobDetails } from '../../services/fuxi/core/details.ts';
 import type { Job } from '../../services/fuxi/core/job.ts';
 import { JobState } from '../../services/fuxi/core/job-state.ts';
+import type { IndexedOutputs } from '../../services/fuxi/core/kept-outputs.ts';
 import { linkTables } from '../../services/fuxi/core/link-tables.ts';
 import type { PlannedJob, TaskPlan } from '../../services/fuxi/core/planned-job.ts';
 import { historyWeightOf, INSTANCES_IN_JOB_MAX } from '../../services/fuxi/core/shards.ts';
@@ -35,6 +36,8 @@ export class JobRun {
   failureVariables: Record<string, string> = {};
   readonly document: unknown;
   planned: PlannedJob | undefined;
+  /** Set once the outputs of its finished tasks are listed for later runs. */
+  indexed: IndexedOutputs | undefined;
   /** Queue of the shuffle outputs that readers have reported as lost. */
   readonly lostOutputs: Omit<ShuffleLostSignal, 'reader'>[] = [];
   /** How often instances were rerun because their output was lost. A retry of a failed run continues that run's count. */
@@ -54,6 +57,7 @@ export class JobRun {
   // Runs that an older version started must replay as recorded, so these patch flags are unset in them (short-steps.ts). New runs use local
   // activities for quick steps (`shortSteps`), one at a time (`turns`), start no timer during one, and write fewer progress updates.
   shortSteps = false;
+  skips = false;
   timersWait = false;
   reportsLess = false;
   turns: StepQueue | undefined;
@@ -95,7 +99,8 @@ export class JobRun {
   #instancesInJob(): number {
     const weightOf = (name: string): number => (this.job.tasks[name] ? historyWeightOf(this.job.tasks[name]) : 1);
     return Object.entries(this.planned!.tasks).reduce(
-      (sum, [name, { instances }]) => sum + (this.#childTasks.has(name) ? 0 : instances * weightOf(name)),
+      (sum, [name, { instances, skipping }]) =>
+        sum + (this.#childTasks.has(name) ? 0 : (instances - (skipping?.reuse?.counts.instances ?? 0)) * weightOf(name)),
       0,
     );
   }

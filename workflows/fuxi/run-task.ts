@@ -5,12 +5,14 @@
 import { ApplicationFailure, condition, patched, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import type { InstanceValues, Winners } from '../../services/fuxi/contract.ts';
+import { numbersIn } from '../../services/fuxi/core/instance-ranges.ts';
 import { type Task, tablePositionOf } from '../../services/fuxi/core/job.ts';
+import { isSkipped, lastRunOf, winnersOfReuse } from '../../services/fuxi/core/kept-outputs.ts';
 import type { TaskOutcome, TaskTable } from '../../services/fuxi/core/planned-job.ts';
 import { shardSizeOf, shardsOf } from '../../services/fuxi/core/shards.ts';
 import { predecessorsOf, tableSourcesOf } from '../../services/fuxi/core/task-graph.ts';
 import { concurrencyOf, failuresAllowed, joinFailures, tooManyFailures } from '../../services/fuxi/core/task-limits.ts';
-import { joinWinners } from '../../services/fuxi/core/winners.ts';
+import { joinWinners, replaceWinners } from '../../services/fuxi/core/winners.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import type { TaskRunResult } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
@@ -34,12 +36,19 @@ export function startTasks(run: JobRun, masters: TaskMasters, tasks: readonly Ta
 async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<void> {
   if (run.state.isFinished(task.name)) return;
   if (run.planned!.tasks[task.name]!.isDeferred) return runDeferred(run, masters, task);
-  const results = await Promise.all(startShards(run, masters, task));
+  const planned = run.planned!.tasks[task.name]!;
+  const { skipping } = planned;
+  if (skipping) run.state.recordSkipping(task.name, skipping, Date.now());
+  const indexes = numbersIn(skipping?.reuse?.toRun ?? [[0, planned.instances]]);
+  const results = await Promise.all(startShards(run, masters, task, indexes));
+  const ran = joinWinners(results.map((result) => result.winners));
+  const winners = skipping?.reuse ? replaceWinners(winnersOfReuse(planned), ran, indexes) : ran;
   const failed = joinFailures(results.map((result) => result.failed ?? []));
-  const outcome: TaskOutcome = { winners: joinWinners(results.map((result) => result.winners)), ...(failed.length > 0 ? { failed } : {}) };
+  const outcome: TaskOutcome = { winners, ...(failed.length > 0 ? { failed } : {}) };
   // The last stage of a query has the name of its task, but not its other fields.
   const declared = run.linkedJob.tasks[task.name];
-  if (declared?.checksOf !== undefined) await assertChecksPass(run, declared, outcome.winners);
+  // Checks are kept only if they have passed.
+  if (declared?.checksOf !== undefined && !isSkipped(skipping)) await assertChecksPass(run, declared, outcome.winners);
   if (declared?.isResult) outcome.values = await rowsOf(run, declared, outcome.winners);
   if (declared?.load && patched('loads-have-notes')) await addLoadNotes(run, declared, outcome.winners);
   run.state.finishTask(task.name, outcome, Date.now());
@@ -50,7 +59,8 @@ async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<v
 }
 
 async function runDeferred(run: JobRun, masters: TaskMasters, task: Task): Promise<void> {
-  const { tasks: planned } = run.planned!;
+  const { tasks: planned, kept } = run.planned!;
+  const ranIn = (name: string): [string, string] => [name, lastRunOf(planned[name]!.skipping, workflowInfo().runId)];
   const sources = (task.input.kind === 'shuffle' ? task.input.from : []).map((name) => ({
     name,
     output: run.job.tasks[name]!.output,
@@ -64,20 +74,21 @@ async function runDeferred(run: JobRun, masters: TaskMasters, task: Task): Promi
       shuffleSources: sources.map(({ name, output, instances, inputBytes }) => ({ name, output, instances, inputBytes })),
       tables: Object.fromEntries(tableSourcesOf(task).map((name) => [name, tableOf(run, name)])),
       secrets: secretsOf(run),
+      ...(planned[task.name]!.skipping ? { kept: { ...kept!, ranIn: Object.fromEntries((task.needs ?? []).map(ranIn)) } } : {}),
     },
   ]);
   run.addPlan(plan);
   await Promise.all(startTasks(run, masters, plan.stages?.[task.name] ?? [task]));
 }
 
-function startShards(run: JobRun, masters: TaskMasters, task: Task): Promise<TaskRunResult>[] {
+function startShards(run: JobRun, masters: TaskMasters, task: Task, toRun: number[]): Promise<TaskRunResult>[] {
   const { instances } = run.planned!.tasks[task.name]!;
-  const shards = shardsOf(instances, shardSizeOf(task, instances));
+  const shards = shardsOf(toRun.length, shardSizeOf(task, toRun.length));
   const { shardsAtOnce, atOnce } = concurrencyOf(task.atOnce, shards.length);
   const allowed = failuresAllowed(task.mayFail, instances);
   let [shardsEnded, failures] = [0, 0];
   const runShard = ({ from, to }: { from: number; to: number }, shard: number): Promise<TaskRunResult> => {
-    const indexes = Array.from({ length: to - from }, (_, i) => from + i);
+    const indexes = toRun.slice(from, to);
     const suffix = shards.length > 1 ? `.${shard}` : '';
     const running = masters.runInstances(task, indexes, { shard, shards: shards.length, firstAttempt: 1, suffix, atOnce });
     const counted = allowed === 0 ? running : running.then(countFailures);
@@ -106,6 +117,7 @@ export const tableOf = (run: JobRun, task: string, winners = run.state.winners(t
   task,
   position: tablePositionOf(run.linkedJob.tasks[task]!),
   winners,
+  ...run.state.reusedBy(task),
   secrets: secretsOf(run),
 });
 

@@ -21,7 +21,10 @@ import {
 import type { Activities } from '../../activities/index.ts';
 
 type Steps = ActivityInterfaceFor<
-  Pick<Activities, 'planJob' | 'planTableJob' | 'readFacts' | 'publishJob' | 'cleanupJob' | 'exchange' | 'readSchedule' | 'hasStarted'>
+  Pick<
+    Activities,
+    'planJob' | 'planTableJob' | 'indexOutputs' | 'readFacts' | 'publishJob' | 'cleanupJob' | 'exchange' | 'readSchedule' | 'hasStarted'
+  >
 >;
 
 /** Serializes the short steps of one workflow. Workflows that an older version started do not use it. */

@@ -17,7 +17,10 @@ import { printPlanNotes } from './watch-job.ts';
 
 interface SubmitOptions extends StartOptions {
   sign?: boolean;
+  fresh?: boolean;
 }
+
+const FRESH_HELP = 'run all tasks, also those whose programs and inputs are unchanged';
 
 const withWaitOptions = (command: Verb): Verb =>
   command.option('--wait', 'until it has ended; exit code 1 if it failed').option('--watch', 'the same, and show how it goes');
@@ -41,6 +44,7 @@ export function registerSubmit(job: Command): void {
   )
     .option('--id <id>', 'workflow id (default: the name of the job and a short random id)')
     .option('--date <date>', 'for {date} and {hour}, such as 2026-01-31 or 2026-01-31T02:15 (default: now)')
+    .option('--fresh', FRESH_HELP)
     .option(
       '--sign',
       'say who submits it, for a cluster that asks: FEITIAN_IDENTITY, or else the administrator (default: where cluster.json says so)',
@@ -66,10 +70,13 @@ export function registerSubmit(job: Command): void {
     'retry <id>',
     'run a failed job again from the tasks that had not finished; possible for 24 hours',
     'feitian job retry wordcount-1a2b3c --watch',
+    'feitian job retry sales-1a2b3c --from totals',
   );
-  withRerunOptions(retryVerb, 'ask if they differ').answer(async (id: string, options: SubmitOptions & RerunOptions) =>
-    submit(await withTemporal(options.dir, (client, cluster) => prepareRetry({ client, cluster }, id, options)), { ...options, id }),
-  );
+  withRerunOptions(retryVerb, 'ask if they differ')
+    .option('--from <task>', 'also run this task and those after it again, even if the job has succeeded')
+    .answer(async (id: string, options: SubmitOptions & RerunOptions) =>
+      submit(await withTemporal(options.dir, (client, cluster) => prepareRetry({ client, cluster }, id, options)), { ...options, id }),
+    );
 
   const runAgainVerb = verb(
     job,
@@ -77,12 +84,15 @@ export function registerSubmit(job: Command): void {
     'start a new job with the document and the date of one that has ended',
     'feitian job run-again wordcount-1a2b3c --watch',
   );
-  withRerunOptions(runAgainVerb, 'new').answer(async (id: string, options: SubmitOptions & RerunOptions) =>
-    submit(await withTemporal(options.dir, (client, cluster) => prepareRunAgain({ client, cluster }, id, options)), options),
-  );
+  withRerunOptions(runAgainVerb, 'new')
+    .option('--fresh', FRESH_HELP)
+    .answer(async (id: string, options: SubmitOptions & RerunOptions) =>
+      submit(await withTemporal(options.dir, (client, cluster) => prepareRunAgain({ client, cluster }, id, options)), options),
+    );
 }
 
-async function submit({ document, source }: PreparedJob, options: SubmitOptions): Promise<void> {
+async function submit({ document: given, source }: PreparedJob, options: SubmitOptions): Promise<void> {
+  const document = options.fresh ? { ...given, fresh: true } : given;
   const id = options.id ?? newJobId(document);
   const start = async (client: Client, cluster: ClusterInfo): Promise<WorkflowHandleWithFirstExecutionRunId> => {
     const isSigned = Boolean(options.sign || cluster.requireSubmitter);

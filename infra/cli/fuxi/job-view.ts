@@ -94,7 +94,8 @@ export function taskTable(progress: JobProgress, nowMs: number): string {
   return renderTable(COLUMNS, rows);
 }
 
-function timeOf({ startedAtMs, finishedAtMs }: TaskProgress, progress: JobProgress, nowMs: number): string {
+function timeOf({ startedAtMs, finishedAtMs, skipped }: TaskProgress, progress: JobProgress, nowMs: number): string {
+  if (startedAtMs === undefined && skipped) return 'skipped';
   return startedAtMs === undefined ? '' : formatMs((finishedAtMs ?? progress.finishedAtMs ?? nowMs) - startedAtMs);
 }
 
@@ -103,6 +104,7 @@ export function progressLine(progress: JobProgress): string {
   const tasks = Object.entries(progress.tasks).map(([name, task]) => {
     const notes = [
       ...(task.paused ? ['paused'] : []),
+      ...(task.skipped ? [`${task.skipped} skipped`] : []),
       ...(task.running > 0 ? [`${task.running} running`] : []),
       ...(task.failedAttempts > 0 ? [`${task.failedAttempts} failed`] : []),
       ...(task.backups > 0 ? [quantity(task.backups, 'backup')] : []),

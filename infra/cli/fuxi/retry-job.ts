@@ -20,22 +20,27 @@ const HOURS_KEPT = FAILED_KEPT_MS / 3_600_000;
 export interface RerunOptions {
   dir: string;
   program?: 'new' | 'old';
+  /** The first of the tasks that run again although they had finished. */
+  from?: string;
 }
 
 const say = (text: string): void => void process.stderr.write(withNpxPrefix(`feitian: ${text}\n`));
 
 /** Prepares a failed job to continue. Throws if it still runs, has succeeded, left nothing to continue from, or has an invalid document. */
-export async function prepareRetry(temporal: Temporal, id: string, { dir, program }: RerunOptions): Promise<PreparedJob> {
+export async function prepareRetry(temporal: Temporal, id: string, { dir, program, from }: RerunOptions): Promise<PreparedJob> {
   const run = await requireJob(temporal.client, id);
   const refusal = whyNoRetry(id, run.status.name, run.closeTime && Date.now() - run.closeTime.getTime());
-  if (refusal) throw new Error(refusal);
-  const { job, present } = await loadSubmittedJob(temporal, run);
+  if (refusal && (from === undefined || !hasEnded(run.status.name))) throw new Error(refusal);
+  const { job, present, wasFresh } = await loadSubmittedJob(temporal, run);
+  const tasks = Object.keys(job.document.tasks as object);
+  if (from !== undefined && !tasks.includes(from)) throw new UsageError(`${id} has no task "${from}"; its tasks are ${tasks.join(', ')}`);
+  if (refusal) say(`the tasks before ${from} run again too, unless they can be skipped`);
   const chosen = program ?? (present.state === 'changed' ? await askNewOrOld(id) : 'old');
   if (present.state === 'unknown' && program === 'new') throw noPrograms(present.why);
   if (present.state === 'unknown' && !program) say(`it runs with the programs that were sent, which can't be compared: ${present.why}`);
-  if (present.state !== 'changed' || chosen === 'old') return { ...job, document: { ...job.document, retryOf: run.runId } };
-  say('all tasks run again, since those that had finished had the old programs');
-  return { ...job, document: await uploadNewPrograms(temporal, present.packed, dir) };
+  const document = present.state === 'changed' && chosen === 'new' ? await uploadNewPrograms(temporal, present.packed, dir) : job.document;
+  const fresh = from === undefined ? wasFresh : [from];
+  return { ...job, document: { ...document, ...(refusal ? {} : { retryOf: run.runId }), ...(fresh ? { fresh } : {}) } };
 }
 
 /** Reruns a job from the start, with the same document and date but by default with the current programs. */
@@ -60,9 +65,9 @@ const noPrograms = (why: string): Error =>
 async function loadSubmittedJob(
   { client, cluster }: Temporal,
   run: WorkflowExecutionDescription,
-): Promise<{ job: PreparedJob; present: ProgramComparison }> {
+): Promise<{ job: PreparedJob; present: ProgramComparison; wasFresh: boolean }> {
   const { workflowId: id, searchAttributes, startTime, memo } = run;
-  const { retryOf: _, submitter: __, ...given } = await jobDocumentOf(client, run);
+  const { retryOf: _, submitter: __, fresh, ...given } = await jobDocumentOf(client, run);
   if (!parseJob(given).ok)
     throw new Error(
       `the document of ${id} has mistakes; see them with: feitian job status ${id}, correct it, and use: feitian job submit FILE`,
@@ -79,7 +84,7 @@ async function loadSubmittedJob(
     say(
       `${job.source!.file} has changed since, but this runs the document as it was. To run the new one: feitian job submit FILE${date ? ` --date ${date}` : ''}`,
     );
-  return { job, present };
+  return { job, present, wasFresh: fresh === true };
 }
 
 async function askNewOrOld(id: string): Promise<'new' | 'old'> {

@@ -39,12 +39,27 @@ export function buildJob(document: UsableDocument): ParsedJob {
       'tasks',
       `"files" and the values of "forEach" have more than ${INLINE_MIB_MAX} MiB; let an earlier task give the values as rows`,
     );
+  const { fresh = false } = document;
+  for (const name of Array.isArray(fresh) ? fresh : [])
+    if (!Object.hasOwn(document.tasks, name))
+      refuse('fresh', `there is no task "${name}"; the tasks are ${Object.keys(document.tasks).join(', ')}`);
   if (problems.length > 0) return { ok: false, problems };
 
   const { name, user, quotaGroup, priority, timeout, retryOf, files, submitter } = document;
   const limits = timeout === undefined ? {} : { timeoutMs: parseMs(timeout)! };
   const retry = retryOf === undefined ? {} : { retryOf };
-  const job: Job = { name, user, quotaGroup, priority, ...limits, ...retry, ...(files ? { files } : {}), tasks, order };
+  const job: Job = {
+    name,
+    user,
+    quotaGroup,
+    priority,
+    ...limits,
+    ...retry,
+    ...(fresh ? { fresh } : {}),
+    ...(files ? { files } : {}),
+    tasks,
+    order,
+  };
   return { ok: true, job: submitter ? { ...job, submitter } : job };
 }
 

@@ -91,6 +91,7 @@ export const taskSchema = z.strictObject({
   atOnce: z.int().min(1).optional(),
   mayFail: mayFailSchema.optional(),
   timeout: timeSchema.optional(),
+  cache: z.boolean().optional(),
   env: envSchema.optional(),
   secrets: secretsSchema.optional(),
   bind: bindingSchema.optional(),
@@ -189,6 +190,7 @@ export const jobSchema = z.strictObject({
     .string()
     .regex(/^[\w-]{1,100}$/, 'must be the run id of a failed job')
     .optional(),
+  fresh: z.union([z.boolean(), z.array(z.string())], { error: 'must be true, or a list of tasks' }).optional(),
   submitter: submitterSchema.optional(),
 });
 export type Pipe = z.output<typeof pipeSchema>;

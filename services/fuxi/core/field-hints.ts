@@ -12,6 +12,7 @@ const TASK_SYNONYMS: Readonly<Record<string, string>> = {
   atOnce: 'maxparallel parallelism concurrency maxactivetisperdag',
   mayFail: 'continueonerror continueon allowfailure failfast',
   when: 'if triggerrule onexit onfailurecallback onsuccesscallback hooks',
+  cache: 'memoize memoization cacheable cachepolicy cacheversion',
   labels: 'runson nodeselector queue pool',
   image: 'container',
   requirements: 'pip packages libraries',

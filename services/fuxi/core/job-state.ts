@@ -19,6 +19,7 @@ import { BusyTime } from './busy-time.ts';
 import { describeDestination, describeProgram } from './describe-job.ts';
 import { holdsInput } from './holds-input.ts';
 import { type Job, publishedOutput } from './job.ts';
+import type { Skipping, StoredFiles } from './kept-outputs.ts';
 import type { FinishedTasks, PlannedJob, TaskOutcome, TaskPublication } from './planned-job.ts';
 import { noProgress, sumProgress } from './progress.ts';
 import { describeAwaitedJob } from './run-fields.ts';
@@ -32,6 +33,8 @@ export interface JobControls {
   paused: boolean;
   pausedTasks: string[];
   priority: number;
+  /** A kept output was lost while an earlier run of this workflow used it. */
+  skipsNothing?: true;
 }
 
 export class JobState {
@@ -46,9 +49,11 @@ export class JobState {
   /** Notes for the user about loads, and about the tasks that ran after the job had failed. */
   endNotes: string[] = [];
   isPublished = false;
+  skipsNothing = false;
   readonly decisions: Decision[] = [];
   readonly busy = new BusyTime();
   #notes: string[] = [];
+  #planned: PlannedJob | undefined;
   readonly #pausedTasks = new Set<string>();
   /** The job as its document defines it, without stages. */
   #declaredJob: Job;
@@ -101,7 +106,12 @@ export class JobState {
     const tables = this.loads().map(({ task, destination }) => ({ task, table: describeDestination(destination) }));
     const outputs = this.#outputs().map(({ task, directory, overwrite }) => ({ task, directory, overwrite: overwrite !== false }));
     this.plan = { tasks, order: this.#job.order, outputs, ...(tables.length > 0 ? { tables } : {}) };
-    this.#notes = this.#job.order.flatMap((name) => (planned.tasks[name]!.notes ?? []).map((note) => `${name}: ${note}`));
+    this.#planned = planned;
+    this.#notes = this.#job.order.flatMap((name) => {
+      const { skipping, notes = [] } = planned.tasks[name]!;
+      const because = Object.hasOwn(planned.finished?.done ?? {}, name) ? undefined : skipping?.because;
+      return [...(because === undefined ? [] : [because]), ...notes].map((note) => `${name}: ${note}`);
+    });
   }
 
   report(task: string, shard: number, progress: TaskProgress, decisions: Decision[], nowMs: number): void {
@@ -111,6 +121,20 @@ export class JobState {
     this.#reports.set(task, reports);
     this.decisions.push(...decisions);
     this.decisions.splice(0, Math.max(0, this.decisions.length - DECISIONS_MAX));
+  }
+
+  /** Records why a task runs or is skipped, and counts the instances that it takes from an earlier run as done. */
+  recordSkipping(task: string, { because, reuse }: Skipping, nowMs: number): void {
+    if (because !== undefined) this.note(task, reuse ? 'skip' : 'run-again', because, nowMs);
+    if (!reuse) return;
+    const { instances } = reuse.counts;
+    this.report(
+      task,
+      SKIPPED_SHARD,
+      { ...noProgress(0, 0), ...reuse.counts, done: instances, skipped: instances, finishedAtMs: nowMs },
+      [],
+      nowMs,
+    );
   }
 
   note(task: string, rule: string, because: string, nowMs: number): void {
@@ -177,10 +201,16 @@ export class JobState {
 
   /** The pauses and the priority, to restore after continue-as-new. */
   saveControls(): JobControls {
-    return { paused: this.paused, pausedTasks: [...this.#pausedTasks], priority: this.priority };
+    return {
+      paused: this.paused,
+      pausedTasks: [...this.#pausedTasks],
+      priority: this.priority,
+      ...(this.skipsNothing ? { skipsNothing: true } : {}),
+    };
   }
 
-  restoreControls({ paused, pausedTasks, priority }: JobControls): void {
+  restoreControls({ paused, pausedTasks, priority, skipsNothing }: JobControls): void {
+    this.skipsNothing = skipsNothing === true;
     this.paused = paused;
     this.priority = priority;
     for (const task of pausedTasks) this.#pausedTasks.add(task);
@@ -194,6 +224,12 @@ export class JobState {
 
   winners(task: string): Winners {
     return this.#winners.get(task) ?? { instances: 0, first: 1, exceptions: {} };
+  }
+
+  /** The files that a task takes from earlier runs, if there are any. */
+  reusedBy(task: string): { reused?: StoredFiles } {
+    const reuse = this.#planned?.tasks[task]?.skipping?.reuse;
+    return reuse ? { reused: reuse.files } : {};
   }
 
   generation(task: string): number {
@@ -234,6 +270,7 @@ export class JobState {
       ...output,
       ...(output.overwrite && holdsInput(this.#declaredJob, output.directory) ? { useTrash: true } : {}),
       winners: this.winners(output.task),
+      ...this.reusedBy(output.task),
     }));
   }
 
@@ -356,3 +393,5 @@ export class JobState {
 
 /** Shards numbered from here up rerun instances whose outputs were lost. */
 export const RERUN_SHARD = 10_000;
+/** The instances that are skipped count as one more shard. */
+const SKIPPED_SHARD = RERUN_SHARD - 1;

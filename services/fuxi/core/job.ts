@@ -105,6 +105,8 @@ export interface Task {
   secrets?: Record<string, string>;
   bind?: Binding;
   libraries?: LibraryRequest;
+  /** Whether the task may be skipped if its program and inputs are unchanged. @default only if that is known to be safe */
+  cache?: boolean;
 }
 
 export interface Job {
@@ -122,6 +124,8 @@ export interface Job {
   due?: { at: string; timezone: string };
   /** Run id of a failed run of the same job. The outputs of its finished tasks are reused. */
   retryOf?: string;
+  /** No task is skipped, or none of these and of the tasks that come after them. */
+  fresh?: true | string[];
   /** The texts of the document's `files`, by path. */
   files?: Record<string, string>;
   tasks: Record<string, Task>;

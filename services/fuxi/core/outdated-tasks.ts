@@ -1,10 +1,16 @@
 /** Decides which finished tasks of a failed run a retry must not reuse, because a fresh run could give a different result. */
 import type { Job, Task } from './job.ts';
 import type { Fingerprints, FinishedTasks } from './planned-job.ts';
+import { changedNames, describeChanges, isFresh } from './skipping.ts';
 import { predecessorsOf, sourcesOf } from './task-graph.ts';
 
-/** Returns the reason for each outdated task, by name. `present` has the current fingerprints (hashes of input file versions) of each task. */
-export function outdatedTasks(job: Job, { planned, done }: FinishedTasks, present: ReadonlyMap<string, Fingerprints>): Map<string, string> {
+/** Returns the reason for each outdated task, by name. `present` has the current fingerprints (hashes of input file versions) of each task, and `programs` those of its programs. */
+export function outdatedTasks(
+  job: Job,
+  { planned, done }: FinishedTasks,
+  present: ReadonlyMap<string, Fingerprints>,
+  programs: Readonly<Record<string, Fingerprints>> = {},
+): Map<string, string> {
   const outdated = new Map<string, string>();
   for (const name of job.order) {
     if (!Object.hasOwn(done, name)) continue;
@@ -12,11 +18,23 @@ export function outdatedTasks(job: Job, { planned, done }: FinishedTasks, presen
     const source = predecessorsOf(task).find((each) => outdated.has(each));
     const reason =
       source === undefined
-        ? whyChanged(task, planned[name]!.fingerprints, present.get(name)!)
+        ? (whyAskedFor(job, name) ??
+          whyProgramChanged(planned[name]!.programs, programs[name]) ??
+          whyChanged(task, planned[name]!.fingerprints, present.get(name)!))
         : `it ${sourcesOf(task).includes(source) ? 'reads from' : 'comes after'} ${source}`;
     if (reason !== undefined) outdated.set(name, reason);
   }
   return outdated;
+}
+
+/** With `fresh: true`, the failed run was already a fresh one. */
+const whyAskedFor = (job: Job, name: string): string | undefined =>
+  Array.isArray(job.fresh) && isFresh(job, name) ? 'a fresh run was asked for' : undefined;
+
+/** A plan of an older version has no hashes, and is taken over only with the same programs. */
+function whyProgramChanged(before: Fingerprints | undefined, present: Fingerprints | undefined): string | undefined {
+  const changed = before && present ? changedNames(before, present) : [];
+  return changed.length > 0 ? describeChanges(changed) : undefined;
 }
 
 function whyChanged({ program }: Task, before: Fingerprints | undefined, present: Fingerprints): string | undefined {

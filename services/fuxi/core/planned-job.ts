@@ -3,6 +3,7 @@ import type { Splits } from '../../datasets/contract.ts';
 import type { BatchRequest, FailedInstance, InstanceValues, SideInputs, TaskInput, TaskProgress, Winners } from '../contract.ts';
 import type { StoredInputs } from '../inputs-contract.ts';
 import type { Task } from './job.ts';
+import type { KeptScope, Skipping, StoredFiles } from './kept-outputs.ts';
 import type { JobLinks } from './link-tables.ts';
 
 /** The input size and the data locality of each instance of a task, as planned. All lists are empty if the task reads no files. */
@@ -37,6 +38,9 @@ export interface PlannedTask extends InstanceInputs {
   fingerprints?: Fingerprints;
   /** The versions of the files and SQL tables that the task reads, for lineage. Plans of older versions have none. */
   inputs?: StoredInputs;
+  /** Hashes of the task's definition, libraries and program files (`programHashes`). Plans of older versions have none. */
+  programs?: Fingerprints;
+  skipping?: Skipping;
   /** Notices for the user; see `JobProgress`. */
   notes?: string[];
 }
@@ -48,6 +52,8 @@ export interface PlannedJob {
   /** Hash of the document's tasks. A failed run keeps its files for a retry only if its plan has a digest. */
   digest?: string;
   links?: JobLinks;
+  /** Set if the output of any task is kept for later runs. */
+  kept?: KeptScope;
   /** The stage tasks that replace an SQL task, by the name of that task (task-stages.ts). */
   stages?: Record<string, Task[]>;
   /** The finished tasks that a retry has taken over from the failed run. */
@@ -62,6 +68,7 @@ export interface TaskTable {
   task: string;
   position: number;
   winners: Winners;
+  reused?: StoredFiles;
   /** The secrets whose values the rows may hold. */
   secrets?: JobSecrets;
 }
@@ -106,4 +113,5 @@ export interface TaskPublication {
   ending?: string;
   useTrash?: true;
   winners: Winners;
+  reused?: StoredFiles;
 }

@@ -19,8 +19,14 @@ const FILES_MAX = 500;
  * `auto` packs whole row groups up to `splitBytes`, so that nothing is fetched twice. A number of instances gets equal numbers of rows, even out of one
  * row group, because a small table can take long to process.
  * @param files the row groups of each file
+ * @param isFileByFile with `auto`, no instance reads more than one file
  */
-export function divideRows(files: readonly (readonly RowGroupSize[])[], instances: number | 'auto', splitBytes: number): RowRanges {
+export function divideRows(
+  files: readonly (readonly RowGroupSize[])[],
+  instances: number | 'auto',
+  splitBytes: number,
+  isFileByFile = false,
+): RowRanges {
   const totalRows = files.flat().reduce((sum, { rows }) => sum + rows, 0);
   const divided: RowRanges = { instances: [], byteRanges: [] };
   const addInstance = (): void => {
@@ -35,8 +41,9 @@ export function divideRows(files: readonly (readonly RowGroupSize[])[], instance
     for (const group of groups) {
       for (let left = group.rows; left > 0; ) {
         const ranges = divided.instances.at(-1)!.length;
+        const hasAllFiles = isFileByFile ? divided.instances.at(-1)![0]?.[0] !== file : ranges >= FILES_MAX;
         const isFull =
-          instances === 'auto' ? ranges > 0 && (instanceBytes + group.bytes > splitBytes || ranges >= FILES_MAX) : rowsDone === rowsEnd();
+          instances === 'auto' ? ranges > 0 && (instanceBytes + group.bytes > splitBytes || hasAllFiles) : rowsDone === rowsEnd();
         if (isFull) {
           addInstance();
           instanceBytes = 0;

@@ -50,8 +50,9 @@ export function estimateSplitCounts(files: readonly InputFile[], instances: numb
 
 export type Range = [file: number, offset: number, length: number];
 
-export function planSplits(files: readonly InputFile[], instances: number | 'auto'): PlannedSplits {
-  const packed = instances === 'auto' ? pack(files.flatMap(cutIntoRanges), files) : divide(files, instances);
+/** @param isFileByFile with `auto`, no instance reads more than one file */
+export function planSplits(files: readonly InputFile[], instances: number | 'auto', isFileByFile = false): PlannedSplits {
+  const packed = instances === 'auto' ? pack(files.flatMap(cutIntoRanges), files, isFileByFile) : divide(files, instances);
   return { splits: { files: files.map((file) => file.path), instances: packed }, ...instanceInputsOf(files, packed) };
 }
 
@@ -73,14 +74,15 @@ function cutIntoRanges(file: InputFile, index: number): Range[] {
   return ranges;
 }
 
-function pack(ranges: Range[], files: readonly InputFile[]): Range[][] {
+function pack(ranges: Range[], files: readonly InputFile[], isFileByFile: boolean): Range[][] {
   const packed: Range[][] = [];
   let current: Range[] = [];
   let bytes = 0;
   for (const range of ranges) {
     const [file, , length] = range;
     const { splitBytes, record } = files[file]!;
-    if (current.length > 0 && (bytes + length > splitBytes || current.length >= (record ? RECORDS_MAX : FILES_MAX))) {
+    const filesMax = isFileByFile ? 1 : record ? RECORDS_MAX : FILES_MAX;
+    if (current.length > 0 && (bytes + length > splitBytes || current.length >= filesMax)) {
       packed.push(current);
       current = [];
       bytes = 0;

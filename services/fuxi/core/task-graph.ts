@@ -20,6 +20,10 @@ export const predecessorsOf = (task: Task): string[] => [
   ...new Set([...sourcesOf(task), ...(task.needs ?? []), ...(task.afterChecks ?? [])]),
 ];
 
+/** Whether the task's input may not exist before other tasks have run. */
+export const waitsForInput = (task: Task): boolean =>
+  tableSourcesOf(task).length > 0 || task.needs !== undefined || task.when !== undefined;
+
 export function ancestorsOf(tasks: Tasks, name: string): Set<string> {
   const ancestors = new Set(predecessorsOf(tasks[name]!));
   for (const ancestor of ancestors) for (const earlier of predecessorsOf(tasks[ancestor]!)) ancestors.add(earlier);

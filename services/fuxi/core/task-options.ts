@@ -19,6 +19,7 @@ type TaskOptions = Pick<
   | 'when'
   | 'isResult'
   | 'atOnce'
+  | 'cache'
   | 'mayFail'
   | 'timeoutMs'
   | 'retryDelayMs'
@@ -44,6 +45,7 @@ export function taskOptionsOf(document: UsableDocument, spec: TaskSpec, program:
     when,
     isResult: spec.result || undefined,
     atOnce,
+    cache: spec.cache,
     mayFail,
     timeoutMs: timeout === undefined ? undefined : parseMs(timeout),
     retryDelayMs: retry.delay === undefined ? undefined : parseMs(retry.delay),
@@ -80,6 +82,7 @@ function refuseUnusable(spec: TaskSpec, program: Program, at: string, refuse: Re
   };
   if (!runsUserCode(program)) refuseFields(['env', 'secrets', 'bind', 'requirements'], 'is for functions, commands and modules');
   if ('operator' in program || 'module' in program) refuseFields(['forEach'], 'is for functions, commands and SQL');
+  if ('operator' in program && program.operator !== 'sort') refuseFields(['cache'], 'is not for this operator, which always runs');
   if ('operator' in program) refuseFields(['mayFail'], 'would leave out records of an operator');
   if ('sql' in program || !readsTables(program)) refuseFields(['batches'], 'is for functions, and for commands with "stdin"');
   if ('command' in program && typeof spec.batches === 'number')
@@ -92,5 +95,6 @@ function refuseUnusable(spec: TaskSpec, program: Program, at: string, refuse: Re
     refuse(`${at}.instances`, 'follows from "forEach"; leave it out, or use "atOnce"');
   if (spec.gang) refuseFields(['atOnce', 'mayFail'], 'can\'t be combined with "gang", whose instances run and fail together');
   if (!readsTables(program)) refuseFields(['types'], 'is for programs that read tables');
-  if (spec.when) refuseFields(['checks', 'result'], 'can\'t be used with "when", because the task runs after publishing or instead of it');
+  if (spec.when)
+    refuseFields(['checks', 'result', 'cache'], 'can\'t be used with "when", because the task runs after publishing or instead of it');
 }

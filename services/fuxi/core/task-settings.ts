@@ -40,8 +40,8 @@ export function taskToRun({ forEach: _, ...task }: Task, settings: TaskSettings)
 }
 
 /** Whether a worker of version 0.1 would plan or publish this job wrongly. */
-export const needsCurrentWorker = ({ files, tasks }: Job): boolean =>
-  files !== undefined ||
+export const needsCurrentWorker = ({ files, fresh, tasks }: Job): boolean =>
+  (files ?? fresh) !== undefined ||
   Object.values(tasks).some((task) => {
     const { tables, load, forEach, needs, when, secrets, bind, mayFail, isResult, checksOf, program } = task;
     const { overwrite, ending } = publishedOutput(task) ?? {};

@@ -2,9 +2,10 @@ import { mkdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { hasCode, tryOr } from '../../base/errors.ts';
+import { hasCode, ignoreCodes, tryOr } from '../../base/errors.ts';
 import { analyzeQuery } from '../../datasets/duckdb/analyze-query.ts';
 import { type Database, openDatabase } from '../../datasets/duckdb/database.ts';
+import { isRepeatable } from '../../datasets/duckdb/is-repeatable.ts';
 import { FileInput, type Storage } from '../../datasets/files/input-files.ts';
 import { asTableFiles } from '../../datasets/files/table-files.ts';
 import { inferParquetSchema } from '../../datasets/parquet/infer-parquet-schema.ts';
@@ -62,6 +63,10 @@ export function createSqlPlanner(storage: Storage, sharedDirectories: readonly s
         if (hasCode(error, 'ProgramNotFound')) return { columns: new Set(), isRowByRow: false };
         throw error;
       }
+    },
+    async isRepeatable(sql) {
+      const opened = await database().catch(ignoreCodes('ProgramNotFound'));
+      return opened !== undefined && isRepeatable(opened.connection, [sql]);
     },
     problems: sqlProblems,
     async read({ format, options, ...input }, named, onFile) {

@@ -6,8 +6,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBValue } from '@duckdb/node-api';
 import { newId } from '../../base/ids.ts';
-import { quoted } from '../../datasets/client.ts';
-import { isRepeatable } from './is-repeatable.ts';
+import { isRepeatable, quoted } from '../../datasets/client.ts';
 import type { OpenQuery } from './open-query.ts';
 import { RESULT_TABLE } from './run-query.ts';
 

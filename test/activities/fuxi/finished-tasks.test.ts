@@ -38,18 +38,18 @@ it('a failed run keeps just its finished tasks, and one other run gets them', as
   await cleanupJob({ runId: 'one', failed: true, finished }); // an activity can run twice
   expect(await left()).toEqual(['failed/one/finished.json', 'failed/one/map/00000.1']);
 
-  expect(await takeOverFinished(cluster.pangu, { runId: 'other-tasks', from: 'one', digest: 'e' })).toBeUndefined();
+  expect(await takeOverFinished(cluster.pangu, { runId: 'other-tasks', from: 'one', digests: ['e'] })).toBeUndefined();
   for (const _call of ['first', 'second'])
-    expect(await takeOverFinished(cluster.pangu, { runId: 'two', from: 'one', digest: 'd' })).toMatchObject({
+    expect(await takeOverFinished(cluster.pangu, { runId: 'two', from: 'one', digests: ['d'] })).toMatchObject({
       planned: planned('two'),
       done: finished.done,
     });
-  expect(await takeOverFinished(cluster.pangu, { runId: 'late', from: 'one', digest: 'd' })).toBeUndefined();
+  expect(await takeOverFinished(cluster.pangu, { runId: 'late', from: 'one', digests: ['d'] })).toBeUndefined();
   expect(await left()).toEqual(['two/finished.json', 'two/map/00000.1']);
 
   // A retry that fails before its tasks begin passes them on.
   await cleanupJob({ runId: 'two', failed: true });
-  expect(await takeOverFinished(cluster.pangu, { runId: 'three', from: 'two', digest: 'd' })).toMatchObject({ planned: planned('three') });
+  expect(await takeOverFinished(cluster.pangu, { runId: 'three', from: 'two', digests: ['d'] })).toMatchObject({ planned: planned('three') });
   await cleanupJob({ runId: 'three' });
   expect(await left()).toEqual([]);
 });

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Database, openDatabase } from '../../../../services/datasets/client.ts';
-import { isRepeatable } from '../../../../services/odps/engine/is-repeatable.ts';
+import { isRepeatable } from '../../../../services/datasets/duckdb/is-repeatable.ts';
 import { ResultCache } from '../../../../services/odps/engine/result-cache.ts';
 import { RESULT_TABLE } from '../../../../services/odps/engine/run-query.ts';
 import { type EngineUnderTest, startEngine } from './engine-under-test.ts';

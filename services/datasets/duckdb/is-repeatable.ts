@@ -1,5 +1,5 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { nodesIn, parseSql } from '../../datasets/client.ts';
+import { nodesIn, parseSql } from './syntax-tree.ts';
 
 interface Functions {
   deterministic: ReadonlySet<string>;

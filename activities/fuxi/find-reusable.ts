@@ -1,0 +1,110 @@
+/** Finds out how much of a task's kept output can be used: all of it, that of some instances, or none. */
+import { heartbeat } from '@temporalio/activity';
+import { hasCode } from '../../services/base/errors.ts';
+import { inParallel } from '../../services/base/in-parallel.ts';
+import { jobDirectory } from '../../services/fuxi/contract.ts';
+import { rangesOf } from '../../services/fuxi/core/instance-ranges.ts';
+import {
+  type KeptFiles,
+  type KeptTask,
+  type KeptVersion,
+  REUSED_DIRECTORY,
+  type Reuse,
+  recordsOfVersion,
+} from '../../services/fuxi/core/kept-outputs.ts';
+import type { Fingerprints } from '../../services/fuxi/core/planned-job.ts';
+import { changedNames } from '../../services/fuxi/core/skipping.ts';
+import type { FileStat, PanguClient } from '../../services/pangu/contract.ts';
+import { LOCATE_CONCURRENCY } from './find-input.ts';
+import { findKeptFiles } from './output-files.ts';
+import type { FuxiServices } from './services.ts';
+import { storeIfLarge } from './store-plan.ts';
+
+/** The first of the `earlier` runs that did the same work, and whose whole output still exists. */
+export async function findUnchanged(
+  services: FuxiServices,
+  earlier: readonly KeptTask[],
+  versions: Fingerprints,
+): Promise<KeptTask | undefined> {
+  for (const kept of earlier)
+    if (changedNames(kept.key.versions, versions).length === 0) {
+      const instances = await readableInstances(services.pangu, kept);
+      if (instances.size === kept.counts.instances) return kept;
+    }
+  return undefined;
+}
+
+export const reuseAll = (pangu: PanguClient, runId: string, task: string, { files, counts, madeBy }: KeptTask): Promise<Reuse> =>
+  storeReuse(pangu, runId, task, files, { counts, madeBy, toRun: [] });
+
+/** Reuses the instances of the earlier run that has the most of these `keys`. Undefined if there are none. */
+export async function reuseInstances(
+  pangu: PanguClient,
+  runId: string,
+  task: string,
+  earlier: readonly KeptTask[],
+  keys: readonly string[],
+): Promise<Reuse | undefined> {
+  const wanted = new Set(keys);
+  const matches = ({ key }: KeptTask): number => (key.instances ?? []).filter((each) => wanted.has(each)).length;
+  const [kept] = earlier.filter((each) => matches(each) > 0).sort((a, b) => matches(b) - matches(a));
+  if (!kept) return undefined;
+  const readable = await readableInstances(pangu, kept);
+  const byKey = new Map<string, number[]>();
+  for (const [instance, key] of kept.key.instances!.entries())
+    if (readable.has(instance)) byKey.get(key)?.push(instance) ?? byKey.set(key, [instance]);
+  const origins = keys.map((key) => byKey.get(key)?.shift());
+  const reused = origins.filter((origin) => origin !== undefined);
+  if (reused.length === 0) return undefined;
+
+  const renumber = (versions: KeptVersion[]): KeptVersion[] => origins.map((origin) => (origin === undefined ? false : versions[origin]!));
+  const outputs = kept.files.outputs.map((output) => output && { ...output, versions: renumber(output.versions) });
+  const files = reused.map((origin) => readable.get(origin)!);
+  const counts = {
+    instances: reused.length,
+    bytesOut: files.flat().reduce((sum, { size }) => sum + size, 0),
+    recordsOut: files.reduce((sum, [file]) => sum + (file ? recordsOfVersion(file.version!) : 0), 0),
+  };
+  const toRun = rangesOf(origins.flatMap((origin, instance) => (origin === undefined ? [instance] : [])));
+  return storeReuse(pangu, runId, task, { ...kept.files, outputs }, { counts, madeBy: kept.madeBy, toRun });
+}
+
+async function storeReuse(
+  pangu: PanguClient,
+  runId: string,
+  task: string,
+  files: KeptFiles,
+  reuse: Omit<Reuse, 'files' | 'empty'>,
+): Promise<Reuse> {
+  const empty = (files.outputs.find((output) => output !== null)?.versions ?? []).flatMap((version, i) => (version === null ? [i] : []));
+  return {
+    ...reuse,
+    empty: rangesOf(empty),
+    files: await storeIfLarge(pangu, `${jobDirectory(runId)}/${REUSED_DIRECTORY}/${task}`, files),
+  };
+}
+
+/** The instances that have succeeded and whose files all exist and have replicas, each with these files. */
+async function readableInstances(pangu: PanguClient, { files, counts, failed = [] }: KeptTask): Promise<Map<number, FileStat[]>> {
+  const outputs = await Promise.all(files.outputs.flatMap((output, position) => (output ? [findKeptFiles(pangu, files, position)] : [])));
+  const readable = new Map<number, FileStat[]>();
+  const hasFailed = new Set(failed);
+  const check = async (instance: number): Promise<void> => {
+    if (hasFailed.has(instance) || !outputs.every((output) => output.has(instance))) return;
+    const own = outputs.flatMap((output) => output.get(instance) ?? []);
+    for (const file of own) if (!(await hasReplicas(pangu, file))) return;
+    readable.set(instance, own);
+    heartbeat();
+  };
+  await inParallel(Array(counts.instances).keys(), LOCATE_CONCURRENCY, () => true, check);
+  return readable;
+}
+
+async function hasReplicas(pangu: PanguClient, { path, size }: FileStat): Promise<boolean> {
+  try {
+    return size === 0 || (await pangu.locate(path)).every(({ nodes }) => nodes.length > 0);
+  } catch (error) {
+    if (hasCode(error, 'ENOENT')) return false;
+    throw error;
+  }
+}

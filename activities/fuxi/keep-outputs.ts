@@ -1,0 +1,108 @@
+/** Keeps the output of a run's finished tasks for later runs (core/kept-outputs.ts), in two steps: before publishing, and in the clean-up. */
+import { activityInfo } from '@temporalio/activity';
+import { ignoreCodes } from '../../services/base/errors.ts';
+import { inParallel } from '../../services/base/in-parallel.ts';
+import { jobDirectory, taskDirectory } from '../../services/fuxi/contract.ts';
+import {
+  type IndexedOutputs,
+  isSkipped,
+  type KeptFiles,
+  type KeptScope,
+  type KeptTask,
+  keptTaskDirectory,
+  REUSED_DIRECTORY,
+  type TaskToKeep,
+} from '../../services/fuxi/core/kept-outputs.ts';
+import { type PanguClient, PanguError } from '../../services/pangu/contract.ts';
+import { withHeartbeats } from '../heartbeats.ts';
+import { asJobFailure } from './failures.ts';
+import { updateIndexes } from './kept-indexes.ts';
+import { outputFiles } from './output-files.ts';
+import type { FuxiServices } from './services.ts';
+import { readStored, storeIfLarge } from './store-plan.ts';
+
+const CONCURRENCY = 8;
+
+/**
+ * The activity that lists the versions of the tasks' files in the job's indexes. It runs before publishing, because afterwards another job could have
+ * replaced the files. Idempotent. Failures: StorageFailed, KeptOutputLost.
+ */
+export function createIndexOutputs({ pangu }: Pick<FuxiServices, 'pangu'>) {
+  return ({ runId, scope, tasks }: { runId: string; scope: KeptScope; tasks: TaskToKeep[] }): Promise<IndexedOutputs> =>
+    withHeartbeats(async () => {
+      const entries: Record<string, KeptTask> = {};
+      const files: IndexedOutputs['files'] = {};
+      const describe = async (task: TaskToKeep): Promise<void> => {
+        const entry = await entryOf(pangu, runId, scope, task);
+        if (!entry) return;
+        entries[task.task] = entry;
+        if (!isSkipped(task))
+          files[task.task] = await storeIfLarge(pangu, `${jobDirectory(runId)}/${REUSED_DIRECTORY}/${task.task}`, entry.files);
+      };
+      await inParallel(tasks, CONCURRENCY, () => true, describe).catch((error) => Promise.reject(asJobFailure(error, 'listing outputs')));
+      try {
+        await updateIndexes(pangu, scope, entries);
+        const used = Object.values(entries).flatMap((entry) => entry.files.directories);
+        await inParallel(
+          used,
+          CONCURRENCY,
+          () => true,
+          (directory) => markUsed(pangu, directory),
+        );
+        return { files };
+      } catch (error) {
+        if (!(error instanceof PanguError)) throw error;
+        return { files: {}, problem: error.reason };
+      }
+    });
+}
+
+/** Undefined if a file has no version, as from a node of an earlier release. */
+async function entryOf(pangu: PanguClient, runId: string, scope: KeptScope, finished: TaskToKeep): Promise<KeptTask | undefined> {
+  const { task, key, reuse, winners, outputs, ...facts } = finished;
+  const instances = key.instances && (await readStored<string[]>(pangu, key.instances));
+  const entry = { ...facts, key: { versions: key.versions, ...(instances ? { instances } : {}) } };
+  const earlier = reuse && (await readStored<KeptFiles>(pangu, reuse.files));
+  if (isSkipped(finished)) return { ...entry, madeBy: reuse!.madeBy, files: earlier! };
+
+  const files: KeptFiles = { directories: [], outputs: [] };
+  const directories = new Set([keptTaskDirectory(scope.directory, runId, task)]);
+  for (const [position, output] of outputs.entries()) {
+    const versions: (string | null)[] = Array(winners.instances).fill(null);
+    for (const { instance, version, path } of output
+      ? await outputFiles(pangu, runId, { task, position, winners, reused: reuse?.files })
+      : []) {
+      if (version === undefined) return undefined;
+      versions[instance] = version;
+      const directory = earlier?.directories.find((each) => path.includes(`${each}/`));
+      if (directory !== undefined) directories.add(directory);
+    }
+    files.outputs.push(output && { ...output, versions });
+  }
+  const { workflowId } = activityInfo().workflowExecution!;
+  return { ...entry, madeBy: { workflowId, runId }, files: { ...files, directories: [...directories] } };
+}
+
+/** Kept directories expire by their modification time. */
+const markUsed = (pangu: PanguClient, directory: string): Promise<void> =>
+  pangu.utimes(directory, { modifiedAtMs: Date.now() }).catch(ignoreCodes('ENOENT'));
+
+/** Moves the private directories of these tasks to the job's kept directory. Idempotent. @returns why one of them could not be moved */
+export async function keepDirectories(
+  pangu: PanguClient,
+  runId: string,
+  directory: string,
+  tasks: readonly string[],
+): Promise<string | undefined> {
+  let problem: string | undefined;
+  for (const task of tasks) {
+    try {
+      await markUsed(pangu, taskDirectory(runId, task));
+      await pangu.rename(taskDirectory(runId, task), keptTaskDirectory(directory, runId, task)).catch(ignoreCodes('ENOENT'));
+    } catch (error) {
+      if (!(error instanceof PanguError)) throw error;
+      problem = error.reason;
+    }
+  }
+  return problem;
+}

@@ -1,0 +1,82 @@
+/** Plans a task that may be skipped, once its predecessors are done. It takes all of its output from an earlier run, that of some instances, or none. */
+import { quantity } from '../../services/base/units.ts';
+import { jobDirectory } from '../../services/fuxi/contract.ts';
+import type { Task } from '../../services/fuxi/core/job.ts';
+import { type KeptTask, REUSED_DIRECTORY, type Skipping } from '../../services/fuxi/core/kept-outputs.ts';
+import type { PlannedTask, TaskPlan } from '../../services/fuxi/core/planned-job.ts';
+import { hasShuffle, skipsByInstance, whyRunsAgain } from '../../services/fuxi/core/skipping.ts';
+import { findUnchanged, reuseAll, reuseInstances } from './find-reusable.ts';
+import { storeInputVersions } from './input-versions.ts';
+import { NO_INPUT, planTask, type TaskToPlan } from './plan-task.ts';
+import type { FuxiServices } from './services.ts';
+import { storeIfLarge } from './store-plan.ts';
+import { type ExaminedTask, instanceKeys } from './task-key.ts';
+
+export interface SkippableTask extends TaskToPlan {
+  examined: ExaminedTask;
+  /** Its kept runs, the closest one first. */
+  keptRuns: KeptTask[];
+  isFresh: true | undefined;
+}
+
+const keysPath = (runId: string, { name }: Task): string => `${jobDirectory(runId)}/${REUSED_DIRECTORY}/${name}.keys`;
+
+/** Failures: those of `planTask`. */
+export async function planOrSkip(services: FuxiServices, request: SkippableTask): Promise<TaskPlan> {
+  const { runId, task, examined, keptRuns, isFresh } = request;
+  const mayReuse = !isFresh && examined.unversioned.length === 0 && !hasShuffle(task);
+  const kept = mayReuse ? await findUnchanged(services, keptRuns, examined.versions) : undefined;
+  if (kept) return { tasks: { [task.name]: await planSkipped(services, runId, task, examined, kept) } };
+
+  const plan = await planTask(services, { ...request, found: examined.found });
+  const planned = plan.tasks[task.name]!;
+  const because = whyRuns(request);
+  const skipping: Skipping = { ...(because ? { because } : {}), ...(planned.notes ? { notes: planned.notes } : {}) };
+  plan.tasks[task.name] = { ...planned, skipping };
+  if (examined.unversioned.length > 0) return plan;
+
+  skipping.key = { versions: examined.versions };
+  const keys = skipsByInstance(task) && !plan.stages ? await instanceKeys(services.pangu, task, planned, examined) : undefined;
+  if (!keys) return plan;
+  skipping.key.instances = await storeIfLarge(services.pangu, keysPath(runId, task), keys);
+  const reuse = mayReuse ? await reuseInstances(services.pangu, runId, task.name, keptRuns, keys) : undefined;
+  if (reuse) {
+    skipping.reuse = reuse;
+    skipping.because += `; ${reuse.counts.instances} of ${quantity(keys.length, 'instance')} skipped: unchanged since ${reuse.madeBy.workflowId}`;
+  }
+  return plan;
+}
+
+/** Undefined if the task has never run. */
+export function whyRuns({
+  task,
+  examined,
+  keptRuns,
+  isFresh,
+}: Pick<SkippableTask, 'task' | 'examined' | 'keptRuns' | 'isFresh'>): string | undefined {
+  if (isFresh) return 'runs again: a fresh run was asked for';
+  if (examined.unversioned.length > 0) return `runs: it is not known whether ${examined.unversioned.join(', ')} changed`;
+  const reason = whyRunsAgain(keptRuns, examined.versions, hasShuffle(task));
+  return reason && `runs again: ${reason}`;
+}
+
+export async function planSkipped(
+  { pangu }: FuxiServices,
+  runId: string,
+  task: Task,
+  { found, versions }: ExaminedTask,
+  kept: KeptTask,
+): Promise<PlannedTask> {
+  const { instances: keys } = kept.key;
+  const key = { versions, ...(keys ? { instances: await storeIfLarge(pangu, keysPath(runId, task), keys) } : {}) };
+  const notes = kept.notes ? { notes: kept.notes } : {};
+  const reuse = await reuseAll(pangu, runId, task.name, kept);
+  return {
+    ...NO_INPUT,
+    instances: kept.counts.instances,
+    fingerprints: found.fingerprints,
+    inputs: await storeInputVersions(pangu, runId, task, found),
+    skipping: { key, reuse, because: `skipped: unchanged since ${kept.madeBy.workflowId}`, ...notes },
+    ...notes,
+  };
+}

@@ -1,0 +1,102 @@
+/** Hashes everything of a task that is not its input: its definition, its libraries and its program files. Skipping and lineage compare these. */
+import { createHash } from 'node:crypto';
+import { posix } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { Parser } from 'tar';
+import { hasCode } from '../../services/base/errors.ts';
+import { SENT_PROGRAMS_DIRECTORY } from '../../services/fuxi/contract.ts';
+import type { Job, Task } from '../../services/fuxi/core/job.ts';
+import type { Fingerprints } from '../../services/fuxi/core/planned-job.ts';
+import { definitionOf } from '../../services/fuxi/core/task-definition.ts';
+import { SOURCE_FILE, usedFiles } from '../../services/fuxi/core/used-files.ts';
+import type { FileStat, PanguClient } from '../../services/pangu/contract.ts';
+import { hashOf } from './hash.ts';
+
+type Files = Map<string, { hash: string; text: string | undefined }>;
+
+/** A larger archive counts as one file. */
+const ARCHIVE_BYTES_MAX = 32 << 20;
+const TEXT_BYTES_MAX = 256 * 1024;
+/** With more files, a task has one hash for all of them, so that the plan of 100 tasks fits a payload. */
+const NAMED_FILES_MAX = 50;
+const ARCHIVES_CACHED = 32;
+
+/** By the version of the archive, oldest first. */
+const archives = new Map<string, Files | undefined>();
+
+/** @param job linked to its tables. @returns hashes by names that fit into "… changed" */
+export async function programHashes(pangu: PanguClient, job: Job, task: Task): Promise<Fingerprints> {
+  const { program, programs, image } = task;
+  const module = 'module' in program && program.module.startsWith('pangu://') ? program.module.split('#')[0] : undefined;
+  const sent = programs === undefined ? new Map() : await readArchive(pangu, programs);
+  const files: Files = new Map([...(sent ?? []), ...inlineFiles(job)]);
+  const wholeFiles = { 'its package': task.package, 'its image': image, 'its module': module, 'its programs': sent ? undefined : programs };
+  const hashes: Fingerprints = {};
+  for (const [name, path] of Object.entries(wholeFiles)) if (path !== undefined) hashes[name] = await versionOf(pangu, path);
+  const isOpaque = Object.keys(hashes).length > 0;
+
+  const texts = new Map([...files].map(([path, { text }]) => [path, text]));
+  const all = Object.values(job.tasks).map((each) => each.program);
+  const used = (isOpaque ? [...files.keys()] : usedFiles(program, all, texts)).sort().map((path) => [path, files.get(path)!.hash] as const);
+  const readsHour = isOpaque || 'command' in program || used.length === 0 || used.some(([path]) => texts.get(path)?.includes('HOUR'));
+  for (const [name, part] of Object.entries(definitionOf(task, readsHour))) hashes[name] = hashOf(part);
+  return { ...hashes, ...(used.length > NAMED_FILES_MAX ? { 'a program file': hashOf(used) } : Object.fromEntries(used)) };
+}
+
+/** The same for all tasks of a job, by task. */
+export async function jobProgramHashes(pangu: PanguClient, job: Job): Promise<Record<string, Fingerprints>> {
+  const hashes: Record<string, Fingerprints> = {};
+  for (const task of Object.values(job.tasks)) hashes[task.name] = await programHashes(pangu, job, task);
+  return hashes;
+}
+
+const fileOf = (path: string, bytes: Buffer, isExecutable: boolean) => ({
+  hash: hashOf([createHash('sha256').update(bytes).digest('hex'), isExecutable]),
+  text:
+    (SOURCE_FILE.test(path) || bytes.toString('latin1', 0, 2) === '#!') && bytes.length <= TEXT_BYTES_MAX ? bytes.toString() : undefined,
+});
+
+const inlineFiles = ({ files = {} }: Job): Files =>
+  new Map(Object.entries(files).map(([path, text]) => [path, fileOf(path, Buffer.from(text), text.startsWith('#!'))]));
+
+/** What `job submit` uploads is named by its hash, and is written again from time to time. */
+async function versionOf(pangu: PanguClient, path: string): Promise<string> {
+  if (path.includes(`${SENT_PROGRAMS_DIRECTORY}/`)) return hashOf(posix.basename(path));
+  const file = await findFile(pangu, path);
+  return hashOf([path, file?.version ?? [file?.id, file?.size, file?.modifiedAtMs]]);
+}
+
+/** A missing file is not an error here: the attempt that needs it reports it. */
+const findFile = (pangu: PanguClient, path: string): Promise<FileStat | undefined> =>
+  pangu.stat(path).catch((error) => (hasCode(error, 'ENOENT', 'ENOTDIR', 'EINVAL', 'ENAMETOOLONG') ? undefined : Promise.reject(error)));
+
+/** Undefined if the archive is missing, large or damaged, or has links. */
+async function readArchive(pangu: PanguClient, path: string): Promise<Files | undefined> {
+  const version = await versionOf(pangu, path);
+  if (archives.has(version)) return archives.get(version);
+  const file = await findFile(pangu, path);
+  if (file?.type !== 'file' || file.size > ARCHIVE_BYTES_MAX) return undefined;
+  const files = await unpack(await pangu.readFile(path)).catch(() => undefined);
+  archives.set(version, files);
+  if (archives.size > ARCHIVES_CACHED) archives.delete(archives.keys().next().value!);
+  return files;
+}
+
+async function unpack(archive: Buffer): Promise<Files> {
+  const files: Files = new Map();
+  let bytes = 0;
+  const parser: Parser = new Parser({
+    strict: true,
+    onReadEntry(entry) {
+      bytes += entry.size;
+      if (entry.type === 'Directory') return void entry.resume();
+      if (entry.type !== 'File' || bytes > 4 * ARCHIVE_BYTES_MAX) return parser.abort(new Error('the archive is not read file by file'));
+      const path = posix.normalize(entry.path);
+      const pieces: Buffer[] = [];
+      entry.on('data', (piece) => pieces.push(piece));
+      entry.on('end', () => files.set(path, fileOf(path, Buffer.concat(pieces), ((entry.mode ?? 0) & 0o100) !== 0)));
+    },
+  });
+  await pipeline([archive], parser as unknown as NodeJS.WritableStream);
+  return files;
+}

@@ -1,0 +1,95 @@
+/**
+ * Part of planning a job: finds the tasks that are skipped because their programs and inputs are unchanged, as far as that is known before anything has
+ * run. A task whose predecessor runs is looked at again when that is done (plan-or-skip.ts), since the predecessor may give the same bytes.
+ */
+import { heartbeat } from '@temporalio/activity';
+import { type Job, type Task, tablePositionOf } from '../../services/fuxi/core/job.ts';
+import { type KeptIndex, type KeptTask, lastRunOf, winnersOfReuse } from '../../services/fuxi/core/kept-outputs.ts';
+import type { Fingerprints, FinishedTasks, PlannedTask, TaskTable } from '../../services/fuxi/core/planned-job.ts';
+import { isFresh, shuffleGroupOf, whyNeverSkipped } from '../../services/fuxi/core/skipping.ts';
+import { predecessorsOf } from '../../services/fuxi/core/task-graph.ts';
+import { findUnchanged } from './find-reusable.ts';
+import { keptRunsOf } from './kept-indexes.ts';
+import { planSkipped } from './plan-or-skip.ts';
+import type { FuxiServices } from './services.ts';
+import { type ExaminedTask, examineTask, type Predecessors } from './task-key.ts';
+
+export type Verdict =
+  | { kind: 'skipped'; plan: PlannedTask }
+  /** Its output is not kept either. */
+  | { kind: 'never'; because: string }
+  /** `waitsFor` are its predecessors that run. */
+  | { kind: 'open'; isFresh?: true; waitsFor?: string[]; examined?: ExaminedTask };
+
+export interface JobToSkip {
+  runId: string;
+  job: Job;
+  programs: Record<string, Fingerprints>;
+  indexes: KeptIndex[];
+  /** The tasks that a retry has taken over. */
+  finished?: FinishedTasks | undefined;
+}
+
+/** @returns a verdict for each task that is not finished. Failures: InputNotFound. */
+export async function skipTasks(services: FuxiServices, request: JobToSkip): Promise<Map<string, Verdict>> {
+  const { runId, job, finished } = request;
+  const verdicts = new Map<string, Verdict>();
+  const done: Predecessors = { tables: {}, ranIn: {} };
+  const markDone = (task: Task, { skipping }: PlannedTask, winners: TaskTable['winners']): void => {
+    const { reuse } = skipping ?? {};
+    done.tables[task.name] = { task: task.name, position: tablePositionOf(task), winners, ...(reuse ? { reused: reuse.files } : {}) };
+    done.ranIn[task.name] = lastRunOf(skipping, runId);
+  };
+  for (const [name, { winners }] of Object.entries(finished?.done ?? {})) markDone(job.tasks[name]!, finished!.planned[name]!, winners);
+
+  const isDone = (name: string): boolean => Object.hasOwn(done.ranIn, name);
+  for (const name of job.order) {
+    const group = shuffleGroupOf(job, name);
+    // A group is decided at its last task, when all of its predecessors have been.
+    if (name !== group.at(-1)) continue;
+    const tasks = group.filter((each) => !isDone(each)).map((each) => job.tasks[each]!);
+    for (const [task, verdict] of await decideGroup(services, request, tasks, tasks.length < group.length, done)) {
+      verdicts.set(task.name, verdict);
+      if (verdict.kind === 'skipped') markDone(task, verdict.plan, winnersOfReuse(verdict.plan));
+    }
+    heartbeat(name);
+  }
+  return verdicts;
+}
+
+/** Decides for one task, or for tasks that shuffles connect. */
+async function decideGroup(
+  services: FuxiServices,
+  { runId, job, programs, indexes }: JobToSkip,
+  tasks: readonly Task[],
+  isPartlyDone: boolean,
+  done: Predecessors,
+): Promise<[Task, Verdict][]> {
+  const each = (verdictOf: (task: Task, index: number) => Verdict): [Task, Verdict][] => tasks.map((task, i) => [task, verdictOf(task, i)]);
+  const reasons = await Promise.all(tasks.map((task) => whyNever(services, task)));
+  const culprit = tasks.find((_, i) => reasons[i] !== undefined);
+  if (culprit)
+    return each((_, i) => ({ kind: 'never', because: reasons[i] ?? `a shuffle connects it with ${culprit.name}, which always runs` }));
+  if (tasks.some(({ name }) => isFresh(job, name))) return each(() => ({ kind: 'open', isFresh: true }));
+
+  const predecessors = tasks.flatMap((task) => predecessorsOf({ ...task, input: { kind: 'none' } }));
+  const waitsFor = [...new Set(predecessors)].filter((name) => !Object.hasOwn(done.ranIn, name));
+  if (waitsFor.length > 0 || isPartlyDone) return each(() => ({ kind: 'open', waitsFor }));
+
+  const examined: ExaminedTask[] = [];
+  const kept: (KeptTask | undefined)[] = [];
+  for (const task of tasks) {
+    const { versions, unversioned } = (examined[examined.length] = await examineTask(services, runId, task, programs[task.name]!, done));
+    kept.push(unversioned.length > 0 ? undefined : await findUnchanged(services, keptRunsOf(indexes, task.name), versions));
+  }
+  // The output of a shuffle's reader fits only the writers of the same run.
+  if (kept.some((one) => !one || one.madeBy.runId !== kept[0]!.madeBy.runId))
+    return each((_, i) => ({ kind: 'open', examined: examined[i]! }));
+  const plans = await Promise.all(tasks.map((task, i) => planSkipped(services, runId, task, examined[i]!, kept[i]!)));
+  return each((_, i) => ({ kind: 'skipped', plan: plans[i]! }));
+}
+
+async function whyNever({ sql }: FuxiServices, task: Task): Promise<string | undefined> {
+  const { program, cache } = task;
+  return whyNeverSkipped(task, 'sql' in program && cache === undefined && (await sql.isRepeatable(program.sql)));
+}

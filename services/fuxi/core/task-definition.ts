@@ -1,0 +1,29 @@
+/** The parts of a task that can change its output. Resources, retries and limits cannot, so editing them does not make it run again. */
+import { outputsOf } from '../contract.ts';
+import type { OneDestination, Task } from './job.ts';
+import { runsUserCode } from './task-options.ts';
+
+/** The name under which the values of `forEach` are hashed. Each instance depends only on its own. */
+export const EACH_VALUES = 'its "forEach"';
+
+/**
+ * @param readsHour whether the program may read FEITIAN_HOUR. Otherwise a daily job could not skip a task in a run at another hour.
+ * @returns values by the names that messages use, as in "its query changed"
+ */
+export function definitionOf(task: Task, readsHour: boolean): Record<string, unknown> {
+  const { name: _name, programs: _programs, package: _package, image: _image, cache: _cache, ...named } = task;
+  const { resources: _resources, labels: _labels, backup: _backup, maxAttempts: _attempts, memoryMiBMax: _memory, ...placed } = named;
+  const { atOnce: _atOnce, mayFail: _mayFail, timeoutMs: _timeout, retryDelayMs: _delay, afterChecks: _checks, ...fields } = placed;
+  const { program, output, forEach, libraries, variables, ...others } = fields;
+  const { FEITIAN_HOUR: _hour, ...daily } = variables ?? {};
+  const outputs = outputsOf<OneDestination>(output).map((one) => ({ ...one, overwrite: undefined }));
+  const parts = {
+    ['sql' in program ? 'its query' : 'its "run"']: program,
+    'its definition': { ...others, outputs },
+    [EACH_VALUES]: forEach,
+    'its "requirements"': libraries,
+    // A query has no environment. Its text has the date and parameters that it uses.
+    'its date or parameters': variables && runsUserCode(program) ? (readsHour ? variables : daily) : undefined,
+  };
+  return Object.fromEntries(Object.entries(parts).filter(([, part]) => part !== undefined));
+}

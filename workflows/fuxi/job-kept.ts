@@ -1,0 +1,81 @@
+/** Keeps the outputs of a job's finished tasks, however the job ends, so that later runs can skip them (core/kept-outputs.ts). */
+import { ApplicationFailure, isCancellation, workflowInfo } from '@temporalio/workflow';
+import { outputsOf } from '../../services/fuxi/contract.ts';
+import { type OneDestination, tablePositionOf } from '../../services/fuxi/core/job.ts';
+import { KEPT_DIRECTORY, type TaskToKeep } from '../../services/fuxi/core/kept-outputs.ts';
+import type { PlannedTask } from '../../services/fuxi/core/planned-job.ts';
+import { hasShuffle } from '../../services/fuxi/core/skipping.ts';
+import { rootCauseOf } from '../root-cause.ts';
+import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
+import { runStep } from './short-steps.ts';
+
+/** Call before publishing. Failures: StorageFailed, KeptOutputLost. */
+export async function indexOutputs(run: JobRun): Promise<void> {
+  const tasks = run.planned?.kept && !run.indexed ? tasksToKeep(run) : [];
+  if (tasks.length === 0) return;
+  const request = { runId: workflowInfo().runId, scope: run.planned!.kept!, tasks };
+  const summary = 'list the outputs that later runs can reuse';
+  run.indexed = await runStep(true, PLAN_OPTIONS, (steps) => steps.indexOutputs.executeWithOptions({ summary }, [request]), {
+    turns: run.turns,
+  });
+  if (run.indexed.problem !== undefined) noteNotKept(run, run.indexed.problem);
+}
+
+function tasksToKeep({ planned, state, linkedJob }: JobRun): TaskToKeep[] {
+  return Object.entries(state.finishedTasks()).flatMap(([task, { winners, failed, progress }]) => {
+    const { key, reuse, notes } = planned!.tasks[task]!.skipping ?? {};
+    if (!key) return [];
+    const outputs = outputsOf<OneDestination>(linkedJob.tasks[task]!.output).map((output) =>
+      output.kind === 'shuffle' ? null : output.kind === 'files' ? { destination: output.directory } : {},
+    );
+    const counts = { instances: winners.instances, bytesOut: progress.bytesOut, recordsOut: progress.recordsOut };
+    const optional = {
+      ...(reuse && { reuse }),
+      ...(notes && { notes }),
+      ...(failed && { failed: failed.map(({ instance }) => instance) }),
+    };
+    return [{ task, key, winners, outputs, counts, ...optional }];
+  });
+}
+
+/** For the clean-up: the tasks whose private directories have files that later runs can use. */
+export async function outputsToKeep(run: JobRun): Promise<{ keep?: { directory: string; tasks: string[] } }> {
+  // The job has failed or was cancelled, and must end for that reason.
+  if (!run.state.isPublished && !run.planned?.finished?.isPublished) await indexOutputs(run).catch(() => {});
+  const tasks = movingTasks(run);
+  return tasks.length > 0 ? { keep: { directory: run.planned!.kept!.directory, tasks } } : {};
+}
+
+/** Publishing leaves only tables behind. The shuffle data of a failed run stays for its retry. */
+function movingTasks({ indexed, linkedJob, state }: JobRun): string[] {
+  return Object.keys(indexed?.files ?? {}).filter((name) => {
+    const task = linkedJob.tasks[name]!;
+    return state.isPublished ? tablePositionOf(task) >= 0 : !hasShuffle(task);
+  });
+}
+
+/** The plans of a failed run for its retry, which finds the files of kept tasks by their versions. */
+export function withKeptFiles(run: JobRun, planned: Record<string, PlannedTask>): Record<string, PlannedTask> {
+  const { workflowId, runId } = workflowInfo();
+  const moved = tasksToKeep(run).filter(({ task }) => movingTasks(run).includes(task));
+  const plans = moved.map(({ task, counts }): [string, PlannedTask] => {
+    const reuse = { files: run.indexed!.files[task]!, counts, madeBy: { workflowId, runId }, toRun: [], empty: [] };
+    return [task, { ...planned[task]!, skipping: { ...planned[task]!.skipping, reuse } }];
+  });
+  return { ...planned, ...Object.fromEntries(plans) };
+}
+
+export function noteNotKept(run: JobRun, reason: string): void {
+  run.state.endNotes.push(`the outputs of its tasks could not be kept, so the next run won't skip them: ${reason}`);
+  run.show();
+}
+
+/** If a kept output was lost while the job used it, returns the document with which the job starts again. That run skips nothing. */
+export function documentAfterLoss(run: JobRun, error: unknown): unknown {
+  if (!run.skips) return undefined;
+  const cause = rootCauseOf(error);
+  const isLost = cause instanceof ApplicationFailure && (cause.type === 'KeptOutputLost' || cause.message.includes(`${KEPT_DIRECTORY}/`));
+  if (!isLost || isCancellation(error) || run.state.isPublished || run.state.skipsNothing) return undefined;
+  run.state.skipsNothing = true;
+  return run.document;
+}
