@@ -39,6 +39,7 @@ import { createCheckAfter } from './fuxi/check-after.ts';
 import { createCleanupJob } from './fuxi/cleanup-job.ts';
 import { createExchange } from './fuxi/exchange.ts';
 import { createFindLoadNotes } from './fuxi/find-load-notes.ts';
+import { createForecastJob } from './fuxi/forecast-job.ts';
 import { createIndexOutputs } from './fuxi/keep-outputs.ts';
 import { createLoadTaskTable } from './fuxi/load-task-table.ts';
 import { withMaskedFailures } from './fuxi/mask-secrets.ts';
@@ -87,6 +88,7 @@ export function createActivities(
     exchange: createExchange(services),
     // A worker of version 0.1 lacks this name, so it can't plan a job whose fields it would ignore.
     planTableJob: createPlanJob(services),
+    forecastJob: createForecastJob(services),
     indexOutputs: createIndexOutputs(services),
     planDeferredTask: withMaskedFailures(services, createPlanDeferredTask(services), ({ secrets }) => secrets),
     planFailureTasks: createPlanFailureTasks(services),

@@ -16,6 +16,7 @@ export { ecsResize } from './ecs/resize.ts';
 export { ecsRule } from './ecs/rule.ts';
 export { ecsSnapshot } from './ecs/snapshot.ts';
 export { fuxiBackfill } from './fuxi/fuxi-backfill.ts';
+export { fuxiForecast } from './fuxi/fuxi-forecast.ts';
 export { fuxiJob } from './fuxi/fuxi-job.ts';
 export { fuxiReport } from './fuxi/fuxi-report.ts';
 export { fuxiTask } from './fuxi/fuxi-task.ts';

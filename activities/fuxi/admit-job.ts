@@ -8,12 +8,23 @@ import { checkSubmitter } from './check-submitter.ts';
 import { refuse } from './failures.ts';
 import type { FuxiServices } from './services.ts';
 
-/** Links the tasks that are `wanted` of a job, and checks that its submitter may run them. */
-export async function admitJob({ submitters, sql }: FuxiServices, signed: Job, wanted: Job): Promise<{ job: Job; links: JobLinks }> {
+/** Links the tasks that are `wanted` of a job, and checks that its submitter may run them. `signedId` defaults to the workflow's id. */
+export async function admitJob(
+  { submitters, sql }: FuxiServices,
+  signed: Job,
+  wanted: Job,
+  signedId?: string,
+): Promise<{ job: Job; links: JobLinks }> {
   const hasQuery = Object.values(wanted.tasks).some(({ program }) => 'sql' in program);
   const linked = hasQuery ? await sql.link(wanted) : { ...linkTables(wanted), links: {} };
   if (submitters)
-    await checkSubmitter(submitters, signed, activityInfo().workflowExecution!.workflowId, Date.now(), linked.ok ? linked.job : wanted);
+    await checkSubmitter(
+      submitters,
+      signed,
+      signedId ?? activityInfo().workflowExecution!.workflowId,
+      Date.now(),
+      linked.ok ? linked.job : wanted,
+    );
   if (!linked.ok) throw invalidJob(linked.problems);
   return linked;
 }

@@ -113,7 +113,7 @@ async function planOrDefer(
     return { tasks: { [task.name]: { ...(await deferTask(services, task, shuffleInstances)), ...skipping } } };
   }
   if (verdict?.kind !== 'open') return planTask(services, { ...request, shuffleInstances });
-  const examined = verdict.examined ?? (await examineTask(services, runId, task, programs, { tables: {}, ranIn: {} }));
+  const examined = verdict.examined ?? (await examineTask(services, runId, task, programs));
   return planOrSkip(services, {
     ...request,
     shuffleInstances,

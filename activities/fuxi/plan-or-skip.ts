@@ -4,7 +4,7 @@ import { jobDirectory } from '../../services/fuxi/contract.ts';
 import type { Task } from '../../services/fuxi/core/job.ts';
 import { type KeptTask, REUSED_DIRECTORY, type Skipping } from '../../services/fuxi/core/kept-outputs.ts';
 import type { PlannedTask, TaskPlan } from '../../services/fuxi/core/planned-job.ts';
-import { hasShuffle, skipsByInstance, whyRunsAgain } from '../../services/fuxi/core/skipping.ts';
+import { FRESH_RUN, hasShuffle, skipsByInstance, whyRunsAgain } from '../../services/fuxi/core/skipping.ts';
 import { findUnchanged, reuseAll, reuseInstances } from './find-reusable.ts';
 import { storeInputVersions } from './input-versions.ts';
 import { NO_INPUT, planTask, type TaskToPlan } from './plan-task.ts';
@@ -54,7 +54,7 @@ export function whyRuns({
   keptRuns,
   isFresh,
 }: Pick<SkippableTask, 'task' | 'examined' | 'keptRuns' | 'isFresh'>): string | undefined {
-  if (isFresh) return 'runs again: a fresh run was asked for';
+  if (isFresh) return FRESH_RUN;
   if (examined.unversioned.length > 0) return `runs: it is not known whether ${examined.unversioned.join(', ')} changed`;
   const reason = whyRunsAgain(keptRuns, examined.versions, hasShuffle(task));
   return reason && `runs again: ${reason}`;

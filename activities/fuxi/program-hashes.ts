@@ -8,7 +8,7 @@ import { SENT_PROGRAMS_DIRECTORY } from '../../services/fuxi/contract.ts';
 import type { Job, Task } from '../../services/fuxi/core/job.ts';
 import type { Fingerprints } from '../../services/fuxi/core/planned-job.ts';
 import { definitionOf } from '../../services/fuxi/core/task-definition.ts';
-import { SOURCE_FILE, usedFiles } from '../../services/fuxi/core/used-files.ts';
+import { entryScripts, SOURCE_FILE, usedFiles } from '../../services/fuxi/core/used-files.ts';
 import type { FileStat, PanguClient } from '../../services/pangu/contract.ts';
 import { hashOf } from './hash.ts';
 
@@ -20,6 +20,8 @@ const TEXT_BYTES_MAX = 256 * 1024;
 /** With more files, a task has one hash for all of them, so that the plan of 100 tasks fits a payload. */
 const NAMED_FILES_MAX = 50;
 const ARCHIVES_CACHED = 32;
+/** The names of hashes that stand for files which are not listed. */
+const BUNDLES = ['its package', 'its image', 'its module', 'its programs', 'a program file'];
 
 /** By the version of the archive, oldest first. */
 const archives = new Map<string, Files | undefined>();
@@ -43,7 +45,13 @@ export async function programHashes(pangu: PanguClient, job: Job, task: Task): P
   return { ...hashes, ...(used.length > NAMED_FILES_MAX ? { 'a program file': hashOf(used) } : Object.fromEntries(used)) };
 }
 
-/** The same for all tasks of a job, by task. */
+/** The scripts of a task that its `hashes` do not cover, because they are on the nodes. */
+export const unhashedScripts = ({ program }: Task, hashes: Fingerprints): string[] =>
+  BUNDLES.some((name) => name in hashes)
+    ? []
+    : entryScripts(program).filter((script) => !Object.keys(hashes).some((path) => path.endsWith(script)));
+
+/** The hashes of all tasks of a job, by task. */
 export async function jobProgramHashes(pangu: PanguClient, job: Job): Promise<Record<string, Fingerprints>> {
   const hashes: Record<string, Fingerprints> = {};
   for (const task of Object.values(job.tasks)) hashes[task.name] = await programHashes(pangu, job, task);

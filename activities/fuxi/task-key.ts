@@ -9,6 +9,7 @@ import type { PanguClient } from '../../services/pangu/contract.ts';
 import type { InputServices } from './find-input.ts';
 import { hashOf } from './hash.ts';
 import { contentOf, type OutputFile, outputFiles } from './output-files.ts';
+import { unhashedScripts } from './program-hashes.ts';
 import { readStored } from './store-plan.ts';
 import { findTaskInputs, programFiles, type TaskInputs } from './task-inputs.ts';
 
@@ -30,20 +31,22 @@ export interface ExaminedTask {
 
 const outputName = (task: string): string => `the output of ${task}`;
 
-/** Failures: InputNotFound, StorageFailed, KeptOutputLost. */
+/** Without `predecessors`, what the task gets from other tasks is left out. Failures: InputNotFound, StorageFailed, KeptOutputLost. */
 export async function examineTask(
   services: InputServices,
   runId: string,
   task: Task,
   programs: Fingerprints,
-  { tables, ranIn }: Predecessors,
+  predecessors?: Predecessors,
 ): Promise<ExaminedTask> {
   const found = await findTaskInputs(services, task);
   // `programs` has better versions of these.
   const isData = (name: string): boolean => !programFiles(task).includes(name);
   const versions = { ...programs, ...Object.fromEntries(Object.entries(found.fingerprints).filter(([name]) => isData(name))) };
-  const unversioned = found.unversioned.filter(isData);
+  const unversioned = [...found.unversioned.filter(isData), ...unhashedScripts(task, programs)];
   const sources: ExaminedTask['sources'] = {};
+  if (!predecessors) return { found, sources, versions, unversioned };
+  const { tables, ranIn } = predecessors;
   for (const source of new Set(tableSourcesOf(task))) {
     const content = contentOf((sources[source] = await outputFiles(services.pangu, runId, tables[source]!)));
     if (content === undefined) unversioned.push(outputName(source));

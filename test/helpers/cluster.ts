@@ -12,6 +12,7 @@ import { connectClient } from '../../infra/temporal/connect.ts';
 import { newId } from '../../services/base/ids.ts';
 import { DAYU_MASTER_SERVICE, dayuMasterService } from '../../services/dayu/contract.ts';
 import { FAILED_JOBS_DIRECTORY, FEITIAN_QUEUE, type JobProgress, type JobResult } from '../../services/fuxi/contract.ts';
+import { KEPT_DIRECTORY } from '../../services/fuxi/core/kept-outputs.ts';
 import type { KuafuClient, ServiceClient } from '../../services/kuafu/contract.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
@@ -129,11 +130,12 @@ export async function processesOf(workflowId: string): Promise<string[]> {
   return found;
 }
 
-/** What jobs left behind in Pangu, besides what failed ones keep for a retry; nothing, if all is well. */
+/** What jobs left behind in Pangu, besides what they keep for retries and skipping; nothing, if all is well. */
 export async function leftovers(pangu: PanguClient): Promise<string[]> {
   const left: string[] = [];
   try {
-    for await (const { path } of pangu.readdir('/.fuxi')) if (!path.endsWith(FAILED_JOBS_DIRECTORY)) left.push(path);
+    for await (const { path } of pangu.readdir('/.fuxi'))
+      if (![FAILED_JOBS_DIRECTORY, KEPT_DIRECTORY].some((kept) => path.endsWith(kept))) left.push(path);
   } catch (error) {
     if ((error as { code?: string }).code !== 'ENOENT') throw error;
   }

@@ -4,36 +4,40 @@ import { countOf } from '../../../services/fuxi/core/for-each.ts';
 import type { Job, Task } from '../../../services/fuxi/core/job.ts';
 import { withDate } from '../../../services/fuxi/core/job-dates.ts';
 import { predecessorsOf } from '../../../services/fuxi/core/task-graph.ts';
+import type { JobForecast, TaskForecast } from '../../../services/fuxi/forecast-contract.ts';
+import { readClusterFile } from '../../connect/cluster.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { renderTable } from '../../terminal/table.ts';
-import { verb } from '../shared/verb.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
 import { readJobDocument } from './job-document.ts';
+import { askForecast } from './job-forecast.ts';
 import { type JsonObject, type ValueOptions, withParametersAndDate, withSetOption } from './job-values.ts';
 
 interface Expansion {
-  tasks: { name: string; program: string; instances: number | string; after: string[]; when?: string }[];
+  tasks: { name: string; program: string; instances: number | string; after: string[]; when?: string; forecast?: TaskForecast }[];
   pipes: PipeDescription[];
 }
 
-/** `feitian job plan` needs no cluster, so it knows neither the files of the input nor the columns of SQL tables. */
+/** `feitian job plan` checks and expands a document without a cluster. If one runs, it also tells which tasks would be skipped. */
 export function registerPlan(job: Command): void {
   const plan = verb(
     job,
     'plan <file>',
-    'check a document, and show the tasks and pipes that it expands to; nothing runs',
+    'check a document, show the tasks and pipes that it expands to, and which tasks would be skipped; nothing runs',
     'feitian job plan sales.yaml',
   );
-  withSetOption(plan.option('--date <date>', 'as with submit')).answer(async (file: string, options: ValueOptions) => {
-    const { job } = await readJobDocument(
+  withSetOption(plan.option('--date <date>', 'as with submit')).answer(async (file: string, options: ValueOptions & VerbOptions) => {
+    const cluster = await readClusterFile(options.dir).catch(() => undefined);
+    const packed = await readJobDocument(
       file,
-      'local',
+      cluster?.name ?? 'local',
       (document) => withDate(withParametersAndDate(document, options), Date.now()) as JsonObject,
     );
-    return expansionOf(job);
+    return expansionOf(packed.job, cluster && (await askForecast(packed, options.dir)));
   }, describeExpansion);
 }
 
-function expansionOf(job: Job): Expansion {
+function expansionOf(job: Job, forecast: JobForecast | undefined): Expansion {
   const tasks = job.order.map((name) => {
     const task = job.tasks[name]!;
     return {
@@ -42,6 +46,7 @@ function expansionOf(job: Job): Expansion {
       instances: instancesOf(task),
       after: predecessorsOf(task),
       ...(task.when ? { when: task.when } : {}),
+      ...(forecast ? { forecast: forecast[name]! } : {}),
     };
   });
   return { tasks, pipes: describePipes(job) };
@@ -58,9 +63,11 @@ function describeExpansion({ tasks, pipes }: Expansion): string {
     program,
   ]);
   const pipeRows = pipes.map(({ from, to, carries }) => [from, to, carries]);
+  const forecastRows = tasks.flatMap(({ name, forecast }) => (forecast ? [[name, forecast.because]] : []));
   const tables = [
     renderTable(['task', 'instances', 'after', 'program'], taskRows),
     ...(pipes.length > 0 ? [renderTable(['from', 'to', 'carries'], pipeRows)] : []),
+    ...(forecastRows.length > 0 ? [renderTable(['task', 'in a run now'], forecastRows)] : []),
   ];
   return sanitizeText(tables.join('\n\n'));
 }

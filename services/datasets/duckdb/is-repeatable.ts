@@ -5,37 +5,50 @@ interface Functions {
   deterministic: ReadonlySet<string>;
   /** Non-deterministic functions, such as `random` and `today`. Some can be called without parentheses. */
   volatile: ReadonlySet<string>;
+  /** For each built-in macro, such as `nullif`: a query with its definitions. */
+  macros: ReadonlyMap<string, string>;
 }
 
 /** Functions that read the clock, although DuckDB lists them as consistent or not at all. */
 const CLOCK = /^(age|current_(local)?(date|time|timestamp)|localtime(stamp)?)$/i;
+/** DuckDB lists no stability for table functions. These read nothing but their arguments. */
+const PURE_TABLE_FUNCTIONS = ['range', 'generate_series', 'unnest', 'json_each', 'json_tree'];
 
 let cached: Promise<Functions> | undefined;
 /** Cached: the functions are the same in every database, and listing them is slow. */
 const functions = (connection: DuckDBConnection): Promise<Functions> => (cached ??= readFunctions(connection));
 
 async function readFunctions(connection: DuckDBConnection): Promise<Functions> {
+  // Macros without parameters, and those in pg_catalog, describe the session.
   const answer = await connection.runAndReadAll(
-    `select function_name, bool_and(stability = 'CONSISTENT') from duckdb_functions()
-      where internal and function_type in ('scalar', 'aggregate') group by function_name`,
+    `select function_name, bool_and(stability = 'CONSISTENT'), 'select ' || string_agg(macro_definition) from duckdb_functions()
+      where internal and (function_type in ('scalar', 'aggregate') or function_type = 'macro' and schema_name = 'main' and len(parameters) > 0)
+      group by function_name`,
   );
-  const names = (deterministic: boolean): ReadonlySet<string> =>
-    new Set(answer.getRows().flatMap(([name, isDeterministic]) => (isDeterministic === deterministic ? [String(name)] : [])));
-  return { deterministic: names(true), volatile: names(false) };
+  const rows = answer.getRows() as [name: string, isDeterministic: boolean | null, macro: string | null][];
+  const names = (deterministic: boolean): string[] => rows.filter((row) => row[1] === deterministic).map(([name]) => name);
+  return {
+    deterministic: new Set([...names(true), ...PURE_TABLE_FUNCTIONS]),
+    volatile: new Set(names(false)),
+    macros: new Map(rows.flatMap(([name, , macro]) => (macro === null ? [] : [[name, macro]]))),
+  };
 }
 
 /** Whether the queries are certainly deterministic, so that their result may be cached: the same input rows always give the same result. */
 export async function isRepeatable(connection: DuckDBConnection, queries: readonly string[]): Promise<boolean> {
-  const { deterministic, volatile } = await functions(connection);
-  for (const sql of queries) {
+  const { deterministic, volatile, macros } = await functions(connection);
+  // The set grows by the definitions of the macros that are called.
+  const toCheck = new Set(queries);
+  for (const sql of toCheck) {
     const { statements } = await parseSql(connection, sql);
     // DuckDB can't serialise a pivot.
     if (!statements) return false;
-    const isDeterministic = nodesIn(statements).every(({ function_name: called, column_names: names, sample }) => {
-      if (sample || CLOCK.test(String(called)) || (called !== undefined && !deterministic.has(String(called)))) return false;
-      return !(names as string[] | undefined)?.some((name) => volatile.has(name.toLowerCase()) || CLOCK.test(name));
-    });
-    if (!isDeterministic) return false;
+    for (const { function_name: called, column_names: names = [], sample } of nodesIn(statements)) {
+      if (sample || (names as string[]).some((name) => volatile.has(name.toLowerCase()) || CLOCK.test(name))) return false;
+      if (typeof called !== 'string') continue;
+      if (macros.has(called)) toCheck.add(macros.get(called)!);
+      else if (CLOCK.test(called) || !deterministic.has(called)) return false;
+    }
   }
   return true;
 }

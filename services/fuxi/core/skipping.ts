@@ -7,6 +7,8 @@ import { ancestorsOf } from './task-graph.ts';
 
 const NAMED_MAX = 5;
 
+export const FRESH_RUN = 'runs again: a fresh run was asked for';
+
 /**
  * Why a task always runs, or undefined if it may be skipped. Without `cache`, that takes a program whose output follows from its inputs.
  * @param isRepeatable its query uses neither the clock nor random numbers

@@ -28,6 +28,12 @@ export function usedFiles(program: Program, programs: readonly Program[], texts:
   return paths.filter((path) => own.has(path) || !others.has(path) || IMPLICIT_FILE.test(path));
 }
 
+/** The scripts that a `run` names itself, such as `map.py` or `./count`. */
+export const entryScripts = (program: Program): string[] =>
+  ('command' in program ? entryOf(program).split(/[\s"';|&()<>=]+/) : [entryOf(program)])
+    .filter((word, i) => SOURCE_FILE.test(word) || (i === 0 && word.startsWith('./')))
+    .map((word) => word.replace(/^\.\//, ''));
+
 /** Whether a query has the file's name, or a pattern. Paths in the cluster are absolute, so they do not count. */
 const isQuoted = (sql: string, path: string): boolean =>
   sql.includes(nameOf(path)) || /['"](?!\/|\w+:\/\/)[^'"\s]*[*?[][^'"\s]*['"]/.test(sql);

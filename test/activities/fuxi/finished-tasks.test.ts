@@ -49,7 +49,9 @@ it('a failed run keeps just its finished tasks, and one other run gets them', as
 
   // A retry that fails before its tasks begin passes them on.
   await cleanupJob({ runId: 'two', failed: true });
-  expect(await takeOverFinished(cluster.pangu, { runId: 'three', from: 'two', digests: ['d'] })).toMatchObject({ planned: planned('three') });
+  expect(await takeOverFinished(cluster.pangu, { runId: 'three', from: 'two', digests: ['d'] })).toMatchObject({
+    planned: planned('three'),
+  });
   await cleanupJob({ runId: 'three' });
   expect(await left()).toEqual([]);
 });

@@ -117,5 +117,6 @@ export async function moveAll(tx: Queryable, moves: readonly InodeMove[]): Promi
       where i.id = m.id and i.parent = m.from_parent and i.name = m.from_name
       returning i.state = 'closed' and i.epoch = m.epoch and i.size = m.size as "isUnchanged"`,
   );
-  if (moved.filter(({ isUnchanged }) => isUnchanged).length !== moves.length) throw new TransactionConflict('a source was moved or written');
+  if (moved.filter(({ isUnchanged }) => isUnchanged).length !== moves.length)
+    throw new TransactionConflict('a source was moved or written');
 }

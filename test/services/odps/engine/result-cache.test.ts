@@ -70,6 +70,12 @@ test('only the last results are kept', async () => {
 
 test.each([
   ['select sum(x), upper(y) from t where x < 3 group by y order by 1', true],
+  ["select nullif(x, 0), split_part(y, '-', 1), list_sum([x]), coalesce(x, 1), count(*) from t", true],
+  ['select row_number() over (order by x), lag(x) over (order by x), unnest([1]) from t, range(3)', true],
+  ['select ago(interval 1 day)', false],
+  ['select nullif(uuid(), x) from t', false],
+  ['select current_user()', false],
+  ["from glob('*')", false],
   ['select random() from t', false],
   ['select * from t where day = current_date', false],
   ['select * from t where day = (select today())', false],

@@ -1,0 +1,58 @@
+import { jobDirectory } from '../../services/fuxi/contract.ts';
+import type { Job, Task } from '../../services/fuxi/core/job.ts';
+import { changedNames, describeChanges, FRESH_RUN, hasShuffle, skipsByInstance } from '../../services/fuxi/core/skipping.ts';
+import { waitsForInput } from '../../services/fuxi/core/task-graph.ts';
+import { FORECAST_SIGNED_ID, type JobForecast, type TaskForecast } from '../../services/fuxi/forecast-contract.ts';
+import { admitJob } from './admit-job.ts';
+import { asJobFailure } from './failures.ts';
+import { keptRunsOf, keptScopeOf, readIndexes } from './kept-indexes.ts';
+import { planOrSkip, whyRuns } from './plan-or-skip.ts';
+import { jobProgramHashes } from './program-hashes.ts';
+import type { FuxiServices } from './services.ts';
+import { type JobToSkip, skipTasks, type Verdict } from './skip-tasks.ts';
+import { examineTask } from './task-key.ts';
+
+/** The activity that tells which tasks `planJob` would skip. It changes nothing. Failures: those of `planJob`. */
+export function createForecastJob(services: FuxiServices) {
+  return async function forecastJob({ runId, job: parsed }: { runId: string; job: Job }): Promise<JobForecast> {
+    const { pangu } = services;
+    const { job } = await admitJob(services, parsed, parsed, FORECAST_SIGNED_ID);
+    try {
+      const request = { runId, job, programs: await jobProgramHashes(pangu, job), indexes: await readIndexes(pangu, keptScopeOf(job)) };
+      const forecast: JobForecast = {};
+      for (const [name, verdict] of await skipTasks(services, request))
+        forecast[name] = await forecastTask(services, request, job.tasks[name]!, verdict);
+      return forecast;
+    } catch (error) {
+      throw asJobFailure(error, 'planning');
+    } finally {
+      await pangu.rm(jobDirectory(runId), { recursive: true, force: true, skipTrash: true });
+    }
+  };
+}
+
+async function forecastTask(services: FuxiServices, request: JobToSkip, task: Task, verdict: Verdict): Promise<TaskForecast> {
+  const { runId, programs, indexes } = request;
+  const runs = (because: string): TaskForecast => ({ outcome: 'runs', because });
+  if (verdict.kind === 'skipped') return { outcome: 'skipped', because: verdict.plan.skipping!.because! };
+  if (verdict.kind === 'never') return runs(`never skipped: ${verdict.because}`);
+  const { isFresh, examined, waitsFor = [] } = verdict;
+  const keptRuns = keptRunsOf(indexes, task.name);
+  if (isFresh) return runs(FRESH_RUN);
+  if (keptRuns.length === 0) return runs('runs: no earlier output is kept');
+  if (examined) {
+    const skippable = { runId, task, examined, keptRuns, isFresh };
+    if (!skipsByInstance(task) || waitsForInput(task)) return runs(whyRuns(skippable)!);
+    // Only its plan tells how many of its instances are skipped.
+    return runs((await planOrSkip(services, skippable)).tasks[task.name]!.skipping!.because!);
+  }
+  // A task in `needs` may still create the files that this one reads.
+  const known = task.needs ? programs[task.name]! : (await examineTask(services, runId, task, programs[task.name]!)).versions;
+  const changes = keptRuns.map(({ key }) => changedNames(key.versions, known).filter((name) => Object.hasOwn(known, name)));
+  if (changes.every((names) => names.length > 0)) return runs(`runs again: ${describeChanges(changes[0]!)}`);
+  if (hasShuffle(task)) return runs(`runs again: it has a shuffle, and comes after ${waitsFor.join(', ')}`);
+  const conditions = waitsFor.map((name) =>
+    task.needs?.includes(name) ? `${name} is skipped` : task.afterChecks?.includes(name) ? `${name} pass` : `${name} gives the same output`,
+  );
+  return { outcome: 'depends', because: `skipped if ${conditions.join(', and ')}` };
+}

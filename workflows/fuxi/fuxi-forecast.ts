@@ -1,0 +1,17 @@
+import { proxyActivities, workflowInfo } from '@temporalio/workflow';
+import type { Activities } from '../../activities/index.ts';
+import { parseJob } from '../../services/fuxi/core/document.ts';
+import { withDate } from '../../services/fuxi/core/job-dates.ts';
+import type { JobForecast } from '../../services/fuxi/forecast-contract.ts';
+import { invalidDocument } from '../invalid-document.ts';
+import { PLAN_OPTIONS } from './job-run.ts';
+
+const { forecastJob } = proxyActivities<Activities>(PLAN_OPTIONS);
+
+/** Tells which tasks of a job document a run would skip, for `feitian job plan`. */
+export async function fuxiForecast(document: unknown): Promise<JobForecast> {
+  const parsed = parseJob(withDate(document, Date.now()));
+  if (!parsed.ok) throw invalidDocument('InvalidJob', parsed.problems);
+  const summary = `compare the programs and inputs of ${parsed.job.name} with its earlier runs`;
+  return forecastJob.executeWithOptions({ summary }, [{ runId: workflowInfo().runId, job: parsed.job }]);
+}
