@@ -32,6 +32,10 @@ export interface JobDocument {
   tasks: Record<string, JobTask>;
   /** @default [] */
   pipes?: JobPipe[];
+  /** A workflow of your own, which the job runs as its child. `tasks` is then empty. Written by `feitian pipeline`. */
+  pipeline?: { workflow: string; taskQueue: string };
+  /** The name of the pipeline that has started this job. Written by `feitian/pipeline`. */
+  partOf?: string;
   /** The libraries of all tasks that don't name their own. */
   requirements?: JobRequirements;
   /** Small programs and other files for all tasks: their texts by relative path, up to 512 KiB in all. */

@@ -45,7 +45,7 @@ export function buildJob(document: UsableDocument): ParsedJob {
       refuse('fresh', `there is no task "${name}"; the tasks are ${Object.keys(document.tasks).join(', ')}`);
   if (problems.length > 0) return { ok: false, problems };
 
-  const { name, user, quotaGroup, priority, timeout, retryOf, files, submitter } = document;
+  const { name, user, quotaGroup, priority, timeout, retryOf, files, submitter, pipeline, partOf } = document;
   const limits = timeout === undefined ? {} : { timeoutMs: parseMs(timeout)! };
   const retry = retryOf === undefined ? {} : { retryOf };
   const job: Job = {
@@ -57,6 +57,8 @@ export function buildJob(document: UsableDocument): ParsedJob {
     ...retry,
     ...(fresh ? { fresh } : {}),
     ...(files ? { files } : {}),
+    ...(pipeline ? { pipeline } : {}),
+    ...(partOf ? { partOf } : {}),
     tasks,
     order,
   };
@@ -67,7 +69,8 @@ export function buildJob(document: UsableDocument): ParsedJob {
 function tasksOf(document: UsableDocument, refuse: ReportProblem): Record<string, Task> {
   const tasks: Record<string, Task> = {};
   const names = Object.keys(document.tasks);
-  if (names.length === 0) refuse('tasks', 'must hold at least one task');
+  if (document.pipeline && names.length > 0) refuse('tasks', 'must be empty in a job with a "pipeline", whose workflow starts the tasks');
+  if (!document.pipeline && names.length === 0) refuse('tasks', 'must hold at least one task');
   if (names.length > TASKS_MAX) refuse('tasks', `holds ${names.length} tasks; at most ${TASKS_MAX} are allowed`);
   for (const [name, spec] of Object.entries(document.tasks)) {
     if (spec.gang && spec.instances !== 'auto' && spec.instances > INSTANCES_IN_JOB_MAX)

@@ -169,8 +169,19 @@ const submitterSchema = z.strictObject({
   expires: z.int().min(0),
 });
 
+const nameSchema = z.string().regex(NAME, 'must be 1 to 100 letters, digits, "_", "." or "-"');
+
+const pipelineSchema = z.strictObject({
+  workflow: z.string().min(1).max(200),
+  taskQueue: z
+    .string()
+    .min(1)
+    .max(200)
+    .refine((name) => name !== 'feitian', "must be the task queue of your own worker, not Feitian's"),
+});
+
 export const jobSchema = z.strictObject({
-  name: z.string().regex(NAME, 'must be 1 to 100 letters, digits, "_", "." or "-"'),
+  name: nameSchema,
   user: z.string().min(1).max(100).default('default'),
   quotaGroup: z
     .string()
@@ -183,6 +194,8 @@ export const jobSchema = z.strictObject({
   ...RUN_FIELDS,
   tasks: z.record(z.string().regex(TASK_NAME, 'a task name is 1 to 64 letters, digits, "_" or "-"'), taskSchema),
   pipes: z.array(pipeSchema).default([]),
+  pipeline: pipelineSchema.optional(),
+  partOf: nameSchema.optional(),
   requirements: librariesSchema.optional(),
   files: filesSchema.optional(),
   programs: panguPath.optional(),

@@ -54,10 +54,13 @@ function readDatedJob(document: Readonly<Record<string, unknown>>): ParsedJob {
   return { ok: true, job: { ...job, after: { jobs, files: after.files, timeoutMs: parseMs(after.timeout)! } } };
 }
 
-function readJob(document: unknown): ParsedJob {
+function readJob(given: unknown): ParsedJob {
+  const isPipeline = typeof given === 'object' && given !== null && 'pipeline' in given;
+  const document = isPipeline ? { tasks: {}, ...given } : given;
   const parsed = jobSchema.safeParse(document);
   const problems = [...(parsed.error?.issues ?? []).flatMap((issue) => problemsOf(issue, document)), ...protoKeyProblems(document)];
   if (parsed.success && problems.length === 0) return buildJob(parsed.data);
+  if (isPipeline) return { ok: false, problems };
   const built = buildJob(usableParts(document));
   const reported = (path: string): boolean => problems.some((problem) => problem.path === path || problem.path.startsWith(`${path}.`));
   return { ok: false, problems: [...problems, ...(built.ok ? [] : built.problems.filter(({ path }) => !reported(path)))] };

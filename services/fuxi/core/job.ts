@@ -128,6 +128,10 @@ export interface Job {
   fresh?: true | string[];
   /** The texts of the document's `files`, by path. */
   files?: Record<string, string>;
+  /** The user's workflow that the job runs as a child. Such a job has no tasks. */
+  pipeline?: { workflow: string; taskQueue: string };
+  /** The name of the pipeline that has started this job. */
+  partOf?: string;
   tasks: Record<string, Task>;
   /** Task names in topological order: each comes after all tasks that it waits for. */
   order: string[];
