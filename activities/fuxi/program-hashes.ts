@@ -1,7 +1,6 @@
 /** Hashes everything of a task that is not its input: its definition, its libraries and its program files. Skipping and lineage compare these. */
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
-import { pipeline } from 'node:stream/promises';
 import { Parser } from 'tar';
 import { hasCode } from '../../services/base/errors.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../services/fuxi/contract.ts';
@@ -105,6 +104,6 @@ async function unpack(archive: Buffer): Promise<Files> {
       entry.on('end', () => files.set(path, fileOf(path, Buffer.concat(pieces), ((entry.mode ?? 0) & 0o100) !== 0)));
     },
   });
-  await pipeline([archive], parser as unknown as NodeJS.WritableStream);
+  await new Promise((resolve, reject) => parser.on('end', resolve).on('error', reject).end(archive));
   return files;
 }
