@@ -6,7 +6,7 @@ import type { z } from 'zod';
 import type { Database } from '../base/database.ts';
 import { evaluateSpan, type SpanVerdict } from './core/ledger.ts';
 import { endedRuns, hasRunIn } from './job-records.ts';
-import type { earlierJobSchema, JobRunsPort } from './jobs-contract.ts';
+import type { earlierJobSchema, JobRunsPort, LedgerRun } from './jobs-contract.ts';
 
 export interface Ledger {
   db: Database;
@@ -36,4 +36,12 @@ export async function succeededJob({ db, jobRuns, recordEnds }: Ledger, request:
     return { why: `it has no run in the group ${group}; if the job of the group ${other} is meant, write ${other}/${name}` };
   const own = group === undefined || scheduled?.quotaGroup === group ? scheduled : undefined;
   return evaluateSpan(runs, { span, parameters, schedule: own?.schedule, scheduled: own?.parameters });
+}
+
+export async function runsOfJob({ db, jobRuns, recordEnds }: Ledger, request: { name: string; datePrefix: string }): Promise<LedgerRun[]> {
+  const { name, datePrefix } = request;
+  // Temporal is read first here too.
+  const unrecorded = [...((await jobRuns.scheduleOf(name))?.queued ?? []), ...(await jobRuns.unrecordedRuns(name))];
+  await recordEnds();
+  return [...(await endedRuns(db, name, datePrefix)), ...unrecorded.filter(({ date }) => date.startsWith(datePrefix))];
 }
