@@ -32,7 +32,7 @@ import { type JsonObject, type ValueOptions, withParametersAndDate, withSetOptio
 import { assertMayControl, controllableSchedule } from './may-control.ts';
 import { assertSchedulesAllowed, runnableSchedule } from './runnable-schedule.ts';
 import { backfillCommand, describeSchedule, type ScheduleView, scheduleTable, scheduleView } from './schedule-view.ts';
-import { prepareJob } from './send-job.ts';
+import { type PreparedJob, prepareJob } from './send-job.ts';
 
 interface ScheduleOptions extends VerbOptions, ValueOptions {
   overlap?: string;
@@ -130,7 +130,6 @@ export function registerSchedules(job: Command): void {
   );
 }
 
-/** Creates or replaces a schedule. New times can skip runs (`leftOut`) or add an extra one (`repeated`); the user is told of both. */
 async function applyFile(file: string, options: ScheduleOptions, withTimes: DocumentTransform): Promise<ScheduleView> {
   const { dir } = options;
   assertSchedulesAllowed(await readClusterFile(dir));
@@ -140,6 +139,12 @@ async function applyFile(file: string, options: ScheduleOptions, withTimes: Docu
     if (document.date !== undefined) throw new UsageError(`${file} has a "date", which all runs would have; remove it`);
     return document;
   });
+  return applyJob(sent, options);
+}
+
+/** Creates or replaces a schedule. New times can skip runs (`leftOut`) or add an extra one (`repeated`); the user is told of both. */
+export async function applyJob(sent: PreparedJob, options: VerbOptions): Promise<ScheduleView> {
+  const { dir } = options;
   const applied = await withTemporal(dir, async (client, cluster) => {
     const name = sent.document.name as string;
     const before = await findSchedule(client, name);
