@@ -32,8 +32,8 @@ export interface JobDocument {
   tasks: Record<string, JobTask>;
   /** @default [] */
   pipes?: JobPipe[];
-  /** A workflow of your own, which the job runs as its child. `tasks` is then empty. Written by `feitian pipeline`. */
-  pipeline?: { workflow: string; taskQueue: string };
+  /** A workflow of your own, which the job runs as its child. `tasks` is then empty. Another `version` makes earlier days stale. Written by `feitian pipeline`. */
+  pipeline?: { workflow: string; taskQueue: string; version?: string };
   /** The name of the pipeline that has started this job. Written by `feitian/pipeline`. */
   partOf?: string;
   /** The libraries of all tasks that don't name their own. */

@@ -23,6 +23,7 @@ import { JobRun, PLAN_OPTIONS } from './job-run.ts';
 import { resolveJobStart } from './job-start.ts';
 import { waitForPrerequisites, watchDeadline } from './job-times.ts';
 import { beginCountingJob, countMetric } from './metrics.ts';
+import { refuseTaskControls, runPipeline } from './run-pipeline.ts';
 import { runTasks } from './run-tasks.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
 import { runStep, StepQueue } from './short-steps.ts';
@@ -39,10 +40,11 @@ export async function fuxiJob(given: unknown, controls?: JobControls): Promise<J
     throw invalidDocument('InvalidJob', parsed.problems);
   }
   const run = new JobRun(parsed.job, document);
-  run.state.startNotes = notes;
+  run.state.startNotes = run.job.partOf === undefined ? notes : [];
   if (controls?.pausedTasks) run.state.restoreControls(controls);
   const masters = new TaskMasters(run);
   setJobHandlers(run, masters);
+  if (run.job.pipeline) refuseTaskControls();
   if (repeats === undefined) return runJob(run, masters);
   // When the clocks go back, a local time occurs twice. `repeats` is the other run for it, so end without work or a record in Shennong.
   run.state.startNotes = [`the clocks have gone back, and ${repeats} is the run for this time, so this run does nothing`];
@@ -108,7 +110,9 @@ async function runPhases(run: JobRun, masters: TaskMasters): Promise<JobResult> 
   if (run.job.retryOf !== undefined) run.state.recordRetryOf(run.job.retryOf, planned.finished?.done ?? {}, Date.now());
   run.repairs = planned.finished?.repairs ?? 0;
   run.enter('running');
-  await runTasks(run, masters);
+  let returned: Pick<JobResult, 'values'> = {};
+  if (run.job.pipeline) returned = await runPipeline(run);
+  else await runTasks(run, masters);
 
   // A small job publishes within milliseconds, so skip the search attribute update, which costs Temporal one more write.
   run.enter('publishing', { isListed: !(run.reportsLess && run.hasTasksInJob) });
@@ -119,7 +123,7 @@ async function runPhases(run: JobRun, masters: TaskMasters): Promise<JobResult> 
   if (hasTasksFor(run, 'published')) await runAfterPublishing(run, masters);
   run.state.markDone(Date.now());
   run.enter('done');
-  return run.state.result();
+  return { ...run.state.result(), ...returned };
 }
 
 /** Plans the job. If a user has reset the workflow in Temporal, its history has the plans of one or more earlier runs, so it plans again. */

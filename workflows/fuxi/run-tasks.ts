@@ -34,7 +34,7 @@ export async function runTasks(run: JobRun, masters: TaskMasters, when?: Task['w
 }
 
 /** Rejects when the job's `timeout` has passed. */
-function deadline(run: JobRun): Promise<never>[] {
+export function deadline(run: JobRun): Promise<never>[] {
   const { timeoutMs } = run.job;
   if (timeoutMs === undefined) return [];
   const leftMs = run.begunAtMs + timeoutMs - Date.now();

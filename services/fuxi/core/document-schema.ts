@@ -178,6 +178,7 @@ const pipelineSchema = z.strictObject({
     .min(1)
     .max(200)
     .refine((name) => name !== 'feitian', "must be the task queue of your own worker, not Feitian's"),
+  version: z.string().max(100).optional(),
 });
 
 export const jobSchema = z.strictObject({

@@ -32,7 +32,8 @@ function readDatedJob(document: Readonly<Record<string, unknown>>): ParsedJob {
     return { ok: false, problems: problems.filter(({ path }) => path.startsWith('parameters')) };
   }
   const values = { date, timetable: timetableOf(document), parameters: parameters.data ?? {} };
-  const { filled, problems } = fillDocument(document, values);
+  // A pipeline has put in its values already, and braces in them are text.
+  const { filled, problems } = document.partOf === undefined ? fillDocument(document, values) : { filled: document, problems: [] };
   if (problems.length > 0) return { ok: false, problems };
   const parsed = readJob(filled);
   if (!parsed.ok) return parsed;

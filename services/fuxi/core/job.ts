@@ -129,7 +129,7 @@ export interface Job {
   /** The texts of the document's `files`, by path. */
   files?: Record<string, string>;
   /** The user's workflow that the job runs as a child. Such a job has no tasks. */
-  pipeline?: { workflow: string; taskQueue: string };
+  pipeline?: { workflow: string; taskQueue: string; version?: string };
   /** The name of the pipeline that has started this job. */
   partOf?: string;
   tasks: Record<string, Task>;

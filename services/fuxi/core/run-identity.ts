@@ -58,7 +58,7 @@ export function identityOf(document: unknown, { plannedMs, hasParent, memo }: Ru
     parameters: Object.fromEntries(parameters.filter(([, value]) => typeof value === 'string')),
     isDated: isDated(document),
     // An undated child workflow is a step of a pipeline. The child jobs of a backfill have dates, so they are not.
-    isStep: hasParent && !isDated(document),
+    isStep: fields.partOf !== undefined || (hasParent && !isDated(document)),
   };
 }
 

@@ -1,6 +1,8 @@
 /** Resolves the input and output locations of a task from the job's plan, within the private directory of the job's run. */
+
 import { type OneOutput, outputDirectory, outputsOf, rangesDirectory, type TaskInput, type TaskOutput, type Winners } from '../contract.ts';
 import { type Job, type OneDestination, outputTo, type Task } from './job.ts';
+import { isStepTable } from './pipelines.ts';
 import type { PlannedJob } from './planned-job.ts';
 
 interface PlannedRun {
@@ -35,7 +37,8 @@ const hasOneOutput = ({ program, output }: Task): boolean =>
 export function taskOutputOf({ runId, job, planned }: PlannedRun, task: Task): TaskOutput {
   const outputs = outputsOf<OneDestination>(task.output).map((output, position): OneOutput => {
     const directory = outputDirectory(runId, task.name, position);
-    if (output.kind === 'table') return { kind: 'files', directory, format: 'parquet', isTable: true };
+    if (output.kind === 'table' || (output.kind === 'files' && isStepTable(output.directory)))
+      return { kind: 'files', directory, format: 'parquet', isTable: true };
     if (output.kind === 'files') return { kind: 'files', directory, ...(output.format ? { format: output.format } : {}) };
     const by = output.by ?? 'hash';
     const partitions = by === 'hash' ? planned.tasks[output.to]!.instances : 1;

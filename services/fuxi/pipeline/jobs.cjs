@@ -1,0 +1,153 @@
+/**
+ * Collects the steps of a workflow into jobs, and runs these as its children. Temporal gives each workflow its own copy of this module's state.
+ *
+ * Each step publishes its table in a directory that is named for the workflow's id. A later run with that id has the same job names, task names and
+ * paths, so it skips what is unchanged. Temporal runs only one workflow with an id at a time, so runs never share a directory while they use it.
+ */
+const {
+  ApplicationFailure,
+  CancellationScope,
+  executeChild,
+  getExternalWorkflowHandle,
+  sleep,
+  workflowInfo,
+} = require('@temporalio/workflow');
+const { refuse } = require('./refuse.cjs');
+const { quoted, quotedName } = require('./sql-text.cjs');
+
+// These three are also in core/pipelines.ts.
+const PIPELINE_MEMO = 'feitianPipeline';
+const STEPS_SIGNAL = 'stepsDone';
+const STEP_TABLES_DIRECTORY = '/.pipelines';
+
+/** A job has at most 100 tasks, and a step can need two. */
+const STEPS_IN_JOB_MAX = 50;
+/** A job adds up to 15 events to the workflow's history, which Temporal ends at 51,200 events or 50 MB. */
+const JOBS_MAX = 2_000;
+const STEPS_MAX = 10_000;
+const SEGMENT_LENGTH_MAX = 255;
+
+const configured = {};
+const countsByLabel = new Map();
+const names = new Set();
+const unfinished = new Set();
+const counts = { jobs: 0, steps: 0 };
+let lastJob;
+
+function configure(fields) {
+  Object.assign(configured, fields);
+  lastJob = undefined;
+}
+
+/** @param definition `run`, and optionally `input`, `fields` and the parts of a `query` */
+function addStep(program, definition) {
+  if (++counts.steps > STEPS_MAX) refuse(`a run has at most ${STEPS_MAX} steps; use "forEach" for many values`);
+  const label = program.toLowerCase().match(/[a-z0-9]\w{0,31}/)?.[0] ?? 'step';
+  countsByLabel.set(label, (countsByLabel.get(label) ?? 0) + 1);
+  const fits = lastJob?.isOpen && lastJob.steps.length < STEPS_IN_JOB_MAX && lastJob.scope === CancellationScope.current();
+  if (!fits) lastJob = openJob();
+  const givesTable = !definition.run.command || definition.run.stdout !== undefined;
+  const step = { fields: {}, ...definition, givesTable, job: lastJob, position: counts.steps };
+  // With the hyphen, the name hides no SQL table from the queries of its job.
+  nameStep(step, `${label}-${countsByLabel.get(label)}`);
+  lastJob.steps.push(step);
+  return step;
+}
+
+function nameStep(step, name) {
+  if (!/^[A-Za-z0-9][\w-]{0,47}$/.test(name) || name.endsWith('--each'))
+    refuse(`the name of a step has 1 to 48 letters, digits, "_" or "-", unlike "${name}"`);
+  names.delete(step.name?.toLowerCase());
+  if (names.has(name.toLowerCase())) refuse(`two steps have the name ${name}; rename one of them`);
+  names.add(name.toLowerCase());
+  step.name = name;
+}
+
+/** The job starts as soon as the workflow's code yields. */
+function openJob() {
+  if (++counts.jobs > JOBS_MAX) refuse(`a run has at most ${JOBS_MAX} jobs; await fewer steps, or use continueAsNew`);
+  const { workflowId, workflowType, memo } = workflowInfo();
+  const fields = { name: workflowType, ...memo?.[PIPELINE_MEMO]?.fields, ...configured };
+  const directory = `${STEP_TABLES_DIRECTORY}/${segmentOf(fields.quotaGroup ?? 'default')}/${segmentOf(workflowId)}`;
+  const job = { isOpen: true, steps: [], scope: CancellationScope.current(), fields, directory };
+  job.result = Promise.resolve()
+    .then(() => runJob(job))
+    .finally(() => unfinished.delete(job));
+  unfinished.add(job);
+  return job;
+}
+
+/** Escapes all that has a meaning in paths and patterns. `workflowIdOfDirectory` reverses it. */
+function segmentOf(text) {
+  const segment = text.replace(/^[._]|[^\w.-]/g, (unit) => `~${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  return segment.length <= SEGMENT_LENGTH_MAX ? segment : refuse(`"${text}" is too long for the name of a directory; choose a shorter one`);
+}
+
+const tablePathOf = ({ job, name }) => `${job.directory}/${name}`;
+
+async function runJob(job) {
+  job.isOpen = false;
+  if (job.steps.length === 0) return undefined;
+  const read = job.steps.flatMap(({ input, forEach, query = [] }) => [input?.step, forEach?.step, ...query]);
+  await Promise.all(read.filter((step) => step?.job && step.job !== job).map((step) => step.job.result));
+  const [{ name: first }] = job.steps;
+  const { name } = job.fields;
+  const tasks = Object.assign({}, ...job.steps.map(tasksOf));
+  const workflowId = `${workflowInfo().workflowId}.${first}`;
+  const result = await executeJob(workflowId, { ...job.fields, name: `${name.slice(0, 50)}.${first}`, partOf: name, tasks });
+  await reportSteps(workflowId, job.steps, result);
+  return result;
+}
+
+function tasksOf(step) {
+  const { name, job, run, query, input, forEach, fields, givesTable } = step;
+  const inputOf = (source) => (!source.step ? source : source.step.job === job ? source.step.name : tablePathOf(source.step));
+  const textOf = (part) => (typeof part === 'string' ? part : part.job === job ? quotedName(part.name) : quoted(tablePathOf(part)));
+  const task = {
+    run: query ? { sql: query.map(textOf).join(' ') } : run,
+    ...(input && { input: inputOf(input) }),
+    ...(givesTable && { output: tablePathOf(step) }),
+    ...fields,
+  };
+  if (!forEach) return { [name]: task };
+  // `forEach` takes rows only from a task of the same job.
+  if (forEach.step?.job === job) return { [name]: { ...task, forEach: forEach.step.name } };
+  const each = `${name}--each`;
+  return { [each]: { run: { sql: 'from input' }, input: inputOf(forEach) }, [name]: { ...task, forEach: each } };
+}
+
+async function executeJob(workflowId, document) {
+  const options = { workflowId, taskQueue: 'feitian', args: [document], parentClosePolicy: 'REQUEST_CANCEL', staticSummary: document.name };
+  for (let waitMs = 500; ; waitMs *= 1.5) {
+    try {
+      return await executeChild('fuxiJob', options);
+    } catch (error) {
+      if (error.cause instanceof ApplicationFailure) {
+        const { message, type, details } = error.cause;
+        throw ApplicationFailure.create({ message: `job ${workflowId}: ${message}`, type, details, nonRetryable: true });
+      }
+      if (error.name !== 'WorkflowExecutionAlreadyStartedError') throw error;
+    }
+    // The same job of an earlier run is still being cancelled, and could yet write its tables.
+    await sleep(Math.round(waitMs));
+  }
+}
+
+/** Tells the job that runs this pipeline, if there is one. */
+async function reportSteps(jobId, steps, { tasks }) {
+  const { parent, memo } = workflowInfo();
+  if (!parent || memo?.[PIPELINE_MEMO]?.runId !== parent.runId) return;
+  const all = steps.map(({ name }) => name);
+  const skipped = all.filter((name) => tasks[name].skipped === tasks[name].instances);
+  const report = { jobId, ran: all.filter((name) => !skipped.includes(name)), skipped };
+  const send = () => getExternalWorkflowHandle(parent.workflowId, parent.runId).signal(STEPS_SIGNAL, report);
+  // After a reset of this workflow, that job may have ended.
+  await CancellationScope.nonCancellable(send).catch(() => {});
+}
+
+/** Waits for the steps that the workflow has not awaited. */
+async function finishJobs() {
+  for (const job of unfinished) if (!job.scope.consideredCancelled) await job.result;
+}
+
+module.exports = { PIPELINE_MEMO, addStep, configure, finishJobs, nameStep, tablePathOf };
