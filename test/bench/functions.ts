@@ -6,10 +6,10 @@ import { pipeline } from 'node:stream/promises';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
 import { mibIn, summaryOf, writeOrders } from './functions/data.ts';
 import { installLibraries, runJob } from './functions/feitian.ts';
-import { startPeers } from './functions/peers.ts';
 import type { BenchOptions, Row } from './main.ts';
 import { median } from './nuwa/rounds.ts';
 import { figuresOf, msByPart } from './parts-of-cluster.ts';
+import { startPythonPeers } from './peers/python-peers.ts';
 
 /**
  * A pandas function over 2 GiB of Parquet, beside Ray Data and Spark's `mapInPandas`: `npm run bench -- functions --peers DIR`, where DIR is made by
@@ -21,6 +21,13 @@ const FILES = 20;
 const FILE_ROWS = 1_740_000;
 const QUICK_FILE_ROWS = 100_000;
 const INPUT_FILES = { small: FILES / 10, large: FILES };
+/** The same as Feitian's `batches: true`. Spark's default of 10,000 is slower. */
+const BATCH_ROWS = 65_536;
+const SHARED_LIBRARIES = ['pandas', 'pyarrow', 'numpy'];
+const PEERS = [
+  { name: 'Ray Data', library: 'ray', script: new URL('functions/on_ray.py', import.meta.url) },
+  { name: 'Spark', library: 'pyspark', script: new URL('functions/on_spark.py', import.meta.url) },
+];
 
 interface System {
   name: string;
@@ -29,8 +36,8 @@ interface System {
 }
 
 export async function run({ quick, say, rounds = quick ? 1 : 3, peers: directory }: BenchOptions): Promise<Row[]> {
-  const { peers, missing, requirements } = await startPeers(directory);
-  if (missing.length > 0) say(`left out, as they are not installed: ${missing.join(', ')}`);
+  const { peers, versions } = await startPythonPeers(directory, PEERS, say);
+  const requirements = SHARED_LIBRARIES.map((name) => (name in versions ? `${name}==${versions[name]}` : name));
   const cores = availableParallelism();
   const cluster = await openCluster({ nodes: 2, cpuPerNode: Math.ceil(cores / 2) });
   try {
@@ -51,7 +58,7 @@ export async function run({ quick, say, rounds = quick ? 1 : 3, peers: directory
         name,
         async run(input, output) {
           const startedMs = performance.now();
-          await run(join(cluster.dir, input), output);
+          await run({ input: join(cluster.dir, input), output, batchRows: BATCH_ROWS });
           return performance.now() - startedMs;
         },
       }),

@@ -18,7 +18,7 @@ export interface BenchOptions {
   rounds?: number;
   /** How much data, for benches that have a scale of their own. */
   scale?: number;
-  /** Replaces `test/bench/peers`. For `batch`, `functions` and `odps`, a Python environment. */
+  /** Replaces `test/bench/peers`. For `batch`, `functions`, `odps` and `pipelines`, a Python environment. */
   peers?: string;
   /** Some parts of the bench, by name with commas between. */
   only?: string;
@@ -43,6 +43,7 @@ const BENCHES: Record<string, () => Promise<Bench>> = {
   oss: () => import('./oss.ts'),
   ots: () => import('./ots.ts'),
   pangu: () => import('./pangu.ts'),
+  pipelines: () => import('./pipelines.ts'),
   rds: () => import('./rds.ts'),
   router: () => import('./router.ts'),
   scheduler: () => import('./scheduler.ts'),

@@ -1,4 +1,4 @@
-/** Ray Data and Spark. Each is one process for all rounds, which reads requests as JSON lines, and prints `ready` at its start and after each. */
+/** Peers in Python. Each is one process for all rounds, which reads requests as JSON lines, and prints `ready` at its start and after each. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -7,42 +7,35 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { PEERS_HOME } from '../peers/paths.ts';
+import { PEERS_HOME } from './paths.ts';
 
-export interface Peer {
+export interface PythonPeer {
   name: string;
-  /** Runs the function from one local directory to another. */
-  run(input: string, output: string): Promise<void>;
+  run(request: object): Promise<void>;
   close(): Promise<void>;
 }
 
-const PEERS = [
-  { name: 'Ray Data', library: 'ray', script: 'on_ray.py' },
-  { name: 'Spark', library: 'pyspark', script: 'on_spark.py' },
-];
-const SHARED_LIBRARIES = ['pandas', 'pyarrow', 'numpy'];
-/** The same as Feitian's `batches: true`. Spark's default of 10,000 is slower. */
-const BATCH_ROWS = 65_536;
 const LIST_VERSIONS = 'import importlib.metadata as m, json; print(json.dumps({each.name: each.version for each in m.distributions()}))';
 
-/** @param directory a Python environment. @returns the peers in it, and the requirements that give Feitian the same libraries */
-export async function startPeers(directory: string | undefined): Promise<{ peers: Peer[]; missing: string[]; requirements: string[] }> {
+/** @param directory a Python environment. @returns the wanted peers that it has, and the versions of its libraries */
+export async function startPythonPeers(
+  directory: string | undefined,
+  wanted: readonly { name: string; library: string; script: URL }[],
+  say: (line: string) => void,
+): Promise<{ peers: PythonPeer[]; versions: Record<string, string> }> {
   const python = join(directory ?? '', 'bin/python');
   const versions: Record<string, string> = directory ? JSON.parse((await promisify(execFile)(python, ['-c', LIST_VERSIONS])).stdout) : {};
-  const installed = PEERS.filter(({ library }) => library in versions);
-  const peers: Peer[] = [];
-  for (const { name, script } of installed) peers.push(await startPeer(name, python, script));
-  return {
-    peers,
-    missing: PEERS.filter((peer) => !installed.includes(peer)).map(({ name }) => name),
-    requirements: SHARED_LIBRARIES.map((name) => (name in versions ? `${name}==${versions[name]}` : name)),
-  };
+  const peers: PythonPeer[] = [];
+  for (const { name, library, script } of wanted)
+    if (library in versions) peers.push(await startPeer(`${name} ${versions[library]}`, python, script));
+    else say(`${name} is left out, as it is not installed`);
+  return { peers, versions };
 }
 
-async function startPeer(name: string, python: string, script: string): Promise<Peer> {
+async function startPeer(name: string, python: string, script: URL): Promise<PythonPeer> {
   // The path is short, because Ray has Unix sockets below it.
   const scratch = await mkdtemp(join(tmpdir(), 'peer-'));
-  const child = spawn(python, [fileURLToPath(new URL(script, import.meta.url)), String(availableParallelism()), scratch], {
+  const child = spawn(python, [fileURLToPath(script), String(availableParallelism()), scratch], {
     env: { ...process.env, PYTHONPYCACHEPREFIX: join(PEERS_HOME, 'bytecode') },
   });
   const closed = once(child, 'close');
@@ -59,8 +52,8 @@ async function startPeer(name: string, python: string, script: string): Promise<
   await ready();
   return {
     name,
-    async run(input, output) {
-      child.stdin.write(`${JSON.stringify({ input, output, batchRows: BATCH_ROWS })}\n`);
+    async run(request) {
+      child.stdin.write(`${JSON.stringify(request)}\n`);
       await ready();
     },
     async close() {

@@ -1,0 +1,39 @@
+/**
+ * Small Python steps beside Prefect and Dagster, and the cost of skipping: `npm run bench -- pipelines --peers DIR`, where DIR is made by
+ * `python3 -m venv DIR` and `DIR/bin/pip install prefect dagster`. The parts are `unchanged`, `chain`, `parallel` and `files`.
+ */
+import { openCluster } from '../helpers/cluster.ts';
+import type { BenchOptions, Row } from './main.ts';
+import { startPythonPeers } from './peers/python-peers.ts';
+import { measureOneChangedFile, measureUnchanged } from './pipelines/skipping.ts';
+import { asJob, measureSteps } from './pipelines/steps.ts';
+
+const PEERS = [
+  { name: 'Prefect', library: 'prefect', script: new URL('pipelines/on_prefect.py', import.meta.url) },
+  { name: 'Dagster', library: 'dagster', script: new URL('pipelines/on_dagster.py', import.meta.url) },
+];
+
+export async function run({ quick, say, only, rounds = quick ? 1 : 3, peers: directory }: BenchOptions): Promise<Row[]> {
+  const { peers } = await startPythonPeers(directory, PEERS, say);
+  // The cluster of `feitian up`.
+  const cluster = await openCluster({ together: false, nuwaServers: 3 });
+  const scale = quick ? 0.1 : 1;
+  try {
+    const ours = [asJob(cluster)];
+    const parts = {
+      unchanged: () => measureUnchanged(cluster, rounds),
+      chain: () => measureSteps(ours, peers, { shape: 'chain', steps: 40 * scale }, rounds),
+      parallel: () => measureSteps(ours, peers, { shape: 'parallel', steps: 200 * scale }, rounds),
+      files: () => measureOneChangedFile(cluster, 10_000 * scale, rounds),
+    };
+    const rows: Row[] = [];
+    for (const [name, measure] of Object.entries(parts)) {
+      if (only && !only.split(',').includes(name)) continue;
+      say(`${name} …`);
+      rows.push(await measure());
+    }
+    return rows;
+  } finally {
+    await Promise.all([cluster.stop(), ...peers.map((peer) => peer.close())]);
+  }
+}
