@@ -38,6 +38,8 @@ export async function programHashes(pangu: PanguClient, job: Job, task: Task): P
 
   const texts = new Map([...files].map(([path, { text }]) => [path, text]));
   const all = Object.values(job.tasks).map((each) => each.program);
+  // The other steps of a pipeline share these files, and any script may be one of theirs.
+  if (job.partOf !== undefined) all.push(...[...files.keys()].filter((path) => SOURCE_FILE.test(path)).map((path) => ({ module: path })));
   const used = (isOpaque ? [...files.keys()] : usedFiles(program, all, texts)).sort().map((path) => [path, files.get(path)!.hash] as const);
   const readsHour = isOpaque || 'command' in program || used.length === 0 || used.some(([path]) => texts.get(path)?.includes('HOUR'));
   for (const [name, part] of Object.entries(definitionOf(task, readsHour))) hashes[name] = hashOf(part);

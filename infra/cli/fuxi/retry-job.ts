@@ -3,6 +3,7 @@ import type { WorkflowExecutionDescription } from '@temporalio/client';
 import { FAILED_KEPT_MS } from '../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../services/fuxi/core/document.ts';
 import { withDate } from '../../../services/fuxi/core/job-dates.ts';
+import { whyNotRerun } from '../../../services/fuxi/core/pipelines.ts';
 import { withScheduleFields } from '../../../services/fuxi/core/run-identity.ts';
 import type { Temporal } from '../../connect/temporal.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
@@ -32,7 +33,7 @@ export async function prepareRetry(temporal: Temporal, id: string, { dir, progra
   const refusal = whyNoRetry(id, run.status.name, run.closeTime && Date.now() - run.closeTime.getTime());
   if (refusal && (from === undefined || !hasEnded(run.status.name))) throw new Error(refusal);
   const { job, present, wasFresh } = await loadSubmittedJob(temporal, run);
-  const tasks = Object.keys(job.document.tasks as object);
+  const tasks = Object.keys(job.document.tasks ?? {});
   if (from !== undefined && !tasks.includes(from)) throw new UsageError(`${id} has no task "${from}"; its tasks are ${tasks.join(', ')}`);
   if (refusal) say(`the tasks before ${from} run again too, unless they can be skipped`);
   const chosen = program ?? (present.state === 'changed' ? await askNewOrOld(id) : 'old');
@@ -72,6 +73,8 @@ async function loadSubmittedJob(
     throw new Error(
       `the document of ${id} has mistakes; see them with: feitian job status ${id}, correct it, and use: feitian job submit FILE`,
     );
+  const refusal = whyNotRerun(id, given);
+  if (refusal) throw new Error(refusal);
   await assertMayControl(cluster, id, given);
   const [planned = startTime] = (searchAttributes.TemporalScheduledStartTime ?? []) as Date[];
   const job = {

@@ -1,6 +1,7 @@
 /**
  * The tasks of a job share one set of program files. This decides which of them a task can depend on, so that an edit of one script does not rerun the
- * others. It compares words with file names, and errs towards more files: a file is left out only if another task names it, and this one does not.
+ * others. It compares words with file names, and errs towards more files: a script is left out only if another task names it, and this one does not.
+ * Other files always count, because a program can get their names from its variables or its input.
  */
 import type { Program } from '../contract.ts';
 
@@ -9,10 +10,10 @@ export type ProgramTexts = ReadonlyMap<string, string | undefined>;
 
 export const SOURCE_FILE = /\.(py|sh|bash|[cm]?[jt]s|rb|p[lm]|awk|php|lua|R)$/;
 /** Tools read these without being told to. */
-const IMPLICIT_FILE = /(^|\/)(\.[^/]*|requirements[^/]*|pyproject\.toml|[^/]*\.lock|package(-lock)?\.json|tsconfig[^/]*|__init__\.py)$/;
+const IMPLICIT_SCRIPT = /(^|\/)(\.[^/]*|(__init__|sitecustomize|conftest)\.py|[^/]*\.config\.\w+)$/;
 /** A program with one of these can open files that it does not name. */
 const DYNAMIC =
-  /importlib|__import__|pkgutil|runpy|pickle|joblib|getattr\(\s*sys|\b(exec|eval|i?r?glob|listdir|scandir|iterdir|walk|readdir|opendir)(Sync)?\(|["']-m["']|\b(import|require)\(\s*(?!["'][^"']*["']\s*\))/;
+  /importlib|__import__|pkgutil|runpy|subprocess|child_process|os\.(system|popen)|pickle|joblib|getattr\(\s*sys|\b(exec|eval|i?r?glob|listdir|scandir|iterdir|walk|readdir|opendir)(Sync)?\(|["']-m["']|\b(import|require)\(\s*(?!["'][^"']*["']\s*\))/;
 const SHELL_DYNAMIC = /[*?$`]|\b(find|ls|make|npm|npx)\b/;
 const IMPORTS = /\b(?:import|from|require)\b(?:\s*\([^)]*\)|(?:\\\n|[^\n])*)/g;
 const HAS_IMPORTS = /\.(py|[cm]?[jt]s)$/;
@@ -25,7 +26,7 @@ export function usedFiles(program: Program, programs: readonly Program[], texts:
   const own = reachable(program, texts);
   if (own.size === 0 || isDynamic(program, own, texts)) return paths;
   const others = new Set(programs.flatMap((other) => [...reachable(other, texts)]));
-  return paths.filter((path) => own.has(path) || !others.has(path) || IMPLICIT_FILE.test(path));
+  return paths.filter((path) => own.has(path) || !others.has(path) || !SOURCE_FILE.test(path) || IMPLICIT_SCRIPT.test(path));
 }
 
 /** The scripts that a `run` names itself, such as `map.py` or `./count`. */

@@ -6,7 +6,7 @@ import { parseJob } from '../../../services/fuxi/core/document.ts';
 import { changedNames } from '../../../services/fuxi/core/skipping.ts';
 
 const TASKS = { pull: { run: { python: 'pull.py#pull' } }, clean: { run: { python: 'clean.py#clean' }, input: 'pull' } };
-const FILES = { 'pull.py': 'import shop', 'shop.py': '', 'clean.py': 'open("rules.txt")', 'rules.txt': '', 'other.txt': '' };
+const FILES = { 'pull.py': 'import shop', 'shop.py': '', 'clean.py': 'open("rules.txt")', 'rules.txt': '', 'other.py': '' };
 
 async function pack(files: Record<string, string>): Promise<Buffer> {
   const contents = Object.entries(files).map(([path, text]) => [path, Buffer.from(text)] as const);
@@ -25,11 +25,11 @@ describe('the hashes of programs', () => {
   it.each([
     ['clean.py', {}, ['clean']],
     ['shop.py', {}, ['pull']],
-    ['rules.txt', {}, ['clean']],
-    ['other.txt', {}, ['pull', 'clean']],
+    ['rules.txt', {}, ['pull', 'clean']],
+    ['other.py', {}, ['pull', 'clean']],
     ['shop.py', { 'clean.py': 'from pull import helper' }, ['pull', 'clean']],
     ['shop.py', { 'clean.py': 'importlib.import_module(name)' }, ['pull', 'clean']],
-    ['rules.txt', { 'pull.py': 'open(name + ".txt")' }, ['pull', 'clean']],
+    ['clean.py', { 'pull.py': 'open(name + ".py")' }, ['pull', 'clean']],
   ])('an edit of %s, with %j, changes %j', async (path, more, expected) => {
     const files: Record<string, string> = { ...FILES, ...more };
     const [before, after] = [await hashesOf(await pack(files)), await hashesOf(await pack({ ...files, [path]: `${files[path]}\n#` }))];
