@@ -37,6 +37,7 @@ import { createEcsActivities } from './ecs/index.ts';
 import type { EcsServices } from './ecs/services.ts';
 import { createCheckAfter } from './fuxi/check-after.ts';
 import { createCleanupJob } from './fuxi/cleanup-job.ts';
+import { createCompareLoads } from './fuxi/compare-loads.ts';
 import { createExchange } from './fuxi/exchange.ts';
 import { createFindLoadNotes } from './fuxi/find-load-notes.ts';
 import { createForecastJob } from './fuxi/forecast-job.ts';
@@ -94,6 +95,7 @@ export function createActivities(
     planFailureTasks: createPlanFailureTasks(services),
     readRows: withMaskedFailures(services, createReadRows(services), ({ secrets }) => secrets),
     findLoadNotes: withMaskedFailures(services, createFindLoadNotes(services), ({ table }) => table.secrets),
+    compareLoads: createCompareLoads(services),
     loadTaskTable: withMaskedFailures(services, createLoadTaskTable(services), ({ table }) => table.secrets),
     publishJob: createPublishJob(services),
     // The same under a name that older workers don't know. They would ignore `tables` and `ending`.

@@ -1,12 +1,14 @@
 /** Finds the files and the columns of the tables that tasks read: files, SQL tables, and the tables of earlier tasks. */
 import { heartbeat } from '@temporalio/activity';
-import { hasCode } from '../../services/base/errors.ts';
+import { hasCode, ignoreCodes } from '../../services/base/errors.ts';
 import type { TableFormat, TableOptions, TableReading } from '../../services/datasets/contract.ts';
 import { describeReading } from '../../services/datasets/core/describe-reading.ts';
 import type { TableSource, Task } from '../../services/fuxi/core/job.ts';
+import { isStepTable } from '../../services/fuxi/core/pipelines.ts';
 import type { TaskTable } from '../../services/fuxi/core/planned-job.ts';
 import { selectFiles } from '../../services/fuxi/core/table-partitions.ts';
 import type { TableInput } from '../../services/fuxi/sql-contract.ts';
+import type { PartitionedRows } from '../../services/fuxi/tables-contract.ts';
 import { CHUNK_BYTES_DEFAULT } from '../../services/pangu/contract.ts';
 import { asReadFailure, refuse } from './failures.ts';
 import { findInput, type InputServices, locateFiles, type PlannedFile, versionsOf } from './find-input.ts';
@@ -19,9 +21,11 @@ export type StoredSource = Exclude<TableSource, { task: string }>;
 export interface TableFiles {
   files: PlannedFile[];
   reading?: TableReading;
+  /** The selected files of a SQL table, with their partitions. */
+  selected?: PartitionedRows;
 }
 
-export interface FoundTable extends Required<TableFiles> {
+export interface FoundTable extends Required<Omit<TableFiles, 'selected'>> {
   format: TableFormat;
   /** Notices for the user, such as what was guessed. */
   notes: string[];
@@ -29,17 +33,24 @@ export interface FoundTable extends Required<TableFiles> {
 
 /** Failures: InputNotFound, InvalidJob. */
 export async function findTableFiles(services: InputServices, task: string, source: StoredSource): Promise<TableFiles> {
+  if ('files' in source && (await isEmptyStepTable(services, source.files[0]!.filePattern))) return { files: [] };
   if ('files' in source) return { files: await findInput(services, task, source.files) };
   const table = await services.sqlTables.read(source.sqlTable).catch((error) => Promise.reject(asReadFailure(error, `task ${task}: `)));
   if (!table) throw refuse('InputNotFound', `task ${task}: there is no earlier task and no SQL table "${source.sqlTable}"`);
   if ('query' in table)
     throw refuse('InvalidJob', `task ${task}: ${source.sqlTable} is a view, and a job reads only tables; put its query into the task`);
   try {
-    const files = selectFiles(table, source).map(({ path, size }) => ({ path, size, splitBytes: CHUNK_BYTES_DEFAULT, chunks: [] }));
-    return { files, reading: { columns: table.columns } };
+    const selected = { ...table, files: selectFiles(table, source) };
+    const files = selected.files.map(({ path, size }) => ({ path, size, splitBytes: CHUNK_BYTES_DEFAULT, chunks: [] }));
+    return { files, reading: { columns: table.columns }, selected };
   } catch (error) {
     throw hasCode(error, 'InvalidJob') ? refuse('InvalidJob', `task ${task}: ${error.reason}`) : error;
   }
+}
+
+/** A pipeline's step that had no instances has published a directory without files. */
+async function isEmptyStepTable({ pangu }: InputServices, path: string): Promise<boolean> {
+  return isStepTable(path) && (await pangu.usage(path).catch(ignoreCodes('ENOENT')))?.files === 0;
 }
 
 /** Detects the format, and infers the columns, of the table `name` of a task. Failures: InputCorrupt, InvalidJob. */
@@ -49,6 +60,8 @@ export async function readTableFiles({ sql }: FuxiServices, task: Task, name: st
   const options = optionsOf(task, name, source.options);
   const named = 'sql' in task.program ? (await sql.analyze(task.program.sql)).columns : new Set<string>();
   try {
+    if (isStepTable(source.files[0]!.filePattern))
+      return { files, reading: await sql.readTaskTable(tableInputOf(files, 'parquet'), () => heartbeat()), format: 'parquet', notes: [] };
     const format = source.format ?? (await sql.formatOf(tableInputOf(files, 'parquet')));
     if (options && format === 'parquet')
       throw refuse('InvalidJob', `task ${task.name}: ${name} is Parquet, which has no options and its own types`);

@@ -10,6 +10,7 @@ import type { PrefixPublication } from '../../services/oss/files-contract.ts';
 import { type PanguClient, PanguError, type Publication } from '../../services/pangu/contract.ts';
 import { withHeartbeats } from '../heartbeats.ts';
 import { refuse } from './failures.ts';
+import { type JobLineage, lineageChange } from './lineage-change.ts';
 import { asLoadFailure } from './load-table.ts';
 import { reusedFiles } from './output-files.ts';
 import type { FuxiServices } from './services.ts';
@@ -18,20 +19,28 @@ export interface PublishRequest {
   runId: string;
   publications: TaskPublication[];
   tables?: LoadedTable[];
+  /** Absent if the workflow is of an older version. */
+  lineage?: JobLineage;
 }
 
 /**
- * The activity that makes a job's output visible: its directories, objects and SQL tables, all in one transaction of a Pangu master. The files of
+ * The activity that makes a job's output visible: its directories, objects, SQL tables and lineage, in one transaction of a Pangu master. The files of
  * each instance's winning attempt move to their destination. After a failure, they are where they were. Idempotent. Failures: OutputExists,
- * StorageFailed, InvalidJob (rows no longer fit their table).
+ * StorageFailed, InvalidJob (rows no longer fit their table), OutputChanged.
  */
 export function createPublishJob({ pangu, sqlTables }: Pick<FuxiServices, 'pangu' | 'sqlTables'>) {
-  async function publish({ runId, publications, tables = [] }: PublishRequest): Promise<void> {
+  async function publish({ runId, publications, tables = [], lineage }: PublishRequest): Promise<void> {
     const all = await Promise.all(publications.map((publication) => withFiles(pangu, runId, publication)));
     const directories = all.filter(({ directory }) => !isOssPath(directory));
     const objects = all.filter(({ directory }) => isOssPath(directory)).map((publication) => asObjects(runId, publication));
-    while (all.length + tables.length > 0) {
-      const changes = { ...(objects.length > 0 && { objects }), ...(tables.length > 0 && { tables: await sqlTables.change(tables) }) };
+    while (all.length + tables.length + (lineage?.loads.length ?? 0) > 0) {
+      const { change, destinations } = await sqlTables.change(tables);
+      const recorded = lineage && (await lineageChange(pangu, lineage, publications, destinations));
+      const changes = {
+        ...(objects.length > 0 && { objects }),
+        ...(tables.length > 0 && { tables: change }),
+        ...(recorded && { lineage: recorded }),
+      };
       try {
         return await pangu.publish(runId, directories, changes);
       } catch (error) {
@@ -47,6 +56,10 @@ export function createPublishJob({ pangu, sqlTables }: Pick<FuxiServices, 'pangu
       if (hasCode(error, 'EEXIST') || participantCode(error) === 'ObjectExists')
         throw refuse('OutputExists', `a destination appeared while the job ran: ${reasonOf(error)}`, { cause: error });
       if (hasCode(error, 'ESTALE')) throw refuse('KeptOutputLost', `publishing: ${reasonOf(error)}`, { cause: error });
+      if (participantCode(error) === 'OutputChanged') throw refuse('OutputChanged', reasonOf(error), { cause: error });
+      // Temporal retries this until the upgrade has reached the masters.
+      if (hasCode(error, 'EINVAL') && error.reason.startsWith("this master can't publish"))
+        throw new Error(`${error.reason}; upgrade Pangu's masters`);
       if (participantCode(error) !== undefined) throw refuse('StorageFailed', `publishing: ${reasonOf(error)}`, { cause: error });
       throw asLoadFailure(error, 'publishing');
     });

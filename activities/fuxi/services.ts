@@ -3,6 +3,7 @@ import type { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
 import type { CutTask, SqlPlanner } from '../../services/fuxi/sql-contract.ts';
 import type { SqlTables } from '../../services/fuxi/tables-contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
+import type { FindUnchangedLoad } from '../../services/lineage/publish-contract.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import type { ossFilesService } from '../../services/oss/files-contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
@@ -20,6 +21,7 @@ export interface FuxiServices {
   sql: SqlPlanner;
   cutTask: CutTask;
   sqlTables: SqlTables;
+  findUnchangedLoad: FindUnchangedLoad;
   secrets: Secrets;
   shennong: Pick<ServiceClient<typeof shennongService>, 'recordJob' | 'succeededJob'>;
   fuxiMaster: ServiceClient<typeof fuxiMasterService>;

@@ -23,7 +23,7 @@ const ALL = [
   { ...dayuMasterRole, load: async () => (await import('./dayu-master.ts')).start },
   tuboRole,
   workerRole,
-  shennongRole,
+  { ...shennongRole, load: async () => (await import('./shennong.ts')).start },
   zhongkuiRole,
   routerRole,
   { ...ossRole, load: async () => (await import('./oss.ts')).start },

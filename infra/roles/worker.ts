@@ -9,6 +9,7 @@ import { DAYU_AGENT_SERVICE, DAYU_MASTER_SERVICE, dayuAgentService, dayuMasterSe
 import { FEITIAN_QUEUE, FUXI_MASTER_SERVICE } from '../../services/fuxi/contract.ts';
 import { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
 import { createSqlPlanner } from '../../services/fuxi/sql/plan-sql.ts';
+import { createFindUnchangedLoad } from '../../services/lineage/unchanged-load.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
 import { createSqlTables, createTaskCutter, nameJobTables } from '../../services/odps/client.ts';
 import { ODPS_SERVICE, odpsService } from '../../services/odps/contract.ts';
@@ -32,6 +33,7 @@ import { startCleaningFailedJobs } from '../temporal/clean-failed-jobs.ts';
 import { startCleaningKeptOutputs } from '../temporal/clean-kept-outputs.ts';
 import { startCleaningLibraries } from '../temporal/clean-libraries.ts';
 import { startCleaningSentPrograms } from '../temporal/clean-sent-programs.ts';
+import { startCleaningStepTables } from '../temporal/clean-step-tables.ts';
 import { connectClient } from '../temporal/connect.ts';
 import { connectWorker } from '../temporal/connect-worker.ts';
 import { startDailyOssWork } from '../temporal/daily-oss-work.ts';
@@ -45,6 +47,7 @@ import { startRemedies } from '../temporal/start-remedies.ts';
 import { traceActivities } from '../temporal/trace.ts';
 import { startWantedRepairs } from '../temporal/wanted-repairs.ts';
 import { workflowBundle } from '../workflow-bundle.ts';
+import { lineageStorage } from './lineage-storage.ts';
 import { createNodeProvider } from './node-provider.ts';
 
 /**
@@ -98,6 +101,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
       secrets: connectSecrets(clusterConnection.kuafu, cluster),
       cutTask: createTaskCutter(storage, sharedDirectories),
       sqlTables: createSqlTables({ db: database?.db, pangu, dataDir: join(config.dataDir, 'loads') }),
+      findUnchangedLoad: createFindUnchangedLoad(database?.db, lineageStorage),
       fuxiMaster,
       dayuMaster,
       dayuAgent: (node) => clusterConnection.kuafu.service(dayuAgentService, `nuwa://${cluster}/${DAYU_AGENT_SERVICE}/${node}`),
@@ -134,6 +138,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     startCleaningLibraries({ pangu, log }),
     startCleaningFailedJobs({ pangu, log }),
     startCleaningKeptOutputs({ pangu, log }),
+    startCleaningStepTables({ pangu, client, log }),
     startCleaningSentPrograms({ pangu, client, log }),
   ];
 

@@ -1,14 +1,24 @@
 /** The versions of the stored data that a task has read. Planning collects them, and publishing records them as lineage. */
+import type { SqlTableSource } from './core/job.ts';
 
-/** A file pattern, or the task's source for a SQL table, whose further fields select partitions. */
-export type InputSource = { pattern: string; withHidden?: true } | { sqlTable: string };
+export { isStepTable } from './core/pipelines.ts';
+
+export interface PatternSource {
+  pattern: string;
+  withHidden?: true;
+}
+
+export type TableSelection = SqlTableSource;
+
+/** Patterns have no `pangu://`, and tables have their names in the catalogue. */
+export type InputSource = PatternSource | TableSelection;
 
 /** A file's path and version. The version is null if it is unknown. */
 export type FileVersion = [path: string, version: string | null];
 
 export interface InputVersions {
   source: InputSource;
-  /** For a SQL table: its files, and an entry for its columns. */
+  /** For a SQL table: an entry for its columns, and one for each partition. */
   files: FileVersion[];
 }
 

@@ -59,9 +59,10 @@ export interface SqlTables {
   load(load: TableLoad, directory: string, signal: AbortSignal): Promise<LoadedTable>;
   /**
    * The change for the participant `tables` of Pangu's `publish`, which makes the loads visible. It refuses with the code `Conflict` if a table's
-   * columns are not those that a load has expected. Call `reload` then.
+   * columns are not those that a load has expected. Call `reload` then. `destinations` has the names and values as the catalogue has them,
+   * and nothing for a load that is committed already.
    */
-  change(loads: readonly LoadedTable[]): Promise<unknown>;
+  change(loads: readonly LoadedTable[]): Promise<{ change: unknown; destinations: (TableDestination | undefined)[] }>;
   /** Writes the files of these loads again, if their table was created, altered or dropped since. */
   reload(loads: readonly LoadedTable[], signal: AbortSignal): Promise<void>;
 }

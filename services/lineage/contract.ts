@@ -8,10 +8,12 @@ import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 
-export const LINEAGE_SERVICE = 'lineage';
+/** The most records in each list of `describe`. */
+export const LISTED_MAX = 500;
 
 export const LINEAGE_CODES = [
-  'InvalidTarget', // not a path in Pangu or OSS, nor the name of a table
+  'InvalidTarget', // no such path, table or partition column
+  'TooManyRecords', // the reply would be too large
   'OutputChanged', // a publication meant to leave an output as it was, but somebody has changed it meanwhile
 ] as const;
 
@@ -50,6 +52,8 @@ export const runSchema = z.object({
   quotaGroup: z.string(),
   workflowId: z.string(),
   runId: z.string(),
+  /** The run of the pipeline's workflow, if the job is a step of one. */
+  parentRunId: z.string().optional(),
   /** `date`, `period`, `isDated` and `parameters` are as in Shennong's record of the run. */
   date: z.string(),
   period: z.string(),
@@ -76,6 +80,7 @@ export type CheckedRecord = z.output<typeof checkedRecordSchema>;
 const inputSchema = z.object({
   /** The file pattern or the SQL table. Absent if the caller may not read it. */
   source: z.string().optional(),
+  /** The number of files, or of a table's partitions. */
   files: z.int(),
   /** A hash of the names and versions of the files, as they were read. */
   version: z.string(),
@@ -93,15 +98,17 @@ const lineageSchema = z.object({
   upstream: z.array(checkedRecordSchema.extend({ inputs: z.array(inputSchema) })),
   /** The outputs that were made directly from the target. */
   downstream: z.array(checkedRecordSchema),
+  /** The records beyond `LISTED_MAX`: the oldest ones, and those furthest upstream. */
+  omitted: z.int(),
   withheld: z.int(),
 });
 export type Lineage = z.output<typeof lineageSchema>;
 
-/** Workers that have the database serve these calls. */
+/** The role `shennong` serves these calls. Errors: TooManyRecords. */
 export const lineageService = defineService('lineage', {
   errors: LineageError,
   methods: {
-    /** The lineage of a file, directory, object, prefix, table or partition. Errors: PermissionDenied if the caller may not read it. */
+    /** The lineage of a file, directory, object, prefix, table or partition. Errors: InvalidTarget, PermissionDenied if the caller may not read it. */
     describe: idempotentMethod({ request: outputSchema, response: lineageSchema, access: 'identified' }),
     /** The records of a job, ordered by date and then by time of publication. `fromDate` and `toDate` are date prefixes, and both are included. */
     recordsOfJob: idempotentMethod({
@@ -114,7 +121,7 @@ export const lineageService = defineService('lineage', {
       response: checkedRecordsSchema,
       access: 'identified',
     }),
-    /** For each output, the records whose tasks have read any version of it. They are not checked for freshness. */
+    /** For each output, the records whose inputs select it, even if it does not exist yet. They are not checked for freshness. */
     readersOf: idempotentMethod({
       request: z.object({ outputs: z.array(outputSchema).max(10_000) }),
       response: z.object({ readers: z.array(z.array(recordSchema)), withheld: z.int() }),

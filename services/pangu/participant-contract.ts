@@ -3,19 +3,19 @@
  * appear together. A master gets its participants from `infra`, and knows nothing of what they change.
  */
 import type { Queryable } from '../base/database.ts';
+import type { FileStat } from './contract.ts';
 
 export interface FileMove {
   from: string;
   to: string;
 }
 
+export type MovedFile = Pick<FileStat, 'size' | 'version'>;
+
 export interface PublishTransaction {
   tx: Queryable;
-  /**
-   * Moves closed files, and creates missing directories. A file that is already at its destination stays there. Errors: ENOENT, EEXIST.
-   * @returns the sizes of the files
-   */
-  moveFiles(moves: readonly FileMove[]): Promise<number[]>;
+  /** Moves closed files, and creates missing directories. A file that is already at its destination stays there. Errors: ENOENT, EEXIST. */
+  moveFiles(moves: readonly FileMove[]): Promise<MovedFile[]>;
 }
 
 /**
@@ -24,4 +24,5 @@ export interface PublishTransaction {
  */
 export type Participant<Change = never> = (transaction: PublishTransaction, change: Change) => Promise<void>;
 
+/** They run in the order in which they are listed. */
 export type Participants = Readonly<Record<string, Participant>>;

@@ -114,6 +114,12 @@ export const JOB_METHODS = {
     response: z.object({ run: z.object({ workflowId: z.string(), runId: z.string() }).optional(), why: z.string().optional() }),
     access: READ,
   }),
+  /** The ended, running and queued runs of a job, in all quota groups, whose date begins with `datePrefix`. */
+  runsOfJob: idempotentMethod({
+    request: z.object({ name: z.string(), datePrefix: z.string() }),
+    response: z.object({ runs: z.array(z.custom<LedgerRun>()) }),
+    access: READ,
+  }),
   /** Resource usage of the jobs that ended in this time range. Days are in UTC. */
   usage: idempotentMethod({
     request: z.object({ by: z.array(z.enum(USAGE_KEYS)).min(1), fromMs: z.number(), untilMs: z.number() }),

@@ -32,5 +32,4 @@ export const shennongRole = {
   ],
   endpoint: { flag: 'http', name: 'Shennong', clients: 'Prometheus and Alertmanager', port: 9412 },
   settings,
-  load: async () => (await import('./server.ts')).start,
-} as const satisfies Role;
+} as const satisfies Omit<Role, 'load'>;

@@ -11,7 +11,7 @@ import { failedOrLateJobs, forgetJobs, recordJob, usage } from './job-records.ts
 import type { JOB_METHODS, JobRecord, JobRunsPort, UsageRow } from './jobs-contract.ts';
 import type { SHENNONG_METRICS } from './metrics.ts';
 import { createEndRecorder } from './record-ends.ts';
-import { succeededJob } from './succeeded-job.ts';
+import { runsOfJob, succeededJob } from './succeeded-job.ts';
 import { listTeams, setTeam } from './teams.ts';
 
 const DAY_MS = 86_400_000;
@@ -85,6 +85,7 @@ export function serveJobs(
         return {};
       },
       succeededJob: (request) => succeededJob({ db, jobRuns, recordEnds }, request),
+      runsOfJob: async (request) => ({ runs: await runsOfJob({ db, jobRuns, recordEnds }, request) }),
       usage: async (request) => ({ rows: await usage(db, request) }),
       jobTroubles: (request) => failedOrLateJobs(db, request),
       setTeam: async (request) => ({ sent: await setTeam(db, secrets, request).finally(messageLoop.wake) }),

@@ -2,10 +2,11 @@ import { systemClock } from '../base/clock.ts';
 import { createLogger, type Logger } from '../base/log.ts';
 import { collectOnScrape, createMetrics, type Sample } from '../base/metrics.ts';
 import { NODES_PATH, TUBO_SERVICE } from '../fuxi/contract.ts';
+import type { Implementation } from '../kuafu/contract.ts';
 import { implement } from '../kuafu/server.ts';
 import { SERVICES_PATH, serviceInfoSchema } from '../nuwa/contract.ts';
-import { runRole } from '../roles/client.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../roles/config-contract.ts';
+import { type RoleResources, runRole } from '../roles/client.ts';
+import type { RoleConfig, RunningRole } from '../roles/config-contract.ts';
 import { openSecretStore } from '../secrets/client.ts';
 import { countWorkflows } from './background/count-workflows.ts';
 import { resolveEndedAlerts } from './background/end-records.ts';
@@ -20,13 +21,14 @@ import { HungProcesses } from './hung-processes.ts';
 import type { JobRunsPort } from './jobs-contract.ts';
 import { SHENNONG_METRICS } from './metrics.ts';
 import { events } from './ops/events.ts';
-import type { ShennongSettings } from './role.ts';
 import { routes } from './routes.ts';
 import { serveJobs } from './serve-jobs.ts';
 import { createAnomalyStore } from './store.ts';
 
 export interface ShennongPorts {
   workflows: WorkflowCounter & JobRunsPort;
+  /** Starts the lineage service, which this role hosts. */
+  lineage?(role: RoleResources, log: Logger): Promise<Implementation>;
   /** Extra scrape targets that are not processes of Feitian: `<role>=<host>:<port>`, separated by commas. @default none */
   scrape?: string | undefined;
   /** Address of Prometheus, which is asked whether alerts have ended. Without it, their records end only when Alertmanager reports that. */
@@ -41,7 +43,8 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
   const log = ports.log ?? createLogger({ role: SHENNONG_SERVICE });
   const fixed = parseFixedTargets(ports.scrape ?? '');
   if (typeof fixed === 'string') throw new Error(`FEITIAN_SCRAPE: ${fixed}`);
-  return runRole(config, { service: SHENNONG_SERVICE, log }, async ({ nuwa, openDatabase, addCleanup }) => {
+  return runRole(config, { service: SHENNONG_SERVICE, log }, async (role) => {
+    const { nuwa, openDatabase, addCleanup } = role;
     const db = await openDatabase({ connectionsMax: 4 });
     const store = createAnomalyStore(db);
     const stopping = new AbortController();
@@ -87,15 +90,13 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
           firing: async () => ({ events: await store.firing() }),
           ...jobs.handlers,
         }),
+        ...(ports.lineage ? [await ports.lineage(role, log)] : []),
       ],
       registration: { attributes: { http: `http://${http.address}` } },
       begin: () => ({ http: http.address }),
     };
   });
 }
-
-export const start: StartRole = async (config) =>
-  startShennong(config, { workflows: await config.workflows!(), ...(config.settings as ShennongSettings | undefined) });
 
 /** The processes to scrape. Leaves out entries that are not valid registrations. */
 function targetsIn(processes: ReadonlyMap<string, unknown>): TargetProcess[] {

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe } from 'vitest';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
 import { jobInitSuite } from './job-init.suite.ts';
+import { lineageSuite } from './lineage.suite.ts';
 import { salesSuite } from './sales.suite.ts';
 import { taskControlSuite } from './task-control.suite.ts';
 import { taskTablesSuite } from './task-tables.suite.ts';
@@ -16,6 +17,7 @@ describe('tasks on tables', () => {
   const cluster = (): TestCluster => test;
   taskTablesSuite(cluster);
   taskControlSuite(cluster);
+  lineageSuite(cluster);
   salesSuite(cluster);
   jobInitSuite(cluster);
 });

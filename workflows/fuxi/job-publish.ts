@@ -1,28 +1,70 @@
 /** Publishes a job's outputs. The files of SQL tables are written first, and then one commit makes all directories, objects and tables visible. */
-import { CancellationScope, patched, proxyActivities, workflowInfo } from '@temporalio/workflow';
+import { ActivityFailure, ApplicationFailure, CancellationScope, patched, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { describeDestination } from '../../services/fuxi/core/describe-job.ts';
+import { identityOf } from '../../services/fuxi/core/run-identity.ts';
+import { taskOrigins } from '../../services/fuxi/core/task-origins.ts';
 import { needsCurrentWorker } from '../../services/fuxi/core/task-settings.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
+import type { Run } from '../../services/lineage/contract.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
+import { runStart } from './job-times.ts';
 import { tableOf } from './run-task.ts';
 import { runStep } from './short-steps.ts';
 
 /** Publishing writes a table's files again if the table has changed meanwhile, so it can take as long as loading. */
 const { loadTaskTable, publishOutputs } = proxyActivities<Activities>({ ...JOB_ACTIVITY_OPTIONS, startToCloseTimeout: '1 day' });
 
+type ComparedLoads = Awaited<ReturnType<Activities['compareLoads']>>;
+
 export async function publish(run: JobRun): Promise<void> {
+  const compared = await compareLoads(run);
+  try {
+    await loadAndCommit(run, compared);
+  } catch (error) {
+    if (!(error instanceof ActivityFailure && error.cause instanceof ApplicationFailure && error.cause.type === 'OutputChanged'))
+      throw error;
+    await loadAndCommit(
+      run,
+      compared.map(({ unchanged: _, ...load }) => load),
+    );
+  }
+}
+
+async function compareLoads(run: JobRun): Promise<ComparedLoads> {
+  const loads = run.state.loads();
+  if (loads.length === 0 || !patched('compares-loads')) return loads.map(({ task }) => ({ task }));
+  const request = {
+    runId: workflowInfo().runId,
+    loads: loads.map(({ task, destination }) => ({ table: tableOf(run, task), destination })),
+  };
+  const summary = 'find the tables that have their rows already';
+  return runStep(true, JOB_ACTIVITY_OPTIONS, (steps) => steps.compareLoads.executeWithOptions({ summary }, [request]), {
+    turns: run.turns,
+  });
+}
+
+function recordedRun({ document, job: { name, partOf, quotaGroup } }: JobRun): Run {
+  const { workflowId, runId, parent } = workflowInfo();
+  const { date, period, isDated, parameters } = identityOf(document, runStart());
+  const step = partOf !== undefined && parent && { parentRunId: parent.runId };
+  return { job: partOf ?? name, quotaGroup, workflowId, runId, ...step, date, period, isDated, parameters };
+}
+
+async function loadAndCommit(run: JobRun, compared: ComparedLoads): Promise<void> {
   const { runId } = workflowInfo();
   const [publications, loads] = [run.state.publications(), run.state.loads()];
   const tables: LoadedTable[] = [];
-  for (const { task, destination } of loads) {
+  for (const { task, destination } of loads.filter((_, i) => !compared[i]!.unchanged)) {
     const summary = `write the rows of ${task} for the table ${describeDestination(destination)}`;
     tables.push(
       await loadTaskTable.executeWithOptions({ summary }, [{ runId, table: tableOf(run, task), destination, owner: run.job.user }]),
     );
   }
-  const summary = `publish ${[...publications.map(({ directory }) => directory), ...tables.map(({ table }) => table)].join(', ')}`;
-  const request = { runId, publications, ...(tables.length > 0 ? { tables } : {}) };
+  const summary = `publish ${[...publications.map(({ directory }) => directory), ...loads.map(({ destination }) => destination.table)].join(', ')}`;
+  const writers = [...publications, ...loads].map(({ task }) => task);
+  const lineage = { run: recordedRun(run), tasks: taskOrigins(run.linkedJob, run.planned!.tasks, writers), loads: compared };
+  const request = { runId, publications, lineage, ...(tables.length > 0 ? { tables } : {}) };
   // Publishing can't be cancelled, because the output may already be visible.
   if (needsCurrentWorker(run.parsedJob) || publications.some(({ reused }) => reused))
     return CancellationScope.nonCancellable(() => publishOutputs.executeWithOptions({ summary }, [request]));

@@ -23,7 +23,16 @@ import type { Activities } from '../../activities/index.ts';
 type Steps = ActivityInterfaceFor<
   Pick<
     Activities,
-    'planJob' | 'planTableJob' | 'indexOutputs' | 'readFacts' | 'publishJob' | 'cleanupJob' | 'exchange' | 'readSchedule' | 'hasStarted'
+    | 'planJob'
+    | 'planTableJob'
+    | 'indexOutputs'
+    | 'compareLoads'
+    | 'readFacts'
+    | 'publishJob'
+    | 'cleanupJob'
+    | 'exchange'
+    | 'readSchedule'
+    | 'hasStarted'
   >
 >;
 

@@ -16,6 +16,12 @@ export interface FoundObject {
 /** A `**` segment also matches zero directories, as in file globs. */
 const ANY_DIRECTORIES = /(?<=^|\/)\*\*\//g;
 
+export function keyMatcher(pattern: string): (key: string) => boolean {
+  if (WILDCARD.test(pattern)) return globMatcher(pattern.replace(ANY_DIRECTORIES, '{,**/}'));
+  const below = pattern === '' || pattern.endsWith('/') ? pattern : `${pattern}/`;
+  return (key) => key === pattern || key.startsWith(below);
+}
+
 /**
  * Finds the objects for an input pattern: the object with exactly this key, or else all objects below it. Keys are not paths, so `*` also matches
  * slashes. Errors: NoSuchBucket, EINVAL (bad pattern).
@@ -28,11 +34,7 @@ export async function findObjects(
 ): Promise<FoundObject[]> {
   const { bucket, key } = parseObjectPath(pattern);
   const wildcardAt = key.search(WILDCARD);
-  const below = key === '' || key.endsWith('/') ? key : `${key}/`;
-  const matches =
-    wildcardAt >= 0
-      ? globMatcher(key.replace(ANY_DIRECTORIES, '{,**/}'))
-      : (each: string): boolean => each === key || each.startsWith(below);
+  const matches = keyMatcher(key);
   const found: FoundObject[] = [];
   let after: string | undefined;
   do {

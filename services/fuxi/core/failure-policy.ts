@@ -19,6 +19,7 @@ const KINDS: Record<FuxiCode, FailureKind> = {
   TimedOut: 'counted',
   ProgramNotFound: 'counted',
   InstallFailed: 'fatal',
+  OutputChanged: 'fatal',
   KeptOutputLost: 'fatal',
   SecretNotFound: 'fatal',
   CheckFailed: 'fatal',

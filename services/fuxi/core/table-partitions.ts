@@ -24,8 +24,35 @@ export function selectFiles(table: PartitionedRows, { sqlTable, partition = {}, 
   );
 }
 
+/** `selectFiles` for many sources. With an index of the files, a source that names its partitions does not scan the whole table. */
+export function fileSelector(table: PartitionedRows): (source: SqlTableSource) => TableFile[] {
+  const indexes = table.partitionedBy.map((name, i) => {
+    const { type } = partitionColumn(table, name)!;
+    const byKey = new Map<SortKey | undefined, TableFile[]>();
+    for (const file of table.files) {
+      const key = sortKey(type, { kind: 'text', text: file.partition[i] ?? '' });
+      byKey.get(key)?.push(file) ?? byKey.set(key, [file]);
+    }
+    return byKey;
+  });
+  const candidates = ({ column, operator, values }: ColumnCondition): TableFile[] => {
+    const found = operator === 'in' ? partitionColumn(table, column) : undefined;
+    const keys = values.map((value) => found && sortKey(found.type, value));
+    return !found || keys.includes(undefined) ? table.files : [undefined, ...keys].flatMap((key) => indexes[found.index]!.get(key) ?? []);
+  };
+  const fewest = (conditions: ColumnCondition[]): TableFile[] =>
+    conditions.map(candidates).reduce((a, b) => (b.length < a.length ? b : a), table.files);
+  return (source) => {
+    const exact = Object.entries(source.partition ?? {}).map(([column, value]) => equality(column, value));
+    const files = new Set((source.filters ?? [[]]).flatMap((conditions) => fewest([...exact, ...conditions])));
+    return selectFiles({ ...table, files: [...files] }, source);
+  };
+}
+
+const equality = (column: string, text: string): ColumnCondition => ({ column, operator: 'in', values: [{ kind: 'text', text }] });
+
 function exactTest(table: PartitionedRows, name: string, column: string, value: string): (file: TableFile) => boolean | undefined {
-  const test = conditionTest(table, { column, operator: 'in', values: [{ kind: 'text', text: value }] });
+  const test = conditionTest(table, equality(column, value));
   if (test) return test;
   const { type } = partitionColumn(table, column) ?? {};
   const known = table.partitionedBy.length > 0 ? `is partitioned by ${table.partitionedBy.join(', ')}` : 'has no partitions';

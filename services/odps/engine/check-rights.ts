@@ -10,8 +10,8 @@ import { pathResource } from '../../pangu/client.ts';
 import { coveringCapability } from '../../zhongkui/client.ts';
 import { ODPS_SERVICE, SqlError } from '../contract.ts';
 import { isClientUpload } from '../core/lent-path.ts';
-import { splitTableName } from '../core/table-name.ts';
 import type { SqlUser } from '../session-contract.ts';
+import { schemaResource, tableResource, tableResources } from '../table-resources.ts';
 import type { NamedFiles } from './name-tables.ts';
 
 const WILDCARD = /[*?[{\\]/;
@@ -31,16 +31,7 @@ export function checkMayWrite(user: SqlUser, path: string, cluster: string): voi
     throw new SqlError('PermissionDenied', `${user.name} may not write ${path}`, { details: { resource } });
 }
 
-const tableResource = (name: string, cluster: string): string => resourceOf(ODPS_SERVICE, cluster, 'tables', name);
 const functionResource = (name: string, cluster: string): string => resourceOf(ODPS_SERVICE, cluster, 'functions', name);
-
-const schemaResource = (name: string, cluster: string): string => resourceOf(ODPS_SERVICE, cluster, 'schemas', name);
-
-/** A right on either of these resources gives access to a table: the table's own, or that of its schema. */
-export const tableResources = (table: string, cluster: string): [table: string, schema: string] => [
-  tableResource(table, cluster),
-  schemaResource(splitTableName(table).schema, cluster),
-];
 
 export const mayUseTable = (user: SqlUser, operation: TableOperation, table: string, cluster: string): boolean =>
   tableResources(table, cluster).some((resource) => may(user, operation, resource));

@@ -10,7 +10,7 @@ import { onDemand } from '../../base/on-demand.ts';
 import { Slots } from '../../base/slots.ts';
 import { openDatabase } from '../../datasets/client.ts';
 import { DatasetError } from '../../datasets/contract.ts';
-import type { LoadedTable, SqlTables, TableLoad } from '../../fuxi/tables-contract.ts';
+import type { LoadedTable, SqlTables, TableDestination, TableLoad } from '../../fuxi/tables-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { SqlError } from '../contract.ts';
 import { isSameLayout, partitionColumns, type TableLayout } from '../core/load-target.ts';
@@ -22,6 +22,7 @@ import { readTables } from '../store/read-tables.ts';
 import { type LoadChange, type Manifest, manifestPath, type StagedLoad } from './manifest.ts';
 import { findLayout, planLoad, type Workspace } from './plan-load.ts';
 import { stageFiles } from './stage-files.ts';
+import { tableRows } from './table-rows.ts';
 
 /** Together these bound the memory that loads take in a worker. Further loads wait. */
 const LOADS_AT_ONCE = 2;
@@ -71,12 +72,7 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
       const [table] = await readTables(catalogue(), [jobTableName(name)]);
       if (!table) return undefined;
       if (table.query !== null) return { query: table.query };
-      return {
-        version: table.version,
-        files: table.files.map(({ path, size, partition }) => ({ path, size, partition })),
-        partitionedBy: partitionColumns(table).map(({ name }) => name),
-        columns: table.columns.map(({ name, type, key }) => ({ name, type, ...(key === undefined ? {} : { key }) })),
-      };
+      return { version: table.version, ...tableRows(table, table.files) };
     },
 
     loadProblem: (destination, columns = []) =>
@@ -103,7 +99,7 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
         const manifest = await readManifest(load);
         changes.push({ directory: load.directory, ...(manifest && { staged: manifest.staged }) });
       }
-      return changes;
+      return { change: changes, destinations: changes.map(({ staged }) => staged && destinationOf(staged)) };
     },
 
     reload: (loads, signal) =>
@@ -120,6 +116,11 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
         }
       }),
   };
+}
+
+function destinationOf({ table, layout, partition }: StagedLoad): TableDestination {
+  if (partition.length === 0) return { table };
+  return { table, partition: Object.fromEntries(partitionColumns(layout).map(({ name }, i) => [name, partition[i]!])) };
 }
 
 /** A killed process may have had the same process id, as in a container, and have left files. */

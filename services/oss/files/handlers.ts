@@ -3,21 +3,12 @@ import type { z } from 'zod';
 import { LIST_MAX, OssFilesError, type ossFilesService } from '../files-contract.ts';
 import type { OpenStore } from '../store/open-store.ts';
 import { withFileErrors } from './file-errors.ts';
+import { listReply } from './object-lister.ts';
 
 /** The RPC handlers through which jobs list and read objects, and publish their output files as objects. */
 export const filesHandlers = ({ store }: { store: OpenStore }) => ({
   list: ({ bucket, prefix, after }: Request<'list'>) =>
-    withFileErrors(async () => {
-      const { objects, next } = await store.list(bucket, { prefix, after, max: LIST_MAX });
-      const found = objects.map(({ key, versionId, content, modifiedAtMs, etag }) => ({
-        key,
-        size: content.size,
-        // Includes ETag and time, because without versioning the id stays the same when an object is replaced.
-        version: `${versionId} ${etag} ${modifiedAtMs}`,
-        modifiedAtMs,
-      }));
-      return { objects: found, ...(next === undefined ? {} : { next }) };
-    }),
+    withFileErrors(async () => listReply(await store.list(bucket, { prefix, after, max: LIST_MAX }))),
   read: ({ bucket, key, version, offset, length }: Request<'read'>) =>
     withFileErrors(async () => {
       const [versionId, etag, modifiedAtMs] = version.split(' ');

@@ -20,8 +20,8 @@ export const publishObjects: Participant<readonly PrefixPublication[]> = async (
     const publication = { ...others, bucket };
     const ids = await beginPublication(tx, publication);
     if (!ids) continue;
-    const sizes = await moveFiles(publication.files.map(({ from }, i) => ({ from, to: pathOfFile(ids[i]!) })));
-    await withFileErrors(() => commitPublication(tx, publication, { ids, sizes, shard }));
+    const moved = await moveFiles(publication.files.map(({ from }, i) => ({ from, to: pathOfFile(ids[i]!) })));
+    await withFileErrors(() => commitPublication(tx, publication, { ids, moved, shard }));
   }
   await deleteOldPublications(tx);
 };

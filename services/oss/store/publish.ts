@@ -1,10 +1,11 @@
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { eq, lt, sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../base/database.ts';
 import { hasCode } from '../../base/errors.ts';
 import { inParallel } from '../../base/in-parallel.ts';
 import { isPartName } from '../../base/part-names.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
+import type { MovedFile } from '../../pangu/participant-contract.ts';
 import { S3Error } from '../core/s3-error.ts';
 import type { PrefixPublication } from '../files-contract.ts';
 import type { Content, ObjectVersion } from '../store-contract.ts';
@@ -34,8 +35,8 @@ export async function publishFiles(context: PublishContext, publication: ObjectP
   const { db, shard } = context;
   const ids = await inTransaction(db, (tx) => beginPublication(tx, publication));
   if (!ids) return;
-  const sizes = await moveFiles(context, publication.files, ids);
-  await inTransaction(db, (tx) => commitPublication(tx, publication, { ids, sizes, shard }));
+  const moved = await moveFiles(context, publication.files, ids);
+  await inTransaction(db, (tx) => commitPublication(tx, publication, { ids, moved, shard }));
   await inTransaction(db, deleteOldPublications);
 }
 
@@ -43,7 +44,7 @@ export async function publishFiles(context: PublishContext, publication: ObjectP
 export async function commitPublication(
   tx: Queryable,
   publication: ObjectPublication,
-  { ids, sizes, shard }: { ids: readonly number[]; sizes: readonly number[]; shard: number },
+  { ids, moved, shard }: { ids: readonly number[]; moved: readonly MovedFile[]; shard: number },
 ): Promise<void> {
   const { id, bucket, prefix, overwrite, keepsOthers = false, files } = publication;
   const [state] = await tx.select({ isDone: publications.isDone }).from(publications).where(eq(publications.id, id)).for('update');
@@ -51,8 +52,7 @@ export async function commitPublication(
   const newObjects: Replacement[] = files.map(({ name }, i) => ({
     bucket: bucket.name,
     key: `${prefix}${name}`,
-    // A random ETag in multipart format, which clients don't take for an MD5.
-    object: { content: wholeFile(ids[i]!, sizes[i]!), etag: `${randomBytes(16).toString('hex')}-1`, details: {} },
+    object: { content: wholeFile(ids[i]!, moved[i]!.size), etag: etagOf(moved[i]!), details: {} },
     ...(keepsOthers && !overwrite ? { condition: (current) => refuseExisting(current, bucket.name) } : {}),
   }));
   const newKeys = new Set(newObjects.map(({ key }) => key));
@@ -64,6 +64,13 @@ export async function commitPublication(
   if (refused) throw refused.refused;
   await tx.update(publications).set({ isDone: true }).where(eq(publications.id, id));
 }
+
+/** It has the multipart format, which clients don't take for an MD5. A job that publishes the same bytes again gives them the same ETag. */
+const etagOf = ({ version }: MovedFile): string =>
+  `${createHash('sha256')
+    .update(version ?? randomBytes(16))
+    .digest('hex')
+    .slice(0, 32)}-1`;
 
 const wholeFile = (id: number, size: number): Content => ({ size, extents: size === 0 ? [] : [[id, 0, size]] });
 
@@ -120,9 +127,8 @@ async function newFiles(tx: Queryable, count: number): Promise<number[]> {
   return made.map(({ id }) => id);
 }
 
-/** @returns the sizes of the files */
-async function moveFiles({ pangu }: PublishContext, files: ObjectPublication['files'], ids: readonly number[]): Promise<number[]> {
-  const sizes: number[] = [];
+async function moveFiles({ pangu }: PublishContext, files: ObjectPublication['files'], ids: readonly number[]): Promise<MovedFile[]> {
+  const moved: MovedFile[] = [];
   const directories = new Set(ids.map((id) => pathOfFile(id).replace(/\/\d+$/, '')));
   for (const directory of directories) await pangu.mkdir(directory, { recursive: true });
   await inParallel(
@@ -138,8 +144,8 @@ async function moveFiles({ pangu }: PublishContext, files: ObjectPublication['fi
           throw error;
         });
       });
-      sizes[i] = (await pangu.stat(path)).size;
+      moved[i] = await pangu.stat(path);
     },
   );
-  return sizes;
+  return moved;
 }

@@ -22,8 +22,9 @@ export async function publishWith(context: MasterContext, request: Request<'publ
 function parseChanges({ participants = {} }: MasterContext, attachment: Uint8Array): { participant: Participant; change: unknown }[] {
   const changes = tryOr(() => Object.entries(JSON.parse(Buffer.from(attachment).toString())), undefined);
   if (!changes) throw new PanguError('EINVAL', 'the attachment is not a JSON object');
+  const order = Object.keys(participants);
   return changes
-    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .sort(([a], [b]) => order.indexOf(a) - order.indexOf(b))
     .map(([name, change]) => {
       if (!Object.hasOwn(participants, name)) throw new PanguError('EINVAL', `this master can't publish ${name}`);
       return { participant: participants[name]!, change };

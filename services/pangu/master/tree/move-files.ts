@@ -2,8 +2,9 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows, TransactionConflict } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';
+import { fileVersion } from '../../core/file-version.ts';
 import { formatPath, parsePath } from '../../core/path.ts';
-import type { FileMove } from '../../participant-contract.ts';
+import type { FileMove, MovedFile } from '../../participant-contract.ts';
 import { type Child, childrenOf } from './children.ts';
 import { walkPaths } from './inodes.ts';
 import { makeDirectories } from './tree.ts';
@@ -25,7 +26,7 @@ export async function avoidCachedPlans(tx: Queryable, count: number): Promise<vo
 }
 
 /** Implements `PublishTransaction.moveFiles`. */
-export async function moveFiles(tx: Queryable, moves: readonly FileMove[], owner: string): Promise<number[]> {
+export async function moveFiles(tx: Queryable, moves: readonly FileMove[], owner: string): Promise<MovedFile[]> {
   await avoidCachedPlans(tx, moves.length);
   const sources = await lookUp(
     tx,
@@ -38,16 +39,16 @@ export async function moveFiles(tx: Queryable, moves: readonly FileMove[], owner
     (names) => makeDirectories(tx, names, owner),
   );
   const wanted: InodeMove[] = [];
-  const sizes = moves.map(({ from, to }, i) => {
+  const files = moves.map(({ from, to }, i) => {
     const { inode: existing, parent, name } = destinations[i]!;
     if (existing && sources[i]!.inode) throw new PanguError('EEXIST', `${to} exists`);
-    if (existing) return existing.size;
+    if (existing) return existing;
     const source = checkSource(sources[i]!.inode, from);
     wanted.push({ source, parent: parent!, name });
-    return source.size;
+    return source;
   });
   await moveAll(tx, wanted);
-  return sizes;
+  return files.map((file) => ({ size: file.size, version: fileVersion(file) }));
 }
 
 interface Entry {

@@ -1,0 +1,57 @@
+import { ignoreCodes } from '../../services/base/errors.ts';
+import { inParallel } from '../../services/base/in-parallel.ts';
+import type { TaskTable } from '../../services/fuxi/core/planned-job.ts';
+import type { TableDestination } from '../../services/fuxi/tables-contract.ts';
+import type { UnchangedLoad } from '../../services/lineage/publish-contract.ts';
+import type { PanguClient } from '../../services/pangu/contract.ts';
+import { withHeartbeats } from '../heartbeats.ts';
+import { asJobFailure } from './failures.ts';
+import { LOCATE_CONCURRENCY } from './find-input.ts';
+import { hashOf } from './hash.ts';
+import { contentOf, outputFiles } from './output-files.ts';
+import type { FuxiServices } from './services.ts';
+
+export interface ComparedLoad {
+  task: string;
+  /** A hash of the destination and of the task's files. Absent if a file has no version. */
+  content?: string;
+  /** Set if the destination has these rows already. */
+  unchanged?: UnchangedLoad | undefined;
+}
+
+interface Load {
+  table: TaskTable;
+  destination: TableDestination;
+}
+
+/**
+ * The activity that finds the loads that would change nothing. Leaving them out keeps the versions of their tables, so the jobs that read these stay
+ * fresh. Idempotent. Failures: StorageFailed, KeptOutputLost.
+ */
+export function createCompareLoads({ pangu, findUnchangedLoad }: Pick<FuxiServices, 'pangu' | 'findUnchangedLoad'>) {
+  async function compare(runId: string, { table, destination }: Load): Promise<ComparedLoad> {
+    const { task } = table;
+    const bytes = contentOf(await outputFiles(pangu, runId, table));
+    if (bytes === undefined) return { task };
+    const content = hashOf([destination, bytes]);
+    const found = await findUnchangedLoad(content);
+    if (!found || !(await haveReplicas(pangu, found.paths))) return { task, content };
+    return { task, content, unchanged: { output: found.output, version: found.version } };
+  }
+
+  return ({ runId, loads }: { runId: string; loads: Load[] }): Promise<ComparedLoad[]> =>
+    withHeartbeats(() => Promise.all(loads.map((load) => compare(runId, load)))).catch((error) => {
+      throw asJobFailure(error, 'comparing tables');
+    });
+}
+
+/** Running the job again must repair a table that has lost a file. */
+async function haveReplicas(pangu: PanguClient, paths: readonly string[]): Promise<boolean> {
+  let isIntact = true;
+  const check = async (path: string): Promise<void> => {
+    const chunks = await pangu.locate(path).catch(ignoreCodes('ENOENT'));
+    if (!chunks?.every(({ nodes }) => nodes.length > 0)) isIntact = false;
+  };
+  await inParallel(paths, LOCATE_CONCURRENCY, () => true, check);
+  return isIntact;
+}

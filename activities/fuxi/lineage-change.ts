@@ -1,0 +1,97 @@
+/** Builds the part of a publication that records its lineage. */
+import { BUILDS_DIRECTORY } from '../../services/ace/contract.ts';
+import type { TaskPublication } from '../../services/fuxi/core/planned-job.ts';
+import type { TaskOrigin } from '../../services/fuxi/core/task-origins.ts';
+import type { InputVersions } from '../../services/fuxi/inputs-contract.ts';
+import { QUERIES_DIRECTORY } from '../../services/fuxi/query-contract.ts';
+import type { TableDestination } from '../../services/fuxi/tables-contract.ts';
+import { listVersion, packList } from '../../services/lineage/client.ts';
+import type { Run } from '../../services/lineage/contract.ts';
+import { isWithin, plainPath } from '../../services/lineage/core/locations.ts';
+import type { LineageChange, PublishedOutput, ReadInput } from '../../services/lineage/publish-contract.ts';
+import type { PanguClient } from '../../services/pangu/contract.ts';
+import type { ComparedLoad } from './compare-loads.ts';
+import { readStored } from './store-plan.ts';
+
+export interface JobLineage {
+  run: Run;
+  tasks: Record<string, TaskOrigin>;
+  /** Those that are not `unchanged` are in the order of the publication's tables. */
+  loads: ComparedLoad[];
+}
+
+/** Enough for about 500,000 input files, and a quarter of what one call can carry. Further inputs are recorded by their hash alone. */
+const FILE_LISTS_LENGTH_MAX = 16 << 20;
+/** SQL statements and the builds of apps run as jobs, whose outputs are temporary. */
+const UNRECORDED = [QUERIES_DIRECTORY, BUILDS_DIRECTORY];
+
+type Written = Omit<PublishedOutput, 'programs' | 'inputs' | 'untracked'>;
+
+/** @param destinations of the loaded tables. @returns undefined if there is nothing to record */
+export async function lineageChange(
+  pangu: PanguClient,
+  { run, tasks, loads }: JobLineage,
+  publications: readonly TaskPublication[],
+  destinations: readonly (TableDestination | undefined)[],
+): Promise<LineageChange | undefined> {
+  const written = [...writtenFiles(publications), ...writtenTables(loads, destinations)];
+  if (written.length === 0) return undefined;
+  const { inputs, fileLists } = await readInputs(pangu, tasks);
+  const outputs = written.map((output): PublishedOutput => {
+    const found = new Set([output.task]);
+    for (const name of found) for (const earlier of tasks[name]!.predecessors) found.add(earlier);
+    const names = [...found];
+    return {
+      ...output,
+      programs: Object.fromEntries(names.flatMap((name) => (tasks[name]!.programs ? [[name, tasks[name]!.programs]] : []))),
+      inputs: [...new Map(names.flatMap((name) => inputs.get(name)!).map((input) => [JSON.stringify(input), input])).values()],
+      untracked: names.flatMap((name) => (tasks[name]!.untracked ? [`task ${name}: ${tasks[name]!.untracked}`] : [])),
+    };
+  });
+  return { ...storable({ run, outputs }), fileLists };
+}
+
+/** Postgres can store neither NUL nor unpaired surrogates, which parameters may have. */
+const storable = <Value>(value: Value): Value =>
+  JSON.parse(JSON.stringify(value), (_, each) => (typeof each === 'string' ? String(Buffer.from(each.replaceAll('\0', ''))) : each));
+
+const writtenFiles = (publications: readonly TaskPublication[]): Written[] =>
+  publications
+    .map(({ task, directory, winners, ending = '' }) => ({
+      task,
+      output: { location: plainPath(directory) },
+      names: { parts: winners.instances, ending },
+    }))
+    .filter(({ output }) => !UNRECORDED.some((directory) => isWithin(output.location, directory)));
+
+function writtenTables(loads: readonly ComparedLoad[], destinations: readonly (TableDestination | undefined)[]): Written[] {
+  const remaining = [...destinations];
+  return loads.flatMap(({ task, content, unchanged }): Written[] => {
+    if (unchanged) return [{ task, content, output: unchanged.output, keptVersion: unchanged.version }];
+    const destination = remaining.shift();
+    return destination ? [{ task, content, output: { location: destination.table, partition: destination.partition } }] : [];
+  });
+}
+
+async function readInputs(
+  pangu: PanguClient,
+  tasks: JobLineage['tasks'],
+): Promise<{ inputs: Map<string, ReadInput[]> } & Pick<LineageChange, 'fileLists'>> {
+  const fileLists: LineageChange['fileLists'] = {};
+  let length = 0;
+  const summarize = ({ source, files }: InputVersions): ReadInput => {
+    const version = listVersion(files);
+    const packed = Object.hasOwn(fileLists, version) ? undefined : packList(files);
+    if (packed !== undefined && length + packed.length <= FILE_LISTS_LENGTH_MAX) {
+      fileLists[version] = packed;
+      length += packed.length;
+    }
+    const unversioned = files.find(([, each]) => each === null)?.[0];
+    // The first entry of a table is for its columns.
+    return { source, files: files.length - ('sqlTable' in source ? 1 : 0), version, ...(unversioned && { unversioned }) };
+  };
+  const inputs = new Map<string, ReadInput[]>();
+  for (const [name, task] of Object.entries(tasks))
+    inputs.set(name, (await readStored<InputVersions[]>(pangu, task.inputs ?? [])).map(summarize));
+  return { inputs, fileLists };
+}

@@ -1,0 +1,52 @@
+import type { CheckedRecord, Lineage, RecordedInput } from '../../../services/lineage/contract.ts';
+import { describeReason } from '../../../services/lineage/core/describe-reason.ts';
+import { isPath, outputName } from '../../../services/lineage/core/locations.ts';
+import { sanitizeLine } from '../../terminal/sanitize.ts';
+import { renderTable } from '../../terminal/table.ts';
+import { formatTime, quantity } from '../../terminal/units.ts';
+
+const LABEL_WIDTH = 12;
+
+export function lineageText({ records, upstream, downstream, withheld, omitted }: Lineage): string {
+  const own = records.length === 1 ? details(records[0]!) : recordTable('output', records) || 'no job has published this';
+  const sections = [
+    own,
+    recordTable('upstream', upstream),
+    recordTable('downstream', downstream),
+    withheld > 0 ? `not shown: ${quantity(withheld, 'output')} that you may not read` : '',
+    omitted > 0 ? `not shown: ${quantity(omitted, 'more output')}; name one directory or partition` : '',
+  ];
+  return sections.filter(Boolean).join('\n\n');
+}
+
+function details(record: Lineage['records'][number]): string {
+  const { output, freshness, reasons, job, task, workflowId, isDated, period, parameters, publishedAtMs, inputs } = record;
+  const fields = {
+    output: [outputName(output)],
+    state: [freshness],
+    because: reasons.map(describeReason),
+    'made by': [`job ${job}, task ${task}${isDated ? `, for ${period}` : ''}`],
+    run: [workflowId],
+    parameters: Object.entries(parameters).map((pair) => pair.join('=')),
+    published: [formatTime(publishedAtMs)],
+    inputs: inputs.map(describeInput),
+  };
+  return Object.entries(fields)
+    .flatMap(([label, lines]) => lines.map((line, i) => `${(i === 0 ? label : '').padEnd(LABEL_WIDTH)}${sanitizeLine(line)}`))
+    .join('\n');
+}
+
+function describeInput({ source, files }: RecordedInput): string {
+  if (source === undefined) return 'one that you may not read';
+  return `${source}: ${quantity(files, isPath(source) ? 'file' : 'partition')}`;
+}
+
+function recordTable(title: string, records: readonly CheckedRecord[]): string {
+  const rows = records.map(({ output, job, freshness, reasons: [reason] }) => [
+    outputName(output),
+    job,
+    freshness,
+    reason ? describeReason(reason) : '',
+  ]);
+  return rows.length > 0 ? renderTable([title, 'job', 'state', 'because'], rows) : '';
+}

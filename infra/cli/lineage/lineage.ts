@@ -1,0 +1,35 @@
+import type { Command } from 'commander';
+import { lineageClient } from '../../../services/lineage/client.ts';
+import { onCluster } from '../../connect/cluster.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { verb } from '../shared/verb.ts';
+import { lineageText } from './lineage-view.ts';
+
+/** The service lists all inputs upstream of the target. */
+const TIMEOUT_MS = 120_000;
+
+export function register(program: Command): void {
+  verb(
+    program,
+    'lineage <path-or-table> [column=value...]',
+    'show what a file, directory, table or partition was made from, what was made of it, and whether it is stale',
+    'feitian lineage /reports/2026-03-14',
+    'feitian lineage totals day=2026-03-14',
+  ).run(
+    onCluster,
+    ({ kuafu, cluster }, location: string, values: string[]) =>
+      lineageClient(kuafu, cluster.name).describe({ location, partition: parsePartition(values) }, { timeoutMs: TIMEOUT_MS }),
+    lineageText,
+  );
+}
+
+function parsePartition(values: readonly string[]): Record<string, string> {
+  const partition = new Map<string, string>();
+  for (const text of values) {
+    const [, column, value] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
+    if (column === undefined) throw new UsageError(`${text} is not a partition like day=2026-03-14`);
+    if (partition.has(column)) throw new UsageError(`give one value for ${column}`);
+    partition.set(column, value!);
+  }
+  return Object.fromEntries(partition);
+}

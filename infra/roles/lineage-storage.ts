@@ -1,0 +1,59 @@
+/** Gives lineage the metadata of Pangu, OSS and ODPS. It finds files with the same functions as the planner of jobs. */
+import type { Queryable } from '../../services/base/database.ts';
+import { ignoreCodes } from '../../services/base/errors.ts';
+import { isOssPath, parseObjectPath } from '../../services/datasets/core/object-path.ts';
+import { isSharedDirectoryPath, pathOnNode } from '../../services/datasets/core/shared-path.ts';
+import { findFiles } from '../../services/datasets/files/find-files.ts';
+import { findObjects } from '../../services/datasets/files/find-objects.ts';
+import { hiddenFileTest } from '../../services/datasets/files/hidden-files.ts';
+import { patternMatcher } from '../../services/datasets/files/pattern-matcher.ts';
+import { fileSelector } from '../../services/fuxi/core/table-partitions.ts';
+import type { FileVersion, PatternSource } from '../../services/fuxi/inputs-contract.ts';
+import { resourceOf } from '../../services/kuafu/resource-contract.ts';
+import { isPath } from '../../services/lineage/core/locations.ts';
+import type { Storage } from '../../services/lineage/storage-contract.ts';
+import { jobTableName } from '../../services/odps/core/table-name.ts';
+import { readTableRows } from '../../services/odps/loads/table-rows.ts';
+import { tableResources } from '../../services/odps/table-resources.ts';
+import { objectLister } from '../../services/oss/files/object-lister.ts';
+import { keyResource, objectContentVersion } from '../../services/oss/files-contract.ts';
+import { pathResource, patternBelow } from '../../services/pangu/client.ts';
+import { fileFinder } from '../../services/pangu/master/tree/file-finder.ts';
+
+const ignoreMissing = ignoreCodes('ENOENT', 'ENOTDIR', 'EINVAL', 'ENAMETOOLONG', 'NoSuchBucket');
+
+const hiddenTest = ({ pattern, withHidden }: PatternSource): ((path: string) => boolean) =>
+  withHidden ? () => false : hiddenFileTest(pattern);
+
+async function find(db: Queryable, pattern: string): Promise<FileVersion[]> {
+  if (isOssPath(pattern))
+    return (await findObjects(objectLister(db), pattern)).map((object) => [object.path, objectContentVersion(object)]);
+  return (await findFiles(fileFinder(db), pattern)).map(({ path, version }) => [path, version ?? null]);
+}
+
+export const lineageStorage: Storage = {
+  async findFiles(db, source) {
+    const isHidden = hiddenTest(source);
+    return ((await find(db, source.pattern).catch(ignoreMissing)) ?? []).filter(([path]) => !isHidden(path));
+  },
+  async listFiles(db, location) {
+    const isHidden = hiddenFileTest(location);
+    const files = await find(db, patternBelow(location)).catch(ignoreMissing);
+    if (files?.length === 0 && !isOssPath(location) && !(await fileFinder(db).stat(location).catch(ignoreMissing))) return undefined;
+    return files?.filter(([path]) => !isHidden(path));
+  },
+  readTable: readTableRows,
+  matcher(source) {
+    const [matches, isHidden] = [patternMatcher(source.pattern), hiddenTest(source)];
+    return (path) => matches(path) && !isHidden(path);
+  },
+  selector: fileSelector,
+  tableName: jobTableName,
+  resources(location, cluster) {
+    if (!isPath(location)) return tableResources(location, cluster);
+    if (isSharedDirectoryPath(location)) return [resourceOf('fuxi', cluster, 'files', ...pathOnNode(location).split('/').filter(Boolean))];
+    if (!isOssPath(location)) return [pathResource(location, cluster)];
+    const { bucket, key } = parseObjectPath(location);
+    return [keyResource(cluster, bucket, key)];
+  },
+};

@@ -1,0 +1,98 @@
+/** Compares records with the data, and does the same for all records upstream of them. */
+
+import { isStepTable } from '../fuxi/inputs-contract.ts';
+import type { Reason } from './contract.ts';
+import { compareFiles, firstFew, freshnessOf, type GraphNode, isStale, type LocatedReason, propagate } from './core/freshness.ts';
+import { belongsTo, outputName, sourceName } from './core/locations.ts';
+import type { StoredInput, StoredRecord } from './read-records.ts';
+import type { Snapshot } from './snapshot.ts';
+import type { FileVersion } from './storage-contract.ts';
+
+export interface Checked {
+  record: StoredRecord;
+  reasons: LocatedReason[];
+}
+
+interface RecordNode extends GraphNode, Checked {
+  upstream: InputNode[];
+  /** The output is no longer what the job has published. Its readers read other data, so the job's inputs say nothing about them. */
+  isReplaced: boolean;
+}
+
+interface InputNode extends GraphNode {
+  upstream: RecordNode[];
+}
+
+/** @returns the wanted records and those upstream, by id */
+export async function checkRecords(snapshot: Snapshot, wanted: readonly StoredRecord[]): Promise<Map<string, Checked>> {
+  const nodes = new Map<string, RecordNode>();
+  const nodeOf = (record: StoredRecord): RecordNode => {
+    if (!nodes.has(record.id)) nodes.set(record.id, { record, reasons: [], freshness: 'fresh', upstream: [], isReplaced: false });
+    return nodes.get(record.id)!;
+  };
+  const inputNodes = new Map<StoredRecord[], InputNode>();
+  wanted.forEach(nodeOf);
+  // The loop also visits the nodes that it adds.
+  for (const node of nodes.values()) {
+    node.reasons = await ownReasons(snapshot, node.record);
+    node.freshness = freshnessOf(node.reasons);
+    node.isReplaced = node.reasons.some(({ kind }) => kind === 'outputChanged' || kind === 'outputGone');
+    for (const { source } of node.record.inputs) {
+      const read = await snapshot.recordsReadBy(source);
+      if (!inputNodes.has(read)) inputNodes.set(read, { freshness: 'fresh', upstream: read.map(nodeOf) });
+      node.upstream.push(inputNodes.get(read)!);
+    }
+  }
+  for (const input of inputNodes.values()) input.upstream = input.upstream.filter(({ isReplaced }) => !isReplaced);
+  propagate([...nodes.values(), ...inputNodes.values()]);
+
+  const inherited = new Map([...inputNodes.values()].map((input) => [input, inheritedReasons(input)]));
+  for (const { record, reasons, upstream } of nodes.values())
+    for (const reason of upstream.flatMap((input) => inherited.get(input)!))
+      if (
+        reason.subject !== outputName(record.output) &&
+        !reasons.some(({ kind, subject }) => kind === reason.kind && subject === reason.subject)
+      )
+        reasons.push(reason);
+  for (const { reasons } of nodes.values()) reasons.sort((a, b) => Number(isStale(b)) - Number(isStale(a)));
+  return nodes;
+}
+
+function inheritedReasons({ freshness, upstream }: InputNode): LocatedReason[] {
+  if (freshness === 'fresh') return [];
+  const kind = freshness === 'stale' ? 'inputStale' : 'inputUnknown';
+  const causes = upstream.filter((node) => node.freshness === freshness);
+  return firstFew(causes.map(({ record: { output, location } }) => ({ kind, subject: outputName(output), location })));
+}
+
+async function ownReasons(snapshot: Snapshot, record: StoredRecord): Promise<LocatedReason[]> {
+  const { output, location, inputs, untracked } = record;
+  const reasons: LocatedReason[] = [];
+  const version = await snapshot.outputVersion(output);
+  // The tables of a pipeline's steps expire, which makes nothing stale.
+  const hasExpired = version === undefined && isStepTable(location);
+  if (version !== record.version && !hasExpired)
+    reasons.push({ kind: version ? 'outputChanged' : 'outputGone', subject: outputName(output), location });
+  for (const input of inputs)
+    for (const reason of await inputReasons(snapshot, record, input)) reasons.push({ ...reason, location: input.root });
+  return [...reasons, ...firstFew(untracked.map((subject): LocatedReason => ({ kind: 'untracked', subject, location })))];
+}
+
+async function inputReasons(snapshot: Snapshot, { publishedWith }: StoredRecord, input: StoredInput): Promise<Reason[]> {
+  const { source, root, version, fileList, unversioned } = input;
+  if (root.startsWith('file:')) return [{ kind: 'unversioned', subject: sourceName(source) }];
+  const present = await snapshot.presentInput(source);
+  if (present.version === version) return unversioned === null ? [] : [{ kind: 'unversioned', subject: unversioned }];
+  if (present.files.length === 0 && isStepTable(root)) {
+    const isLatest = (await snapshot.recordsReadBy(source)).some((step) => step.version === version);
+    return isLatest ? [] : [{ kind: 'inputChanged', subject: sourceName(source) }];
+  }
+  if (present.files.length === 0) return [{ kind: 'inputGone', subject: sourceName(source) }];
+  if (fileList === null) return [{ kind: 'inputChanged', subject: sourceName(source) }];
+
+  // A job that replaces its own input would be stale after every run, and each repair would apply its change once more.
+  const isOwn = belongsTo(publishedWith);
+  const others = (files: FileVersion[]): FileVersion[] => files.filter(([name]) => !isOwn(name));
+  const changes = compareFiles(others(await snapshot.fileList(fileList)), others(present.files));
+  return changes.length > 0 ? changes : [{ kind: 'untracked', subject: `the job writes to its own input ${sourceName(source)}` }];
+}

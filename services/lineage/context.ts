@@ -1,0 +1,34 @@
+/** What the calls share: a snapshot, and the records as the caller may see them. */
+import type { Checked } from './check-records.ts';
+import type { CheckedRecord, LineageRecord } from './contract.ts';
+import { freshnessOf } from './core/freshness.ts';
+import type { StoredRecord } from './read-records.ts';
+import type { Snapshot } from './snapshot.ts';
+
+export interface LineageContext {
+  snapshot: Snapshot;
+  cluster: string;
+  mayRead(location: string): boolean;
+}
+
+export function publicRecord(record: StoredRecord): LineageRecord {
+  const { job, quotaGroup, workflowId, runId, date, period, isDated, parameters, output, version, publishedAt, task, programs } = record;
+  const run = {
+    job,
+    quotaGroup,
+    workflowId,
+    runId,
+    date,
+    period,
+    isDated,
+    parameters,
+    ...(record.parentRunId && { parentRunId: record.parentRunId }),
+  };
+  return { ...run, output, version, publishedAtMs: publishedAt.getTime(), task, programs };
+}
+
+export const checkedRecord = ({ mayRead }: LineageContext, { record, reasons }: Checked): CheckedRecord => ({
+  ...publicRecord(record),
+  freshness: freshnessOf(reasons),
+  reasons: reasons.map(({ location, ...reason }) => (mayRead(location) ? reason : { kind: reason.kind })),
+});

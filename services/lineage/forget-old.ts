@@ -1,0 +1,31 @@
+import { and, lt, sql } from 'drizzle-orm';
+import { type Database, retryConflicts } from '../base/database.ts';
+import { isStepTable } from '../fuxi/inputs-contract.ts';
+import { findReaders } from './ops/readers-of.ts';
+import { isAnyOf, readRecords } from './read-records.ts';
+import { withSnapshot } from './snapshot.ts';
+import type { Storage } from './storage-contract.ts';
+import { records } from './tables.ts';
+
+/** As long as Shennong keeps the run, so that its calendar shows a deleted output as stale. */
+const KEEP_DAYS = 400;
+/** Each round checks a random sample, because old records of intact outputs stay forever. */
+const CHECKED_MAX = 2_000;
+
+/** Deletes old records whose outputs were removed or replaced, and file lists that no record has. */
+export async function forgetOld(db: Database, storage: Storage): Promise<void> {
+  const isOld = lt(records.publishedAt, sql`now() - make_interval(days => ${KEEP_DAYS})`);
+  const isSampled = sql`${records.id} in (select id from ${records} where ${isOld} order by random() limit ${CHECKED_MAX})`;
+  const outdated: string[] = [];
+  await withSnapshot(db, storage, async (snapshot) => {
+    for (const { id, output, version } of await readRecords(snapshot.db, isSampled)) {
+      if ((await snapshot.outputVersion(output)) === version) continue;
+      const isNeeded = isStepTable(output.location) && (await findReaders(snapshot, [output]))[0]!.length > 0;
+      if (!isNeeded) outdated.push(id);
+    }
+  });
+  await db.delete(records).where(and(isOld, isAnyOf(records.id, outdated)));
+  await retryConflicts(() =>
+    db.execute(sql`delete from lineage.file_lists l where not exists (select from lineage.inputs where file_list = l.version)`),
+  );
+}

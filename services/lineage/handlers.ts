@@ -1,0 +1,30 @@
+import { type Database, isDatabaseUnavailable } from '../base/database.ts';
+import { tryOr } from '../base/errors.ts';
+import type { CallContext, Implementation } from '../kuafu/contract.ts';
+import { implement, unavailableWhile } from '../kuafu/server.ts';
+import type { LineageContext } from './context.ts';
+import { LineageError, lineageService } from './contract.ts';
+import { describe } from './ops/describe.ts';
+import { readersOf } from './ops/readers-of.ts';
+import { recordsOfJob } from './ops/records-of-job.ts';
+import { memoize, withSnapshot } from './snapshot.ts';
+import type { Storage } from './storage-contract.ts';
+
+/** As JSON. Kuafu's limit is 8 MiB of MessagePack, which is shorter. */
+const REPLY_BYTES_MAX = 8_000_000;
+
+export function implementLineage(db: Database, storage: Storage, cluster: string): Implementation {
+  const guard = unavailableWhile(isDatabaseUnavailable, 'Postgres');
+  const handle =
+    <Request, Reply>(op: (context: LineageContext, request: Request) => Promise<Reply>) =>
+    async (request: Request, { caller }: CallContext): Promise<Reply> => {
+      const mayRead = memoize((location: string) =>
+        tryOr(() => storage.resources(location, cluster), []).some((resource) => caller.refusal('read', resource) === undefined),
+      );
+      const reply = await guard(() => withSnapshot(db, storage, (snapshot) => op({ snapshot, cluster, mayRead }, request)))(request);
+      if (Buffer.byteLength(JSON.stringify(reply)) > REPLY_BYTES_MAX)
+        throw new LineageError('TooManyRecords', 'the lineage has more than 8 MB; ask for fewer days, or for one directory or partition');
+      return reply;
+    };
+  return implement(lineageService, { describe: handle(describe), recordsOfJob: handle(recordsOfJob), readersOf: handle(readersOf) });
+}

@@ -1,0 +1,58 @@
+/** Writes the records of a publication. It runs in a Pangu master, last in the transaction, so it sees the outputs as they are published. */
+import { inArray, sql } from 'drizzle-orm';
+import type { Queryable } from '../base/database.ts';
+import type { Participant } from '../pangu/participant-contract.ts';
+import { LineageError, type Output } from './contract.ts';
+import { isPath, outputName, rootOf } from './core/locations.ts';
+import type { LineageChange } from './publish-contract.ts';
+import type { Storage } from './storage-contract.ts';
+import { records } from './tables.ts';
+import { listVersion, recordId, tableVersions } from './versions.ts';
+
+/** Errors: OutputChanged. */
+export const recordLineage =
+  (storage: Storage): Participant<LineageChange> =>
+  async ({ tx }, change) => {
+    const { run, outputs } = change;
+    const publishedWith = outputs.map(({ output }) => output);
+    const ids = publishedWith.map(recordId);
+    const added: (typeof records.$inferInsert)[] = [];
+    for (const [i, { output, keptVersion, inputs: _, ...fields }] of outputs.entries()) {
+      const version = await lockVersion(storage, tx, output);
+      const isReplacedTwice = ids.indexOf(ids[i]!) !== ids.lastIndexOf(ids[i]!);
+      if (version === undefined || (keptVersion !== undefined && (version !== keptVersion || isReplacedTwice)))
+        throw new LineageError('OutputChanged', `${outputName(output)} was changed while the job published it`);
+      added.push({ id: ids[i]!, ...output, ...run, ...fields, version, publishedWith });
+    }
+    await tx.delete(records).where(inArray(records.id, ids));
+    await tx.insert(records).values(added);
+    await insertInputs(tx, change);
+  };
+
+/** The publication has locked its directories and objects already, but not a table that it leaves as it is. */
+async function lockVersion(storage: Storage, tx: Queryable, output: Output): Promise<string | undefined> {
+  const { location, partition = {} } = output;
+  if (isPath(location)) return listVersion((await storage.listFiles(tx, location)) ?? []);
+  const table = await storage.readTable(tx, location, { values: Object.values(partition), lock: true });
+  return table && tableVersions(location, table)(output);
+}
+
+async function insertInputs(tx: Queryable, { outputs, fileLists }: LineageChange): Promise<void> {
+  const inputs = outputs.flatMap(({ output, inputs }) =>
+    inputs.map((input, position) => ({
+      ...input,
+      record: recordId(output),
+      position,
+      root: rootOf(input.source),
+      file_list: Object.hasOwn(fileLists, input.version) ? input.version : null,
+    })),
+  );
+  if (inputs.length === 0) return;
+  // If the clean-up deletes a list between these statements, the foreign key makes the transaction start again.
+  await tx.execute(
+    sql`insert into lineage.file_lists select * from jsonb_each_text(${JSON.stringify(fileLists)}::jsonb) on conflict do nothing`,
+  );
+  await tx.execute(
+    sql`insert into lineage.inputs select * from jsonb_populate_recordset(null::lineage.inputs, ${JSON.stringify(inputs)}::jsonb)`,
+  );
+}

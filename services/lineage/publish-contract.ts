@@ -1,0 +1,48 @@
+/** What a job's publication sends to the participant `lineage` of Pangu's `publish`. */
+import type { InputSource } from '../fuxi/inputs-contract.ts';
+import type { LineageRecord, Output, Run } from './contract.ts';
+
+/** One file pattern or SQL table, as a task has read it. */
+export interface ReadInput {
+  source: InputSource;
+  /** The number of files, or of partitions. */
+  files: number;
+  /** A hash of their names and versions. */
+  version: string;
+  /** One of its files that has no version. */
+  unversioned?: string;
+}
+
+/** An output is `parts` files that are named like `part-00000<ending>`. */
+export interface PartNames {
+  parts: number;
+  ending: string;
+}
+
+export interface PublishedOutput extends Pick<LineageRecord, 'output' | 'task' | 'programs'> {
+  /** The inputs of the task and of its ancestors. */
+  inputs: ReadInput[];
+  /** Sentences about tasks that may depend on more than their inputs. */
+  untracked: string[];
+  names?: PartNames;
+  /** For a table: a hash of the destination and of the task's files. Loads with equal hashes give equal rows. */
+  content?: string | undefined;
+  /** Set if the publication leaves the table as it is. It must still have this version. */
+  keptVersion?: string | undefined;
+}
+
+export interface LineageChange {
+  run: Run;
+  outputs: PublishedOutput[];
+  /** The packed file list of each input, by its version. The lists of very large inputs are left out. */
+  fileLists: Record<string, string>;
+}
+
+/** A table or partition that is as a load has left it. */
+export interface UnchangedLoad {
+  output: Output;
+  version: string;
+}
+
+/** Looks for an earlier load with this `content` whose result is unchanged. `paths` are its files in Pangu. */
+export type FindUnchangedLoad = (content: string) => Promise<(UnchangedLoad & { paths: string[] }) | undefined>;

@@ -1,0 +1,121 @@
+/** The records and the data, as one transaction sees them. Each pattern and table is read once, however many records name it. */
+import { eq, sql } from 'drizzle-orm';
+import type { Database, Queryable } from '../base/database.ts';
+import { hasCode } from '../base/errors.ts';
+import { partName } from '../fuxi/contract.ts';
+import type { TableSelection } from '../fuxi/inputs-contract.ts';
+import type { PartitionedRows } from '../fuxi/tables-contract.ts';
+import type { Output } from './contract.ts';
+import { isPath, rootOf } from './core/locations.ts';
+import type { PartNames } from './publish-contract.ts';
+import { overlaps, readRecords, type StoredRecord } from './read-records.ts';
+import type { FileVersion, InputSource, Storage } from './storage-contract.ts';
+import { fileLists, records } from './tables.ts';
+import { listVersion, tableList, tableVersions, unpackList } from './versions.ts';
+
+export interface NamedOutput {
+  output: Output;
+  /** Unknown for an output that has no record. */
+  names?: PartNames | null | undefined;
+}
+
+const USUAL_ENDINGS = ['', '.csv', '.json', '.jsonl', '.parquet'];
+
+export function withSnapshot<T>(db: Database, storage: Storage, work: (snapshot: Snapshot) => Promise<T>): Promise<T> {
+  return db.transaction(async (tx) => {
+    await tx.execute(sql`set transaction isolation level repeatable read, read only`);
+    return work(new Snapshot(tx, storage));
+  });
+}
+
+export class Snapshot {
+  readonly db: Queryable;
+  readonly storage: Storage;
+
+  constructor(db: Queryable, storage: Storage) {
+    this.db = db;
+    this.storage = storage;
+  }
+
+  readonly table = memoize(async (name: string) => {
+    const rows = await this.storage.readTable(this.db, name);
+    return rows && { rows, select: this.#selector(rows), versionOf: tableVersions(name, rows) };
+  });
+
+  /** Undefined if the output does not exist. */
+  async outputVersion(output: Output): Promise<string | undefined> {
+    if (!isPath(output.location)) return (await this.table(output.location))?.versionOf(output);
+    const files = await this.storage.listFiles(this.db, output.location);
+    return files && listVersion(files);
+  }
+
+  /** What a task would read now. */
+  readonly presentInput = memoize(async (source: InputSource): Promise<{ files: FileVersion[]; version: string }> => {
+    const files = 'pattern' in source ? await this.storage.findFiles(this.db, source) : await this.#partitions(source);
+    return { files, version: listVersion(files) };
+  });
+
+  async fileList(version: string): Promise<FileVersion[]> {
+    const [list] = await this.db.select().from(fileLists).where(eq(fileLists.version, version));
+    return unpackList(list!.packed);
+  }
+
+  /** The records of the outputs that an input reads. */
+  readonly recordsReadBy = memoize(async (source: InputSource): Promise<StoredRecord[]> => (await this.#filterAt(rootOf(source)))(source));
+
+  readonly #filterAt = memoize(async (root: string) => this.filter(root, await readRecords(this.db, overlaps(records.location, root))));
+
+  /**
+   * Returns a function that picks the outputs that an input at `root` reads. It goes by names and not by the files that were read, so an output
+   * without rows has its readers too.
+   */
+  async filter<Each extends NamedOutput>(root: string, outputs: readonly Each[]): Promise<(source: InputSource) => Each[]> {
+    const rows = isPath(root) ? undefined : (await this.table(root))?.rows;
+    const files = outputs.flatMap(({ output: { partition = {} } }, i) => {
+      const given = new Map(Object.entries(partition).map(([column, value]) => [column.toLowerCase(), value]));
+      const values = rows?.partitionedBy.flatMap((column) => given.get(column.toLowerCase()) ?? []) ?? [];
+      return values.length > 0 && values.length === rows!.partitionedBy.length ? [{ path: String(i), size: 0, partition: values }] : [];
+    });
+    const select = rows && this.#selector({ ...rows, files });
+    const partitions = new Set(files.map(({ path }) => Number(path)));
+    const wholeTables = outputs.filter((_, i) => !partitions.has(i));
+    return (source) => {
+      if ('sqlTable' in source) return [...wholeTables, ...(select?.(source) ?? []).map(({ path }) => outputs[Number(path)]!)];
+      const matches = this.storage.matcher(source);
+      const picksParts = /\d[^/]*$/.test(source.pattern);
+      return outputs.filter((output) => partPaths(output, picksParts).some(matches));
+    };
+  }
+
+  async #partitions(source: TableSelection): Promise<FileVersion[]> {
+    const table = await this.table(source.sqlTable);
+    return table ? tableList(source.sqlTable, { ...table.rows, files: table.select(source) }) : [];
+  }
+
+  /** A table may have been created again with other partition columns. An earlier selection then has no files. */
+  #selector(rows: PartitionedRows): ReturnType<Storage['selector']> {
+    const select = this.storage.selector(rows);
+    return (selection) => {
+      try {
+        return select(selection);
+      } catch (error) {
+        if (hasCode(error, 'InvalidJob')) return [];
+        throw error;
+      }
+    };
+  }
+}
+
+function partPaths({ output: { location }, names }: NamedOutput, all: boolean): string[] {
+  if (!names) return USUAL_ENDINGS.map((ending) => `${location}/${partName(0)}${ending}`);
+  return Array.from({ length: all ? Math.max(1, names.parts) : 1 }, (_, i) => `${location}/${partName(i)}${names.ending}`);
+}
+
+export function memoize<Key, Value>(compute: (key: Key) => Value): (key: Key) => Value {
+  const known = new Map<string, Value>();
+  return (key) => {
+    const text = JSON.stringify(key);
+    if (!known.has(text)) known.set(text, compute(key));
+    return known.get(text)!;
+  };
+}

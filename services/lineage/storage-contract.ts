@@ -1,0 +1,24 @@
+/** How lineage reads the metadata of files, objects and tables. All of it is in one database, so a transaction sees it together with the records. */
+import type { Queryable } from '../base/database.ts';
+import type { FileVersion, PatternSource, TableSelection } from '../fuxi/inputs-contract.ts';
+import type { PartitionedRows } from '../fuxi/tables-contract.ts';
+
+export type { FileVersion, InputSource } from '../fuxi/inputs-contract.ts';
+
+/** `infra` implements it. */
+export interface Storage {
+  /** The files that a job would read now. */
+  findFiles(db: Queryable, source: PatternSource): Promise<FileVersion[]>;
+  /** The files below a directory or prefix, without hidden ones. Undefined if there is no such directory. */
+  listFiles(db: Queryable, location: string): Promise<FileVersion[] | undefined>;
+  /** With `values`, files of other partitions may be left out. With `lock`, the table can't change until the transaction ends. */
+  readTable(db: Queryable, name: string, options?: { values?: string[]; lock?: boolean }): Promise<PartitionedRows | undefined>;
+  /** Returns a test for whether a job would read the file with a path. */
+  matcher(source: PatternSource): (path: string) => boolean;
+  /** Returns a function for the files of the table that a job would read. It throws InvalidJob if the selection does not fit the table. */
+  selector(table: PartitionedRows): (selection: TableSelection) => PartitionedRows['files'];
+  /** The name of a table in the catalogue. */
+  tableName(written: string): string;
+  /** The resources of which each one permits reading a location. */
+  resources(location: string, cluster: string): string[];
+}

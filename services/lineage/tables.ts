@@ -1,0 +1,74 @@
+import { boolean, index, integer, jsonb, pgSchema, primaryKey, text } from 'drizzle-orm/pg-core';
+import { time } from '../base/sql-columns.ts';
+import type { LineageRecord, Output } from './contract.ts';
+import type { PartNames } from './publish-contract.ts';
+import type { InputSource } from './storage-contract.ts';
+
+/**
+ * Invariants:
+ *
+ * 1. An output has at most one record. It is written, with its inputs, in the transaction that publishes the output.
+ * 2. Nothing here says whether an output is stale. That is computed on request, so writes to files and tables need not know of lineage.
+ *
+ * Paths have SP-GiST indexes, which find prefixes and, unlike B-trees, take values of any length.
+ */
+export const lineage = pgSchema('lineage');
+
+export const records = lineage.table(
+  'records',
+  {
+    /** A hash of the output. */
+    id: text('id').primaryKey(),
+    location: text('location').notNull(),
+    partition: jsonb('partition').$type<Record<string, string>>(),
+    version: text('version').notNull(),
+    names: jsonb('names').$type<PartNames>(),
+    content: text('content'),
+    publishedAt: time('published_at').notNull().defaultNow(),
+    job: text('job').notNull(),
+    quotaGroup: text('quota_group').notNull(),
+    workflowId: text('workflow_id').notNull(),
+    runId: text('run_id').notNull(),
+    parentRunId: text('parent_run_id'),
+    date: text('date').notNull(),
+    period: text('period').notNull(),
+    isDated: boolean('is_dated').notNull(),
+    parameters: jsonb('parameters').$type<Record<string, string>>().notNull(),
+    task: text('task').notNull(),
+    programs: jsonb('programs').$type<LineageRecord['programs']>().notNull(),
+    untracked: jsonb('untracked').$type<string[]>().notNull(),
+    /** All outputs of the publication. */
+    publishedWith: jsonb('published_with').$type<Output[]>().notNull(),
+  },
+  (row) => [
+    index('records_location').using('spgist', row.location),
+    index('records_job').on(row.job),
+    index('records_run').on(row.runId),
+    index('records_content').on(row.content),
+  ],
+);
+
+/** The names and versions of an input's files. Records that have read the same files share one list. */
+export const fileLists = lineage.table('file_lists', { version: text('version').primaryKey(), packed: text('packed').notNull() });
+
+export const inputs = lineage.table(
+  'inputs',
+  {
+    record: text('record')
+      .notNull()
+      .references(() => records.id, { onDelete: 'cascade' }),
+    position: integer('position').notNull(),
+    source: jsonb('source').$type<InputSource>().notNull(),
+    /** The table, or the part of the pattern before its first wildcard. */
+    root: text('root').notNull(),
+    files: integer('files').notNull(),
+    version: text('version').notNull(),
+    fileList: text('file_list').references(() => fileLists.version),
+    unversioned: text('unversioned'),
+  },
+  (row) => [
+    primaryKey({ name: 'inputs_pkey', columns: [row.record, row.position] }),
+    index('inputs_root').using('spgist', row.root),
+    index('inputs_file_list').on(row.fileList),
+  ],
+);

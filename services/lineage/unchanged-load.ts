@@ -1,0 +1,22 @@
+import { eq } from 'drizzle-orm';
+import type { Queryable } from '../base/database.ts';
+import { outputName } from './core/locations.ts';
+import type { FindUnchangedLoad } from './publish-contract.ts';
+import { readRecords } from './read-records.ts';
+import type { Storage } from './storage-contract.ts';
+import { records } from './tables.ts';
+import { partitionsOf, tableVersions } from './versions.ts';
+
+/** @param db absent if the worker has no database */
+export const createFindUnchangedLoad =
+  (db: Queryable | undefined, storage: Storage): FindUnchangedLoad =>
+  async (content) => {
+    if (!db) return undefined;
+    for (const { output, location, partition, version } of await readRecords(db, eq(records.content, content))) {
+      const table = await storage.readTable(db, location, { values: Object.values(partition ?? {}) });
+      if (!table || tableVersions(location, table)(output) !== version) continue;
+      const paths = partition ? (partitionsOf(location, table).get(outputName(output)) ?? []) : table.files.map(({ path }) => path);
+      return { output, version, paths };
+    }
+    return undefined;
+  };

@@ -1,0 +1,40 @@
+/** A *file list* has the names and versions of the files of an input or output. That of a table has its columns and its partitions. */
+import { createHash } from 'node:crypto';
+import { gunzipSync, gzipSync } from 'node:zlib';
+import type { PartitionedRows } from '../fuxi/tables-contract.ts';
+import type { Output } from './contract.ts';
+import { outputName } from './core/locations.ts';
+import type { FileVersion } from './storage-contract.ts';
+
+/** 128 bits. */
+const hashOf = (value: unknown): string => createHash('sha256').update(JSON.stringify(value)).digest('base64url').slice(0, 22);
+
+export const recordId = (output: Output): string => hashOf(outputName(output));
+
+export const listVersion = (files: readonly FileVersion[]): string => hashOf([...files].sort(([a], [b]) => (a < b ? -1 : 1)));
+
+export const packList = (files: readonly FileVersion[]): string => gzipSync(JSON.stringify(files), { level: 1 }).toString('base64');
+export const unpackList = (packed: string): FileVersion[] => JSON.parse(gunzipSync(Buffer.from(packed, 'base64')).toString());
+
+/** The paths of a table's files, by the name of their partition. */
+export function partitionsOf(location: string, { files, partitionedBy }: PartitionedRows): Map<string, string[]> {
+  const partitions = new Map<string, string[]>();
+  for (const { path, partition } of files) {
+    const name = outputName({ location, partition: Object.fromEntries(partitionedBy.map((column, i) => [column, partition[i] ?? null])) });
+    partitions.get(name)?.push(path) ?? partitions.set(name, [path]);
+  }
+  return partitions;
+}
+
+/** The files of a SQL table never change, so their paths identify its rows. The entry for the columns comes first. */
+export function tableList(location: string, table: PartitionedRows): FileVersion[] {
+  const partitions = [...partitionsOf(location, table)].map(([name, paths]): FileVersion => [name, hashOf(paths.sort())]);
+  return [[`the columns of ${location}`, hashOf(table.columns)], ...partitions];
+}
+
+/** Returns a function for the version of the table or of one of its partitions. */
+export function tableVersions(location: string, table: PartitionedRows): (output: Output) => string {
+  const list = tableList(location, table);
+  const byName = new Map(list);
+  return (output) => (output.partition ? hashOf([list[0], byName.get(outputName(output)) ?? null]) : listVersion(list));
+}

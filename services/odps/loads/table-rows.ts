@@ -1,0 +1,27 @@
+import { sql } from 'drizzle-orm';
+import { type Queryable, rows } from '../../base/database.ts';
+import type { PartitionedRows } from '../../fuxi/tables-contract.ts';
+import { partitionColumns, type TableLayout } from '../core/load-target.ts';
+import { readDefinition } from '../store/read-tables.ts';
+
+/** A table as jobs see it. */
+export const tableRows = (table: TableLayout, files: PartitionedRows['files']): PartitionedRows => ({
+  files: files.map(({ path, size, partition }) => ({ path, size, partition })),
+  partitionedBy: partitionColumns(table).map(({ name }) => name),
+  columns: table.columns.map(({ name, type, key }) => ({ name, type, ...(key === undefined ? {} : { key }) })),
+});
+
+/** Reads a table with the files whose partition has all of `values`. Undefined if there is none, or if it is a view. */
+export async function readTableRows(
+  db: Queryable,
+  name: string,
+  { values = [], lock = false }: { values?: string[]; lock?: boolean } = {},
+): Promise<PartitionedRows | undefined> {
+  const table = await readDefinition(db, name, { lock });
+  if (!table || table.query !== null) return undefined;
+  const files = await rows<PartitionedRows['files'][number]>(
+    db,
+    sql`select path, bytes as size, partition from odps.table_files where "table" = ${name} and partition @> ${JSON.stringify(values)}::jsonb`,
+  );
+  return tableRows(table, files);
+}
