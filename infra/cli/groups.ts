@@ -10,6 +10,7 @@ interface TopLevelCommand {
 const GROUPS: Record<string, Record<string, TopLevelCommand>> = {
   Jobs: {
     job: { summary: 'submit, watch and schedule jobs', load: () => import('./fuxi/job.ts') },
+    pipeline: { summary: 'run and deploy workflows whose steps are jobs', load: () => import('./pipelines/pipeline.ts') },
     fuxi: { summary: 'quota groups, and why jobs wait', load: () => import('./fuxi/fuxi.ts') },
     secret: { summary: 'passwords and tokens for jobs and apps', load: () => import('./secrets/secret.ts') },
     usage: { summary: 'resources that jobs have used', load: () => import('./shennong/usage.ts') },

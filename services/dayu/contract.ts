@@ -50,6 +50,13 @@ export const DAYU_MASTER_SERVICE = 'dayu-master';
 export const DAYU_AGENT_SERVICE = 'dayu-agent';
 /** The variable in which a built-in role gets its `RoleConfig`, as JSON. */
 export const BUILT_IN_CONFIG = 'FEITIAN_BUILT_IN';
+/** The variable with the node's Temporal settings, as JSON. Only the workers of pipelines get it. */
+export const BUILT_IN_TEMPORAL = 'FEITIAN_BUILT_IN_TEMPORAL';
+
+type RoleCommand = { builtIn?: true; command: readonly string[] };
+export const isPipelineRole = ({ builtIn, command }: RoleCommand): boolean => builtIn === true && command[0] === 'pipeline';
+/** Whether the role is the keeper of a database or a guest. */
+export const isKeeperRole = (role: RoleCommand): boolean => role.builtIn === true && !isPipelineRole(role);
 export const DESCRIPTOR_FILE = 'dayu.json';
 /** Directory for packages in Pangu. Each file is named by the SHA-256 of the archive in hex. */
 export const PACKAGES_DIRECTORY = '/.dayu/packages';

@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path';
 import { shellWords } from '../../../services/base/shell-words.ts';
-import type { Application, Instance } from '../../../services/dayu/contract.ts';
+import { isKeeperRole, type  Application,type  Instance } from '../../../services/dayu/contract.ts';
 import { isAutomatic } from '../../../services/dayu/core/automatic-rollouts.ts';
 import { oneLine } from '../../../services/dayu/core/details.ts';
 import { countInstances, isRemovalUnfinished } from '../../../services/dayu/core/instances.ts';
@@ -120,7 +120,7 @@ function causeOf({ placements, rollout, held }: Application, reports: readonly A
 
 /** The `feitian` arguments that run the keeper, if the service is a database or an ECS guest. */
 const keeperCommand = ({ releases }: Application): string[] | undefined =>
-  Object.values(releases[0]!.descriptor.roles).find(({ builtIn }) => builtIn)?.command;
+  Object.values(releases[0]!.descriptor.roles).find(isKeeperRole)?.command;
 
 function howToStart(service: Application, command: (words: string) => string): string {
   const { application, placements } = service;

@@ -1,5 +1,5 @@
 import { UTF8_LOCALE } from '../../base/locale.ts';
-import type { Deployment } from '../contract.ts';
+import { BUILT_IN_TEMPORAL, type Deployment, isPipelineRole } from '../contract.ts';
 
 /** Facts about the node and the cluster that service instances get as environment variables. */
 export interface NodeInfo {
@@ -9,7 +9,7 @@ export interface NodeInfo {
   /** The agent's own environment. Only a few of its variables are passed on. */
   own: NodeJS.ProcessEnv;
   /** How built-in roles (parts of Feitian, such as database keepers) are started. */
-  builtIn?: { command: readonly string[]; environment: Readonly<Record<string, string>> };
+  builtIn?: { command: readonly string[]; environment: Readonly<Record<string, string>>; temporal?: string };
 }
 
 /** Only listed variables are passed, because the agent's environment contains keys and addresses that services must not see. */
@@ -34,12 +34,15 @@ export interface InstanceInfo {
 /** The environment of an instance's process. Later sources override earlier ones: node, release, configuration with its secrets, Dayu. */
 export function instanceEnvironment(instance: InstanceInfo, nodeInfo: NodeInfo): Record<string, string> {
   const { release, configuration } = instance.deployment;
-  const { builtIn, environment } = release.descriptor.roles[instance.role]!;
+  const role = release.descriptor.roles[instance.role]!;
+  const { builtIn, environment } = role;
+  const temporal = isPipelineRole(role) && nodeInfo.builtIn?.temporal;
   const first = Object.values(instance.ports)[0];
   return {
     LANG: UTF8_LOCALE,
     ...pick(nodeInfo.own, INHERITED_VARIABLES),
     ...(builtIn ? nodeInfo.builtIn?.environment : {}),
+    ...(temporal ? { [BUILT_IN_TEMPORAL]: temporal } : {}),
     TMPDIR: instance.tmp,
     ...environment,
     ...configuration.values,

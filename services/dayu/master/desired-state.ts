@@ -1,7 +1,7 @@
 /** Derives an application's desired release from the table of rollouts, so that it survives the loss of all placements (node assignments). */
 import { and, desc, eq, gte, inArray, like, not, or, sql } from 'drizzle-orm';
 import type { Queryable } from '../../base/database.ts';
-import { type Application, type Desired, NOT_REMOVED } from '../contract.ts';
+import { isKeeperRole,  type Application, type Desired, NOT_REMOVED } from '../contract.ts';
 import { AUTOMATIC_ID, AUTOMATIC_USER } from '../core/automatic-rollouts.ts';
 import { isRemovalUnfinished } from '../core/instances.ts';
 import { rollouts } from '../tables.ts';
@@ -19,7 +19,7 @@ const automatic = and(eq(rollouts.user, AUTOMATIC_USER), sql`${rollouts.workflow
 export async function desiredReleaseOf(db: Queryable, application: Application): Promise<Desired | undefined> {
   const { placements, releases, rollout } = application;
   // RDS databases and ECS guests (built-in roles) have their own records, and their workflows remove their placements.
-  if (placements.length === 0 && Object.values(releases[0]?.descriptor.roles ?? {}).some(({ builtIn }) => builtIn)) return undefined;
+  if (placements.length === 0 && Object.values(releases[0]?.descriptor.roles ?? {}).some(isKeeperRole)) return undefined;
   const [last] = await db
     .select({
       version: rollouts.version,

@@ -1,0 +1,105 @@
+/** `feitian pipeline deploy` and `remove`. Each step is idempotent, so a command that was interrupted can be repeated. */
+import type { Client, WorkflowHandle } from '@temporalio/client';
+import { packDescriptor, uploadPackage } from '../../../services/dayu/client.ts';
+import { readClusterFile, withClusterConnection, withPangu } from '../../connect/cluster.ts';
+import { dayuMasterOf } from '../../connect/dayu.ts';
+import { type Temporal, withTemporal } from '../../connect/temporal.ts';
+import { deploymentOf, readVersions, type StoredVersion, setCurrentVersion, versionPath } from '../../pipelines/versions.ts';
+import { describeFailure, explainFailure } from '../../temporal/failure.ts';
+import { findSchedule, JOB_WORKFLOW_TYPE, scheduleHandle } from '../../temporal/job-schedules.ts';
+import { OPEN_WORKFLOWS_QUERY } from '../../temporal/running-workflows.ts';
+import { startRollout } from '../../temporal/start-rollout.ts';
+import { shortId, startWorkflow } from '../../temporal/start-workflow.ts';
+import { say, UsageError } from '../../terminal/action.ts';
+import { applyJob } from '../fuxi/job-schedules.ts';
+import { type JsonObject, type ValueOptions, withParametersAndDate, withUser } from '../fuxi/job-values.ts';
+import { sendArchives } from '../fuxi/local-programs.ts';
+import { assertMayControl } from '../fuxi/may-control.ts';
+import type { ScheduleView } from '../fuxi/schedule-view.ts';
+import { type PreparedJob, uploadPrograms } from '../fuxi/send-job.ts';
+import { userName } from '../shared/user-name.ts';
+import type { VerbOptions } from '../shared/verb.ts';
+import { deployedJobOf, descriptorOf, findService, requireDeployed } from './pipeline-service.ts';
+import { assertValid, type Pipeline, readPipeline } from './read-pipeline.ts';
+
+/** A worker is healthy once Temporal knows its version, which leaves nothing to observe afterwards. */
+const GATE = { healthyWithinMs: 120_000, bakeMs: 0 };
+
+export interface DeployedPipeline {
+  name: string;
+  version: string;
+  schedule?: ScheduleView;
+}
+
+export async function deployPipeline(entry: string, options: VerbOptions & ValueOptions): Promise<DeployedPipeline> {
+  const { dir } = options;
+  const cluster = await readClusterFile(dir);
+  const pipeline = await readPipeline(entry, cluster);
+  const { name, version, source } = pipeline;
+  const application = deploymentOf(name);
+  const document = await withUser(withParametersAndDate(pipeline.documentFor(application), options), cluster, false);
+  assertValid(document.schedule ? document : withAnyParameters(document));
+  await withTemporal(dir, async (client) => {
+    await assertMayReplace({ client, cluster }, dir, name);
+    const release = await registerRelease(dir, pipeline, { document, source });
+    say(`feitian: starting the worker of ${name}`);
+    await succeed(await startRollout(client, shortId(application), { application, version: release, user: userName(), gate: GATE }));
+    await setCurrentVersion(client, name, version);
+    if (!document.schedule && (await removeSchedule(client, name))) say(`feitian: ${name} has no schedule any more`);
+  });
+  return { name, version, ...(document.schedule ? { schedule: await applyJob({ document, source }, options) } : {}) };
+}
+
+export async function removePipeline({ client, cluster }: Temporal, name: string, { dir }: VerbOptions): Promise<{ name: string; removed: true }> {
+  await assertMayControl(cluster, name, (await requireDeployed(dir, name)).document);
+  const query = `WorkflowType = '${JOB_WORKFLOW_TYPE}' AND FeitianJobName = '${name}' AND ${OPEN_WORKFLOWS_QUERY}`;
+  for await (const { workflowId } of client.workflow.list({ query }))
+    throw new Error(`a run of ${name} has not ended; wait for it, or use: feitian job cancel ${workflowId}`);
+  const [open] = (await readVersions(client, name)).open;
+  if (open) throw new Error(`the workflow ${open} needs the worker of ${name}; wait for it, or cancel it in the Web UI`);
+  await removeSchedule(client, name);
+  const application = deploymentOf(name);
+  await succeed(await startWorkflow(client, 'dayuRemove', shortId('remove', application), { application, user: userName() }));
+  return { name, removed: true };
+}
+
+/** Without a schedule, each run gives the required parameters. */
+const withAnyParameters = (document: JsonObject): JsonObject => ({
+  ...document,
+  parameters: Object.fromEntries(Object.entries(document.parameters ?? {}).map(([name, value]) => [name, value ?? name])),
+});
+
+async function assertMayReplace({ client, cluster }: Temporal, dir: string, name: string): Promise<void> {
+  const [service, schedule] = await Promise.all([findService(dir, name), findSchedule(client, name)]);
+  const deployed = service && deployedJobOf(service);
+  const advice = 'remove it, or set another "config.name"';
+  if (service?.desired && !deployed) throw new UsageError(`the service ${service.application} is no pipeline; ${advice}`);
+  if (schedule && !isHosted(schedule.document)) throw new UsageError(`another job has the schedule ${name}; ${advice}`);
+  if (deployed) await assertMayControl(cluster, name, deployed.document);
+}
+
+const isHosted = ({ name, pipeline }: JsonObject): boolean => (pipeline as JsonObject | undefined)?.taskQueue === deploymentOf(String(name));
+
+/** @returns the version of the release */
+async function registerRelease(dir: string, { name, version, code, programs }: Pipeline, job: PreparedJob): Promise<string> {
+  const stored: StoredVersion = { code, programs: (await uploadPrograms(programs, dir)).programs as string | undefined };
+  const descriptor = descriptorOf(name, version, job);
+  const packed = await packDescriptor(descriptor);
+  await withPangu(dir, async (pangu) => {
+    await sendArchives(pangu, [{ path: versionPath(version), archive: Buffer.from(JSON.stringify(stored)), names: [] }]);
+    await uploadPackage(pangu, packed);
+  });
+  const { digest, bytes } = packed;
+  await withClusterConnection(dir, (connection) => dayuMasterOf(connection).registerRelease({ descriptor, digest, bytes }));
+  return descriptor.version;
+}
+
+async function removeSchedule(client: Client, name: string): Promise<boolean> {
+  const schedule = await findSchedule(client, name);
+  if (!schedule || !isHosted(schedule.document)) return false;
+  await scheduleHandle(client, name).delete();
+  return true;
+}
+
+const succeed = (handle: WorkflowHandle): Promise<unknown> =>
+  handle.result().catch((error) => Promise.reject(new Error(describeFailure(explainFailure(error)))));

@@ -1,0 +1,45 @@
+/** A deployed pipeline as a service of Dayu. Its release also holds the job document of its runs. */
+import { ignoreCodes } from '../../../services/base/errors.ts';
+import { type Application, isPipelineRole } from '../../../services/dayu/contract.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
+import { dayuMasterOf } from '../../connect/dayu.ts';
+import { deploymentOf } from '../../pipelines/versions.ts';
+import type { PreparedJob } from '../fuxi/send-job.ts';
+import { assertName, shortHash } from './read-pipeline.ts';
+
+export const STOP_MS_MAX = 10_000;
+
+export function descriptorOf(name: string, version: string, job: PreparedJob) {
+  const worker = {
+    builtIn: true,
+    command: ['pipeline', 'keep', name, version],
+    environment: { PIPELINE_JOB: JSON.stringify(job) },
+    instances: 1,
+    ports: { health: 0 },
+    resources: { cpu: 0.1, memoryMiB: 384 },
+    // Bundling a version can block the process for seconds.
+    health: { http: { port: 'health' }, timeoutMs: 20_000, killAfterMs: 120_000 },
+    drainMs: 0,
+    stopGraceMs: STOP_MS_MAX,
+  };
+  return { name: deploymentOf(name), version: `${version}-${shortHash(JSON.stringify(worker))}`, roles: { worker } };
+}
+
+/** Undefined if the service is no pipeline, or was removed. */
+export function deployedJobOf({ releases, desired }: Application): PreparedJob | undefined {
+  const worker = releases.find(({ version }) => version === desired?.version)?.descriptor.roles.worker;
+  return worker && isPipelineRole(worker) ? JSON.parse(worker.environment.PIPELINE_JOB!) : undefined;
+}
+
+export const findService = (dir: string, name: string): Promise<Application | undefined> =>
+  withClusterConnection(dir, (connection) =>
+    dayuMasterOf(connection).application({ application: deploymentOf(name) }).catch(ignoreCodes('UnknownApplication')),
+  );
+
+export async function requireDeployed(dir: string, name: string): Promise<PreparedJob> {
+  assertName(name);
+  const service = await findService(dir, name);
+  const job = service && deployedJobOf(service);
+  if (!job) throw new Error(`no pipeline ${name} is deployed; see: feitian pipeline list`);
+  return job;
+}

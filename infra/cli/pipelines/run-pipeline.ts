@@ -1,0 +1,90 @@
+/** `feitian pipeline run` and `start`: one run, on a worker in this process or on the deployed one. */
+import type { Client, WorkflowHandle, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
+import { withDate } from '../../../services/fuxi/core/job-dates.ts';
+import { LOCAL_QUEUE_PREFIX } from '../../../services/fuxi/core/pipelines.ts';
+import type { TemporalConfig } from '../../../services/roles/config-contract.ts';
+import type { ClusterInfo } from '../../cluster/cluster-file.ts';
+import { readClusterFile } from '../../connect/cluster.ts';
+import { temporalConfig, withTemporal } from '../../connect/temporal.ts';
+import { describeFailure } from '../../temporal/failure.ts';
+import { lastProgress } from '../../temporal/follow-workflow.ts';
+import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
+import { printStarted, type StartOptions, shortId, startAndFollow, startedWorkflowOf, startWorkflow } from '../../temporal/start-workflow.ts';
+import { print, printJson, SilentFailure, say } from '../../terminal/action.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { followJob, jobStatus } from '../fuxi/follow-job.ts';
+import { newJobId } from '../fuxi/job-document.ts';
+import { type JsonObject, type ValueOptions, withParametersAndDate, withUser } from '../fuxi/job-values.ts';
+import { describeStatus } from '../fuxi/job-view.ts';
+import { assertMayControl } from '../fuxi/may-control.ts';
+import { type PreparedJob, uploadPrograms } from '../fuxi/send-job.ts';
+import { QUIET_DISPLAY, watchJob } from '../fuxi/watch-job.ts';
+import { requireDeployed } from './pipeline-service.ts';
+import { assertValid, readPipeline } from './read-pipeline.ts';
+
+export type RunOptions = StartOptions & ValueOptions & { fresh?: boolean };
+
+export async function runHere(entry: string, options: RunOptions): Promise<void> {
+  const { dir, json } = options;
+  const { name, code, programs, source, documentFor } = await readPipeline(entry, await readClusterFile(dir));
+  const taskQueue = LOCAL_QUEUE_PREFIX + shortId(name);
+  const document = documentOfRun(documentFor(taskQueue), options);
+  await uploadPrograms(programs, dir);
+  const status = await withTemporal(dir, async (client, cluster) =>
+    withWorker(await temporalConfig(dir, cluster), code, taskQueue, async () => {
+      const handle = await startRun(client, cluster, { document, source });
+      if (!json) printStarted(startedWorkflowOf(cluster, handle), options);
+      return (await watchOrCancel(handle)) ? jobStatus(client, cluster, handle.workflowId, lastProgress) : undefined;
+    }),
+  );
+  if (!status) return;
+  // The notes were printed as they came.
+  if (json) printJson(status);
+  else print(describeStatus({ ...status, failure: undefined, progress: status.progress && { ...status.progress, notes: [] } }, Date.now()));
+  if (status.failure) say(`feitian: ${describeFailure(status.failure)}`);
+  if (status.status !== 'COMPLETED') throw new SilentFailure();
+}
+
+export async function startDeployed(name: string, options: RunOptions): Promise<void> {
+  const deployed = await requireDeployed(options.dir, name);
+  await assertMayControl(await readClusterFile(options.dir), name, deployed.document);
+  const document = documentOfRun(deployed.document, options);
+  await startAndFollow(options, (client, cluster) => startRun(client, cluster, { ...deployed, document }), followJob);
+}
+
+function documentOfRun(given: JsonObject, options: RunOptions): JsonObject {
+  const document = withDate({ ...withParametersAndDate(given, options), ...(options.fresh && { fresh: true }) }, Date.now()) as JsonObject;
+  assertValid(document);
+  return document;
+}
+
+async function startRun(client: Client, cluster: ClusterInfo, { document, source }: PreparedJob): Promise<WorkflowHandleWithFirstExecutionRunId> {
+  const options = { staticSummary: document.name as string, memo: { source } };
+  return startWorkflow(client, JOB_WORKFLOW_TYPE, newJobId(document), await withUser(document, cluster, false), options);
+}
+
+/** The run can't go on without this process, so Ctrl-C cancels it. @returns false if it did */
+async function watchOrCancel(handle: WorkflowHandle): Promise<boolean> {
+  if (await untilInterrupted((signal) => watchJob(handle, { signal, display: QUIET_DISPLAY }).then(() => !signal.aborted))) return true;
+  say(`feitian: cancelling ${handle.workflowId}`);
+  await handle.cancel();
+  await handle.result().catch(() => {});
+  return false;
+}
+
+async function withWorker<T>(temporal: TemporalConfig, code: string, taskQueue: string, use: () => Promise<T>): Promise<T> {
+  // Imported lazily, because the SDK's worker takes half a second to load.
+  const { DefaultLogger, Runtime } = await import('@temporalio/worker');
+  const { createPipelineWorker } = await import('../../pipelines/worker.ts');
+  const { connectWorker } = await import('../../temporal/connect-worker.ts');
+  const logger = new DefaultLogger('INFO', ({ level, message, meta }) => {
+    if (level === 'ERROR' || meta?.sdkComponent === 'workflow') say(message);
+  });
+  Runtime.install({ logger, shutdownSignals: [], telemetryOptions: { logging: { filter: { core: 'ERROR', other: 'ERROR' } } } });
+  const connection = await connectWorker(temporal);
+  try {
+    return await (await createPipelineWorker(code, { connection, namespace: temporal.namespace, taskQueue })).runUntil(use);
+  } finally {
+    await connection.close();
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * The process of a deployed pipeline's service. It runs one worker for each version that is in use: the one that it was deployed with, the current one,
+ * and those that open runs are pinned to. It has no state of its own, so it can be killed or moved at any time.
+ */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { systemClock } from '../../services/base/clock.ts';
+import { startLoop } from '../../services/base/loop.ts';
+import { DAY_MS } from '../../services/base/units.ts';
+import { BUILT_IN_TEMPORAL } from '../../services/dayu/contract.ts';
+import type { KeeperStart } from '../../services/keepers/contract.ts';
+import { joinCluster } from '../../services/nuwa/client.ts';
+import { createPangu } from '../../services/pangu/client.ts';
+import type { RoleConfig, RunningRole, TemporalConfig } from '../../services/roles/config-contract.ts';
+import { connectClient } from '../temporal/connect.ts';
+import { connectWorker } from '../temporal/connect-worker.ts';
+import { runUntilStopped } from '../temporal/run-worker.ts';
+import { prepareRuntime } from '../temporal/runtime.ts';
+import { deploymentOf, isRegistered, readVersions, type StoredVersion, versionPath } from './versions.ts';
+import { createPipelineWorker } from './worker.ts';
+
+const POLL_MS = 5_000;
+const REGISTER_POLL_MS = 200;
+
+interface RunningVersion {
+  stop(): Promise<void>;
+}
+
+export async function startHost({ cluster, nuwa, identity }: RoleConfig, { name, id, env, log }: KeeperStart): Promise<RunningRole> {
+  const temporal: TemporalConfig = JSON.parse(env[BUILT_IN_TEMPORAL]!);
+  const deploymentName = deploymentOf(name);
+  await prepareRuntime(log);
+  const [member, connection, client] = await Promise.all([
+    joinCluster({ cluster, nuwa, creator: deploymentName, identity, log }),
+    connectWorker(temporal),
+    connectClient(temporal),
+  ]);
+  const pangu = createPangu({ cluster, kuafu: member.kuafu, nuwa: member.nuwa, log });
+  const running = new Map<string, RunningVersion>();
+
+  async function startVersion(version: string): Promise<void> {
+    const { code, programs }: StoredVersion = JSON.parse(String(await pangu.readFile(versionPath(version))));
+    const worker = await createPipelineWorker(code, {
+      connection,
+      namespace: temporal.namespace,
+      taskQueue: deploymentName,
+      workerDeploymentOptions: { useWorkerVersioning: true, version: { deploymentName, buildId: version }, defaultVersioningBehavior: 'PINNED' },
+    });
+    const ended = runUntilStopped(worker, log);
+    // Sent programs expire by their modification time.
+    const markUsed = async (): Promise<void> => {
+      for (const path of [versionPath(version), programs ?? []].flat()) await pangu.utimes(path, { modifiedAtMs: Date.now() });
+    };
+    const marking = startLoop({ name: 'pipeline.mark-used', intervalMs: DAY_MS, clock: systemClock, log, round: markUsed });
+    const stop = async (): Promise<void> => {
+      if (worker.getState() === 'RUNNING') worker.shutdown();
+      await Promise.all([ended, marking.stop()]);
+      running.delete(version);
+    };
+    running.set(version, { stop });
+    log.info({ version }, 'pipeline.version-started');
+  }
+
+  async function followVersions(): Promise<void> {
+    const { current = id, draining } = await readVersions(client, name);
+    const wanted = new Set([id, current, ...draining]);
+    for (const version of wanted)
+      if (!running.has(version)) await startVersion(version).catch((error) => log.error({ version, error }, 'pipeline.version-failed'));
+    for (const [version, { stop }] of running) if (!wanted.has(version)) await stop().then(() => log.info({ version }, 'pipeline.version-drained'));
+  }
+
+  await startVersion(id);
+  const following = startLoop({ name: 'pipeline.versions', intervalMs: POLL_MS, clock: systemClock, log, round: followVersions });
+  while (!(await isRegistered(client, name, id))) await systemClock.sleep(REGISTER_POLL_MS);
+  const health = createServer((_, response) => response.end()).listen(Number(env.PORT), '127.0.0.1');
+  await once(health, 'listening');
+  return {
+    async stop() {
+      health.close();
+      await following.stop();
+      await Promise.all([...running.values()].map(({ stop }) => stop()));
+      await pangu.close();
+      await member.leave();
+    },
+  };
+}

@@ -1,0 +1,61 @@
+/** The versions of a deployed pipeline. Each is a Worker Deployment Version in Temporal, and has its code in Pangu. */
+import { type Client, isGrpcServiceError } from '@temporalio/client';
+import { SENT_PROGRAMS_DIRECTORY } from '../../services/fuxi/contract.ts';
+import { OPEN_WORKFLOWS_QUERY } from '../temporal/running-workflows.ts';
+
+const GRPC_NOT_FOUND = 5;
+/** A value of Temporal's `VersionDrainageStatus`. */
+const DRAINING = 1;
+
+/** The name of a pipeline's service in Dayu, and of its task queue and Worker Deployment in Temporal. */
+export const deploymentOf = (name: string): string => `pipeline-${name}`;
+
+export const versionPath = (version: string): string => `${SENT_PROGRAMS_DIRECTORY}/${version}.pipeline.json`;
+
+/** The content of the file at `versionPath`. */
+export interface StoredVersion {
+  code: string;
+  /** The archive with the programs of its steps. */
+  programs?: string;
+}
+
+export interface Versions {
+  /** New runs begin on this version. */
+  current: string | undefined;
+  /** The earlier versions that open runs need. */
+  draining: string[];
+  /** The ids of the open workflows. */
+  open: string[];
+}
+
+/** Temporal's own drainage status is minutes late, and misses runs that are reset. So it counts only while the version of some run is unknown. */
+export async function readVersions(client: Client, name: string): Promise<Versions> {
+  const deploymentName = deploymentOf(name);
+  const described = await client.workflowService
+    .describeWorkerDeployment({ namespace: client.options.namespace, deploymentName })
+    .catch((error) => (isGrpcServiceError(error) && error.code === GRPC_NOT_FOUND ? undefined : Promise.reject(error)));
+  const { routingConfig, versionSummaries } = described?.workerDeploymentInfo ?? {};
+  const current = routingConfig?.currentDeploymentVersion?.buildId ?? undefined;
+  const undrained = (versionSummaries ?? []).flatMap((each) => (each.drainageInfo?.status === DRAINING ? [each.deploymentVersion!.buildId!] : []));
+  const needed = new Set<string>();
+  const open: string[] = [];
+  for await (const run of client.workflow.list({ query: `TaskQueue = '${deploymentName}' AND ${OPEN_WORKFLOWS_QUERY}` })) {
+    const [pinned] = (run.searchAttributes.TemporalWorkerDeploymentVersion ?? []) as string[];
+    for (const version of pinned ? [pinned.slice(deploymentName.length + 1)] : undrained) needed.add(version);
+    open.push(run.workflowId);
+  }
+  return { current, draining: [...needed].filter((version) => version !== current), open };
+}
+
+/** Whether a worker of this version has polled its task queue. Only then can the version become the current one. */
+export async function isRegistered({ workflowService, options }: Client, name: string, buildId: string): Promise<boolean> {
+  const described = await workflowService
+    .describeWorkerDeploymentVersion({ namespace: options.namespace, deploymentVersion: { deploymentName: deploymentOf(name), buildId } })
+    .catch((error) => (isGrpcServiceError(error) && error.code === GRPC_NOT_FOUND ? undefined : Promise.reject(error)));
+  return (described?.versionTaskQueues.length ?? 0) > 0;
+}
+
+export async function setCurrentVersion({ workflowService, options }: Client, name: string, buildId: string): Promise<void> {
+  const { namespace, identity } = options;
+  await workflowService.setWorkerDeploymentCurrentVersion({ namespace, identity, deploymentName: deploymentOf(name), buildId });
+}
