@@ -44,7 +44,11 @@ export async function startHost({ cluster, nuwa, identity }: RoleConfig, { name,
       connection,
       namespace: temporal.namespace,
       taskQueue: deploymentName,
-      workerDeploymentOptions: { useWorkerVersioning: true, version: { deploymentName, buildId: version }, defaultVersioningBehavior: 'PINNED' },
+      workerDeploymentOptions: {
+        useWorkerVersioning: true,
+        version: { deploymentName, buildId: version },
+        defaultVersioningBehavior: 'PINNED',
+      },
     });
     const ended = runUntilStopped(worker, log);
     // Sent programs expire by their modification time.
@@ -66,7 +70,8 @@ export async function startHost({ cluster, nuwa, identity }: RoleConfig, { name,
     const wanted = new Set([id, current, ...draining]);
     for (const version of wanted)
       if (!running.has(version)) await startVersion(version).catch((error) => log.error({ version, error }, 'pipeline.version-failed'));
-    for (const [version, { stop }] of running) if (!wanted.has(version)) await stop().then(() => log.info({ version }, 'pipeline.version-drained'));
+    for (const [version, { stop }] of running)
+      if (!wanted.has(version)) await stop().then(() => log.info({ version }, 'pipeline.version-drained'));
   }
 
   await startVersion(id);

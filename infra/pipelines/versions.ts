@@ -36,7 +36,9 @@ export async function readVersions(client: Client, name: string): Promise<Versio
     .catch((error) => (isGrpcServiceError(error) && error.code === GRPC_NOT_FOUND ? undefined : Promise.reject(error)));
   const { routingConfig, versionSummaries } = described?.workerDeploymentInfo ?? {};
   const current = routingConfig?.currentDeploymentVersion?.buildId ?? undefined;
-  const undrained = (versionSummaries ?? []).flatMap((each) => (each.drainageInfo?.status === DRAINING ? [each.deploymentVersion!.buildId!] : []));
+  const undrained = (versionSummaries ?? []).flatMap((each) =>
+    each.drainageInfo?.status === DRAINING ? [each.deploymentVersion!.buildId!] : [],
+  );
   const needed = new Set<string>();
   const open: string[] = [];
   for await (const run of client.workflow.list({ query: `TaskQueue = '${deploymentName}' AND ${OPEN_WORKFLOWS_QUERY}` })) {

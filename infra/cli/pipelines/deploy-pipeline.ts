@@ -50,7 +50,11 @@ export async function deployPipeline(entry: string, options: VerbOptions & Value
   return { name, version, ...(document.schedule ? { schedule: await applyJob({ document, source }, options) } : {}) };
 }
 
-export async function removePipeline({ client, cluster }: Temporal, name: string, { dir }: VerbOptions): Promise<{ name: string; removed: true }> {
+export async function removePipeline(
+  { client, cluster }: Temporal,
+  name: string,
+  { dir }: VerbOptions,
+): Promise<{ name: string; removed: true }> {
   await assertMayControl(cluster, name, (await requireDeployed(dir, name)).document);
   const query = `WorkflowType = '${JOB_WORKFLOW_TYPE}' AND FeitianJobName = '${name}' AND ${OPEN_WORKFLOWS_QUERY}`;
   for await (const { workflowId } of client.workflow.list({ query }))
@@ -78,7 +82,8 @@ async function assertMayReplace({ client, cluster }: Temporal, dir: string, name
   if (deployed) await assertMayControl(cluster, name, deployed.document);
 }
 
-const isHosted = ({ name, pipeline }: JsonObject): boolean => (pipeline as JsonObject | undefined)?.taskQueue === deploymentOf(String(name));
+const isHosted = ({ name, pipeline }: JsonObject): boolean =>
+  (pipeline as JsonObject | undefined)?.taskQueue === deploymentOf(String(name));
 
 /** @returns the version of the release */
 async function registerRelease(dir: string, { name, version, code, programs }: Pipeline, job: PreparedJob): Promise<string> {

@@ -33,7 +33,9 @@ export function deployedJobOf({ releases, desired }: Application): PreparedJob |
 
 export const findService = (dir: string, name: string): Promise<Application | undefined> =>
   withClusterConnection(dir, (connection) =>
-    dayuMasterOf(connection).application({ application: deploymentOf(name) }).catch(ignoreCodes('UnknownApplication')),
+    dayuMasterOf(connection)
+      .application({ application: deploymentOf(name) })
+      .catch(ignoreCodes('UnknownApplication')),
   );
 
 export async function requireDeployed(dir: string, name: string): Promise<PreparedJob> {

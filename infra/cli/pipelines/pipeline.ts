@@ -4,7 +4,7 @@ import { dayuMasterOf } from '../../connect/dayu.ts';
 import { onTemporal, type Temporal } from '../../connect/temporal.ts';
 import { readVersions, type Versions } from '../../pipelines/versions.ts';
 import { withWaitOptions } from '../../temporal/start-workflow.ts';
-import { formatTable } from '../../terminal/table.ts';
+import { renderTable } from '../../terminal/table.ts';
 import { withSetOption } from '../fuxi/job-values.ts';
 import { describeSchedule } from '../fuxi/schedule-view.ts';
 import { registerKeep } from '../shared/run-keeper.ts';
@@ -25,22 +25,45 @@ export function register(program: Command): void {
   const pipeline = program.command('pipeline').description('workflows in TypeScript whose steps run as jobs');
 
   withRunOptions(
-    verb(pipeline, 'run <file>', 'run a pipeline once, with a worker on this computer; Ctrl-C cancels it',
-      'feitian pipeline run daily.ts --date 2026-01-31', 'feitian pipeline run reports.ts#weekly --set region=eu'),
+    verb(
+      pipeline,
+      'run <file>',
+      'run a pipeline once, with a worker on this computer; Ctrl-C cancels it',
+      'feitian pipeline run daily.ts --date 2026-01-31',
+      'feitian pipeline run reports.ts#weekly --set region=eu',
+    ),
   ).answer(runHere);
 
   withSetOption(
-    verb(pipeline, 'deploy <file>', 'host a pipeline in the cluster, with its schedule; open runs keep their version', 'feitian pipeline deploy daily.ts'),
-  ).answer(deployPipeline, ({ name, version, schedule }) => `${name} is deployed as version ${version}${schedule ? `\n${describeSchedule(schedule)}` : ''}`);
+    verb(
+      pipeline,
+      'deploy <file>',
+      'host a pipeline in the cluster, with its schedule; open runs keep their version',
+      'feitian pipeline deploy daily.ts',
+    ),
+  ).answer(
+    deployPipeline,
+    ({ name, version, schedule }) => `${name} is deployed as version ${version}${schedule ? `\n${describeSchedule(schedule)}` : ''}`,
+  );
 
   withWaitOptions(
-    withRunOptions(verb(pipeline, 'start <name>', 'start a run of a deployed pipeline', 'feitian pipeline start daily --date 2026-01-31 --wait')),
+    withRunOptions(
+      verb(pipeline, 'start <name>', 'start a run of a deployed pipeline', 'feitian pipeline start daily --date 2026-01-31 --wait'),
+    ),
   ).answer(startDeployed);
 
-  verb(pipeline, 'list', 'list the deployed pipelines, with their versions and open runs', 'feitian pipeline list').run(onTemporal, list, pipelineTable);
+  verb(pipeline, 'list', 'list the deployed pipelines, with their versions and open runs', 'feitian pipeline list').run(
+    onTemporal,
+    list,
+    pipelineTable,
+  );
 
-  verb(pipeline, 'remove <name>', 'remove the worker and the schedule of a pipeline; its outputs stay', 'feitian pipeline remove daily').run(
-    onTemporal, removePipeline, ({ name }) => `${name} is removed`);
+  verb(
+    pipeline,
+    'remove <name>',
+    'remove the worker and the schedule of a pipeline; its outputs stay',
+    'feitian pipeline remove daily',
+  ).run(onTemporal, removePipeline, ({ name }) => `${name} is removed`);
 
   registerKeep(pipeline, 'pipeline', STOP_MS_MAX, async () => (await import('../../pipelines/host.ts')).startHost);
 }
@@ -54,5 +77,5 @@ async function list({ client }: Temporal, { dir }: VerbOptions): Promise<ListedP
 function pipelineTable(pipelines: ListedPipeline[]): string {
   if (pipelines.length === 0) return 'no pipelines are deployed';
   const rows = pipelines.map(({ name, current = '', open, draining }) => [name, current, String(open.length), draining.join(', ')]);
-  return formatTable([['PIPELINE', 'VERSION', 'OPEN RUNS', 'DRAINING'], ...rows]);
+  return renderTable(['pipeline', 'version', 'open runs', 'draining'], rows);
 }

@@ -60,7 +60,8 @@ export async function readPipeline(entry: string, cluster: ClusterInfo): Promise
 export const shortHash = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 16);
 
 export function assertName(name: string): void {
-  if (!NAME.test(name)) throw new UsageError(`"${name}" is no name of a pipeline; "config.name" has 1 to 31 lowercase letters, digits and "-"`);
+  if (!NAME.test(name))
+    throw new UsageError(`"${name}" is no name of a pipeline; "config.name" has 1 to 31 lowercase letters, digits and "-"`);
 }
 
 export function assertValid(document: JsonObject): void {

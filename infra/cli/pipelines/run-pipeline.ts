@@ -9,7 +9,14 @@ import { temporalConfig, withTemporal } from '../../connect/temporal.ts';
 import { describeFailure } from '../../temporal/failure.ts';
 import { lastProgress } from '../../temporal/follow-workflow.ts';
 import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
-import { printStarted, type StartOptions, shortId, startAndFollow, startedWorkflowOf, startWorkflow } from '../../temporal/start-workflow.ts';
+import {
+  printStarted,
+  type StartOptions,
+  shortId,
+  startAndFollow,
+  startedWorkflowOf,
+  startWorkflow,
+} from '../../temporal/start-workflow.ts';
 import { print, printJson, SilentFailure, say } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { followJob, jobStatus } from '../fuxi/follow-job.ts';
@@ -58,7 +65,11 @@ function documentOfRun(given: JsonObject, options: RunOptions): JsonObject {
   return document;
 }
 
-async function startRun(client: Client, cluster: ClusterInfo, { document, source }: PreparedJob): Promise<WorkflowHandleWithFirstExecutionRunId> {
+async function startRun(
+  client: Client,
+  cluster: ClusterInfo,
+  { document, source }: PreparedJob,
+): Promise<WorkflowHandleWithFirstExecutionRunId> {
   const options = { staticSummary: document.name as string, memo: { source } };
   return startWorkflow(client, JOB_WORKFLOW_TYPE, newJobId(document), await withUser(document, cluster, false), options);
 }

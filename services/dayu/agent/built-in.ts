@@ -16,5 +16,9 @@ export function builtInLaunchOf(config: RoleConfig, agentEnv: NodeJS.ProcessEnv)
   const passed = Object.entries(agentEnv).flatMap(([name, value]) =>
     value === undefined || OWN_SETTING.test(name) ? [] : [[name, value]],
   );
-  return { command: [process.execPath, PROGRAM], environment: { ...Object.fromEntries(passed), [BUILT_IN_CONFIG]: given }, temporal: JSON.stringify(config.temporal) };
+  return {
+    command: [process.execPath, PROGRAM],
+    environment: { ...Object.fromEntries(passed), [BUILT_IN_CONFIG]: given },
+    temporal: JSON.stringify(config.temporal),
+  };
 }

@@ -1,7 +1,7 @@
 /** Derives an application's desired release from the table of rollouts, so that it survives the loss of all placements (node assignments). */
 import { and, desc, eq, gte, inArray, like, not, or, sql } from 'drizzle-orm';
 import type { Queryable } from '../../base/database.ts';
-import { isKeeperRole,  type Application, type Desired, NOT_REMOVED } from '../contract.ts';
+import { type Application, type Desired, isKeeperRole, NOT_REMOVED } from '../contract.ts';
 import { AUTOMATIC_ID, AUTOMATIC_USER } from '../core/automatic-rollouts.ts';
 import { isRemovalUnfinished } from '../core/instances.ts';
 import { rollouts } from '../tables.ts';
