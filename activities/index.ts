@@ -41,6 +41,7 @@ import { createCompareLoads } from './fuxi/compare-loads.ts';
 import { createExchange } from './fuxi/exchange.ts';
 import { createFindLoadNotes } from './fuxi/find-load-notes.ts';
 import { createForecastJob } from './fuxi/forecast-job.ts';
+import { createTriggerActivities } from './fuxi/input-changes.ts';
 import { createIndexOutputs } from './fuxi/keep-outputs.ts';
 import { createLoadTaskTable } from './fuxi/load-task-table.ts';
 import { withMaskedFailures } from './fuxi/mask-secrets.ts';
@@ -104,6 +105,7 @@ export function createActivities(
     checkAfter: createCheckAfter(services),
     recordJob: createRecordJob(services),
     ...createScheduleActivities(services),
+    ...createTriggerActivities(services),
     checkExpand: createCheckExpand(services),
     applicationsOn: createApplicationsOn(services),
     addNode: createAddNode(services),

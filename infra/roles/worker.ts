@@ -9,6 +9,7 @@ import { DAYU_AGENT_SERVICE, DAYU_MASTER_SERVICE, dayuAgentService, dayuMasterSe
 import { FEITIAN_QUEUE, FUXI_MASTER_SERVICE } from '../../services/fuxi/contract.ts';
 import { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
 import { createSqlPlanner } from '../../services/fuxi/sql/plan-sql.ts';
+import { lineageClient } from '../../services/lineage/client.ts';
 import { createFindUnchangedLoad } from '../../services/lineage/unchanged-load.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
 import { createSqlTables, createTaskCutter, nameJobTables } from '../../services/odps/client.ts';
@@ -46,6 +47,7 @@ import { readScheduleFields } from '../temporal/schedule-fields.ts';
 import { startRemedies } from '../temporal/start-remedies.ts';
 import { traceActivities } from '../temporal/trace.ts';
 import { startWantedRepairs } from '../temporal/wanted-repairs.ts';
+import { startWatchingInputs } from '../temporal/watch-inputs.ts';
 import { workflowBundle } from '../workflow-bundle.ts';
 import { lineageStorage } from './lineage-storage.ts';
 import { createNodeProvider } from './node-provider.ts';
@@ -90,42 +92,38 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const sharedDirectories = config.sharedDirectories ?? [];
   const storage = { pangu, objects: async () => connectObjects(clusterConnection.kuafu, cluster) };
   const database = config.databaseUrl === undefined ? undefined : openDatabase(config.databaseUrl, { connectionsMax: 2 });
-  const worker = await createWorker(
-    connection,
-    temporal.namespace,
-    bundle,
-    createActivities({
-      pangu,
-      sharedFiles: new SharedFiles(sharedDirectories),
-      sql: createSqlPlanner(storage, sharedDirectories, nameJobTables),
-      secrets: connectSecrets(clusterConnection.kuafu, cluster),
-      cutTask: createTaskCutter(storage, sharedDirectories),
-      sqlTables: createSqlTables({ db: database?.db, pangu, dataDir: join(config.dataDir, 'loads') }),
-      findUnchangedLoad: createFindUnchangedLoad(database?.db, lineageStorage),
-      fuxiMaster,
-      dayuMaster,
-      dayuAgent: (node) => clusterConnection.kuafu.service(dayuAgentService, `nuwa://${cluster}/${DAYU_AGENT_SERVICE}/${node}`),
-      ossFiles: clusterConnection.kuafu.service(ossFilesService, `nuwa://${cluster}/${OSS_SERVICE}/`),
-      ossWork,
-      otsWork: clusterConnection.kuafu.service(otsWorkService, `nuwa://${cluster}/${OTS_SERVICE}/`),
-      odps: clusterConnection.kuafu.service(odpsService, `nuwa://${cluster}/${ODPS_SERVICE}/`),
-      shennong,
-      schedules: {
-        fieldsOf: (scheduleId, timezone) => readScheduleFields(client, scheduleId, timezone),
-        hasStarted: async (workflowId) => (await runStatus(client, workflowId)) !== undefined,
-      },
-      supervised: launcherProcesses(process.env.FEITIAN_DIR),
-      backupSources,
-      flushDatabaseLogs: () => flushDatabaseWal({ ...clusterConnection, log }),
-      withClonedDisks: (set, readTables) => withClonedDisks({ ...clusterConnection, pangu, log }, set, readTables),
-      kuafu: clusterConnection.kuafu,
-      nuwaServers: config.nuwa,
-      ...nodeServices,
-      ...(submitters ? { submitters } : {}),
-      ...(config.guard ? { pushers: { guard: config.guard, cluster } } : {}),
-      ...(submitters && config.identity ? { jobSigner: config.identity } : {}),
-    }),
-  );
+  const services: Parameters<typeof createActivities>[0] = {
+    pangu,
+    sharedFiles: new SharedFiles(sharedDirectories),
+    sql: createSqlPlanner(storage, sharedDirectories, nameJobTables),
+    secrets: connectSecrets(clusterConnection.kuafu, cluster),
+    cutTask: createTaskCutter(storage, sharedDirectories),
+    sqlTables: createSqlTables({ db: database?.db, pangu, dataDir: join(config.dataDir, 'loads') }),
+    findUnchangedLoad: createFindUnchangedLoad(database?.db, lineageStorage),
+    fuxiMaster,
+    dayuMaster,
+    dayuAgent: (node) => clusterConnection.kuafu.service(dayuAgentService, `nuwa://${cluster}/${DAYU_AGENT_SERVICE}/${node}`),
+    ossFiles: clusterConnection.kuafu.service(ossFilesService, `nuwa://${cluster}/${OSS_SERVICE}/`),
+    ossWork,
+    otsWork: clusterConnection.kuafu.service(otsWorkService, `nuwa://${cluster}/${OTS_SERVICE}/`),
+    odps: clusterConnection.kuafu.service(odpsService, `nuwa://${cluster}/${ODPS_SERVICE}/`),
+    shennong,
+    schedules: {
+      fieldsOf: (scheduleId, timezone) => readScheduleFields(client, scheduleId, timezone),
+      hasStarted: async (workflowId) => (await runStatus(client, workflowId)) !== undefined,
+    },
+    supervised: launcherProcesses(process.env.FEITIAN_DIR),
+    backupSources,
+    flushDatabaseLogs: () => flushDatabaseWal({ ...clusterConnection, log }),
+    withClonedDisks: (set, readTables) => withClonedDisks({ ...clusterConnection, pangu, log }, set, readTables),
+    kuafu: clusterConnection.kuafu,
+    nuwaServers: config.nuwa,
+    ...nodeServices,
+    ...(submitters ? { submitters } : {}),
+    ...(config.guard ? { pushers: { guard: config.guard, cluster } } : {}),
+    ...(submitters && config.identity ? { jobSigner: config.identity } : {}),
+  };
+  const worker = await createWorker(connection, temporal.namespace, bundle, createActivities(services));
   const running = runUntilStopped(worker, log);
   const repairs = startWantedRepairs({ panguMaster: nodeServices.panguMaster, client, log });
   const backups = startReportingBackups({ nuwa: clusterConnection.nuwa, client, log });
@@ -134,6 +132,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     startGuestMaintenance({ nuwa: clusterConnection.nuwa, kuafu: clusterConnection.kuafu, dayuMaster, client, log }),
     startRemedies({ shennong, client, log }),
     startDailyOssWork({ ossWork, client, log }),
+    startWatchingInputs({ services, lineage: lineageClient(clusterConnection.kuafu, cluster), client, log }),
     startCleaningEndedJobs({ pangu, client, log }),
     startCleaningLibraries({ pangu, log }),
     startCleaningFailedJobs({ pangu, log }),

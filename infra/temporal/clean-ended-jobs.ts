@@ -7,6 +7,7 @@ import type { Logger } from '../../services/base/log.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';
 import { FAILED_JOBS_DIRECTORY, JOBS_DIRECTORY, jobDirectory, SENT_PROGRAMS_DIRECTORY } from '../../services/fuxi/contract.ts';
 import { KEPT_DIRECTORY } from '../../services/fuxi/core/kept-outputs.ts';
+import { WATCHED_DIRECTORY } from '../../services/fuxi/trigger-contract.ts';
 import { LIBRARIES_DIRECTORY } from '../../services/libraries/contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 
@@ -14,7 +15,7 @@ const POLL_MS = 15_000;
 /** Number of runs per query to Temporal. */
 const RUNS_AT_ONCE = 50;
 /** Directories in the same parent that do not belong to a run. */
-const NON_RUN_DIRECTORIES = [LIBRARIES_DIRECTORY, KEPT_DIRECTORY, FAILED_JOBS_DIRECTORY, SENT_PROGRAMS_DIRECTORY];
+const NON_RUN_DIRECTORIES = [LIBRARIES_DIRECTORY, KEPT_DIRECTORY, FAILED_JOBS_DIRECTORY, SENT_PROGRAMS_DIRECTORY, WATCHED_DIRECTORY];
 
 export function startCleaningEndedJobs({ pangu, client, log }: { pangu: PanguClient; client: Client; log: Logger }): Loop {
   const round = async (): Promise<void> => {

@@ -6,13 +6,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Client, WorkflowExecutionInfo } from '@temporalio/client';
 import { timetableOf } from '../../services/base/timetable.ts';
-import { backfilledJobId, backfillSchema, FUXI_BACKFILL } from '../../services/fuxi/backfill-contract.ts';
+import { backfilledJobId, backfilledJobs, FUXI_BACKFILL, FUXI_REPAIR } from '../../services/fuxi/backfill-contract.ts';
 import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
 import { dateAndPeriodOf, identityOf, type RunIdentity } from '../../services/fuxi/core/run-identity.ts';
 import { type JobRecord, type JobRunsPort, jobRecordSchema, type LedgerRun } from '../../services/shennong/jobs-contract.ts';
 import { findSchedule, JOB_WORKFLOW_TYPE, type JobSchedule } from './job-schedules.ts';
 import { TERMINATION_REASON } from './paused-work.ts';
-import { OPEN_WORKFLOWS_QUERY, quotedForQuery, workflowInputOf } from './running-workflows.ts';
+import { isRunning, OPEN_WORKFLOWS_QUERY, quotedForQuery, workflowInputOf } from './running-workflows.ts';
 
 const REPORT_WORKFLOW_TYPE = 'fuxiReport';
 /** Size of the input cache. A waiting job polls every few seconds, and the input of a run never changes. */
@@ -31,9 +31,13 @@ export function createJobRuns(client: Client): JobRunsPort {
     async unrecordedRuns(name) {
       // A job has no name until a worker has read its document.
       const ofJob = `WorkflowType = '${JOB_WORKFLOW_TYPE}' AND (FeitianJobName = ${quotedForQuery(name)} OR FeitianJobName IS NULL)`;
-      const query = `${OPEN_WORKFLOWS_QUERY} AND (WorkflowType IN ('${FUXI_BACKFILL}', '${REPORT_WORKFLOW_TYPE}') OR (${ofJob}))`;
+      const query = `${OPEN_WORKFLOWS_QUERY} AND (WorkflowType IN ('${FUXI_BACKFILL}', '${FUXI_REPAIR}', '${REPORT_WORKFLOW_TYPE}') OR (${ofJob}))`;
       const runs: LedgerRun[] = [];
-      for await (const run of client.workflow.list({ query })) runs.push(...runsOf(run, await cachedInputOf(run), name));
+      for await (const run of client.workflow.list({ query })) {
+        // The list lags, and a repair can end with runs that it never started.
+        if (run.type === FUXI_REPAIR && !(await isRunning(client, run.workflowId, run.runId))) continue;
+        runs.push(...runsOf(run, await cachedInputOf(run), name));
+      }
       return runs;
     },
     async *abruptEnds(sinceMs) {
@@ -107,8 +111,8 @@ function runsOf(run: WorkflowExecutionInfo, input: unknown, name: string): Ledge
     const identity = identityOfRun(run, input);
     return identity.name === name ? [{ ...identity, workflowId, runId, outcome: 'running', atMs }] : [];
   }
-  const backfill = backfillSchema.safeParse(input).data;
-  if (backfill?.job.name !== name) return [];
+  const backfill = backfilledJobs(input).find(({ job }) => job.name === name);
+  if (!backfill) return [];
   const identity = identityOfRun(run, { ...backfill.job, date: backfill.dates[0] });
   const timetable = timetableOf(backfill.job as JsonObject);
   return backfill.dates.map((date) => ({

@@ -10,6 +10,9 @@ import { scheduleSchema } from '../../services/fuxi/core/run-fields.ts';
 
 export const JOB_WORKFLOW_TYPE = 'fuxiJob';
 
+/** Begins the note of a schedule with `onChange` that a worker has paused. The reason follows. */
+export const CANNOT_WATCH = "its input can't be watched: ";
+
 const PREFIX = 'job-';
 const OVERLAP_POLICIES = { wait: 'BUFFER_ALL', skip: 'SKIP', cancel: 'CANCEL_OTHER', allow: 'ALLOW_ALL' } as const;
 
@@ -19,9 +22,9 @@ export const jobNameOfSchedule = ({ scheduleId, workflowType }: { scheduleId: st
 
 export const scheduleHandle = (client: Pick<Client, 'schedule'>, name: string): ScheduleHandle => client.schedule.getHandle(PREFIX + name);
 
-/** The cron expression of a job document, which must be valid and have a schedule. */
+/** The cron expression of a job document, which must be valid and have one. */
 export const cronOf = ({ schedule, timezone = 'UTC' }: JsonObject): Cron => ({
-  ...parseCron(scheduleSchema.parse(schedule).cron),
+  ...parseCron(scheduleSchema.parse(schedule).cron!),
   timeZone: canonicalTimeZone(timezone as string),
 });
 
@@ -33,11 +36,11 @@ function canonicalTimeZone(timeZone: string): string {
 
 export function scheduleOptions(document: JsonObject, memo: JsonObject = {}): ScheduleOptions {
   const name = document.name as string;
-  const { overlap, catchUp } = scheduleSchema.parse(document.schedule);
+  const { cron, overlap, catchUp } = scheduleSchema.parse(document.schedule);
   return {
     scheduleId: PREFIX + name,
     // Lists clock changes from last year on, so that a backfill in the Web UI has the right times too.
-    spec: periodCalendars(cronOf(document), new Date().getUTCFullYear() - 1),
+    spec: cron === undefined ? {} : periodCalendars(cronOf(document), new Date().getUTCFullYear() - 1),
     action: {
       type: 'startWorkflow',
       workflowType: JOB_WORKFLOW_TYPE,

@@ -61,6 +61,7 @@ export async function planScheduleChange(
 ): Promise<ScheduleChange & { kept: SkippedRun[] }> {
   const nowMs = Date.now();
   const [old, timetable] = [timetableOf(before.document), timetableOf(document)];
+  if (!timetable.cron) return { leftOut: [], kept: [] };
   const lastMs = lastRunMs(before);
   const change = scheduleChange(old, timetable, nowMs, lastMs > 0 ? old.dateAt(lastMs) : undefined);
   const started = change.leftOut.length > 0 ? await startedDates(client, document, { sinceMs: nowMs - DAY_MS, withScheduled: true }) : [];

@@ -27,3 +27,23 @@ export interface BackfillProgress {
   running: string[];
   failed: string[];
 }
+
+/** The workflow `fuxiRepair` is a backfill of several jobs whose runs depend on each other. */
+export const FUXI_REPAIR = 'fuxiRepair';
+export const BACKFILL_TYPES = [FUXI_BACKFILL, FUXI_REPAIR];
+
+export const repairSchema = z.strictObject({
+  jobs: z.array(z.strictObject({ document: backfillSchema.shape.job, memo: z.record(z.string(), z.unknown()).default({}) })),
+  /** `job` is the name of a document. `after` has the positions of earlier runs that must succeed first. */
+  runs: z.array(z.strictObject({ job: z.string(), date: dateSchema, after: z.array(z.int().min(0)).default([]) })).min(1),
+  atOnce: backfillSchema.shape.atOnce,
+});
+export type Repair = z.output<typeof repairSchema>;
+
+/** The documents and dates in the input of either workflow. */
+export function backfilledJobs(input: unknown): Pick<z.output<typeof backfillSchema>, 'job' | 'dates'>[] {
+  const backfill = backfillSchema.safeParse(input).data;
+  if (backfill) return [backfill];
+  const { jobs = [], runs = [] } = repairSchema.safeParse(input).data ?? {};
+  return jobs.map(({ document }) => ({ job: document, dates: runs.filter(({ job }) => job === document.name).map(({ date }) => date) }));
+}

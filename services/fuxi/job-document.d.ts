@@ -52,7 +52,9 @@ export interface JobDocument {
 
 export interface JobSchedule {
   /** A cron expression, such as `15 2 * * *`. */
-  cron: string;
+  cron?: string;
+  /** In place of `cron`: the job runs when one of these paths or SQL tables has a new version. `true` means all that its tasks read. */
+  onChange?: true | string[];
   /** Policy for a run that is due while the previous run is still going. @default 'wait' */
   overlap?: 'wait' | 'skip' | 'cancel' | 'allow';
   /** How late a missed run may still start. @default '7d' */

@@ -15,6 +15,8 @@ import { eventually } from '../helpers/eventually.ts';
 import { type MailServer, startMailServer } from '../helpers/mail-server.ts';
 import { Page } from '../helpers/page.ts';
 import { feitian } from '../infra/feitian.ts';
+import { repairSuite } from './repair.suite.ts';
+import { triggersSuite } from './triggers.suite.ts';
 
 /** docs/schedules.md */
 let place: string;
@@ -347,3 +349,6 @@ it('`down` says which jobs run', async () => {
   expect(await run('down')).toMatchObject({ code: 0, stderr: expect.stringMatching(/these jobs run, .*: open\n/) });
   expect((await run('health')).code).toBe(1);
 });
+
+describe('repair by day', () => repairSuite(() => test));
+describe('a job with onChange', () => triggersSuite(() => test));

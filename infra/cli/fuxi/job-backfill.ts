@@ -1,4 +1,4 @@
-/** `feitian job schedules backfill`: starts a workflow that runs a scheduled job once for each of its scheduled times in a past period. */
+/** `feitian job backfill`: starts a workflow that runs a scheduled job for past dates: all of them, or those that need a repair. */
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { type Command, InvalidArgumentError } from 'commander';
 import { timetableOf } from '../../../services/base/timetable.ts';
@@ -7,47 +7,107 @@ import {
   BACKFILL_DATES_MAX,
   type BackfillProgress,
   FUXI_BACKFILL,
+  FUXI_REPAIR,
 } from '../../../services/fuxi/backfill-contract.ts';
 import { localTime } from '../../../services/fuxi/core/job-dates.ts';
+import { onTemporal, type Temporal } from '../../connect/temporal.ts';
+import { dailyUnlessTimed, type PeriodState } from '../../repair/periods.ts';
+import type { RepairPlan } from '../../repair/plan-repair.ts';
 import { showProgress } from '../../temporal/follow-workflow.ts';
 import type { JobSchedule } from '../../temporal/job-schedules.ts';
-import { createWaitAndReport, type StartOptions, startAndFollow, startWorkflow, withWaitOptions } from '../../temporal/start-workflow.ts';
-import { UsageError } from '../../terminal/action.ts';
+import {
+  createWaitAndReport,
+  printStarted,
+  type StartOptions,
+  startedWorkflowOf,
+  startWorkflow,
+  withWaitOptions,
+} from '../../temporal/start-workflow.ts';
+import { print, printJson, UsageError } from '../../terminal/action.ts';
+import { ask } from '../../terminal/ask.ts';
 import { LineDisplay } from '../../terminal/progress-display.ts';
 import { formatCount, quantity } from '../../terminal/units.ts';
 import { date, positiveNumber } from '../shared/arguments.ts';
 import { verb } from '../shared/verb.ts';
+import { describePlan, prepareRepair, type RepairOptions } from './job-repair.ts';
 import type { JsonObject } from './job-values.ts';
 import { runnableSchedule } from './runnable-schedule.ts';
 
-interface BackfillOptions extends StartOptions {
-  from: string;
-  to: string;
-  atOnce: number;
+interface BackfillOptions extends StartOptions, RepairOptions {
+  yes?: boolean;
+  dryRun?: boolean;
 }
 
-export function registerBackfill(schedules: Command): void {
+const REPAIRED_STATES: readonly PeriodState[] = ['failed', 'missing', 'stale', 'unknown'];
+
+/** Both `job` and `job schedules` have this verb. */
+export function registerBackfill(parent: Command): void {
+  const command = parent.name() === 'job' ? 'feitian job backfill' : 'feitian job schedules backfill';
   withWaitOptions(
     verb(
-      schedules,
+      parent,
       'backfill <job>',
-      'run a job for each time of its schedule on past days, the oldest first; `job cancel` ends it',
-      'feitian job schedules backfill report --from 2026-01-01 --to 2026-01-30 --at-once 3 --watch',
+      'run a job for each time of its schedule on past days, the oldest first, or repair some of them; `job cancel` ends it',
+      `${command} report --from 2026-01-01 --to 2026-01-30 --at-once 3 --watch`,
+      `${command} report --only failed,missing,stale --downstream`,
     ),
   )
-    .requiredOption('--from <date>', 'the first day, or a time such as 2026-01-31T02:15', date)
-    .requiredOption('--to <date>', 'the last day or time', date)
+    .option('--from <date>', 'the first day, or a time such as 2026-01-31T02:15 (default with --only: that of its first run)', date)
+    .option('--to <date>', 'the last day or time (default with --only: today)', date)
+    .option('--only <states>', `only the periods in these states, with commas: ${REPAIRED_STATES.join(', ')}`, states)
+    .option('--downstream', 'also run the periods of scheduled jobs that depend on them')
+    .option('--dry-run', 'only print what would run')
+    .option('--yes', 'with --only or --downstream: start without asking')
     .option('--at-once <n>', 'how many jobs run at the same time', atOnce, 1)
-    .answer((name: string, options: BackfillOptions) =>
-      startAndFollow(
-        options,
-        async (client, cluster) => {
-          const schedule = await runnableSchedule({ client, cluster }, name);
-          return startBackfill(client, schedule, pastDates(schedule.document, options), options.atOnce);
-        },
-        { waitAndReport: untilBackfillEnds },
-      ),
-    );
+    .run(onTemporal, (temporal, name: string, options: BackfillOptions) => {
+      if (!options.only && !(options.from && options.to)) throw new UsageError('give the days with --from and --to, or use --only');
+      return (options.only || options.downstream ? repairPeriods : backfillAll)(temporal, name, options);
+    });
+}
+
+async function backfillAll(temporal: Temporal, name: string, options: BackfillOptions): Promise<void> {
+  const schedule = await runnableSchedule(temporal, name);
+  const dates = pastDates(schedule.document, options.from!, options.to!);
+  if (!options.dryRun) return follow(temporal, await startBackfill(temporal.client, schedule, dates, options.atOnce), options);
+  const timetable = dailyUnlessTimed(timetableOf(schedule.document));
+  const runs = dates.map((date) => ({ job: name, period: timetable.periodOf(date), date, why: 'in the range', after: [] }));
+  printPlan({ runs, notes: [] }, options);
+}
+
+async function repairPeriods(temporal: Temporal, name: string, options: BackfillOptions): Promise<void> {
+  const { plan, repair } = await prepareRepair(temporal, name, options);
+  if (options.dryRun || plan.runs.length === 0) return printPlan(plan, options);
+  if (!options.json) printPlan(plan, options);
+  if (!options.yes) {
+    const jobs = quantity(plan.runs.length, 'job');
+    const reply = options.json ? undefined : await ask(`Run ${jobs}? [y/N]`);
+    if (reply === undefined) throw new UsageError(`this would run ${jobs}; add --yes to start, or --dry-run to see the plan`);
+    if (!/^y(es)?$/.test(reply)) throw new Error('nothing was started');
+  }
+  await follow(temporal, await startAlone(temporal.client, FUXI_REPAIR, name, repair), options, plan);
+}
+
+const printPlan = (plan: RepairPlan, { json }: BackfillOptions): void => (json ? printJson(plan) : print(describePlan(plan)));
+
+async function follow(
+  temporal: Temporal,
+  handle: WorkflowHandleWithFirstExecutionRunId,
+  options: StartOptions,
+  plan?: RepairPlan,
+): Promise<void> {
+  const started = { ...startedWorkflowOf(temporal.cluster, handle), ...plan };
+  const waits = options.wait || options.watch;
+  if (!(waits && options.json)) printStarted(started, options);
+  if (waits) await untilBackfillEnds(handle, started, options, temporal);
+}
+
+/** A schedule's backfills share one id, because two at a time would break both the order and the concurrency limit. */
+function startAlone(client: Client, type: string, name: string, input: object, memo = {}): Promise<WorkflowHandleWithFirstExecutionRunId> {
+  const id = `backfill-${name}`;
+  return startWorkflow(client, type, id, input, { memo }).catch((error: Error) => {
+    if (error.name !== 'WorkflowExecutionAlreadyStartedError') throw error;
+    throw new Error(`a backfill of ${name} is running; wait for it with: feitian job watch ${id}`, { cause: error });
+  });
 }
 
 export async function startBackfill(
@@ -56,16 +116,16 @@ export async function startBackfill(
   dates: string[],
   atOnce: number,
 ): Promise<WorkflowHandleWithFirstExecutionRunId> {
-  // One id per schedule: two concurrent backfills would break both the order and the concurrency limit.
-  const id = `backfill-${name}`;
-  const handle = await startWorkflow(client, FUXI_BACKFILL, id, { job, dates, atOnce }, { memo: described.action.memo ?? {} }).catch(
-    (error: Error) => {
-      if (error.name !== 'WorkflowExecutionAlreadyStartedError') throw error;
-      throw new Error(`a backfill of ${name} is running; wait for it with: feitian job watch ${id}`, { cause: error });
-    },
-  );
+  const handle = await startAlone(client, FUXI_BACKFILL, name, { job, dates, atOnce }, described.action.memo);
   process.stderr.write(`feitian: ${quantity(dates.length, 'job')}, from ${dates[0]} to ${dates.at(-1)}\n`);
   return handle;
+}
+
+function states(text: string, before: readonly PeriodState[] = []): PeriodState[] {
+  const given = text.split(',') as PeriodState[];
+  if (!given.every((state) => REPAIRED_STATES.includes(state)))
+    throw new InvalidArgumentError(`Expected some of ${REPAIRED_STATES.join(',')}.`);
+  return [...before, ...given];
 }
 
 function atOnce(text: string): number {
@@ -73,11 +133,11 @@ function atOnce(text: string): number {
   return positiveNumber(text);
 }
 
-function pastDates(job: JsonObject, { from, to }: BackfillOptions): string[] {
+function pastDates(job: JsonObject, from: string, to: string): string[] {
   const now = localTime(job.timezone, Date.now());
   if (from.slice(0, to.length) > to) throw new UsageError('--from is after --to');
   if (to > now) throw new UsageError(`--to is in the future: it is ${now}`);
-  const dates = timetableOf(job)
+  const dates = dailyUnlessTimed(timetableOf(job))
     .dates(from, to, BACKFILL_DATES_MAX)
     .filter((each) => each <= now);
   if (dates.length === 0) throw new UsageError(`the schedule of ${job.name} has no past time on these days`);

@@ -2,14 +2,20 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { type Command, Option } from 'commander';
 import { timetableOf } from '../../../services/base/timetable.ts';
+import type { Job } from '../../../services/fuxi/core/job.ts';
 import { describeParameters, OVERLAPS } from '../../../services/fuxi/core/run-fields.ts';
+import { onChangeOf, watchedDays } from '../../../services/fuxi/core/watched-inputs.ts';
+import { triggerId } from '../../../services/fuxi/trigger-contract.ts';
 import { groupsAbove } from '../../../services/shennong/core/job-message.ts';
 import { readClusterFile, withClusterConnection } from '../../connect/cluster.ts';
 import { shennongOf } from '../../connect/shennong.ts';
 import { onTemporal, type Temporal, withTemporal } from '../../connect/temporal.ts';
+import { withSources } from '../../repair/sources.ts';
+import { watchProblem } from '../../repair/watch-problem.ts';
 import {
   applySchedule,
   findSchedule,
+  JOB_WORKFLOW_TYPE,
   type JobSchedule,
   jobSchedules,
   lastRunMs,
@@ -17,7 +23,7 @@ import {
   timesWithoutRun,
 } from '../../temporal/job-schedules.ts';
 import { isPausedByRestore, resumeSchedule } from '../../temporal/paused-work.ts';
-import { runStatus } from '../../temporal/running-workflows.ts';
+import { hasEnded, quotedForQuery, runStatus } from '../../temporal/running-workflows.ts';
 import { planScheduleChange } from '../../temporal/skipped-runs.ts';
 import { type StartOptions, startAndFollow, withWaitOptions } from '../../temporal/start-workflow.ts';
 import { say, UsageError, withNpxPrefix } from '../../terminal/action.ts';
@@ -105,7 +111,7 @@ export function registerSchedules(job: Command): void {
     async (temporal, name: string) => {
       const schedule = await runnableSchedule(temporal, name);
       if (!schedule.described.state.paused) return scheduleView(schedule);
-      if (isPausedByRestore(schedule.described.state)) say(`feitian: ${SKIPPED_RUNS_NOTICE}`);
+      if (isPausedByRestore(schedule.described.state) && !onChangeOf(schedule.document)) say(`feitian: ${SKIPPED_RUNS_NOTICE}`);
       else await reportSkippedRuns(temporal.client, schedule);
       await resumeSchedule(temporal.client, schedule.described.scheduleId);
       return scheduleView((await findSchedule(temporal.client, name))!);
@@ -149,6 +155,7 @@ export async function applyJob(sent: PreparedJob, options: VerbOptions): Promise
     const name = sent.document.name as string;
     const before = await findSchedule(client, name);
     if (before) await assertMayControl(cluster, `the schedule of ${name}`, before.document);
+    if (onChangeOf(sent.document)) await assertWatchable(client, dir, sent.document);
     const { leftOut = [], repeated, kept = [] } = before ? await planScheduleChange(client, before, sent.document) : {};
     // If the schedule is paused, report its skipped runs now, because Temporal cannot list the old schedule's times after the change.
     if (before?.described.state.paused) await reportSkippedRuns(client, before);
@@ -163,6 +170,15 @@ export async function applyJob(sent: PreparedJob, options: VerbOptions): Promise
   });
   await warnIfNoRecipients(dir, sent.document);
   return scheduleView(applied);
+}
+
+function assertWatchable(client: Client, dir: string, document: JsonObject): Promise<void> {
+  return withSources(client, dir, async ({ jobAt }) => {
+    const jobs: Job[] = [];
+    for (const day of watchedDays(document, Date.now())) jobs.push(await jobAt(document, day));
+    const problem = watchProblem(document, jobs);
+    if (problem) throw new UsageError(`${document.name} is not applied: ${problem}`);
+  });
 }
 
 async function offerBackfill(client: Client, schedule: JobSchedule, dates: string[], { json }: VerbOptions): Promise<void> {
@@ -192,11 +208,18 @@ async function reportSkippedRuns(client: Client, schedule: JobSchedule): Promise
 
 async function list(client: Client): Promise<ScheduleView[]> {
   const shown = (await jobSchedules(client)).map(async (schedule) => {
-    const id = schedule.described.info.recentActions.at(-1)?.action.workflow.workflowId;
+    const id = await lastRunId(client, schedule);
     if (id === undefined) return scheduleView(schedule);
     return { ...scheduleView(schedule), last: { id, status: (await runStatus(client, id))?.toLowerCase() ?? 'unknown' } };
   });
   return Promise.all(shown);
+}
+
+async function lastRunId(client: Client, { name, document, described }: JobSchedule): Promise<string | undefined> {
+  if (!onChangeOf(document)) return described.info.recentActions.at(-1)?.action.workflow.workflowId;
+  const query = `WorkflowType = '${JOB_WORKFLOW_TYPE}' AND FeitianJobName = ${quotedForQuery(name)}`;
+  for await (const { workflowId } of client.workflow.list({ query, pageSize: 1 })) return workflowId;
+  return undefined;
 }
 
 /** Triggers a run through the schedule, so that its overlap policy applies. */
@@ -205,6 +228,8 @@ async function runNow(temporal: Temporal, name: string): Promise<WorkflowHandleW
   const [running] = info.runningActions;
   if (running && (policies.overlap === 'BUFFER_ALL' || policies.overlap === 'SKIP'))
     throw new Error(`a run of ${name} has not ended; see it with: feitian job watch ${running.workflow.workflowId}`);
+  if (!hasEnded(await runStatus(temporal.client, triggerId(name))))
+    throw new Error(`a run of ${name} has not ended; see: feitian job days ${name}`);
   const handle = scheduleHandle(temporal.client, name);
   await handle.trigger(policies.overlap);
   for (const untilMs = performance.now() + WAIT_MS_MAX; performance.now() < untilMs; await delay(100)) {

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import type { Client } from '@temporalio/client';
 import type { Command } from 'commander';
-import { FUXI_BACKFILL } from '../../../services/fuxi/backfill-contract.ts';
+import { BACKFILL_TYPES, backfilledJobs } from '../../../services/fuxi/backfill-contract.ts';
 import type { Decision } from '../../../services/fuxi/contract.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { warnUnreachable } from '../../connect/dayu.ts';
@@ -16,8 +16,9 @@ import { type VerbOptions, verb } from '../shared/verb.ts';
 import { attemptLogs } from './attempt-logs.ts';
 import { jobDocumentOf, requireJob } from './existing-job.ts';
 import { followJob, jobStatus } from './follow-job.ts';
-import { untilBackfillEnds } from './job-backfill.ts';
+import { registerBackfill, untilBackfillEnds } from './job-backfill.ts';
 import { registerControlVerbs } from './job-control.ts';
+import { registerDays } from './job-days.ts';
 import { registerInit } from './job-init.ts';
 import { type JobFilter, jobTable, listJobs } from './job-list.ts';
 import { registerNotify } from './job-notify.ts';
@@ -25,7 +26,6 @@ import { registerPlan } from './job-plan.ts';
 import { registerSchedules } from './job-schedules.ts';
 import { registerSubmit } from './job-submit.ts';
 import { traceJob } from './job-trace.ts';
-import type { JsonObject } from './job-values.ts';
 import { describeStatus } from './job-view.ts';
 import { assertMayControl } from './may-control.ts';
 import { type Trace, tracePage } from './trace-page.ts';
@@ -75,8 +75,8 @@ export function register(program: Command): void {
   verb(job, 'watch <id>', 'show how a job goes until it has ended; exit code 1 if it failed', 'feitian job watch wordcount-1a2b3c').run(
     onTemporal,
     async ({ client, cluster }, id: string, options: VerbOptions) => {
-      const { type } = await requireJob(client, id, [JOB_WORKFLOW_TYPE, FUXI_BACKFILL]);
-      const waitAndReport = type === FUXI_BACKFILL ? untilBackfillEnds : followJob.waitAndReport;
+      const { type } = await requireJob(client, id, [JOB_WORKFLOW_TYPE, ...BACKFILL_TYPES]);
+      const waitAndReport = BACKFILL_TYPES.includes(type) ? untilBackfillEnds : followJob.waitAndReport;
       await waitAndReport(client.workflow.getHandle(id), { id }, { ...options, watch: true }, { client, cluster });
     },
   );
@@ -86,10 +86,11 @@ export function register(program: Command): void {
     .run(
       onTemporal,
       async ({ client, cluster }, id: string, { wait }: VerbOptions & { wait?: boolean }) => {
-        const run = await requireJob(client, id, [JOB_WORKFLOW_TYPE, FUXI_BACKFILL]);
+        const run = await requireJob(client, id, [JOB_WORKFLOW_TYPE, ...BACKFILL_TYPES]);
         const { runId, status } = run;
         const document = await jobDocumentOf(client, run);
-        await assertMayControl(cluster, id, run.type === FUXI_BACKFILL ? (document.job as JsonObject) : document);
+        const documents = run.type === JOB_WORKFLOW_TYPE ? [document] : backfilledJobs(document).map(({ job }) => job);
+        for (const each of documents) await assertMayControl(cluster, id, each);
         if (hasEnded(status.name)) throw new Error(`${id} has ended already (${status.name.toLowerCase()})`);
         const handle = client.workflow.getHandle(id);
         const paused = status.name === 'PAUSED' && (await pausedWorkflow(client, id));
@@ -120,6 +121,8 @@ export function register(program: Command): void {
 
   registerControlVerbs(job);
   registerSchedules(job);
+  registerDays(job);
+  registerBackfill(job);
   registerNotify(job);
 
   verb(job, 'logs <id>', 'what attempts wrote to standard error', 'feitian job logs wordcount-1a2b3c --task map --instance 3')

@@ -4,7 +4,7 @@ import { clientSchedules, type JobSchedule, jobSchedules } from '../../temporal/
 import { BUFFER_MAX, isBufferFull, skippedRuns } from '../../temporal/skipped-runs.ts';
 import { formatCount } from '../../terminal/units.ts';
 import type { HealthProblem } from '../shennong/health-checks.ts';
-import { backfillCommand } from './schedule-view.ts';
+import { backfillCommand, scheduleView } from './schedule-view.ts';
 
 /** For `feitian health`: finds scheduled runs that were skipped or wait for the previous run, also in schedules made by other Temporal clients. */
 export async function scheduleProblems(client: Client): Promise<HealthProblem[]> {
@@ -29,6 +29,9 @@ async function problemsOf(
   backfillAdvice: (date: string) => string,
 ): Promise<HealthProblem[]> {
   const { name, described } = schedule;
+  const { problem: why } = scheduleView(schedule);
+  if (why)
+    return [{ problem: `${name} is paused, because ${why}`, advice: `correct and apply it, then: feitian job schedules resume ${name}` }];
   if (described.state.paused) return [];
   if (isBufferFull(schedule))
     return [

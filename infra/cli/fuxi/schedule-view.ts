@@ -1,6 +1,7 @@
 /** Formats job schedules for `feitian job schedules`. `described` is Temporal's description of a schedule. */
 import { localTime } from '../../../services/fuxi/core/job-dates.ts';
-import type { JobSchedule } from '../../temporal/job-schedules.ts';
+import { onChangeOf } from '../../../services/fuxi/core/watched-inputs.ts';
+import { CANNOT_WATCH, type JobSchedule } from '../../temporal/job-schedules.ts';
 import { BUFFER_MAX } from '../../temporal/skipped-runs.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { formatCount, quantity } from '../../terminal/units.ts';
@@ -8,6 +9,10 @@ import { formatCount, quantity } from '../../terminal/units.ts';
 export interface ScheduleView {
   name: string;
   cron: string;
+  /** What the job watches, if it has no `cron`. */
+  onChange?: true | string[] | undefined;
+  /** Why a worker has paused it. */
+  problem?: string;
   timezone: string;
   paused: boolean;
   /** Next run times, in the schedule's time zone. */
@@ -28,6 +33,8 @@ export function scheduleView({ name, document, described: { info, state, raw } }
   return {
     name,
     cron: schedule?.cron ?? '',
+    onChange: onChangeOf(document),
+    ...(state.paused && state.note?.startsWith(CANNOT_WATCH) ? { problem: state.note } : {}),
     timezone,
     paused: state.paused,
     next: state.paused ? [] : info.nextActionTimes.slice(0, NEXT_MAX).map((time) => localTime(timezone, time.getTime())),
@@ -42,18 +49,21 @@ export const backfillCommand = (name: string, from: string, to: string): string 
 
 const readableDate = (date: string): string => date.replace('T', ' ');
 
-export const describeSchedule = ({ name, paused, next, timezone }: ScheduleView): string =>
+export const describeSchedule = ({ name, paused, next, timezone, onChange }: ScheduleView): string =>
   paused
     ? `${name} is paused; go on with: feitian job schedules resume ${name}`
-    : `${name} runs next at ${next.map(readableDate).join(', ')} (${timezone})`;
+    : onChange
+      ? `${name} runs when ${onChange === true ? 'its input' : onChange.join(' or ')} has a version that it has not run for`
+      : `${name} runs next at ${next.map(readableDate).join(', ')} (${timezone})`;
 
 export function scheduleTable(schedules: readonly ScheduleView[]): string {
   if (schedules.length === 0) return 'there are no schedules; make one with: feitian job schedule FILE "15 2 * * *"';
-  const rows = schedules.map(({ name, cron, timezone, paused, next: [next = ''], last }) => [
-    ...[name, cron, timezone, paused ? 'paused' : readableDate(next)],
+  const rows = schedules.map(({ name, cron, onChange, timezone, paused, next: [next = ''], last }) => [
+    ...[name, onChange ? 'on change' : cron, timezone, paused ? 'paused' : readableDate(next)],
     ...[last?.id ?? '', last?.status ?? ''],
   ]);
-  const leftOut = schedules.flatMap(({ name, missed, skipped, dropped }) => [
+  const leftOut = schedules.flatMap(({ name, missed, skipped, dropped, problem }) => [
+    ...(problem ? [`${name} is paused, because ${problem}`] : []),
     ...(missed > 0 ? [`${name} has left out ${quantity(missed, 'run')} that could not start in time`] : []),
     ...(skipped > 0 ? [`${name} has left out ${quantity(skipped, 'run')} because the one before had not ended`] : []),
     ...(dropped > 0 ? [`${name} has left out ${quantity(dropped, 'run')} because ${formatCount(BUFFER_MAX)} were waiting already`] : []),

@@ -56,7 +56,7 @@ export function fillDocument(document: object, values: PlaceholderValues): { fil
 }
 
 const FIELDS_WITH_PLACEHOLDERS =
-  /^(tasks\.[^.]+\.(run\.(command\[\d+\]|sql|options\.to)|(in|out)put(\.path|\.table)?|checks\.sql(\[\d+\])?)|pipes\[\d+\]\.\w+\.filePattern|after\.(jobs|files)\[\d+\])$/;
+  /^(tasks\.[^.]+\.(run\.(command\[\d+\]|sql|options\.to)|(in|out)put(\.path|\.table)?|checks\.sql(\[\d+\])?)|pipes\[\d+\]\.\w+\.filePattern|(after\.(jobs|files)|schedule\.onChange)\[\d+\])$/;
 
 /** Fields that nothing interprets, so they can take any value. */
 const DATA_FIELDS = /^tasks\.[^.]+\.(env\.|(in|out)put\.partition\.|forEach[.[])/;

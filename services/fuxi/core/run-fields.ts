@@ -1,6 +1,7 @@
 /** The fields of a job document that define when it runs, and with which parameters. */
 import { z } from 'zod';
 import { CronError, isTimeZone, parseCron } from '../../base/cron.ts';
+import { DAY_MS, parseMs } from '../../base/units.ts';
 import { localMsOf } from './job-dates.ts';
 
 /** A duration such as `90s`: up to six digits and a unit. The limit is enough for any job, and is meant to suit Temporal's timers. */
@@ -21,14 +22,33 @@ const cronSchema = z.string().superRefine((text, context) => {
   }
 });
 
+const WATCHED_MAX = 50;
+/** Each poll lists the inputs of every watched day. */
+const WATCHED_DAYS_MAX = 62;
+const watchedSchema = z
+  .string()
+  .regex(/^(\/|(pangu|oss|file):\/\/|([^\s./\\"*]+\.)?[^\s./\\"*]+$)/, 'must be a path such as /orders/{date}/*.csv, or a SQL table');
+
 export const OVERLAPS = ['wait', 'skip', 'cancel', 'allow'] as const;
-export const scheduleSchema = z.strictObject({
-  cron: cronSchema,
-  /** Policy for a run that is due while the previous run is still going. */
-  overlap: z.enum(OVERLAPS).default('wait'),
-  /** How late a missed run may still start. */
-  catchUp: timeSchema.default('7d'),
-});
+export const scheduleSchema = z
+  .strictObject({
+    cron: cronSchema.optional(),
+    /** The job runs when one of these files and tables has a new version. `true` means all that it reads. */
+    onChange: z
+      .union([z.literal(true), z.array(watchedSchema).min(1).max(WATCHED_MAX)], 'must be true, or a list of paths and SQL tables')
+      .optional(),
+    /** Policy for a run that is due while the previous run is still going. */
+    overlap: z.enum(OVERLAPS).default('wait'),
+    /** How late a missed run may still start. */
+    catchUp: timeSchema.default('7d'),
+  })
+  .superRefine(({ cron, onChange, overlap, catchUp }, context) => {
+    const refuse = (field: string, message: string): void => context.addIssue({ code: 'custom', path: [field], message });
+    if (onChange === undefined) return cron === undefined ? refuse('cron', 'is missing; a schedule needs it, or "onChange"') : undefined;
+    if (cron !== undefined) refuse('onChange', 'can\'t be combined with "cron"; to wait for input at certain times, use "after"');
+    if (overlap !== 'wait') refuse('overlap', 'must be "wait" with "onChange", so that no change is lost');
+    if (parseMs(catchUp)! > WATCHED_DAYS_MAX * DAY_MS) refuse('catchUp', `must be at most ${WATCHED_DAYS_MAX}d with "onChange"`);
+  });
 
 const AFTER_MAX = 50;
 /** A job reference: `[<quota group>/]<name>[@<date prefix>]`. */
@@ -102,7 +122,8 @@ export function describeAwaitedJob({ group, name, date, parameters }: JobPrerequ
   return `the job ${group === undefined ? '' : `${group}/`}${name} of ${date}${values === '' ? '' : ` (${values})`}`;
 }
 
-export function isSeveralTimesADay(cron: string): boolean {
+export function isSeveralTimesADay(cron: string | undefined): boolean {
+  if (cron === undefined) return false;
   const { hours, minutes } = parseCron(cron);
   return hours.length * minutes.length > 1;
 }

@@ -1,0 +1,105 @@
+/**
+ * Compares the inputs that a job watches with their versions before its last runs. Those are stored in Pangu, so a restore brings them back together
+ * with the data.
+ */
+import { hasCode, ignoreCodes } from '../../services/base/errors.ts';
+import { describeProblems } from '../../services/base/problems.ts';
+import { findFiles, findObjects, hiddenFileTest } from '../../services/datasets/client.ts';
+import { isOssPath } from '../../services/datasets/core/object-path.ts';
+import { isSharedDirectoryPath } from '../../services/datasets/core/shared-path.ts';
+import { versionOf } from '../../services/datasets/files-contract.ts';
+import type { DeclaredInput } from '../../services/fuxi/core/declared-data.ts';
+import { parseJob } from '../../services/fuxi/core/document.ts';
+import type { Job } from '../../services/fuxi/core/job.ts';
+import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
+import { selectFiles } from '../../services/fuxi/core/table-partitions.ts';
+import { watchedDays, watchedInputs } from '../../services/fuxi/core/watched-inputs.ts';
+import { type InputChange, WATCHED_DIRECTORY } from '../../services/fuxi/trigger-contract.ts';
+import { withHeartbeats } from '../heartbeats.ts';
+import { refuse } from './failures.ts';
+import type { InputServices } from './find-input.ts';
+import { hashOf } from './hash.ts';
+import type { FuxiServices } from './services.ts';
+
+export type WatchServices = InputServices & Pick<FuxiServices, 'sql' | 'submitters'>;
+
+const versionsPath = (name: string): string => `${WATCHED_DIRECTORY}/${hashOf(name)}.json`;
+
+export function createTriggerActivities(services: FuxiServices) {
+  return {
+    async findInputChange(document: JsonObject): Promise<InputChange | undefined> {
+      return withHeartbeats(async () => findChange(services, document, await watchedJobs(services, document)));
+    },
+    async storeWatchedVersions(name: string, versions: InputChange['versions']): Promise<void> {
+      const path = versionsPath(name);
+      await services.pangu.writeFile(`${path}.new`, JSON.stringify(versions), { parents: true });
+      await services.pangu.rename(`${path}.new`, path);
+    },
+  };
+}
+
+/** The job for each of the watched days, the oldest first. Failures: InvalidJob, SubmitterUnknown. */
+export async function watchedJobs({ sql, submitters }: WatchServices, document: JsonObject): Promise<Job[]> {
+  if (submitters) throw refuse('SubmitterUnknown', 'this cluster requires signed jobs, and a schedule has no key to sign them');
+  const checked = parseJob(document);
+  if (!checked.ok) throw refuse('InvalidJob', describeProblems(checked.problems));
+  const jobs: Job[] = [];
+  for (const date of watchedDays(document, Date.now())) {
+    const parsed = parseJob({ ...document, date });
+    const linked = parsed.ok ? await sql.link(parsed.job) : parsed;
+    if (!linked.ok) throw refuse('InvalidJob', describeProblems(linked.problems));
+    jobs.push(linked.job);
+  }
+  return jobs;
+}
+
+/** Finds the oldest day whose inputs all exist, and have changed. Failures: InvalidJob. */
+export async function findChange(services: InputServices, document: JsonObject, jobs: readonly Job[]): Promise<InputChange | undefined> {
+  const stored = await services.pangu.readFile(versionsPath(document.name as string)).catch(ignoreCodes('ENOENT'));
+  const before: InputChange['versions'] = stored ? JSON.parse(stored.toString()) : {};
+  // Among days with the same inputs, only the latest runs.
+  const days = new Map(jobs.map((job) => [hashOf(watchedInputs(document, job)), job]));
+  const kept = Object.fromEntries(Object.entries(before).filter(([key]) => days.has(key)));
+  const listings = new Map<string, Promise<string[]>>();
+  const list = (input: DeclaredInput): Promise<string[]> => {
+    const key = JSON.stringify(input);
+    if (!listings.has(key)) listings.set(key, listVersions(services, input));
+    return listings.get(key)!;
+  };
+  for (const [key, job] of days) {
+    const inputs = await Promise.all(watchedInputs(document, job).map(list));
+    const version = hashOf(inputs);
+    if (version === before[key]) continue;
+    // A run that waited for its `after.files` would hold up the other days.
+    const awaited = await Promise.all((job.after?.files ?? []).map((filePattern) => list({ filePattern })));
+    if ([...inputs, ...awaited].every((files) => files.length > 0))
+      return { date: job.date!.slice(0, 10), versions: { ...kept, [key]: version } };
+  }
+  return undefined;
+}
+
+/** The name and version of each file of an input. Empty if the input does not exist yet. */
+async function listVersions(services: InputServices, input: DeclaredInput): Promise<string[]> {
+  try {
+    if ('filePattern' in input) {
+      const isHidden = hiddenFileTest(input.filePattern);
+      const files = (await listFiles(services, input.filePattern)).filter(({ path }) => !isHidden(path));
+      return files.map(({ path, version }) => `${path} ${version}`).sort();
+    }
+    const table = await services.sqlTables.read(input.sqlTable);
+    if (table && 'query' in table) throw refuse('InvalidJob', `${input.sqlTable} is a view; watch its tables instead`);
+    const paths = table ? selectFiles(table, input).map(({ path }) => path) : [];
+    // A table without rows exists, but a partition without rows does not.
+    return table?.partitionedBy.length === 0 ? ['', ...paths.sort()] : paths.sort();
+  } catch (error) {
+    if (hasCode(error, 'ENOENT', 'ENOTDIR', 'NoSuchBucket')) return [];
+    throw hasCode(error, 'EINVAL', 'ENAMETOOLONG', 'InvalidJob') ? refuse('InvalidJob', `an input can't be read: ${error.reason}`) : error;
+  }
+}
+
+async function listFiles({ pangu, ossFiles, sharedFiles }: InputServices, pattern: string): Promise<{ path: string; version: string }[]> {
+  if (isOssPath(pattern)) return findObjects(ossFiles, pattern);
+  if (isSharedDirectoryPath(pattern)) return (await findFiles(sharedFiles, pattern)).map((file) => ({ ...file, version: versionOf(file) }));
+  // A file counts once it is closed. Its id reveals that it was replaced and put back, since a run may have read the bytes in between.
+  return (await findFiles(pangu, pattern)).flatMap(({ path, id, version }) => (version ? { path, version: `${id} ${version}` } : []));
+}

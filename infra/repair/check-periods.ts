@@ -1,0 +1,139 @@
+/** Finds out which of a job's successful periods are stale. Lineage judges their data, and the job's schedule has the present programs. */
+import { isDeepStrictEqual } from 'node:util';
+import { hasCode } from '../../services/base/errors.ts';
+import { declaredOutputs } from '../../services/fuxi/core/declared-data.ts';
+import type { Job } from '../../services/fuxi/core/job.ts';
+import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
+import type { CheckedRecord, Output } from '../../services/lineage/contract.ts';
+import { describeReason } from '../../services/lineage/core/describe-reason.ts';
+import { isStale } from '../../services/lineage/core/freshness.ts';
+import { outputName } from '../../services/lineage/core/locations.ts';
+import { ignoreNotFound } from '../temporal/paused-work.ts';
+import { workflowInputOf } from '../temporal/running-workflows.ts';
+import { append } from './append.ts';
+import type { JobHistory } from './job-history.ts';
+import { outputKey, outputOf } from './outputs.ts';
+import { type Period, ranWith } from './periods.ts';
+import type { Sources } from './sources.ts';
+
+interface Finding {
+  state: 'stale' | 'unknown';
+  reason: string;
+}
+const stale = (reason: string): Finding => ({ state: 'stale', reason });
+const unknown = (reason: string): Finding => ({ state: 'unknown', reason });
+
+export interface JobRecords {
+  byOutput: Map<string, CheckedRecord>;
+  byPeriod: Map<string, CheckedRecord[]>;
+  /** The user may not read some outputs of the job. */
+  isPartial: boolean;
+}
+
+/** Lineage lists the inputs of every record that it returns. */
+const LINEAGE_TIMEOUT_MS = 300_000;
+
+/** Reads the records of all dates, because a run for any date may have replaced an output. */
+export async function readRecords({ lineage }: Sources, { name, quotaGroup, timetable, runs }: JobHistory): Promise<JobRecords> {
+  const found: JobRecords = { byOutput: new Map(), byPeriod: new Map(), isPartial: false };
+  // One month at a time, because the size of a reply is limited.
+  for (const month of new Set(runs.map(({ date }) => date.slice(0, 'yyyy-MM'.length)))) {
+    const request = { job: name, quotaGroup, fromDate: month, toDate: month };
+    const { records, withheld } = await lineage.recordsOfJob(request, { timeoutMs: LINEAGE_TIMEOUT_MS });
+    found.isPartial ||= withheld > 0;
+    for (const record of records) {
+      found.byOutput.set(outputKey(record.output), record);
+      append(found.byPeriod, timetable.periodOf(record.date), record);
+    }
+  }
+  return found;
+}
+
+export async function checkPeriod(sources: Sources, history: JobHistory, records: JobRecords, period: Period): Promise<Period> {
+  if (period.state !== 'done') return period;
+  const { document } = history;
+  const check = !document ? checkData : document.pipeline ? checkPipeline : checkOutputs;
+  const findings = await check({ sources, history, records, period });
+  const state = findings.some((finding) => finding.state === 'stale') ? 'stale' : findings.length > 0 ? 'unknown' : 'done';
+  return { ...period, state, reasons: [...new Set(findings.filter((finding) => finding.state === state).map(({ reason }) => reason))] };
+}
+
+interface Subject {
+  sources: Sources;
+  history: JobHistory;
+  records: JobRecords;
+  period: Period;
+}
+
+const dataFindings = ({ reasons }: CheckedRecord): Finding[] =>
+  reasons.map((reason) => (isStale(reason) ? stale : unknown)(describeReason(reason)));
+
+/** Judges by the outputs that the run has published, where no document names them. */
+function checkData({ history, records, period }: Subject, sinceMs?: number): Finding[] {
+  const isOfRun = (record: CheckedRecord): boolean =>
+    isDeepStrictEqual({ ...record.parameters }, history.parameters) && record.publishedAtMs >= (sinceMs ?? 0);
+  const own = (records.byPeriod.get(period.period) ?? []).filter(isOfRun);
+  if (records.isPartial) return [...own.flatMap(dataFindings), unknown('you may not read all outputs of the job')];
+  return own.length > 0 ? own.flatMap(dataFindings) : [unknown('it has published nothing, or other runs have replaced its outputs')];
+}
+
+/** The document of a period's run, for as long as Temporal keeps its history. */
+async function readRun({ sources: { client }, period: { run } }: Subject): Promise<{ document: JsonObject; startMs: number } | undefined> {
+  const described = await client.workflow.getHandle(run!.workflowId, run!.runId).describe().catch(ignoreNotFound);
+  return described && { document: (await workflowInputOf(client, run!)) as JsonObject, startMs: described.startTime.getTime() };
+}
+
+async function checkPipeline(subject: Subject): Promise<Finding[]> {
+  const run = await readRun(subject);
+  // An earlier run may have taken another branch. No repair would renew what only that one has published.
+  const findings = checkData(subject, run?.startMs);
+  if (!run) return [...findings, unknown('Temporal no longer knows which version of the pipeline ran')];
+  const isCurrent = isDeepStrictEqual(run.document.pipeline, subject.history.document!.pipeline);
+  return isCurrent ? findings : [...findings, stale('another version of the pipeline is deployed')];
+}
+
+/** Compares each output that the schedule's document has for this period with its record. */
+async function checkOutputs({ sources, history, records, period }: Subject): Promise<Finding[]> {
+  const job = await sources.jobAt(history.document!, period.run!.date);
+  const outputs = declaredOutputs(job);
+  if (outputs.length === 0) return [unknown('it publishes nothing, so it has no lineage')];
+  const findings: Finding[] = [];
+  const own: CheckedRecord[] = [];
+  // The catalogue may spell the values of a partition in another way than the document.
+  const partitionLoadedBy = (task: string, { location }: Output): CheckedRecord | undefined =>
+    records.byPeriod
+      .get(period.period)
+      ?.find((record) => record.runId === period.run!.runId && record.task === task && record.output.location === location);
+  for (const declared of outputs) {
+    const output = outputOf(declared);
+    const [name, record] = [outputName(output), records.byOutput.get(outputKey(output)) ?? partitionLoadedBy(declared.task, output)];
+    const madeFor = record && history.timetable.periodOf(record.date);
+    if (!record && records.isPartial) findings.push(unknown(`you may not read the lineage of ${name}`));
+    else if (!record && records.byPeriod.has(period.period) && !output.location.startsWith('file:'))
+      findings.push(stale(`it has not published ${name}`));
+    else if (!record) findings.push(unknown(`${name} has no lineage from this job`));
+    else if (madeFor! > period.period) continue;
+    else if (madeFor !== period.period) findings.push(stale(`${name} has the data of ${madeFor}`));
+    else if (!isDeepStrictEqual({ ...record.parameters }, history.parameters)) findings.push(stale(ranWith(record.parameters)));
+    else if (record.task !== declared.task) findings.push(stale(`${name} now comes from the task ${declared.task}`));
+    else own.push(record);
+  }
+  return [...findings, ...(await programFindings(sources, job, own)), ...own.flatMap(dataFindings)];
+}
+
+async function programFindings(sources: Sources, job: Job, records: readonly CheckedRecord[]): Promise<Finding[]> {
+  try {
+    const present = await sources.programHashes(job);
+    return records
+      .flatMap(({ programs }) => Object.entries(programs))
+      .flatMap(([task, recorded]) => {
+        const hashes = present[task];
+        if (!hashes) return [stale(`the task ${task} was removed`)];
+        const changed = Object.keys({ ...recorded, ...hashes }).filter((name) => recorded[name] !== hashes[name]);
+        return changed.map((name) => stale(`task ${task}: ${name} changed`));
+      });
+  } catch (error) {
+    if (!hasCode(error, 'PermissionDenied', 'EACCES')) throw error;
+    return [unknown('you may not read its programs')];
+  }
+}

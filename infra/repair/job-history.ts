@@ -1,0 +1,88 @@
+/** Reads what Temporal and Shennong know of a job: its schedule and its runs. */
+import type { Client } from '@temporalio/client';
+import { parseCron } from '../../services/base/cron.ts';
+import { Timetable, timetableOf } from '../../services/base/timetable.ts';
+import { formatCount } from '../../services/base/units.ts';
+import { type JsonObject, mentionsDate } from '../../services/fuxi/core/job-dates.ts';
+import { identityOf } from '../../services/fuxi/core/run-identity.ts';
+import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
+import type { Shennong } from '../connect/shennong.ts';
+import { findSchedule } from '../temporal/job-schedules.ts';
+import { UsageError } from '../terminal/action.ts';
+import { addDays, type DateRange, dailyUnlessTimed, PERIODS_MAX, type Period, periodsOf } from './periods.ts';
+
+export interface JobHistory {
+  name: string;
+  quotaGroup: string;
+  parameters: Record<string, string>;
+  /** The present document. Only a job with a schedule has one. */
+  document?: JsonObject;
+  /** When the schedule was made, as a date. */
+  scheduledSince?: string;
+  timetable: Timetable;
+  /** Whether a period without a run is missing. */
+  isPeriodic: boolean;
+  now: string;
+  runs: LedgerRun[];
+}
+
+export interface JobChoice {
+  group?: string | undefined;
+  set?: Record<string, string> | undefined;
+}
+
+/** The quota group and the parameters default to those of the schedule, or else of the latest run. */
+export async function readHistory(
+  { client, shennong }: { client: Client; shennong: Shennong },
+  name: string,
+  { group, set }: JobChoice = {},
+): Promise<JobHistory> {
+  const [found, { runs: all }] = await Promise.all([findSchedule(client, name), shennong.runsOfJob({ name, datePrefix: '' })]);
+  const scheduled = found && identityOf(found.document, { plannedMs: Date.now(), hasParent: false });
+  const model = [...(scheduled ? [scheduled] : []), ...all.toSorted((a, b) => b.atMs - a.atMs)].find(
+    ({ quotaGroup }) => group === undefined || quotaGroup === group,
+  );
+  if (!model) throw new Error(`${name} has no schedule and has never run${group ? ` in the group ${group}` : ''}; see: feitian job list`);
+  const schedule = model === scheduled ? found : undefined;
+  const cron = model.schedule === undefined ? undefined : parseCron(model.schedule);
+  const timetable = dailyUnlessTimed(cron ? new Timetable(cron.timeZone, cron) : timetableOf(schedule?.document ?? {}));
+  const parameters = { ...model.parameters, ...set };
+  return {
+    name,
+    quotaGroup: model.quotaGroup,
+    parameters,
+    ...(schedule && {
+      document: { ...schedule.document, ...(set && { parameters }) },
+      scheduledSince: timetable.dateAt(schedule.described.info.createdAt.getTime()),
+    }),
+    timetable,
+    isPeriodic: cron !== undefined || (schedule ? mentionsDate(schedule.document) : model.isDated),
+    now: timetable.dateAt(Date.now()),
+    runs: all.filter(({ quotaGroup }) => quotaGroup === model.quotaGroup),
+  };
+}
+
+/** By default, a range begins with the job's first run or its schedule, and ends today; without a schedule, with its last run. */
+export function rangeOf({ runs, scheduledSince, now, timetable }: JobHistory, given: Partial<DateRange>): DateRange {
+  const dates = [...runs.map(({ date }) => date), ...(scheduledSince ? [scheduledSince, now] : [])].sort();
+  const to = given.to ?? (given.from && now > dates.at(-1)! ? now : dates.at(-1)!).slice(0, 10);
+  const { hours, minutes } = timetable.cron!;
+  // A repair also reads the day before the range.
+  const earliest = addDays(to, 2 - Math.floor(PERIODS_MAX / (hours.length * minutes.length)));
+  if (given.from !== undefined && given.from.slice(0, to.length) > to)
+    throw new UsageError(`--from is after ${given.to ? '--to' : 'today'}`);
+  return { from: given.from ?? (dates[0]! > earliest ? dates[0]! : earliest), to };
+}
+
+/** The periods as the runs show them. `checkPeriods` finds the stale ones. */
+export function periodsIn(history: JobHistory, range: DateRange): Period[] {
+  const { name, timetable, isPeriodic, now } = history;
+  const dates = isPeriodic ? timetable.dates(range.from, range.to < now ? range.to : now, PERIODS_MAX) : [];
+  if (dates.length > PERIODS_MAX)
+    throw new UsageError(`${name} has more than ${formatCount(PERIODS_MAX)} periods since ${range.from}; give a later --from`);
+  return periodsOf(
+    history,
+    dates.filter((date) => date <= now),
+    range,
+  );
+}

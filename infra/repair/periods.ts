@@ -1,0 +1,72 @@
+/** Divides the time of a job into *periods*, such as days, and tells from its runs how each has gone. */
+import { isDeepStrictEqual } from 'node:util';
+import { dateOf, localMsOf, type Timetable, timetableOf } from '../../services/base/timetable.ts';
+import { DAY_MS } from '../../services/base/units.ts';
+import { describeParameters } from '../../services/fuxi/core/run-fields.ts';
+import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
+import { append } from './append.ts';
+
+export const PERIOD_STATES = ['done', 'failed', 'running', 'missing', 'stale', 'unknown'] as const;
+export type PeriodState = (typeof PERIOD_STATES)[number];
+
+export interface Period {
+  /** A prefix of `date`, such as `2026-01-31`. */
+  period: string;
+  /** The date that a new run gets. */
+  date: string;
+  state: PeriodState;
+  reasons: string[];
+  /** The run that counts. */
+  run?: LedgerRun;
+}
+
+/** Days or times. Both are included. */
+export interface DateRange {
+  from: string;
+  to: string;
+}
+
+export const isInRange = (date: string, { from, to }: DateRange): boolean => date >= from && date.slice(0, to.length) <= to;
+export const addDays = (date: string, days: number): string => dateOf(localMsOf(date) + days * DAY_MS).slice(0, 10);
+
+/** More than a year of an hourly job. */
+export const PERIODS_MAX = 10_000;
+
+/** The periods of a job without times are days. */
+export const dailyUnlessTimed = (timetable: Timetable): Timetable =>
+  timetable.cron ? timetable : timetableOf({ timezone: timetable.timezone, schedule: { cron: '@daily' } });
+
+/** @param expected the dates that should have a run @param runs those of one quota group */
+export function periodsOf(
+  { timetable, runs, parameters }: { timetable: Timetable; runs: readonly LedgerRun[]; parameters: object },
+  expected: readonly string[],
+  range: DateRange,
+): Period[] {
+  const dates = new Map(expected.map((date) => [timetable.periodOf(date), date]));
+  const runsByPeriod = new Map<string, LedgerRun[]>();
+  for (const run of runs.toSorted((a, b) => b.atMs - a.atMs)) {
+    const period = timetable.periodOf(run.date);
+    if (!dates.has(period) && isInRange(run.date, range)) dates.set(period, run.date);
+    append(runsByPeriod, period, run);
+  }
+  return [...dates.keys()]
+    .sort()
+    .map((period) => ({ period, date: dates.get(period)!, ...stateOf(runsByPeriod.get(period) ?? [], parameters) }));
+}
+
+/** @param all the runs of one period, the newest first */
+function stateOf(all: readonly LedgerRun[], parameters: object): Omit<Period, 'period' | 'date'> {
+  const runs = all.filter((run) => isDeepStrictEqual({ ...run.parameters }, { ...parameters }));
+  const ended = runs.filter(({ outcome }) => outcome !== 'running' && outcome !== 'queued');
+  // A backfill lists its runs until it ends, and Temporal's list of running jobs lags.
+  const open = runs.filter(({ workflowId, atMs }) => !ended.some((run) => run.workflowId === workflowId && run.atMs >= atMs));
+  const running = open.find(({ outcome }) => outcome === 'running') ?? open[0];
+  if (running) return { state: 'running', reasons: running.outcome === 'queued' ? ['it waits for its turn'] : [], run: running };
+  const [run] = ended;
+  if (run)
+    return { state: run.outcome === 'done' ? 'done' : 'failed', reasons: run.outcome === 'cancelled' ? ['it was cancelled'] : [], run };
+  const other = all.find(({ outcome }) => outcome === 'done');
+  return other ? { state: 'stale', reasons: [ranWith(other.parameters)], run: other } : { state: 'missing', reasons: [] };
+}
+
+export const ranWith = (parameters: object): string => `it ran with ${describeParameters(parameters) || 'no parameters'}`;

@@ -1,0 +1,49 @@
+/** What a command asks in order to judge the periods of jobs. It asks with its user's rights. */
+import type { Client } from '@temporalio/client';
+import { describeProblems } from '../../services/base/problems.ts';
+import { parseJob } from '../../services/fuxi/core/document.ts';
+import type { Job } from '../../services/fuxi/core/job.ts';
+import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
+import type { Fingerprints } from '../../services/fuxi/core/planned-job.ts';
+import { type LineageClient, lineageClient } from '../../services/lineage/client.ts';
+import { usePangu, withClusterConnection } from '../connect/cluster.ts';
+import { type Shennong, shennongOf } from '../connect/shennong.ts';
+
+export interface Sources {
+  client: Client;
+  shennong: Shennong;
+  lineage: LineageClient;
+  /** Parses a document for a date, and links its queries. */
+  jobAt(document: JsonObject, date: string): Promise<Job>;
+  programHashes(job: Job): Promise<Record<string, Fingerprints>>;
+}
+
+export async function withSources<T>(client: Client, dir: string, use: (sources: Sources) => Promise<T>): Promise<T> {
+  // Imported lazily, since the other verbs of `job` need none of these.
+  const { jobProgramHashes } = await import('../../activities/fuxi/program-hashes.ts');
+  const { openDatabase } = await import('../../services/datasets/duckdb/database.ts');
+  const { linkQueries } = await import('../../services/fuxi/sql/link-queries.ts');
+  const { nameJobTables } = await import('../../services/odps/stages/name-job-tables.ts');
+  let database: Awaited<ReturnType<typeof openDatabase>> | undefined;
+  const connect = async () => {
+    database ??= await openDatabase({ threads: 1, memoryMiB: 64, directories: [], spillDirectory: '' });
+    return { connection: database.connection, close: () => {} };
+  };
+  const jobAt = async (document: JsonObject, date: string): Promise<Job> => {
+    const parsed = parseJob({ ...document, date });
+    const linked = parsed.ok ? await linkQueries(parsed.job, nameJobTables, connect) : parsed;
+    if (!linked.ok) throw new Error(`the schedule of ${document.name} has mistakes; apply it again: ${describeProblems(linked.problems)}`);
+    return linked.job;
+  };
+  return withClusterConnection(dir, (connection) =>
+    usePangu(connection, (pangu) =>
+      use({
+        client,
+        shennong: shennongOf(connection),
+        lineage: lineageClient(connection.kuafu, connection.cluster.name),
+        jobAt,
+        programHashes: (job) => jobProgramHashes(pangu, job),
+      }),
+    ),
+  ).finally(() => database?.close());
+}

@@ -1,0 +1,17 @@
+/** The workflow `fuxiTrigger` takes a document with `schedule.onChange`, and runs it once if an input has a new version. */
+import { JOBS_DIRECTORY } from './contract.ts';
+
+/** Has a file for each job, with the `versions` that it has run for. */
+export const WATCHED_DIRECTORY = `${JOBS_DIRECTORY}/watched`;
+
+export const FUXI_TRIGGER = 'fuxiTrigger';
+
+/** A job has one trigger at a time, whichever worker starts it. */
+export const triggerId = (name: string): string => `trigger-${name}`;
+
+export interface InputChange {
+  /** The day that the job runs for. */
+  date: string;
+  /** What to store once it has run: hashes of the inputs' versions, by a hash of the inputs' names. */
+  versions: Record<string, string>;
+}

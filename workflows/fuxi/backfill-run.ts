@@ -1,0 +1,72 @@
+/** What `fuxiBackfill` and `fuxiRepair` share: starting a job for a date, the progress, and the outcome. */
+import {
+  ApplicationFailure,
+  CancellationScope,
+  CancelledFailure,
+  ChildWorkflowCancellationType,
+  executeChild,
+  ParentClosePolicy,
+  setCurrentDetails,
+  setHandler,
+} from '@temporalio/workflow';
+import { codeBlock } from '../../services/base/code-block.ts';
+import { type BackfillProgress, backfilledJobId } from '../../services/fuxi/backfill-contract.ts';
+import { progressQuery } from '../long-work.ts';
+
+/** Maximum number of failed jobs listed in a message. */
+const NAMED_MAX = 20;
+
+export const isCancelled = (): boolean => CancellationScope.current().consideredCancelled;
+
+export class BackfillRun {
+  readonly progress: BackfillProgress;
+
+  constructor(dates: number) {
+    this.progress = { startedAtMs: Date.now(), dates, done: 0, running: [], failed: [] };
+    setHandler(progressQuery, () => this.progress, { description: 'How many jobs are done, and which run or have failed' });
+  }
+
+  /** @returns whether the job has succeeded */
+  async runJob(job: { name: string }, date: string, memo: Record<string, unknown>): Promise<boolean> {
+    const { progress } = this;
+    const workflowId = backfilledJobId(job.name, date);
+    progress.running.push(workflowId);
+    this.#show();
+    try {
+      await executeChild('fuxiJob', {
+        workflowId,
+        // Drop the deadline (`due`), which makes no sense for a past date.
+        args: [{ ...job, date, due: undefined }],
+        memo,
+        parentClosePolicy: ParentClosePolicy.REQUEST_CANCEL,
+        cancellationType: ChildWorkflowCancellationType.WAIT_CANCELLATION_COMPLETED,
+        staticSummary: job.name,
+      });
+      progress.done++;
+      return true;
+    } catch {
+      progress.failed.push(workflowId);
+      return false;
+    } finally {
+      progress.running = progress.running.filter((id) => id !== workflowId);
+    }
+  }
+
+  /** Throws unless all jobs have succeeded. */
+  end(): BackfillProgress {
+    const { dates, done, failed } = this.progress;
+    this.#show();
+    if (isCancelled()) throw new CancelledFailure('the backfill was cancelled');
+    if (failed.length === 0) return this.progress;
+    const blocked = dates - done - failed.length;
+    const others = blocked > 0 ? `; ${blocked} more depended on them, and did not run` : '';
+    const message = `${failed.length} of ${dates} jobs did not succeed: ${failed.slice(0, NAMED_MAX).join(', ')}${others}`;
+    throw ApplicationFailure.create({ nonRetryable: true, type: 'JobsFailed', message });
+  }
+
+  #show(): void {
+    const { dates, done, running, failed } = this.progress;
+    const jobs = [...running.map((id) => `runs    ${id}`), ...failed.slice(0, NAMED_MAX).map((id) => `failed  ${id}`)];
+    setCurrentDetails([`**${done} of ${dates} done**`, '', ...codeBlock(jobs.join('\n'))].join('\n'));
+  }
+}
