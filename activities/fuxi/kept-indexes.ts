@@ -7,13 +7,15 @@ import { hashOf } from './hash.ts';
 
 /**
  * A run looks at the last run for its hour, for its day, and for any date, in this order. So a backfill finds its own day, and a task that does not depend
- * on the date finds yesterday's output. Users have separate indexes, because they may have different rights.
+ * on the date finds yesterday's output. Runs with equal parameters come first.
+ * Users have separate indexes, because they may have different rights.
  */
 export function keptScopeOf(job: Job): KeptScope {
-  const { user, date, parameters } = job;
+  const { user, date, parameters = {} } = job;
   const directory = keptDirectoryOf(job);
-  const periods = date === undefined ? [] : [date.slice(0, 13), date.slice(0, 10)].map((period) => [period, parameters]);
-  return { directory, indexes: [...new Set([...periods, []].map((period) => `${directory}/${hashOf([user, period])}.json`))] };
+  const periods = date === undefined ? [] : [date.slice(0, 13), date.slice(0, 10)];
+  const scopes = [...[parameters, {}].flatMap((values) => periods.map((period) => [period, values])), []];
+  return { directory, indexes: [...new Set(scopes.map((scope) => `${directory}/${hashOf([user, scope])}.json`))] };
 }
 
 export const readIndexes = (pangu: PanguClient, { indexes }: KeptScope): Promise<KeptIndex[]> =>
