@@ -25,8 +25,8 @@ const INPUT_FILES = { small: FILES / 10, large: FILES };
 const BATCH_ROWS = 65_536;
 const SHARED_LIBRARIES = ['pandas', 'pyarrow', 'numpy'];
 const PEERS = [
-  { name: 'Ray Data', library: 'ray', script: new URL('functions/on_ray.py', import.meta.url) },
-  { name: 'Spark', library: 'pyspark', script: new URL('functions/on_spark.py', import.meta.url) },
+  { name: 'Ray Data', library: 'ray', script: new URL('functions/on-ray.py', import.meta.url) },
+  { name: 'Spark', library: 'pyspark', script: new URL('functions/on-spark.py', import.meta.url) },
 ];
 
 interface System {

@@ -6,11 +6,11 @@ import { openCluster } from '../helpers/cluster.ts';
 import type { BenchOptions, Row } from './main.ts';
 import { startPythonPeers } from './peers/python-peers.ts';
 import { measureOneChangedFile, measureUnchanged } from './pipelines/skipping.ts';
-import { asJob, measureSteps } from './pipelines/steps.ts';
+import { asJob, asPipeline, measureSteps } from './pipelines/steps.ts';
 
 const PEERS = [
-  { name: 'Prefect', library: 'prefect', script: new URL('pipelines/on_prefect.py', import.meta.url) },
-  { name: 'Dagster', library: 'dagster', script: new URL('pipelines/on_dagster.py', import.meta.url) },
+  { name: 'Prefect', library: 'prefect', script: new URL('pipelines/on-prefect.py', import.meta.url) },
+  { name: 'Dagster', library: 'dagster', script: new URL('pipelines/on-dagster.py', import.meta.url) },
 ];
 
 export async function run({ quick, say, only, rounds = quick ? 1 : 3, peers: directory }: BenchOptions): Promise<Row[]> {
@@ -19,7 +19,7 @@ export async function run({ quick, say, only, rounds = quick ? 1 : 3, peers: dir
   const cluster = await openCluster({ together: false, nuwaServers: 3 });
   const scale = quick ? 0.1 : 1;
   try {
-    const ours = [asJob(cluster)];
+    const ours = [asJob(cluster), asPipeline(cluster)];
     const parts = {
       unchanged: () => measureUnchanged(cluster, rounds),
       chain: () => measureSteps(ours, peers, { shape: 'chain', steps: 40 * scale }, rounds),

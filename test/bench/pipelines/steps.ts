@@ -1,7 +1,9 @@
 /** Small Python steps, each of which adds one to a number. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { resultOf, type TestCluster } from '../../helpers/cluster.ts';
+import { feitian } from '../../infra/feitian.ts';
 import type { Row } from '../main.ts';
 import { median } from '../nuwa/rounds.ts';
 
@@ -12,8 +14,8 @@ export interface Steps {
 
 export interface System {
   name: string;
-  /** Rejects unless the last number of a chain, or the sum of the parallel ones, is `expected`. */
-  run(request: Steps & { expected: number }): Promise<void>;
+  /** Rejects unless the last number of a chain, or the sum of the parallel ones, is `expected`. @returns its own duration in ms, if it measures one */
+  run(request: Steps & { expected: number }): Promise<unknown>;
 }
 
 const files = { 'steps.py': readFileSync(new URL('steps.py', import.meta.url), 'utf8') };
@@ -38,6 +40,21 @@ export const asJob = ({ submit }: TestCluster): System => ({
   },
 });
 
+/** The time is that of the run, without the start of its worker, since the peers' processes run already too. */
+export const asPipeline = ({ dir }: TestCluster): System => ({
+  name: 'Feitian, a pipeline',
+  async run({ shape, steps, expected }) {
+    const file = fileURLToPath(new URL('workflows.ts', import.meta.url));
+    const { code, stdout, stderr } = await feitian(['pipeline', 'run', `${file}#${shape}`, '--set', `steps=${steps}`, '--json'], {
+      FEITIAN_DIR: dir,
+    });
+    assert.equal(code, 0, stdout + stderr);
+    const { values, startedAtMs, closedAtMs } = JSON.parse(stdout);
+    assert.equal(values[shape][0].value, expected);
+    return closedAtMs - startedAtMs;
+  },
+});
+
 /** The systems take turns, after a short run that starts their processes and installs their libraries. */
 export async function measureSteps(
   ours: readonly System[],
@@ -51,8 +68,8 @@ export async function measureSteps(
   for (let round = 0; round < rounds; round++)
     for (const [system, times] of seconds) {
       const startedMs = performance.now();
-      await system.run(request(steps));
-      times.push((performance.now() - startedMs) / 1_000);
+      const ms = await system.run(request(steps));
+      times.push(Number(ms ?? performance.now() - startedMs) / 1_000);
     }
   const medianOf = (system: System): number => median(seconds.get(system)!);
   const ratios =
