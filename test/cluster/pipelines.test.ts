@@ -11,7 +11,7 @@ import { eventually } from '../helpers/eventually.ts';
 import { pipelineExample, pipelines } from '../helpers/pipelines.ts';
 import { lacks } from '../helpers/requirements.ts';
 import { shortJobs } from '../helpers/short-jobs.ts';
-import { startFeitian } from '../infra/feitian.ts';
+import { feitian, startFeitian } from '../infra/feitian.ts';
 
 let opened: TestCluster;
 beforeAll(async () => {
@@ -145,7 +145,9 @@ describe('pipelines from the command line', () => {
     await killGatedWorker();
     expect(await approveOld()).toEqual([{ day: '2026-01-01', code: 1, program: 1 }]);
     expect(await approveNew()).toEqual([{ day: '2026-01-02', code: 2, program: 2 }]);
-    await eventually(async () => expect((await attempt('dayu', 'logs', 'pipeline-gated')).stdout).toContain('pipeline.version-drained'));
+    await eventually(async () =>
+      expect((await feitian(['dayu', 'logs', 'pipeline-gated', '--dir', cluster().dir])).stdout).toContain('pipeline.version-drained'),
+    );
 
     await eventually(() => succeed('pipeline', 'remove', 'gated'));
     expect([await succeed('pipeline', 'list'), await findSchedule(cluster().temporal, 'gated')]).toEqual([[], undefined]);

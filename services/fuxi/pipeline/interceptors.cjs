@@ -14,7 +14,7 @@ async function failOnError(run) {
   }
 }
 
-const refuseActivity = ({ activityType }) =>
+const refuseActivity = async ({ activityType }) =>
   refuse(`this worker has no activity ${activityType}; make it a step, or give it the "taskQueue" of a worker of your own`);
 
 /** @param fields the fields of jobs that belong to this version of the code, such as its programs */
