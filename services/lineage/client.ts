@@ -8,3 +8,7 @@ export type LineageClient = ServiceClient<typeof lineageService>;
 
 export const lineageClient = (kuafu: KuafuClient, cluster: string): LineageClient =>
   kuafu.service(lineageService, `nuwa://${cluster}/${SHENNONG_SERVICE}/`);
+
+/** What a run has read and published, for a role with the database. It imports lazily, so that the command does not load Drizzle. */
+export const runDatasets: typeof import('./run-datasets.ts').runDatasets = async (...args) =>
+  (await import('./run-datasets.ts')).runDatasets(...args);

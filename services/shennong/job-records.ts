@@ -5,12 +5,12 @@
  * A record's `date` is the local time that the job ran for, as text; without dates or a schedule, it is the job's start in UTC. Its `period` is the
  * prefix of that date that the run covers, such as `2026-03-14` for a daily job. So one run covers another if its period starts the other's date.
  */
-import { createHash } from 'node:crypto';
-import { inArray, sql } from 'drizzle-orm';
+import { sql } from 'drizzle-orm';
 import { type Database, inTransaction, rows } from '../base/database.ts';
-import { groupsAbove, jobMessage, redactedTarget } from './core/job-message.ts';
+import { redactedTarget } from './core/job-message.ts';
 import type { Delivery, JobProblem, JobRecord, LedgerRun, UsageKey, UsageRow } from './jobs-contract.ts';
-import { jobs, messages, teams } from './tables.ts';
+import { queueMessages } from './queue-messages.ts';
+import { jobs } from './tables.ts';
 
 const REASON_LENGTH_MAX = 4_000;
 const NAME_LENGTH_MAX = 200;
@@ -18,11 +18,8 @@ const NAME_LENGTH_MAX = 200;
 /** Removes NUL and replaces unpaired surrogates, which Postgres cannot store. */
 const storable = (text: string): string => String(Buffer.from(text.replaceAll('\0', '')));
 
-/**
- * Stores the record. If the job failed or is late, also queues messages to the team of its quota group, or of the nearest ancestor with a team. A job
- * that is part of a larger workflow (`isStep`), such as a query, queues none, because that workflow reports it. @returns whether a team is notified
- */
-export function recordJob(db: Database, given: JobRecord): Promise<boolean> {
+/** Stores the record, and queues its messages. @returns whether there are any */
+export function recordJob(db: Database, given: JobRecord, cluster: string): Promise<boolean> {
   const record = {
     ...given,
     // Sanitised, because the fields of an invalid job document can be anything.
@@ -33,25 +30,14 @@ export function recordJob(db: Database, given: JobRecord): Promise<boolean> {
     parameters: Object.fromEntries(Object.entries(given.parameters).map(([name, value]) => [storable(name), storable(value)])),
     reason: storable(given.reason.slice(0, REASON_LENGTH_MAX)),
   };
-  const { atMs, usage, ...fields } = record;
+  const { atMs, startedAtMs: _, usage, ...fields } = record;
   return inTransaction(db, async (tx) => {
     const added = await tx
       .insert(jobs)
       .values({ ...fields, ...usage, at: new Date(atMs) })
       .onConflictDoNothing()
       .returning({ runId: jobs.runId });
-    if (added.length === 0 || record.isStep || (record.outcome !== 'failed' && record.outcome !== 'late')) return false;
-    const groups = groupsAbove(record.quotaGroup);
-    // The lock keeps the team's addresses in the secret store until the messages are queued.
-    const found = await tx.select().from(teams).where(inArray(teams.quotaGroup, groups)).for('share');
-    const [nearest] = found.sort((a, b) => groups.indexOf(a.quotaGroup) - groups.indexOf(b.quotaGroup));
-    if (!nearest) return false;
-    const message = jobMessage(record, nearest.team);
-    for (const target of new Set(nearest.team.to)) {
-      const id = createHash('sha256').update(`${record.runId} ${record.outcome} ${target}`).digest('hex').slice(0, 32);
-      await tx.insert(messages).values({ id, quotaGroup: nearest.quotaGroup, target, message });
-    }
-    return true;
+    return added.length > 0 && queueMessages(tx, record, cluster);
   });
 }
 

@@ -28,6 +28,8 @@ export const jobRecordSchema = z.object({
   parameters: parametersSchema,
   isDated: z.boolean(),
   outcome: z.enum(JOB_OUTCOMES),
+  /** Absent for a run that Temporal has ended. */
+  startedAtMs: z.number().optional(),
   /** When the job ended, or was due. */
   atMs: z.number(),
   reason: z.string().default(''),
@@ -44,6 +46,12 @@ export type JobRecord = z.output<typeof jobRecordSchema>;
 export interface LedgerRun
   extends Pick<JobRecord, 'workflowId' | 'runId' | 'quotaGroup' | 'date' | 'period' | 'schedule' | 'parameters' | 'isDated' | 'atMs'> {
   outcome: 'done' | 'failed' | 'cancelled' | 'running' | 'queued';
+}
+
+/** The paths and tables that a run has read and published. */
+export interface RunDatasets {
+  inputs: string[];
+  outputs: string[];
 }
 
 /** What Shennong asks Temporal about jobs. `infra` implements it. */
@@ -73,7 +81,7 @@ export const SMTPS_PORT = 465;
 
 /** Who is notified about the jobs of a quota group. */
 export const teamSchema = z.object({
-  /** Each is a webhook URL, `slack:<webhook URL>` or `mailto:<address>`. */
+  /** Each is a webhook URL, `slack:<webhook URL>`, `openlineage:<URL>` or `mailto:<address>`. */
   to: z.array(z.string()).max(50),
   smtp: z
     .object({ host: z.string(), user: z.string().optional(), password: z.string().optional(), from: z.string().optional() })

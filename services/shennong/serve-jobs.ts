@@ -25,6 +25,7 @@ type Handlers = Pick<ServiceHandlers<typeof shennongService>, keyof typeof JOB_M
 /** Serves the RPCs about jobs, sends job notifications, and exports usage metrics, until the signal aborts. */
 export function serveJobs(
   db: Database,
+  cluster: string,
   secrets: SecretStore,
   jobRuns: JobRunsPort,
   metrics: Metrics<typeof SHENNONG_METRICS>,
@@ -32,7 +33,7 @@ export function serveJobs(
 ): { handlers: Handlers; ended: Promise<unknown> } {
   const messageLoop = sendMessages({ db, store: secrets, ...timing });
   const record = async (job: JobRecord): Promise<void> => {
-    if (await recordJob(db, job)) messageLoop.wake();
+    if (await recordJob(db, job, cluster)) messageLoop.wake();
   };
   const recordEnds = createEndRecorder(db, jobRuns, record);
   // All errors count as transient, because Temporal and Postgres have their own alerts.

@@ -59,7 +59,7 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
     const timing = { clock: systemClock, ...following };
     const counted = countWorkflows({ workflows: ports.workflows, ...timing, ...(ports.countMs ? { intervalMs: ports.countMs } : {}) });
     const metrics = createMetrics(SHENNONG_METRICS);
-    const jobs = serveJobs(db, await openSecretStore(nuwa), ports.workflows, metrics, timing);
+    const jobs = serveJobs(db, config.cluster, await openSecretStore(nuwa), ports.workflows, metrics, timing);
     const { prometheus } = ports;
     const loops = Promise.all([
       counted.ended,

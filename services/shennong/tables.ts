@@ -2,7 +2,7 @@ import { sql } from 'drizzle-orm';
 import { boolean, check, doublePrecision, index, integer, jsonb, pgSchema, primaryKey, text } from 'drizzle-orm/pg-core';
 import { count, time } from '../base/sql-columns.ts';
 import { ANOMALY_STATES } from './contract.ts';
-import type { JobMessage } from './core/job-message.ts';
+import type { Message } from './core/job-message.ts';
 import { JOB_OUTCOMES, type Team } from './jobs-contract.ts';
 
 /**
@@ -84,7 +84,7 @@ export const messages = shennong.table('messages', {
   /** Identifies the team, whose mail server is looked up when the message is sent. */
   quotaGroup: text('quota_group').notNull(),
   target: text('target').notNull(),
-  message: jsonb('message').$type<JobMessage>().notNull(),
+  message: jsonb('message').$type<Message>().notNull(),
   createdAt: time('created_at').notNull().defaultNow(),
   nextAt: time('next_at').notNull().defaultNow(),
   tries: integer('tries').notNull().default(0),

@@ -4,7 +4,8 @@ import { type Database, inTransaction } from '../base/database.ts';
 import { messageOf } from '../base/errors.ts';
 import { newId } from '../base/ids.ts';
 import type { SecretStore } from '../secrets/client.ts';
-import { redactedTarget, testMessage } from './core/job-message.ts';
+import { isOpenLineage, redactedTarget, testMessage } from './core/job-message.ts';
+import { testEvents } from './core/open-lineage.ts';
 import type { Delivery, Team } from './jobs-contract.ts';
 import { sendMessage } from './send-message.ts';
 import { teams } from './tables.ts';
@@ -18,7 +19,7 @@ export async function setTeam(db: Database, store: SecretStore, { group, team }:
   });
   return Promise.all(
     team.to.map((target) =>
-      sendMessage(target, testMessage(group), newId(), team.smtp).then(
+      sendMessage(target, isOpenLineage(target) ? testEvents(Date.now()) : testMessage(group), newId(), team.smtp).then(
         () => ({ to: redactedTarget(target) }),
         (error) => ({ to: redactedTarget(target), error: messageOf(error) }),
       ),

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startCluster } from '../../infra/cluster/launch.ts';
 import { DirectoryStore, findSets } from '../../services/backup/client.ts';
+import { lineageClient } from '../../services/lineage/client.ts';
 import { namesIn } from '../helpers/backup-store.ts';
 import { openCluster, outputLines, progressOf, resultOf, type TestCluster } from '../helpers/cluster.ts';
 import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
@@ -42,6 +43,12 @@ describe('a backup of a whole cluster', () => {
         { source: { accessPoint: 'copy:output' }, destination: { filePattern: 'pangu://local/out/slow/' } },
       ],
     };
+    await pangu.writeFile('/traced/a.csv', 'n\n1\n', { parents: true });
+    const copy = { run: { sql: "from '/traced/*.csv'" }, output: { table: 'traced' } };
+    await resultOf(await original.submit({ name: 'traced', tasks: { copy } }));
+    const lineageIn = ({ kuafu }: TestCluster, location = 'traced') => lineageClient(kuafu, 'local').describe({ location });
+    const lineage = await lineageIn(original);
+    expect(lineage.records).toMatchObject([{ freshness: 'fresh' }]);
     const job = await original.submit(document, 'slow');
     await expect.poll(async () => (await progressOf(job)).phase).toBe('running');
     // Files come and go all the time.
@@ -81,9 +88,16 @@ describe('a backup of a whole cluster', () => {
       // Its holder is not in this cluster, so the lock can be had once his session has expired, under a higher token.
       expect((await restored.nuwa.lock('/locks/one')).token).toBeGreaterThan(held.token);
       expect((await restored.temporal.workflow.getHandle('slow').describe()).status.name).toBe('PAUSED');
+      await expect(lineageIn(restored, '/out/slow')).rejects.toThrow('there is no file');
       expect(await feitian(['job', 'resume', 'slow', '--dir', dir])).toMatchObject({ code: 0 });
       await resultOf(restored.temporal.workflow.getHandle('slow'));
       expect(await outputLines(restored.pangu, '/out/slow')).toEqual(sortedLines([...files.values()]));
+      expect((await lineageIn(restored, '/out/slow')).records).toMatchObject([
+        { inputs: [{ files: 12 }], reasons: [{ kind: 'untracked' }] },
+      ]);
+      expect(await lineageIn(restored)).toEqual(lineage);
+      await restored.pangu.writeFile('/traced/a.csv', 'n\n2\n');
+      expect((await lineageIn(restored)).records[0]!.reasons).toEqual([{ kind: 'inputChanged', subject: '/traced/a.csv' }]);
       expect((await feitian(['fs', 'fsck', '--deep', '--dir', dir])).stdout).toContain('clean');
       // It must not write among the original's backups, unless somebody says that the original is gone.
       const elsewhere = await feitian(['backup', store, '--no-files', '--dir', dir]);

@@ -58,8 +58,8 @@ export function runStart(): RunStart {
 }
 
 export function jobRecordOf(document: unknown, more: Pick<JobRecord, 'outcome' | 'atMs'> & Partial<JobRecord>): JobRecord {
-  const { workflowId, runId } = workflowInfo();
-  return { workflowId, runId, ...identityOf(document, runStart()), reason: '', ...more };
+  const { workflowId, runId, startTime } = workflowInfo();
+  return { workflowId, runId, startedAtMs: startTime.getTime(), ...identityOf(document, runStart()), reason: '', ...more };
 }
 
 /** Starts a child workflow that notifies the team if the job has not ended by its deadline. */

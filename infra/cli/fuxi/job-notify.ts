@@ -24,9 +24,10 @@ export function registerNotify(job: Command): void {
     verb(
       job,
       'notify [addresses...]',
-      'choose who is told of jobs that fail or are late, and send a test message: a webhook, slack:<webhook>, mailto:<address>, or "none". Without addresses, list them',
+      'choose who is told of jobs that fail or are late, and send a test message: a webhook, slack:<webhook>, mailto:<address>, or "none". openlineage:<URL> gets the lineage of every job. Without addresses, list them',
       'feitian job notify mailto:data@example.org --smtp smtp://feitian@mail.example.org:587 --smtp-password-file password',
       'feitian job notify slack:https://hooks.slack.com/services/T0/B0/key --group research',
+      'feitian job notify https://example.org/hook openlineage:https://marquez.example.org/api/v1/lineage',
     ),
   )
     .option('--group <group>', 'for this quota group and those below it; "default" also covers groups without recipients', 'default')
@@ -44,7 +45,11 @@ export function registerNotify(job: Command): void {
 async function setTeam(connection: ClusterConnection, addresses: string[], options: NotifyOptions): Promise<Delivery[]> {
   const { group } = options;
   if (!jobSchema.shape.quotaGroup.safeParse(group).success) throw new UsageError('--group must be a name such as research/search');
-  const { to, smtp } = parseNotify(addresses, options);
+  const { smtp } = parseNotify(
+    addresses.map((address) => address.replace(/^openlineage:(?=https?:)/, '')),
+    options,
+  );
+  const to = addresses.filter((address) => address !== 'none');
   const team: Team = { to, workflowsUrl: workflowsUrl(connection.cluster) };
   if (smtp) team.smtp = { host: smtp.host, user: smtp.user, from: smtp.from, password: await readPassword(smtp.passwordFile) };
   return (await shennongOf(connection).setTeam({ group, team }, { timeoutMs: TEST_MS_MAX })).sent;

@@ -10,7 +10,7 @@ import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
 import type { SecretStore } from '../../secrets/client.ts';
-import { type JobMessage, redactedTarget } from '../core/job-message.ts';
+import { type Message, redactedTarget } from '../core/job-message.ts';
 import { sendMessage } from '../send-message.ts';
 import type { StoredTeam } from '../tables.ts';
 import { migrateTeams, revealRecipient } from '../team-secrets.ts';
@@ -41,13 +41,13 @@ export function sendMessages({
   return startLoop({ name: 'messages.send', intervalMs: POLL_MS, firstMs: 0, isTransient: isDatabaseUnavailable, log, ...timing, round });
 }
 
-/** @returns whether a message was due */
+/** Notifications go first, so that a slow receiver of OpenLineage events does not hold them up. @returns whether a message was due */
 function sendNext(db: Database, store: SecretStore, log: Logger): Promise<boolean> {
   return db.transaction(async (tx) => {
-    const [next] = await rows<{ id: string; target: string; message: JobMessage; group: string; team: StoredTeam }>(
+    const [next] = await rows<{ id: string; target: string; message: Message; group: string; team: StoredTeam }>(
       tx,
       sql`select id, target, message, quota_group as "group", team from shennong.messages m join shennong.teams using (quota_group)
-        where next_at <= now() order by tries, created_at limit 1 for update of m skip locked`,
+        where next_at <= now() order by message ? 'events', tries, created_at limit 1 for update of m skip locked`,
     );
     if (!next) return false;
     const { id, target, message } = next;

@@ -1,5 +1,6 @@
 /** The notification about a failed or late job, for its team: the recipients that are configured for the job's quota group. */
 import type { JobRecord, Team } from '../jobs-contract.ts';
+import { type EventsMessage, OPEN_LINEAGE_PREFIX } from './open-lineage.ts';
 
 /** A webhook gets the whole object as JSON. */
 export interface JobMessage {
@@ -7,6 +8,8 @@ export interface JobMessage {
   text: string;
   job?: Pick<JobRecord, 'workflowId' | 'runId' | 'name' | 'date' | 'user' | 'quotaGroup' | 'outcome' | 'reason'> & { link?: string };
 }
+
+export type Message = JobMessage | EventsMessage;
 
 export function jobMessage(record: JobRecord, { workflowsUrl }: Team): JobMessage {
   const { workflowId, runId, name, date, user, quotaGroup, outcome, reason, atMs } = record;
@@ -52,13 +55,17 @@ export function parseStoredTarget(target: string): { name: string; redacted: str
   return name && redacted ? { name, redacted } : undefined;
 }
 
+export const webAddressOf = (target: string): string => target.replace(/^(slack|openlineage):/, '');
+
+export const isOpenLineage = (target: string): boolean => redactedTarget(target).startsWith(OPEN_LINEAGE_PREFIX);
+
 /** Redacts a target for display: the credentials and the path of a webhook URL are secret. */
 export function redactedTarget(target: string): string {
   if (target.startsWith('mailto:')) return target;
   const stored = parseStoredTarget(target);
   if (stored) return stored.redacted;
-  const prefix = target.startsWith('slack:') ? 'slack:' : '';
-  const address = target.slice(prefix.length);
+  const address = webAddressOf(target);
+  const prefix = target.slice(0, target.length - address.length);
   return `${prefix}${URL.canParse(address) ? `${new URL(address).origin}/` : ''}…`;
 }
 

@@ -41,7 +41,7 @@ beforeAll(async () => {
   database = openDatabase(postgres.url);
   client = stage.environment.client;
   const [{ db }, jobRuns] = [database, createJobRuns(client)];
-  ledger = { db, jobRuns, recordEnds: createEndRecorder(db, jobRuns, async (record) => void (await recordJob(db, record))) };
+  ledger = { db, jobRuns, recordEnds: createEndRecorder(db, jobRuns, async (record) => void (await recordJob(db, record, 'local'))) };
   const plan = { tasks: { t: { instances: 1, bytes: [], preferred: [], nodes: [], inputBytes: 0, inputFiles: 0 } } };
   const words = new Map<string, string>();
   const more: Partial<Activities> = {
@@ -59,7 +59,7 @@ beforeAll(async () => {
       return plan;
     },
     async cleanupJob({ runId, record }) {
-      if (record) await recordJob(db, record);
+      if (record) await recordJob(db, record, 'local');
       if (record && words.has(runId)) echoed.set(record.name, [...(echoed.get(record.name) ?? []), words.get(runId)!]);
       words.delete(runId);
       return undefined;

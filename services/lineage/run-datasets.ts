@@ -1,0 +1,13 @@
+import { eq } from 'drizzle-orm';
+import type { Queryable } from '../base/database.ts';
+import type { RunDatasets } from '../shennong/jobs-contract.ts';
+import { readRecords } from './read-records.ts';
+import { records } from './tables.ts';
+
+export async function runDatasets(db: Queryable, runId: string): Promise<RunDatasets> {
+  const found = await readRecords(db, eq(records.runId, runId));
+  return {
+    inputs: [...new Set(found.flatMap(({ inputs }) => inputs.map(({ root }) => root)))],
+    outputs: [...new Set(found.map(({ location }) => location))],
+  };
+}
