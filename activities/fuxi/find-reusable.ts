@@ -16,6 +16,7 @@ import type { Fingerprints } from '../../services/fuxi/core/planned-job.ts';
 import { changedNames } from '../../services/fuxi/core/skipping.ts';
 import type { FileStat, PanguClient } from '../../services/pangu/contract.ts';
 import { LOCATE_CONCURRENCY } from './find-input.ts';
+import { keptObjectsVersion } from './kept-objects.ts';
 import { findKeptFiles } from './output-files.ts';
 import type { FuxiServices } from './services.ts';
 import { storeIfLarge } from './store-plan.ts';
@@ -28,7 +29,9 @@ export async function findUnchanged(
 ): Promise<KeptTask | undefined> {
   for (const kept of earlier)
     if (changedNames(kept.key.versions, versions).length === 0) {
-      const instances = await readableInstances(services.pangu, kept);
+      const hasObjects = (await keptObjectsVersion(services.ossFiles, kept.files)) !== undefined;
+      const outputs = hasObjects ? kept.files.outputs.with(0, null) : kept.files.outputs;
+      const instances = await readableInstances(services.pangu, { ...kept, files: { ...kept.files, outputs } });
       if (instances.size === kept.counts.instances) return kept;
     }
   return undefined;

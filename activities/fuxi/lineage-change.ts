@@ -20,6 +20,8 @@ export interface JobLineage {
   loads: ComparedLoad[];
 }
 
+export type ComparedPublication = TaskPublication & Pick<PublishedOutput, 'keptVersion'>;
+
 /** Enough for about 500,000 input files, and a quarter of what one call can carry. Further inputs are recorded by their hash alone. */
 const FILE_LISTS_LENGTH_MAX = 16 << 20;
 /** SQL statements and the builds of apps run as jobs, whose outputs are temporary. */
@@ -31,7 +33,7 @@ type Written = Omit<PublishedOutput, 'programs' | 'inputs' | 'untracked'>;
 export async function lineageChange(
   pangu: PanguClient,
   { run, tasks, loads }: JobLineage,
-  publications: readonly TaskPublication[],
+  publications: readonly ComparedPublication[],
   destinations: readonly (TableDestination | undefined)[],
 ): Promise<LineageChange | undefined> {
   const written = [...writtenFiles(publications), ...writtenTables(loads, destinations)];
@@ -55,9 +57,10 @@ export async function lineageChange(
 const storable = <Value>(value: Value): Value =>
   JSON.parse(JSON.stringify(value), (_, each) => (typeof each === 'string' ? String(Buffer.from(each.replaceAll('\0', ''))) : each));
 
-const writtenFiles = (publications: readonly TaskPublication[]): Written[] =>
+const writtenFiles = (publications: readonly ComparedPublication[]): Written[] =>
   publications
-    .map(({ task, directory, winners, ending = '' }) => ({
+    .map(({ task, directory, winners, ending = '', keptVersion }) => ({
+      keptVersion,
       task,
       output: { location: plainPath(directory) },
       names: { parts: winners.instances, ending },

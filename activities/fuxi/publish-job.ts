@@ -3,6 +3,7 @@ import { hasCode, reasonOf } from '../../services/base/errors.ts';
 import { isPartName } from '../../services/base/part-names.ts';
 import { isOssPath, parseObjectPath } from '../../services/datasets/core/object-path.ts';
 import { attemptPath, partName, taskDirectory } from '../../services/fuxi/contract.ts';
+import type { KeptFiles } from '../../services/fuxi/core/kept-outputs.ts';
 import type { TaskPublication } from '../../services/fuxi/core/planned-job.ts';
 import { winningAttempt } from '../../services/fuxi/core/winners.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
@@ -10,10 +11,12 @@ import type { PrefixPublication } from '../../services/oss/files-contract.ts';
 import { type PanguClient, PanguError, type Publication } from '../../services/pangu/contract.ts';
 import { withHeartbeats } from '../heartbeats.ts';
 import { refuse } from './failures.ts';
-import { type JobLineage, lineageChange } from './lineage-change.ts';
+import { keptObjectsVersion } from './kept-objects.ts';
+import { type ComparedPublication, type JobLineage, lineageChange } from './lineage-change.ts';
 import { asLoadFailure } from './load-table.ts';
 import { reusedFiles } from './output-files.ts';
 import type { FuxiServices } from './services.ts';
+import { readStored } from './store-plan.ts';
 
 export interface PublishRequest {
   runId: string;
@@ -28,14 +31,22 @@ export interface PublishRequest {
  * each instance's winning attempt move to their destination. After a failure, they are where they were. Idempotent. Failures: OutputExists,
  * StorageFailed, InvalidJob (rows no longer fit their table), OutputChanged.
  */
-export function createPublishJob({ pangu, sqlTables }: Pick<FuxiServices, 'pangu' | 'sqlTables'>) {
+export function createPublishJob({ pangu, ossFiles, sqlTables }: Pick<FuxiServices, 'pangu' | 'ossFiles' | 'sqlTables'>) {
+  async function compare(publication: TaskPublication): Promise<ComparedPublication> {
+    const { directory, reused, ending = '' } = publication;
+    if (!reused || !isOssPath(directory)) return publication;
+    return { ...publication, keptVersion: await keptObjectsVersion(ossFiles, await readStored<KeptFiles>(pangu, reused), ending) };
+  }
+
   async function publish({ runId, publications, tables = [], lineage }: PublishRequest): Promise<void> {
-    const all = await Promise.all(publications.map((publication) => withFiles(pangu, runId, publication)));
+    const compared = await Promise.all(publications.map(compare));
+    const changed = compared.filter(({ keptVersion }) => keptVersion === undefined);
+    const all = await Promise.all(changed.map((publication) => withFiles(pangu, runId, publication)));
     const directories = all.filter(({ directory }) => !isOssPath(directory));
     const objects = all.filter(({ directory }) => isOssPath(directory)).map((publication) => asObjects(runId, publication));
-    while (all.length + tables.length + (lineage?.loads.length ?? 0) > 0) {
+    while (publications.length + tables.length + (lineage?.loads.length ?? 0) > 0) {
       const { change, destinations } = await sqlTables.change(tables);
-      const recorded = lineage && (await lineageChange(pangu, lineage, publications, destinations));
+      const recorded = lineage && (await lineageChange(pangu, lineage, compared, destinations));
       const changes = {
         ...(objects.length > 0 && { objects }),
         ...(tables.length > 0 && { tables: change }),

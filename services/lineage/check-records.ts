@@ -1,5 +1,6 @@
 /** Compares records with the data, and does the same for all records upstream of them. */
 
+import { inParallel } from '../base/in-parallel.ts';
 import { isStepTable } from '../fuxi/inputs-contract.ts';
 import type { Reason } from './contract.ts';
 import { compareFiles, firstFew, freshnessOf, type GraphNode, isStale, type LocatedReason, propagate } from './core/freshness.ts';
@@ -23,17 +24,22 @@ interface InputNode extends GraphNode {
   upstream: RecordNode[];
 }
 
+/** The driver pipelines the queries of this many records on the snapshot's connection. */
+const CONCURRENCY = 32;
+
 /** @returns the wanted records and those upstream, by id */
 export async function checkRecords(snapshot: Snapshot, wanted: readonly StoredRecord[]): Promise<Map<string, Checked>> {
   const nodes = new Map<string, RecordNode>();
+  const unchecked: RecordNode[] = [];
   const nodeOf = (record: StoredRecord): RecordNode => {
-    if (!nodes.has(record.id)) nodes.set(record.id, { record, reasons: [], freshness: 'fresh', upstream: [], isReplaced: false });
-    return nodes.get(record.id)!;
+    if (nodes.has(record.id)) return nodes.get(record.id)!;
+    const node: RecordNode = { record, reasons: [], freshness: 'fresh', upstream: [], isReplaced: false };
+    nodes.set(record.id, node);
+    unchecked.push(node);
+    return node;
   };
   const inputNodes = new Map<StoredRecord[], InputNode>();
-  wanted.forEach(nodeOf);
-  // The loop also visits the nodes that it adds.
-  for (const node of nodes.values()) {
+  const check = async (node: RecordNode): Promise<void> => {
     node.reasons = await ownReasons(snapshot, node.record);
     node.freshness = freshnessOf(node.reasons);
     node.isReplaced = node.reasons.some(({ kind }) => kind === 'outputChanged' || kind === 'outputGone');
@@ -42,7 +48,9 @@ export async function checkRecords(snapshot: Snapshot, wanted: readonly StoredRe
       if (!inputNodes.has(read)) inputNodes.set(read, { freshness: 'fresh', upstream: read.map(nodeOf) });
       node.upstream.push(inputNodes.get(read)!);
     }
-  }
+  };
+  wanted.forEach(nodeOf);
+  while (unchecked.length > 0) await inParallel(unchecked.splice(0), CONCURRENCY, () => true, check);
   for (const input of inputNodes.values()) input.upstream = input.upstream.filter(({ isReplaced }) => !isReplaced);
   propagate([...nodes.values(), ...inputNodes.values()]);
 

@@ -18,7 +18,7 @@ export const recordLineage =
     const ids = publishedWith.map(recordId);
     const added: (typeof records.$inferInsert)[] = [];
     for (const [i, { output, keptVersion, inputs: _, ...fields }] of outputs.entries()) {
-      const version = await lockVersion(storage, tx, output);
+      const version = await publishedVersion(storage, tx, output);
       const isReplacedTwice = ids.indexOf(ids[i]!) !== ids.lastIndexOf(ids[i]!);
       if (version === undefined || (keptVersion !== undefined && (version !== keptVersion || isReplacedTwice)))
         throw new LineageError('OutputChanged', `${outputName(output)} was changed while the job published it`);
@@ -29,8 +29,8 @@ export const recordLineage =
     await insertInputs(tx, change);
   };
 
-/** The publication has locked its directories and objects already, but not a table that it leaves as it is. */
-async function lockVersion(storage: Storage, tx: Queryable, output: Output): Promise<string | undefined> {
+/** Locks a table, since the publication has not if it leaves the table as it is. */
+async function publishedVersion(storage: Storage, tx: Queryable, output: Output): Promise<string | undefined> {
   const { location, partition = {} } = output;
   if (isPath(location)) return listVersion((await storage.listFiles(tx, location)) ?? []);
   const table = await storage.readTable(tx, location, { values: Object.values(partition), lock: true });

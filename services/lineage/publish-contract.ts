@@ -27,7 +27,7 @@ export interface PublishedOutput extends Pick<LineageRecord, 'output' | 'task' |
   names?: PartNames;
   /** For a table: a hash of the destination and of the task's files. Loads with equal hashes give equal rows. */
   content?: string | undefined;
-  /** Set if the publication leaves the table as it is. It must still have this version. */
+  /** Set if the publication leaves the output as it is. It must still have this version. */
   keptVersion?: string | undefined;
 }
 

@@ -44,7 +44,6 @@ export const lineageSuite = (cluster: () => TestCluster) =>
       expect(await states('day-sums')).toEqual(['stale: /lineage/in/2026-03-14/a.csv changed', 'fresh']);
       expect(await states('day-report')).toEqual(['stale: day_sums (day = 2026-03-14) is stale', 'fresh']);
       const { stdout } = await command('lineage', 'day_sums', 'day=2026-03-14');
-      console.log(stdout);
       expect(stdout).toMatch(/^state +stale\nbecause +\S+a.csv changed\nmade by +job day-sums, task sum, for 2026-03-14$/m);
       expect(stdout).toMatch(/\ndownstream .*\n\/lineage\/out\/2026-03-14 +day-report +stale .*\n$/);
       await sum('2026-03-14');
@@ -57,7 +56,16 @@ export const lineageSuite = (cluster: () => TestCluster) =>
       expect(await states('day-sums')).toEqual(['fresh', 'fresh']);
     });
 
-    it('jobs end while the receiver of OpenLineage events is down, and it gets them later', async ({ onTestFinished }) => {
+    it('a table that changes during the publication is loaded after all', async () => {
+      await sql('create table twice (n int, part timestamp) partitioned by (part)');
+      const load = (n: number, part: string) => ({ run: { sql: `select ${n} as n` }, output: { table: 'twice', partition: { part } } });
+      await run({ unchanged: load(1, '2026-03-14 02:00:00') });
+      expect((await fail({ unchanged: load(1, '2026-03-14 02:00:00'), other: load(2, '2026-03-14T02:00:00') })).message).toContain(
+        'two tasks replace the same rows',
+      );
+    });
+
+    it('jobs end while the receiver of OpenLineage events is down, and it gets them later', async ({ expect, onTestFinished }) => {
       const events: { eventType?: string; job: { name: string } }[] = [];
       let [isDown, refused] = [false, 0];
       const server = createServer(async (request, response) => {
@@ -82,7 +90,6 @@ export const lineageSuite = (cluster: () => TestCluster) =>
       await expect.poll(() => refused).toBeGreaterThan(1);
       isDown = false;
       await expect.poll(() => events.length, { timeout: 90_000 }).toBe(5);
-      (await import('node:fs')).writeFileSync('/tmp/lin_events.json', JSON.stringify(events));
       expect(events.filter(({ job }) => job.name === 'good')).toMatchObject([
         { eventType: 'START' },
         {

@@ -3,7 +3,9 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { CreateBucketCommand, GetObjectCommand, ListObjectsV2Command, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { lineageClient } from '../../services/lineage/client.ts';
 import { failureOf, resultOf, type TestCluster } from '../helpers/cluster.ts';
+import { shortJobs } from '../helpers/short-jobs.ts';
 
 export const objectsSuite = (cluster: () => TestCluster) =>
   describe('objects', () => {
@@ -36,6 +38,27 @@ export const objectsSuite = (cluster: () => TestCluster) =>
       const texts = Contents.map(async ({ Key }) => (await s3.send(new GetObjectCommand({ Bucket, Key }))).Body!.transformToString());
       return (await Promise.all(texts)).flatMap((text) => text.trim().split('\n')).sort();
     };
+
+    it('a task is skipped while its objects are unchanged', async () => {
+      const location = `oss://${Bucket}/skipped`;
+      const isSkipped = async (): Promise<boolean> => {
+        const handle = await shortJobs(cluster).start(
+          { one: { run: { sql: 'select 1 as n' }, output: location } },
+          { name: 'skips-objects' },
+        );
+        await resultOf(handle);
+        const { records } = await lineageClient(cluster().kuafu, 'local').describe({ location });
+        expect(records).toMatchObject([{ workflowId: handle.workflowId, freshness: 'fresh' }]);
+        return JSON.stringify(await handle.query('why')).includes('skipped: unchanged');
+      };
+      const list = async () => (await s3.send(new ListObjectsV2Command({ Bucket, Prefix: 'skipped/' }))).Contents!;
+      expect(await isSkipped()).toBe(false);
+      const before = await list();
+      expect([await isSkipped(), await isSkipped(), await list()]).toEqual([true, true, before]);
+      await s3.send(new PutObjectCommand({ Bucket, Key: before[0]!.Key, Body: 'edited' }));
+      expect(await isSkipped()).toBe(false);
+      expect(await list()).toMatchObject([{ ETag: before[0]!.ETag }]);
+    });
 
     it('are read and written by a job', async () => {
       await resultOf(await run('in/*.txt*', 'out'));

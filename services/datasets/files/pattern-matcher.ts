@@ -11,8 +11,10 @@ export function patternMatcher(pattern: string): (path: string) => boolean {
     return (path) => path.startsWith(prefix) && matches(path.slice(prefix.length));
   }
   const literal = pattern.replace(/\/+$/, '');
+  // A `**` at the end matches only what is below a directory.
+  const glob = literal.replace(/\/\*\*$/, '/**/*');
   // The name of an existing file need not be a valid glob.
-  const segments = tryOr(() => literal.split('/').map((segment) => (segment === '**' ? segment : globMatcher(segment))), []);
+  const segments = tryOr(() => glob.split('/').map((segment) => (segment === '**' ? segment : globMatcher(segment))), []);
   return (path) => {
     if (path === literal || path.startsWith(`${literal}/`)) return true;
     const names = path.split('/');

@@ -1,4 +1,3 @@
-import { createHash, randomBytes } from 'node:crypto';
 import { eq, lt, sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../base/database.ts';
 import { hasCode } from '../../base/errors.ts';
@@ -7,6 +6,7 @@ import { isPartName } from '../../base/part-names.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { MovedFile } from '../../pangu/participant-contract.ts';
 import { S3Error } from '../core/s3-error.ts';
+import { publishedEtag } from '../files/published-etag.ts';
 import type { PrefixPublication } from '../files-contract.ts';
 import type { Content, ObjectVersion } from '../store-contract.ts';
 import { publications } from '../tables.ts';
@@ -52,7 +52,7 @@ export async function commitPublication(
   const newObjects: Replacement[] = files.map(({ name }, i) => ({
     bucket: bucket.name,
     key: `${prefix}${name}`,
-    object: { content: wholeFile(ids[i]!, moved[i]!.size), etag: etagOf(moved[i]!), details: {} },
+    object: { content: wholeFile(ids[i]!, moved[i]!.size), etag: publishedEtag(moved[i]!.version), details: {} },
     ...(keepsOthers && !overwrite ? { condition: (current) => refuseExisting(current, bucket.name) } : {}),
   }));
   const newKeys = new Set(newObjects.map(({ key }) => key));
@@ -64,13 +64,6 @@ export async function commitPublication(
   if (refused) throw refused.refused;
   await tx.update(publications).set({ isDone: true }).where(eq(publications.id, id));
 }
-
-/** It has the multipart format, which clients don't take for an MD5. A job that publishes the same bytes again gives them the same ETag. */
-const etagOf = ({ version }: MovedFile): string =>
-  `${createHash('sha256')
-    .update(version ?? randomBytes(16))
-    .digest('hex')
-    .slice(0, 32)}-1`;
 
 const wholeFile = (id: number, size: number): Content => ({ size, extents: size === 0 ? [] : [[id, 0, size]] });
 

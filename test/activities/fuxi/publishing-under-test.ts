@@ -6,11 +6,13 @@ import { DuckDBInstance } from '@duckdb/node-api';
 import { MockActivityEnvironment } from '@temporalio/testing';
 import { loadTable } from '../../../activities/fuxi/load-table.ts';
 import { createPublishJob, type PublishRequest } from '../../../activities/fuxi/publish-job.ts';
+import type { FuxiServices } from '../../../activities/fuxi/services.ts';
 import { newId } from '../../../services/base/ids.ts';
 import { attemptPath, taskDirectory } from '../../../services/fuxi/contract.ts';
 import type { TaskPublication } from '../../../services/fuxi/core/planned-job.ts';
 import type { LoadedTable, TableDestination, TableRows } from '../../../services/fuxi/tables-contract.ts';
 import { createSqlTables } from '../../../services/odps/client.ts';
+import { filesHandlers } from '../../../services/oss/files/handlers.ts';
 import { openStore } from '../../../services/oss/store/open-store.ts';
 import type { PanguClusterOptions } from '../../helpers/pangu-cluster.ts';
 import { startEngine } from '../../services/odps/engine/engine-under-test.ts';
@@ -24,7 +26,7 @@ export async function startPublishing(options: PanguClusterOptions = {}) {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-test-loads-'));
   const objects = openStore({ db, pangu });
   const sqlTables = createSqlTables({ db, pangu, dataDir: join(directory, 'worker') });
-  const services = { pangu, sqlTables };
+  const services = { pangu, sqlTables, ossFiles: filesHandlers({ store: objects }) as unknown as FuxiServices['ossFiles'] };
   const duckDb = await DuckDBInstance.create();
 
   /** Writes the result of each query as one file of a task. */

@@ -248,11 +248,7 @@ test('one changed file among 10,000 is named, and the list is in no payload', as
   );
   const request = await jobs.prepare('many', ['/many/*'], ['/out/many'], 1);
   expect(JSON.stringify(request).length).toBeLessThan(1_000);
-  console.time('pub10k');
   await jobs.publish(request);
-  console.timeEnd('pub10k');
   await jobs.write('/many/first');
-  console.time('check10k');
   expect(await jobs.states('many')).toEqual(['stale: /many/first changed']);
-  console.timeEnd('check10k');
 });
