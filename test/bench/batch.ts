@@ -38,7 +38,7 @@ const WAYS: { name: string; job: JobName; tasks: Record<string, object>; first: 
   {
     name: 'Feitian, operator',
     job: 'sort',
-    tasks: { sort: { run: { operator: 'sort', options: { keys: [{ start: 0, length: 10 }] } } } },
+    tasks: { sort: { run: { operator: 'sort', options: { keys: [{ start: 0, length: 10 }] } }, cache: false } },
     first: 'sort',
     last: 'sort',
     format: { fixedBytes: 100 },

@@ -39,8 +39,8 @@ export const SMALL_JOBS = {
   modules: wordCount({ module: 'wordcount.ts#map' }, { module: 'wordcount.ts#reduce' }),
   awk: wordCount({ command: ['awk', '-f', 'map.awk'] }, { command: ['awk', '-f', 'reduce.awk'] }),
   imports: (): object => through({ hash: { run: { module: 'pangu://local/bench/hash.ts#map' } } }),
-  sql: (): object => through({ count: { run: { sql: 'select count(*) from input' } } }),
-  sort: (): object => through({ sort: { run: { operator: 'sort' } } }),
+  sql: (): object => through({ count: { run: { sql: 'select count(*) from input' }, cache: false } }),
+  sort: (): object => through({ sort: { run: { operator: 'sort' }, cache: false } }),
   instances: (): object => ({ name: 'instances', tasks: { work: { run: { command: ['true'] }, instances: 20 } } }),
   one: (): object => ({ name: 'one', tasks: { work: { run: { command: ['true'] } } } }),
 };
