@@ -100,10 +100,10 @@ async function readPeriods(
   // The day before is there for other time zones, and for what the first chosen period waits for.
   const from = [known.from, addDays(chosen.from, -1)].sort()[0]!;
   const timeless = inputsOf(document, await sources.jobAt(document, FAR_FUTURE));
-  // A pipeline declares no outputs. One that has no number in its name is the same for each date.
+  // A pipeline declares no outputs, so lineage has to tell them.
   const recorded = (list: Iterable<LineageRecord>): Output[] =>
     [...list].filter((record) => isDeepStrictEqual({ ...record.parameters }, parameters)).map(({ output }) => output);
-  const undated = recorded(records.byOutput.values()).filter((output) => !/\d\d/.test(outputKey(output)));
+  const undated = recorded([...records.byOutput.values()].filter(isUndated));
   const periods: DeclaredPeriod[] = [];
   for (const period of periodsIn(history, { from, to: known.to })) {
     const job = await sources.jobAt(document, period.date);
@@ -124,6 +124,10 @@ async function readPeriods(
   }
   return periods;
 }
+
+/** An output whose name has neither the year of its run nor the one before is taken to be the same for all dates. */
+const isUndated = ({ output, date }: LineageRecord): boolean =>
+  ![date, addDays(date, -366)].some((each) => outputKey(output).includes(each.slice(2, 4)));
 
 /** Whether an entry of `after` means the runs of this schedule. */
 const isMeant = ({ group, parameters }: NonNullable<Job['after']>['jobs'][number], other: JobOwner | undefined): boolean =>

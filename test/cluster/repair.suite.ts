@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
 import type { DaysView } from '../../infra/cli/fuxi/days-view.ts';
 import type { RepairPlan } from '../../infra/repair/plan-repair.ts';
@@ -7,6 +7,7 @@ import { outputLines, type TestCluster } from '../helpers/cluster.ts';
 import { eventually } from '../helpers/eventually.ts';
 import { jobCommand } from '../helpers/job-command.ts';
 import { Page } from '../helpers/page.ts';
+import { feitian } from '../infra/feitian.ts';
 
 export function repairSuite(cluster: () => TestCluster): void {
   const { job, answer, saved, local, put } = jobCommand(cluster);
@@ -60,5 +61,31 @@ export function repairSuite(cluster: () => TestCluster): void {
     expect(await outputLines(cluster().pangu, '/echo/2026-01-02')).toEqual(['DAY 1']);
     expect(await days('shout')).toEqual(['done', 'done']);
     expect(await days('adhoc')).toEqual([expect.stringMatching(/^stale: .*shout/), 'missing']);
+  });
+
+  it('a pipeline is found by lineage, and is stale after another deploy', { timeout: 300_000 }, async () => {
+    const deploy = async (factor: number): Promise<void> => {
+      await mkdir(local('scaled'), { recursive: true });
+      await writeFile(
+        local('scaled/scaled.ts'),
+        `import { sql, table } from 'feitian/pipeline';
+        export const config = { schedule: { cron: '0 0 2 1 *' } };
+        export async function scaled({ date }) {
+          const rows = await sql\`select ${factor} * amount as amount from \${table('/clean/' + date)}\`;
+          await rows.publish({ table: 'scaled', partition: { day: date } });
+        }`,
+      );
+      const { code, stderr } = await feitian(['pipeline', 'deploy', local('scaled/scaled.ts'), '--dir', cluster().dir]);
+      expect(code, stderr).toBe(0);
+    };
+    await deploy(2);
+    await answer('backfill', 'scaled', ...range, '--only', 'missing', '--yes', '--wait');
+    // The tables of steps expire, which changes nothing that was published.
+    await cluster().pangu.rm('/.pipelines', { recursive: true });
+    expect.soft(await days('scaled')).toEqual(['done']);
+    const { runs } = await answer<RepairPlan>('backfill', 'orders', ...range, '--downstream', '--dry-run');
+    expect.soft(runs).toContainEqual(expect.objectContaining({ job: 'scaled', why: 'depends on orders 2026-01-02' }));
+    await deploy(3);
+    expect(await days('scaled')).toEqual(['stale: another version of the pipeline is deployed']);
   });
 }

@@ -10,6 +10,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { pauseWork } from '../../../infra/backup/pause-work.ts';
 import { withScratchTemporal } from '../../../infra/backup/scratch-temporal.ts';
 import { ensureTemporalCli } from '../../../infra/setup/temporal.ts';
+import { applySchedule } from '../../../infra/temporal/job-schedules.ts';
 import { pausedWork, resumeSchedule, resumeWorkflow, terminateWorkflow } from '../../../infra/temporal/paused-work.ts';
 import { runStatus } from '../../../infra/temporal/running-workflows.ts';
 
@@ -46,6 +47,7 @@ test('a restored server starts nothing, and resuming repeats no time from before
       spec: { intervals: [{ every: '1000 days' }] },
       action: { type: 'startWorkflow', workflowType: 'clusterBackup', taskQueue, args: [{ to: '/backups', takeOver: true }] },
     });
+    await applySchedule(client, { name: 'watching', schedule: { onChange: true } });
     await everySecond(client, 'idle', 'ALLOW_ALL', true);
     const queued = await everySecond(client, 'queued', 'BUFFER_ALL');
     await expect.poll(async () => Number((await queued.describe()).raw.info?.bufferSize)).toBeGreaterThan(0);
@@ -55,7 +57,7 @@ test('a restored server starts nothing, and resuming repeats no time from before
 
   const startedAtMs = Date.now();
   const paused = await withServer((client) => pauseWork(client, startedAtMs));
-  expect(paused.schedules.map(({ scheduleId }) => scheduleId)).toEqual(['backups', 'parallel', 'queued']);
+  expect(paused.schedules.map(({ scheduleId }) => scheduleId)).toEqual(['backups', 'job-watching', 'parallel', 'queued']);
   const ofPeople = paused.workflows.filter(({ type }) => type !== 'ofAnotherClient');
   expect(ofPeople.map(({ workflowId }) => workflowId)).toEqual(['dayuRollout', 'fuxiJob']);
 
@@ -69,6 +71,7 @@ test('a restored server starts nothing, and resuming repeats no time from before
 
     const resumedAtMs = Date.now();
     await resumeSchedule(client, 'queued');
+    await resumeSchedule(client, 'job-watching');
     for (const workflow of paused.workflows) await (workflow.type === 'fuxiJob' ? resumeWorkflow : terminateWorkflow)(client, workflow);
     expect(await Promise.all(['fuxiJob', 'dayuRollout'].map((id) => runStatus(client, id)))).toEqual(['RUNNING', 'TERMINATED']);
     const actions = async () => (await client.schedule.getHandle('queued').describe()).info.recentActions;
