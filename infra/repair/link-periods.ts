@@ -2,7 +2,8 @@
 import type { DeclaredInput } from '../../services/fuxi/core/declared-data.ts';
 import type { Output } from '../../services/lineage/contract.ts';
 import { append } from './append.ts';
-import { mayRead, OutputIndex, outputKey } from './outputs.ts';
+import { OutputIndex } from './output-index.ts';
+import { mayRead, outputKey } from './outputs.ts';
 import type { PeriodNode } from './plan-repair.ts';
 
 export interface DeclaredPeriod {

@@ -2,17 +2,14 @@
 import { tryOr } from '../../services/base/errors.ts';
 import { isOssPath } from '../../services/datasets/core/object-path.ts';
 import type { DeclaredInput, DeclaredOutput } from '../../services/fuxi/core/declared-data.ts';
-import { withoutCluster } from '../../services/fuxi/core/holds-input.ts';
 import type { SqlTableSource } from '../../services/fuxi/core/job.ts';
 import { selectFiles } from '../../services/fuxi/core/table-partitions.ts';
 import type { Output } from '../../services/lineage/contract.ts';
+import { plainPath, prefixBelow } from '../../services/lineage/core/locations.ts';
 import { jobTableName } from '../../services/odps/core/table-name.ts';
 import { globMatcher } from '../../services/pangu/core/glob-match.ts';
-import { append } from './append.ts';
 
 const WILDCARD = /[*?[{\\]/;
-
-const plainPath = (path: string): string => withoutCluster(path).replace(/\/+$/, '');
 
 export const outputOf = (declared: DeclaredOutput): Output =>
   'directory' in declared
@@ -37,7 +34,7 @@ export const mayRead = (input: DeclaredInput, output: Output): boolean =>
 /** Whether the pattern can match a file of the directory. */
 function matchesBelow(pattern: string, directory: string): boolean {
   const wildcardAt = pattern.search(WILDCARD);
-  const [fixed, prefix] = [wildcardAt < 0 ? `${pattern}/` : pattern.slice(0, wildcardAt), `${directory}/`];
+  const [fixed, prefix] = [wildcardAt < 0 ? prefixBelow(pattern) : pattern.slice(0, wildcardAt), `${directory}/`];
   if (fixed.startsWith(prefix)) return true;
   if (!prefix.startsWith(fixed)) return false;
   if (wildcardAt < 0 || /\{[^}]*\//.test(pattern)) return true;
@@ -61,38 +58,3 @@ function selectsPartition(source: SqlTableSource, { location, partition = {} }: 
 /** The table may not exist yet, so the value has to tell the type of its column. */
 const typeOf = (value: string): string =>
   /^-?\d+$/.test(value) ? 'BIGINT' : /^\d{4}-\d\d-\d\d($|[T ]\d\d:)/.test(value) ? 'TIMESTAMP' : 'VARCHAR';
-
-/** Finds the outputs that an input may read. One that names a directory or a partition is not compared with all the others. */
-export class OutputIndex {
-  readonly #byTerm = new Map<string, Output[]>();
-
-  constructor(outputs: Iterable<Output>) {
-    for (const output of outputs) {
-      const { location, partition } = output;
-      const ofPartition = partition ? partitionKeys(partition).map((key) => `${location} has ${key}`) : [`all of ${location}`];
-      for (const term of [`at ${location}`, ...ancestorsOf(location).map((path) => `below ${path}`), ...ofPartition])
-        append(this.#byTerm, term, output);
-    }
-  }
-
-  readBy(input: DeclaredInput): Output[] {
-    const candidates = 'filePattern' in input ? this.#near(plainPath(input.filePattern)) : this.#partitions(input);
-    return candidates.filter((output) => mayRead(input, output));
-  }
-
-  #near(pattern: string): Output[] {
-    const fixed = [...ancestorsOf(pattern), pattern].filter((path) => !WILDCARD.test(path));
-    return [...fixed.map((path) => `at ${path}`), `below ${fixed.at(-1)}`].flatMap((term) => this.#byTerm.get(term) ?? []);
-  }
-
-  #partitions({ sqlTable, partition, filters = [] }: SqlTableSource): Output[] {
-    const table = jobTableName(sqlTable);
-    const equalities = (filters.length === 1 ? filters[0]! : []).filter(({ operator, values }) => operator === 'in' && values.length === 1);
-    const keys = partitionKeys({ ...Object.fromEntries(equalities.map(({ column, values }) => [column, values[0]!.text])), ...partition });
-    const all = this.#byTerm.get(`at ${table}`) ?? [];
-    const [fewest] = keys.map((key) => this.#byTerm.get(`${table} has ${key}`) ?? all).sort((a, b) => a.length - b.length);
-    return fewest && fewest !== all ? [...fewest, ...(this.#byTerm.get(`all of ${table}`) ?? [])] : all;
-  }
-}
-
-const ancestorsOf = (path: string): string[] => [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index));

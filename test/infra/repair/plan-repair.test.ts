@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type DeclaredPeriod, linkPeriods } from '../../../infra/repair/link-periods.ts';
-import { OutputIndex, outputKey } from '../../../infra/repair/outputs.ts';
+import { OutputIndex } from '../../../infra/repair/output-index.ts';
+import { outputKey } from '../../../infra/repair/outputs.ts';
 import { addDays, type PeriodState } from '../../../infra/repair/periods.ts';
 import { planRepair } from '../../../infra/repair/plan-repair.ts';
 import type { DeclaredInput } from '../../../services/fuxi/core/declared-data.ts';
@@ -116,6 +117,7 @@ test('a cycle is refused', () => {
 
 test.each([
   ['/a/1/part-00000', '/a/1', true],
+  ['/', '/a/1', true],
   ['/a/10', '/a/1', false],
   ['/a/*.csv', '/a/1', false],
   ['/a/**', '/a/1/2', true],
