@@ -29,10 +29,14 @@ export async function withSources<T>(client: Client, dir: string, use: (sources:
     database ??= await openDatabase({ threads: 1, memoryMiB: 64, directories: [], spillDirectory: '' });
     return { connection: database.connection, close: () => {} };
   };
+  // Linking takes most of the time of a plan, which asks twice in a row for each period.
+  let last: { document: JsonObject; job: Job } | undefined;
   const jobAt = async (document: JsonObject, date: string): Promise<Job> => {
+    if (last?.document === document && last.job.date === date) return last.job;
     const parsed = parseJob({ ...document, date });
     const linked = parsed.ok ? await linkQueries(parsed.job, nameJobTables, connect) : parsed;
     if (!linked.ok) throw new Error(`the schedule of ${document.name} has mistakes; apply it again: ${describeProblems(linked.problems)}`);
+    last = { document, job: linked.job };
     return linked.job;
   };
   return withClusterConnection(dir, (connection) =>

@@ -27,6 +27,7 @@ import { print, printJson, UsageError } from '../../terminal/action.ts';
 import { ask } from '../../terminal/ask.ts';
 import { LineDisplay } from '../../terminal/progress-display.ts';
 import { formatCount, quantity } from '../../terminal/units.ts';
+import { withWaitNotice } from '../../terminal/wait-notice.ts';
 import { date, positiveNumber } from '../shared/arguments.ts';
 import { verb } from '../shared/verb.ts';
 import { describePlan, prepareRepair, type RepairOptions } from './job-repair.ts';
@@ -75,7 +76,7 @@ async function backfillAll(temporal: Temporal, name: string, options: BackfillOp
 }
 
 async function repairPeriods(temporal: Temporal, name: string, options: BackfillOptions): Promise<void> {
-  const { plan, repair } = await prepareRepair(temporal, name, options);
+  const { plan, repair } = await withWaitNotice('for the check of all periods', prepareRepair(temporal, name, options));
   if (options.dryRun || plan.runs.length === 0) return printPlan(plan, options);
   if (!options.json) printPlan(plan, options);
   if (!options.yes) {
