@@ -23,21 +23,24 @@ export function startCleaningStepTables(services: Services): Loop {
   return startLoop({ name: 'pipeline.clean', intervalMs: POLL_MS, clock: systemClock, log: services.log, round });
 }
 
-export async function cleanStepTables({ pangu, client, log }: Services, beforeMs: number): Promise<void> {
+export async function cleanStepTables(services: Services, beforeMs: number): Promise<void> {
+  const { pangu, log } = services;
   for (const group of await oldEntries(pangu, STEP_TABLES_DIRECTORY, Number.POSITIVE_INFINITY))
-    for (const directory of await oldEntries(pangu, group, beforeMs)) {
-      if (await wasOpenSince(client, workflowIdOfDirectory(basename(directory)), beforeMs)) continue;
-      await pangu.rm(directory, { recursive: true, force: true, skipTrash: true });
-      log.info({ directory }, 'pipeline.tables-removed');
-    }
+    for (const directory of await oldEntries(pangu, group, Number.POSITIVE_INFINITY))
+      for (const path of await expiredPaths(services, directory, beforeMs)) {
+        await pangu.rm(path, { recursive: true, force: true, skipTrash: true });
+        log.info({ path }, 'pipeline.tables-removed');
+      }
 }
 
-async function wasOpenSince(client: Client, workflowId: string, sinceMs: number): Promise<boolean> {
-  try {
-    const { closeTime } = await client.workflow.getHandle(workflowId).describe();
-    return closeTime === undefined || closeTime.getTime() >= sinceMs;
-  } catch (error) {
-    if (error instanceof WorkflowNotFoundError) return false;
-    throw error;
-  }
+/** A workflow that continues as new may never end, so the subdirectories of its earlier runs expire one by one. */
+async function expiredPaths({ pangu, client }: Services, directory: string, beforeMs: number): Promise<string[]> {
+  const handle = client.workflow.getHandle(workflowIdOfDirectory(basename(directory)));
+  const { modifiedAtMs } = await pangu.stat(directory);
+  const run = await handle.describe().catch((error) => (error instanceof WorkflowNotFoundError ? undefined : Promise.reject(error)));
+  const usedAtMs = run ? (run.closeTime?.getTime() ?? Number.POSITIVE_INFINITY) : modifiedAtMs;
+  if (usedAtMs < beforeMs) return [directory];
+  // The margin allows for different clocks.
+  const old = run ? await oldEntries(pangu, directory, Math.min(beforeMs, run.startTime.getTime() - DAY_MS)) : [];
+  return old.filter((path) => basename(path).startsWith('after.'));
 }

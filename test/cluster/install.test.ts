@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { pipelineExample } from '../helpers/pipelines.ts';
 
 /** Feitian as somebody has it who never saw its sources: packed, then installed into an empty project. */
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
@@ -48,6 +49,18 @@ async function programOf(page: string): Promise<string> {
   return file;
 }
 
+const PIPELINE = "import { sql } from 'feitian/pipeline'; export const answer = () => sql`select 6 * 7`.value<number>();";
+const OWN_WORKER = `
+import { readFileSync } from 'node:fs';
+import { Client } from '@temporalio/client';
+import { NativeConnection, Worker } from '@temporalio/worker';
+
+const connection = await NativeConnection.connect({ address: JSON.parse(readFileSync('.feitian/cluster.json')).temporal.address });
+const worker = await Worker.create({ connection, taskQueue: 'own', workflowsPath: process.cwd() + '/answer.ts' });
+console.log(await worker.runUntil(new Client({ connection }).workflow.execute('answer', { taskQueue: 'own', workflowId: 'own' })));
+await connection.close();
+`;
+
 test('an installed feitian runs a job, and the programs of the manual', async () => {
   await run('npx', 'feitian', 'up', '--together', '--nodes', '1', '--nuwa-servers', '1', '--no-monitoring');
   await writeFile(join(project, 'books.txt'), 'to be or not to be\n');
@@ -59,6 +72,10 @@ test('an installed feitian runs a job, and the programs of the manual', async ()
   expect(await run('npx', 'tsx', await programOf('files.md'))).toContain('/notes/first 6\n');
   await run('npx', 'tsx', await programOf('coordination.md'));
   expect(await run('npx', 'feitian', 'nuwa', 'get', '/config/limit')).toBe('200');
+  await writeFile(join(project, 'answer.ts'), PIPELINE);
+  await writeFile(join(project, 'worker.mjs'), OWN_WORKER);
+  expect(await run('npx', 'feitian', 'pipeline', 'run', 'answer.ts')).toMatch(/result +answer: .*42/);
+  expect(await run(process.execPath, 'worker.mjs')).toBe('42\n');
   await run('git', 'init', '--quiet');
   expect(await run('git', 'status', '--short', '.feitian')).toBe('');
   expect(await run('npx', 'feitian', 'down', '--delete-data')).toMatch(/removed/);
@@ -89,11 +106,12 @@ test.each([
   [OLD_TYPESCRIPT, 'commonjs'],
   ['newest', 'nodenext'],
   ['newest', 'commonjs'],
-])('the types of feitian/sdk compile in a new project: TypeScript %s, module %s', async (version, module) => {
+])('the types of feitian/sdk and feitian/pipeline compile in a new project: TypeScript %s, module %s', async (version, module) => {
   const compiler = version === 'newest' ? TSC : join(project, 'node_modules', 'typescript', 'bin', 'tsc');
   await rm(join(project, 'tsconfig.json'), { force: true });
   await run(process.execPath, compiler, '--init', '--module', module);
   await writeFile(join(project, 'words.ts'), PROGRAM);
+  await writeFile(join(project, 'daily.ts'), await pipelineExample('ts'));
   const programs = await Promise.all(['files.md', 'coordination.md'].map(programOf));
   // They wait at the top level, which commonjs does not have.
   if (module === 'commonjs') for (const file of programs) await rm(join(project, file));

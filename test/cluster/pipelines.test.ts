@@ -124,6 +124,21 @@ describe('pipelines from the command line', () => {
     expect(await attempt('pipeline', 'run', file)).toMatchObject({ code: 1, stderr: expect.stringMatching(/TypeError.*\(bug\.ts:2\)/) });
   });
 
+  it('child workflows, continued runs and steps that nobody awaits belong to the run', async () => {
+    await write('day.ts', 'export const day = () => ({ day: process.env.FEITIAN_DATE });');
+    const code = `import { continueAsNew, executeChild } from '@temporalio/workflow';
+      import { sql, typescript } from 'feitian/pipeline';
+      export const child = () => typescript('day.ts#day').value();
+      export async function loops(run, round = 1) {
+        const day = await sql\`select \${await executeChild(child)} as day, \${round} as round\`;
+        day.publish({ path: '/rounds/' + round, format: 'csv' });
+        if (round === 1) await continueAsNew(run, 2);
+      }`;
+    await succeed('pipeline', 'run', `${await write('loops.ts', code)}#loops`, '--date', '2026-01-05');
+    expect(String(await cluster().pangu.readFile('/rounds/2/part-00000.csv'))).toBe('day,round\n2026-01-05,2\n');
+    expect((await succeed('lineage', '/rounds')).records).toMatchObject(Array(2).fill({ job: 'loops', freshness: 'fresh' }));
+  });
+
   it('Ctrl-C cancels a run on this computer', async () => {
     const code = "import { sleep } from '@temporalio/workflow'; export const naps = () => sleep('1h');";
     const { child, said, ended } = startFeitian(['pipeline', 'run', await write('naps.ts', code), '--dir', cluster().dir]);

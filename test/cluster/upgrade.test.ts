@@ -10,6 +10,7 @@ import type { KeyPair } from '../../services/oss/contract.ts';
 import { type AnotherVersion, anotherVersion } from '../helpers/another-version.ts';
 import { openCluster, resultOf, type TestCluster } from '../helpers/cluster.ts';
 import { eventually } from '../helpers/eventually.ts';
+import { pipelines } from '../helpers/pipelines.ts';
 import { pause, SteadyRequests } from '../helpers/steady-requests.ts';
 
 const PAGE = fileURLToPath(new URL('../../docs/design/new-service.md', import.meta.url));
@@ -94,7 +95,10 @@ test('an upgrade goes back if a process of the new version does not start', UPGR
   for (const name of ['postgres', 'temporal', 'tubo node-1', 'worker', 'router']) expect([name, after[name]]).toEqual([name, before[name]]);
 });
 
-test('an upgrade is noticed neither by jobs, nor by clients of Pangu, Nuwa, S3 and services', UPGRADE, async () => {
+test('an upgrade is noticed neither by jobs and pipelines, nor by clients of Pangu, Nuwa, S3 and services', UPGRADE, async () => {
+  const { deployGated, startGated, killGatedWorker } = pipelines(() => cluster);
+  await deployGated(1);
+  const approve = await startGated('2026-01-01');
   const before = await pids();
   const working = { on: true };
   const lock = await cluster.nuwa.lock('/upgrade/lock');
@@ -128,7 +132,10 @@ test('an upgrade is noticed neither by jobs, nor by clients of Pangu, Nuwa, S3 a
     '  kuafuProxyRole,\n]',
     '  kuafuProxyRole,\n  helloRole,\n]',
   ];
-  const { code, stdout, stderr } = await upgradeTo('100.0.0', { 'infra/roles/all.ts': roles }, await shownFiles());
+  // The waiting run could not replay with this library.
+  const library = ['  job.isOpen = false;', '  job.isOpen = false; await sleep(1);'];
+  const changes = { 'infra/roles/all.ts': roles, 'services/fuxi/pipeline/jobs.cjs': library };
+  const { code, stdout, stderr } = await upgradeTo('100.0.0', changes, await shownFiles());
   working.on = false;
   expect([code, stderr]).toEqual([0, '']);
   expect(stdout).toMatch(/upgraded from \S+ to 100\.0\.0/);
@@ -138,6 +145,9 @@ test('an upgrade is noticed neither by jobs, nor by clients of Pangu, Nuwa, S3 a
   expect([requests.failures, requests.pids.size]).toEqual([[], 2]);
   expect([lock.held, lock.lost.aborted]).toEqual([true, false]);
   await lock.release();
+  // The pipeline's worker starts again as the new version of Feitian.
+  await killGatedWorker();
+  expect(await approve()).toEqual([{ day: '2026-01-01', code: 1, program: 1 }]);
 
   expect(await cluster.cluster.status()).toMatchObject({ state: 'ready', version: '100.0.0' });
   const after = await pids();

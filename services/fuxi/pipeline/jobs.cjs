@@ -66,9 +66,11 @@ function nameStep(step, name) {
 /** The job starts as soon as the workflow's code yields. */
 function openJob() {
   if (++counts.jobs > JOBS_MAX) refuse(`a run has at most ${JOBS_MAX} jobs; await fewer steps, or use continueAsNew`);
-  const { workflowId, workflowType, memo } = workflowInfo();
+  const { workflowId, workflowType, memo, continuedFromExecutionRunId: earlier } = workflowInfo();
   const fields = { name: workflowType, ...memo?.[PIPELINE_MEMO]?.fields, ...configured };
-  const directory = `${STEP_TABLES_DIRECTORY}/${segmentOf(fields.quotaGroup ?? 'default')}/${segmentOf(workflowId)}`;
+  // Step names start over after continue-as-new. Replacing the earlier tables would make all that was published from them stale.
+  const continued = earlier ? `/after.${earlier}` : '';
+  const directory = `${STEP_TABLES_DIRECTORY}/${segmentOf(fields.quotaGroup ?? 'default')}/${segmentOf(workflowId)}${continued}`;
   const job = { isOpen: true, steps: [], scope: CancellationScope.current(), fields, directory };
   job.result = Promise.resolve()
     .then(() => runJob(job))
