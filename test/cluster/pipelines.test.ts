@@ -98,6 +98,24 @@ describe("pipelines in a team's own worker", () => {
     expect((await pangu.usage('/.pipelines')).files).toBe(0);
   });
 
+  it('a workflow that was reset refuses to read the tables of its earlier steps', async () => {
+    await execute(
+      'graph',
+      [0, 1].map((read) => ({ reads: [read, read], add: 0, isAwaited: true })),
+    );
+    const handle = handleOf("_team's/graph*");
+    const lastJob = (await handle.fetchHistory())
+      .events!.flatMap((event) => event.startChildWorkflowExecutionInitiatedEventAttributes ?? [])
+      .at(-1)!;
+    await cluster().temporal.workflowService.resetWorkflowExecution({
+      namespace: cluster().cluster.info.temporal.namespace,
+      workflowExecution: { workflowId: handle.workflowId },
+      workflowTaskFinishEventId: lastJob.workflowTaskCompletedEventId!,
+      requestId: 'reset',
+    });
+    expect((await failureOf(handle)).message).toContain('this workflow was reset');
+  });
+
   it("the job's timeout ends the workflow", async () => {
     await cluster().pangu.writeFile('/held.json', '{"n": 3}');
     expect((await failureOf(await cluster().submit({ ...held, timeout: '1s' }))).type).toBe('TimedOut');

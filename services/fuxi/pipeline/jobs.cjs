@@ -9,6 +9,7 @@ const {
   CancellationScope,
   executeChild,
   getExternalWorkflowHandle,
+  patched,
   sleep,
   workflowInfo,
 } = require('@temporalio/workflow');
@@ -91,14 +92,25 @@ async function runJob(job) {
   job.isOpen = false;
   if (job.steps.length === 0) return undefined;
   const read = job.steps.flatMap(({ input, forEach, query = [] }) => [input?.step, forEach?.step, ...query]);
-  await Promise.all(read.filter((step) => step?.job && step.job !== job).map((step) => step.job.result));
+  const earlierJobs = read.filter((step) => step?.job && step.job !== job).map((step) => step.job.result);
+  await Promise.all(earlierJobs);
   const [{ name: first }] = job.steps;
+  if (earlierJobs.length > 0) refuseAfterReset(first);
   const { name } = job.fields;
   const tasks = Object.assign({}, ...job.steps.map(tasksOf));
   const workflowId = `${workflowInfo().workflowId}.${first}`;
   const result = await executeJob(workflowId, { ...job.fields, name: `${name.slice(0, 50)}.${first}`, partOf: name, tasks });
   await reportSteps(workflowId, job.steps, result);
   return result;
+}
+
+/** `patched` is false for the jobs before the reset point, which only replay. */
+function refuseAfterReset(step) {
+  const { runId, originalExecutionRunId = runId } = workflowInfo();
+  if (runId !== originalExecutionRunId && patched(`reset-before-${step}`))
+    refuse(
+      "this workflow was reset, and another run may have replaced its steps' tables; start a new run, which skips the unchanged steps",
+    );
 }
 
 function tasksOf(step) {
