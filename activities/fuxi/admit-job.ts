@@ -8,7 +8,12 @@ import { checkSubmitter } from './check-submitter.ts';
 import { refuse } from './failures.ts';
 import type { FuxiServices } from './services.ts';
 
-/** Links the tasks that are `wanted` of a job, and checks that its submitter may run them. `signedId` defaults to the workflow's id. */
+/**
+ * Resolves the table names in the job's queries, and checks that its submitter may run it.
+ * @param signed the whole job, which the signature covers
+ * @param wanted the job with only the tasks to plan
+ * @param signedId the workflow id in the signature; by default, that of the calling workflow
+ */
 export async function admitJob(
   { submitters, sql }: FuxiServices,
   signed: Job,
@@ -34,11 +39,11 @@ export async function assertQueriesAreValid({ sql }: FuxiServices, job: Job): Pr
   const hasLaterQuery = Object.values(job.tasks).some(
     (task) => 'sql' in task.program && (task.input.kind !== 'files' || waitsForInput(task)),
   );
-  if (hasLaterQuery) assertNone(await sql.problems(job));
+  if (hasLaterQuery) assertNoProblems(await sql.problems(job));
 }
 
 const invalidJob = (problems: Problem[]): Error => refuse('InvalidJob', describeProblems(problems), { details: [problems] });
 
-export function assertNone(problems: Problem[]): void {
+export function assertNoProblems(problems: Problem[]): void {
   if (problems.length > 0) throw invalidJob(problems);
 }

@@ -8,7 +8,7 @@ import { withHeartbeats } from '../heartbeats.ts';
 import { asJobFailure } from './failures.ts';
 import { LOCATE_CONCURRENCY } from './find-input.ts';
 import { hashOf } from './hash.ts';
-import { contentOf, outputFiles } from './output-files.ts';
+import { contentHashOf, outputFiles } from './output-files.ts';
 import type { FuxiServices } from './services.ts';
 
 export interface ComparedLoad {
@@ -31,9 +31,9 @@ interface Load {
 export function createCompareLoads({ pangu, findUnchangedLoad }: Pick<FuxiServices, 'pangu' | 'findUnchangedLoad'>) {
   async function compare(runId: string, { table, destination }: Load): Promise<ComparedLoad> {
     const { task } = table;
-    const bytes = contentOf(await outputFiles(pangu, runId, table));
-    if (bytes === undefined) return { task };
-    const content = hashOf([destination, bytes]);
+    const filesHash = contentHashOf(await outputFiles(pangu, runId, table));
+    if (filesHash === undefined) return { task };
+    const content = hashOf([destination, filesHash]);
     const found = await findUnchangedLoad(content);
     if (!found || !(await haveReplicas(pangu, found.paths))) return { task, content };
     return { task, content, unchanged: { output: found.output, version: found.version } };
@@ -45,7 +45,7 @@ export function createCompareLoads({ pangu, findUnchangedLoad }: Pick<FuxiServic
     });
 }
 
-/** Running the job again must repair a table that has lost a file. */
+/** Whether every chunk of these files has a replica. If not, the load is repeated, which repairs the table. */
 async function haveReplicas(pangu: PanguClient, paths: readonly string[]): Promise<boolean> {
   let isIntact = true;
   const check = async (path: string): Promise<void> => {

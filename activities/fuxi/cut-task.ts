@@ -40,10 +40,12 @@ export async function cutTask(
   const inputs = Object.entries({ ...(format ? { input: { format, splits: planned.splits! } } : {}), ...planned.sideInputs });
   const tables = await Promise.all(inputs.map(([name, each]) => tableOf(services, name, each)));
   const bytesOf = (some: typeof tables): number => some.flatMap(({ files }) => files).reduce((sum, { size }) => sum + size, 0);
-  const prunes = task.tables !== undefined && bytesOf(tables.filter((table) => table.format === 'parquet')) > PRUNED_BYTES_MIN;
-  if ((bytesOf(tables) <= partBytes && !prunes) || tables.some(({ reading }) => reading.columns.length === 0)) return { notes: [] };
+  const wantsRowGroupPruning =
+    task.tables !== undefined && bytesOf(tables.filter((table) => table.format === 'parquet')) > PRUNED_BYTES_MIN;
+  if ((bytesOf(tables) <= partBytes && !wantsRowGroupPruning) || tables.some(({ reading }) => reading.columns.length === 0))
+    return { notes: [] };
   const { plan, notes } = await withHeartbeats(() =>
-    services.cutTask({ sql: program.sql, tables, partBytes, ...(prunes ? { prunes } : {}) }),
+    services.cutTask({ sql: program.sql, tables, partBytes, ...(wantsRowGroupPruning ? { wantsRowGroupPruning } : {}) }),
   );
   if (!plan) return { notes };
   if (plan.stages.length > TASKS_MAX) return { notes: [`one instance runs the whole query, because it has ${plan.stages.length} stages`] };

@@ -8,9 +8,9 @@ import {
   type KeptFiles,
   type KeptTask,
   type KeptVersion,
-  REUSED_DIRECTORY,
   type Reuse,
   recordsOfVersion,
+  VERSION_LISTS_DIRECTORY,
 } from '../../services/fuxi/core/kept-outputs.ts';
 import type { Fingerprints } from '../../services/fuxi/core/planned-job.ts';
 import { changedNames } from '../../services/fuxi/core/skipping.ts';
@@ -49,26 +49,27 @@ export async function reuseInstances(
   keys: readonly string[],
 ): Promise<Reuse | undefined> {
   const wanted = new Set(keys);
-  const matches = ({ key }: KeptTask): number => (key.instances ?? []).filter((each) => wanted.has(each)).length;
-  const [kept] = earlier.filter((each) => matches(each) > 0).sort((a, b) => matches(b) - matches(a));
+  const matchCount = ({ key }: KeptTask): number => (key.instances ?? []).filter((each) => wanted.has(each)).length;
+  const [kept] = earlier.filter((each) => matchCount(each) > 0).sort((a, b) => matchCount(b) - matchCount(a));
   if (!kept) return undefined;
   const readable = await readableInstances(pangu, kept);
   const byKey = new Map<string, number[]>();
   for (const [instance, key] of kept.key.instances!.entries())
     if (readable.has(instance)) byKey.get(key)?.push(instance) ?? byKey.set(key, [instance]);
-  const origins = keys.map((key) => byKey.get(key)?.shift());
-  const reused = origins.filter((origin) => origin !== undefined);
+  const keptInstances = keys.map((key) => byKey.get(key)?.shift());
+  const reused = keptInstances.filter((keptInstance) => keptInstance !== undefined);
   if (reused.length === 0) return undefined;
 
-  const renumber = (versions: KeptVersion[]): KeptVersion[] => origins.map((origin) => (origin === undefined ? false : versions[origin]!));
+  const renumber = (versions: KeptVersion[]): KeptVersion[] =>
+    keptInstances.map((keptInstance) => (keptInstance === undefined ? false : versions[keptInstance]!));
   const outputs = kept.files.outputs.map((output) => output && { ...output, versions: renumber(output.versions) });
-  const files = reused.map((origin) => readable.get(origin)!);
+  const files = reused.map((keptInstance) => readable.get(keptInstance)!);
   const counts = {
     instances: reused.length,
     bytesOut: files.flat().reduce((sum, { size }) => sum + size, 0),
     recordsOut: files.reduce((sum, [file]) => sum + (file ? recordsOfVersion(file.version!) : 0), 0),
   };
-  const toRun = rangesOf(origins.flatMap((origin, instance) => (origin === undefined ? [instance] : [])));
+  const toRun = rangesOf(keptInstances.flatMap((keptInstance, instance) => (keptInstance === undefined ? [instance] : [])));
   return storeReuse(pangu, runId, task, { ...kept.files, outputs }, { counts, madeBy: kept.madeBy, toRun });
 }
 
@@ -83,7 +84,7 @@ async function storeReuse(
   return {
     ...reuse,
     empty: rangesOf(empty),
-    files: await storeIfLarge(pangu, `${jobDirectory(runId)}/${REUSED_DIRECTORY}/${task}`, files),
+    files: await storeIfLarge(pangu, `${jobDirectory(runId)}/${VERSION_LISTS_DIRECTORY}/${task}`, files),
   };
 }
 

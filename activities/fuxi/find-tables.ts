@@ -17,7 +17,7 @@ import type { FuxiServices } from './services.ts';
 
 export type StoredSource = Exclude<TableSource, { task: string }>;
 
-/** The files of a table. Only a SQL table has a `reading` before its files are opened. */
+/** The files of a table. `reading` is its schema and read options, which only a SQL table has before its files are opened. */
 export interface TableFiles {
   files: PlannedFile[];
   reading?: TableReading;
@@ -31,7 +31,7 @@ export interface FoundTable extends Required<Omit<TableFiles, 'selected'>> {
   notes: string[];
 }
 
-/** Failures: InputNotFound, InvalidJob. */
+/** Lists the files that match a source's patterns, or those of a SQL table's selected partitions. Failures: InputNotFound, InvalidJob. */
 export async function findTableFiles(services: InputServices, task: string, source: StoredSource): Promise<TableFiles> {
   if ('files' in source && (await isEmptyStepTable(services, source.files[0]!.filePattern))) return { files: [] };
   if ('files' in source) return { files: await findInput(services, task, source.files) };
@@ -73,7 +73,7 @@ export async function readTableFiles({ sql }: FuxiServices, task: Task, name: st
   }
 }
 
-/** Failures: StorageFailed, InvalidJob (the instances gave a column types that can't be merged). */
+/** Lists the files of a finished task's table, and merges their schemas. Failures: StorageFailed, InvalidJob (column types can't be merged). */
 export async function findTaskTable(
   { pangu, sql }: Pick<FuxiServices, 'pangu' | 'sql'>,
   runId: string,

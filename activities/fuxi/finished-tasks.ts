@@ -6,7 +6,7 @@ import { createHash, type Hash } from 'node:crypto';
 import { hasCode, ignoreCodes } from '../../services/base/errors.ts';
 import { FAILED_JOBS_DIRECTORY, failedJobDirectory, jobDirectory, taskDirectory } from '../../services/fuxi/contract.ts';
 import type { Job } from '../../services/fuxi/core/job.ts';
-import { REUSED_DIRECTORY } from '../../services/fuxi/core/kept-outputs.ts';
+import { VERSION_LISTS_DIRECTORY } from '../../services/fuxi/core/kept-outputs.ts';
 import { outdatedTasks } from '../../services/fuxi/core/outdated-tasks.ts';
 import type { Fingerprints, FinishedTasks } from '../../services/fuxi/core/planned-job.ts';
 import { isFresh } from '../../services/fuxi/core/skipping.ts';
@@ -27,7 +27,7 @@ export async function keepFinished(pangu: PanguClient, runId: string, finished?:
     if (finished) {
       for await (const { path } of pangu.readdir(directory)) {
         const name = path.slice(path.lastIndexOf('/') + 1);
-        if (!Object.hasOwn(finished.done, name) && name !== REUSED_DIRECTORY)
+        if (!Object.hasOwn(finished.done, name) && name !== VERSION_LISTS_DIRECTORY)
           await pangu.rm(path, { recursive: true, force: true, skipTrash: true });
       }
       await pangu.writeFile(`${directory}/${DESCRIPTION}`, JSON.stringify(finished));

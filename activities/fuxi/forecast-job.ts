@@ -9,7 +9,7 @@ import { keptRunsOf, keptScopeOf, readIndexes } from './kept-indexes.ts';
 import { planOrSkip, whyRuns } from './plan-or-skip.ts';
 import { jobProgramHashes } from './program-hashes.ts';
 import type { FuxiServices } from './services.ts';
-import { type JobToSkip, skipTasks, type Verdict } from './skip-tasks.ts';
+import { type SkipRequest, skipTasks, type Verdict } from './skip-tasks.ts';
 import { examineTask } from './task-key.ts';
 
 /** The activity that tells which tasks `planJob` would skip. It changes nothing. Failures: those of `planJob`. */
@@ -31,7 +31,7 @@ export function createForecastJob(services: FuxiServices) {
   };
 }
 
-async function forecastTask(services: FuxiServices, request: JobToSkip, task: Task, verdict: Verdict): Promise<TaskForecast> {
+async function forecastTask(services: FuxiServices, request: SkipRequest, task: Task, verdict: Verdict): Promise<TaskForecast> {
   const { runId, programs, indexes } = request;
   const runs = (because: string): TaskForecast => ({ outcome: 'runs', because });
   if (verdict.kind === 'skipped') return { outcome: 'skipped', because: verdict.plan.skipping!.because! };

@@ -10,8 +10,8 @@ import {
   type KeptScope,
   type KeptTask,
   keptTaskDirectory,
-  REUSED_DIRECTORY,
   type TaskToKeep,
+  VERSION_LISTS_DIRECTORY,
 } from '../../services/fuxi/core/kept-outputs.ts';
 import { type PanguClient, PanguError } from '../../services/pangu/contract.ts';
 import { withHeartbeats } from '../heartbeats.ts';
@@ -37,7 +37,7 @@ export function createIndexOutputs({ pangu }: Pick<FuxiServices, 'pangu'>) {
         if (!entry) return;
         entries[task.task] = entry;
         if (!isSkipped(task))
-          files[task.task] = await storeIfLarge(pangu, `${jobDirectory(runId)}/${REUSED_DIRECTORY}/${task.task}`, entry.files);
+          files[task.task] = await storeIfLarge(pangu, `${jobDirectory(runId)}/${VERSION_LISTS_DIRECTORY}/${task.task}`, entry.files);
       };
       await inParallel(tasks, CONCURRENCY, () => true, describe).catch((error) => Promise.reject(asJobFailure(error, 'listing outputs')));
       try {
@@ -57,7 +57,7 @@ export function createIndexOutputs({ pangu }: Pick<FuxiServices, 'pangu'>) {
     });
 }
 
-/** Undefined if a file has no version, as from a node of an earlier release. */
+/** Builds a task's index entry. Undefined if a file has no version, as when a node of an earlier release wrote it. */
 async function entryOf(pangu: PanguClient, runId: string, scope: KeptScope, finished: TaskToKeep): Promise<KeptTask | undefined> {
   const { task, key, reuse, winners, outputs, ...facts } = finished;
   const instances = key.instances && (await readStored<string[]>(pangu, key.instances));

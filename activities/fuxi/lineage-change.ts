@@ -5,7 +5,7 @@ import type { TaskOrigin } from '../../services/fuxi/core/task-origins.ts';
 import type { InputVersions } from '../../services/fuxi/inputs-contract.ts';
 import { QUERIES_DIRECTORY } from '../../services/fuxi/query-contract.ts';
 import type { TableDestination } from '../../services/fuxi/tables-contract.ts';
-import { listVersion, packList } from '../../services/lineage/client.ts';
+import { hashFileList, packFileList } from '../../services/lineage/client.ts';
 import type { Run } from '../../services/lineage/contract.ts';
 import { isWithin, plainPath } from '../../services/lineage/core/locations.ts';
 import type { LineageChange, PublishedOutput, ReadInput } from '../../services/lineage/publish-contract.ts';
@@ -16,7 +16,7 @@ import { readStored } from './store-plan.ts';
 export interface JobLineage {
   run: Run;
   tasks: Record<string, TaskOrigin>;
-  /** Those that are not `unchanged` are in the order of the publication's tables. */
+  /** The loads into SQL tables. Without the `unchanged` ones, they are in the same order as the publication's tables. */
   loads: ComparedLoad[];
 }
 
@@ -25,7 +25,7 @@ export type ComparedPublication = TaskPublication & Pick<PublishedOutput, 'keptV
 /** Enough for about 500,000 input files, and a quarter of what one call can carry. Further inputs are recorded by their hash alone. */
 const FILE_LISTS_LENGTH_MAX = 16 << 20;
 /** SQL statements and the builds of apps run as jobs, whose outputs are temporary. */
-const UNRECORDED = [QUERIES_DIRECTORY, BUILDS_DIRECTORY];
+const UNRECORDED_DIRECTORIES = [QUERIES_DIRECTORY, BUILDS_DIRECTORY];
 
 type Written = Omit<PublishedOutput, 'programs' | 'inputs' | 'untracked'>;
 
@@ -40,9 +40,9 @@ export async function lineageChange(
   if (written.length === 0) return undefined;
   const { inputs, fileLists } = await readInputs(pangu, tasks);
   const outputs = written.map((output): PublishedOutput => {
-    const found = new Set([output.task]);
-    for (const name of found) for (const earlier of tasks[name]!.predecessors) found.add(earlier);
-    const names = [...found];
+    const taskAndAncestors = new Set([output.task]);
+    for (const name of taskAndAncestors) for (const earlier of tasks[name]!.predecessors) taskAndAncestors.add(earlier);
+    const names = [...taskAndAncestors];
     return {
       ...output,
       programs: Object.fromEntries(names.flatMap((name) => (tasks[name]!.programs ? [[name, tasks[name]!.programs]] : []))),
@@ -50,11 +50,11 @@ export async function lineageChange(
       untracked: names.flatMap((name) => (tasks[name]!.untracked ? [`task ${name}: ${tasks[name]!.untracked}`] : [])),
     };
   });
-  return { ...storable({ run, outputs }), fileLists };
+  return { ...sanitizeForPostgres({ run, outputs }), fileLists };
 }
 
 /** Postgres can store neither NUL nor unpaired surrogates, which parameters may have. */
-const storable = <Value>(value: Value): Value =>
+const sanitizeForPostgres = <Value>(value: Value): Value =>
   JSON.parse(JSON.stringify(value), (_, each) => (typeof each === 'string' ? String(Buffer.from(each.replaceAll('\0', ''))) : each));
 
 const writtenFiles = (publications: readonly ComparedPublication[]): Written[] =>
@@ -65,7 +65,7 @@ const writtenFiles = (publications: readonly ComparedPublication[]): Written[] =
       output: { location: plainPath(directory) },
       names: { parts: winners.instances, ending },
     }))
-    .filter(({ output }) => !UNRECORDED.some((directory) => isWithin(output.location, directory)));
+    .filter(({ output }) => !UNRECORDED_DIRECTORIES.some((directory) => isWithin(output.location, directory)));
 
 function writtenTables(loads: readonly ComparedLoad[], destinations: readonly (TableDestination | undefined)[]): Written[] {
   const remaining = [...destinations];
@@ -83,8 +83,8 @@ async function readInputs(
   const fileLists: LineageChange['fileLists'] = {};
   let length = 0;
   const summarize = ({ source, files }: InputVersions): ReadInput => {
-    const version = listVersion(files);
-    const packed = Object.hasOwn(fileLists, version) ? undefined : packList(files);
+    const version = hashFileList(files);
+    const packed = Object.hasOwn(fileLists, version) ? undefined : packFileList(files);
     if (packed !== undefined && length + packed.length <= FILE_LISTS_LENGTH_MAX) {
       fileLists[version] = packed;
       length += packed.length;

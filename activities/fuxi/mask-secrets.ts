@@ -8,7 +8,7 @@ import type { FuxiServices } from './services.ts';
 
 type Services = Pick<FuxiServices, 'secrets'>;
 
-const WHOLE = { depth: null, maxArrayLength: null, maxStringLength: null };
+const UNTRUNCATED = { depth: null, maxArrayLength: null, maxStringLength: null };
 
 export const maskOf = async ({ secrets }: Services, { group, names }: JobSecrets): Promise<Mask> =>
   createMask(await readExisting(secrets, group, names));
@@ -24,8 +24,8 @@ export function withMaskedFailures<Request, Result>(
       const secrets = secretsOf(request);
       if (!secrets?.names.length) throw error;
       const mask = await maskOf(services, secrets);
-      const [message, whole] = [messageOf(error), inspect(error, WHOLE)];
-      if (mask.text(whole) === whole && mask.text(message) === message) throw error;
+      const [message, dump] = [messageOf(error), inspect(error, UNTRUNCATED)];
+      if (mask.text(dump) === dump && mask.text(message) === message) throw error;
       const failure = error instanceof ApplicationFailure ? error : undefined;
       throw new ApplicationFailure(mask.text(message), failure?.type, failure?.nonRetryable);
     });

@@ -70,7 +70,7 @@ export async function findKeptFiles(pangu: PanguClient, kept: KeptFiles, positio
 }
 
 /** One hash for the bytes of these files. Undefined if a version is unknown. */
-export const contentOf = (files: readonly { instance: number; version?: string | undefined }[]): string | undefined =>
+export const contentHashOf = (files: readonly { instance: number; version?: string | undefined }[]): string | undefined =>
   files.every(({ version }) => version !== undefined) ? hashOf(files.map(({ instance, version }) => [instance, version])) : undefined;
 
 async function listFiles(pangu: PanguClient, directory: string): Promise<FileStat[]> {

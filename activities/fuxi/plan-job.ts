@@ -8,7 +8,7 @@ import type { KeptIndex } from '../../services/fuxi/core/kept-outputs.ts';
 import type { Fingerprints, FinishedTasks, PlannedJob, PlannedTask, TaskPlan } from '../../services/fuxi/core/planned-job.ts';
 import { waitsForInput } from '../../services/fuxi/core/task-graph.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
-import { admitJob, assertNone, assertQueriesAreValid } from './admit-job.ts';
+import { admitJob, assertNoProblems, assertQueriesAreValid } from './admit-job.ts';
 import { columnProblems } from './check-columns.ts';
 import { assertDestinationIsFree } from './check-destination.ts';
 import { asJobFailure } from './failures.ts';
@@ -54,7 +54,7 @@ export function createPlanJob(services: FuxiServices) {
       if (toRun.length > 0) await assertQueriesAreValid(services, job);
       const declaredStages = await planStages(pangu, Object.values(job.tasks));
       if (!finished?.isPublished) for (const name of job.order) await assertDestinationIsFree(services, job, job.tasks[name]!);
-      assertNone(await columnProblems(services, job, toRun));
+      assertNoProblems(await columnProblems(services, job, toRun));
       await storeFiles(pangu, runId, job);
 
       const { tasks, stages }: Required<TaskPlan> = { tasks: {}, stages: {} };
@@ -109,10 +109,10 @@ async function planOrDefer(
   const readers = sources.length === 0 || stage || isGuess ? undefined : await planShuffle(services, runId, task, sources);
   const shuffleInstances = request.shuffleInstances ?? readers;
   if (isDeferred) {
-    const skipping = verdict?.kind === 'open' ? { skipping: verdict.isFresh ? { isFresh: verdict.isFresh } : {} } : {};
+    const skipping = verdict?.kind === 'undecided' ? { skipping: verdict.isFresh ? { isFresh: verdict.isFresh } : {} } : {};
     return { tasks: { [task.name]: { ...(await deferTask(services, task, shuffleInstances)), ...skipping } } };
   }
-  if (verdict?.kind !== 'open') return planTask(services, { ...request, shuffleInstances });
+  if (verdict?.kind !== 'undecided') return planTask(services, { ...request, shuffleInstances });
   const examined = verdict.examined ?? (await examineTask(services, runId, task, programs));
   return planOrSkip(services, {
     ...request,

@@ -2,7 +2,7 @@
 import { quantity } from '../../services/base/units.ts';
 import { jobDirectory } from '../../services/fuxi/contract.ts';
 import type { Task } from '../../services/fuxi/core/job.ts';
-import { type KeptTask, REUSED_DIRECTORY, type Skipping } from '../../services/fuxi/core/kept-outputs.ts';
+import { type KeptTask, type Skipping, VERSION_LISTS_DIRECTORY } from '../../services/fuxi/core/kept-outputs.ts';
 import type { PlannedTask, TaskPlan } from '../../services/fuxi/core/planned-job.ts';
 import { FRESH_RUN, hasShuffle, skipsByInstance, whyRunsAgain } from '../../services/fuxi/core/skipping.ts';
 import { findUnchanged, reuseAll, reuseInstances } from './find-reusable.ts';
@@ -14,12 +14,13 @@ import { type ExaminedTask, instanceKeys } from './task-key.ts';
 
 export interface SkippableTask extends TaskToPlan {
   examined: ExaminedTask;
-  /** Its kept runs, the closest one first. */
+  /** The task's kept outputs from earlier runs, the best match of date and parameters first. */
   keptRuns: KeptTask[];
+  /** The user has forced the task to run, even if it is unchanged. */
   isFresh: true | undefined;
 }
 
-const keysPath = (runId: string, { name }: Task): string => `${jobDirectory(runId)}/${REUSED_DIRECTORY}/${name}.keys`;
+const keysPath = (runId: string, { name }: Task): string => `${jobDirectory(runId)}/${VERSION_LISTS_DIRECTORY}/${name}.keys`;
 
 /** Failures: those of `planTask`. */
 export async function planOrSkip(services: FuxiServices, request: SkippableTask): Promise<TaskPlan> {
@@ -47,7 +48,7 @@ export async function planOrSkip(services: FuxiServices, request: SkippableTask)
   return plan;
 }
 
-/** Undefined if the task has never run. */
+/** Explains to the user why the task is not skipped. Undefined if it has never run. */
 export function whyRuns({
   task,
   examined,

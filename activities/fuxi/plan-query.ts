@@ -1,3 +1,4 @@
+/** Part of planning a job: determines the schema of a task's main input, and how many instances may run its query. */
 import { heartbeat } from '@temporalio/activity';
 import type { InputFormat, TableReading } from '../../services/datasets/contract.ts';
 import { describeReading } from '../../services/datasets/core/describe-reading.ts';
@@ -15,34 +16,36 @@ interface PlannedQuery {
 }
 
 /**
- * Part of planning a job: decides how a task reads its main input as a table, and with how many instances. Unless SQL feeds only shuffles, `"auto"`
- * must give one result for the whole input, so a query that combines rows, such as an aggregation, runs as a single instance.
- * @param found the table `input`, if the files are not those of pipes
+ * Each instance runs the query on its own part of the input, so a query that combines rows, such as an aggregation, gives partial results. With
+ * `instances: "auto"`, such a query therefore gets a single instance, unless its rows go only to shuffles.
+ * @param inputTable the task's table named `input`, if the main input is a table instead of files from a pipe
  */
 export async function planQuery(
   services: Pick<FuxiServices, 'sql'>,
   task: Task,
   files: readonly PlannedFile[],
-  found?: FoundTable,
+  inputTable?: FoundTable,
 ): Promise<PlannedQuery> {
   const { program, input, instances } = task;
-  if (!('sql' in program)) return { instances, table: found?.reading, notes: found?.notes ?? [] };
+  if (!('sql' in program)) return { instances, table: inputTable?.reading, notes: inputTable?.notes ?? [] };
   const { isRowByRow } = await services.sql.analyze(program.sql);
-  const hasResult = publishedOutput(task) !== undefined || tablePositionOf(task) >= 0;
-  const needsSingleInstance = !isRowByRow && instances === 'auto' && hasResult;
-  const piped =
-    input.kind === 'files' ? await readTable(services, task, files, input.format, optionsOf(task, 'input', input.table)) : undefined;
+  const writesFilesOrTable = publishedOutput(task) !== undefined || tablePositionOf(task) >= 0;
+  const needsSingleInstance = !isRowByRow && instances === 'auto' && writesFilesOrTable;
+  const pipeSchema =
+    input.kind === 'files' ? await inferTableSchema(services, task, files, input.format, optionsOf(task, 'input', input.table)) : undefined;
   const notes = [
-    ...(piped && input.kind === 'files' ? [describeReading(piped, input.format.kind), ...(piped.notes ?? [])] : (found?.notes ?? [])),
+    ...(pipeSchema && input.kind === 'files'
+      ? [describeReading(pipeSchema, input.format.kind), ...(pipeSchema.notes ?? [])]
+      : (inputTable?.notes ?? [])),
     ...(needsSingleInstance || isRowByRow || instances === 1 || task.forEach ? [] : [PARTIAL_RESULTS_NOTE]),
   ];
-  return { instances: needsSingleInstance ? 1 : instances, table: found?.reading ?? piped, notes };
+  return { instances: needsSingleInstance ? 1 : instances, table: inputTable?.reading ?? pipeSchema, notes };
 }
 
 const PARTIAL_RESULTS_NOTE = 'each instance answers for its own part of the input';
 
 /** Determines the columns and read options of the input files. Undefined unless the task runs SQL on CSV, JSON or Parquet. */
-export async function readTable(
+export async function inferTableSchema(
   { sql }: Pick<FuxiServices, 'sql'>,
   { program }: Task,
   files: readonly PlannedFile[],

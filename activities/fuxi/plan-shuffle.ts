@@ -6,7 +6,7 @@ import type { PlannedTask } from '../../services/fuxi/core/planned-job.ts';
 import { refuse } from './failures.ts';
 import type { FuxiServices } from './services.ts';
 
-/** A task whose shuffle is read, as far as its readers need to know it. */
+/** The fields of a shuffle's upstream task that are needed to plan its readers. */
 export type ShuffleWriter = Pick<Task, 'name' | 'output'> & Pick<PlannedTask, 'instances' | 'inputBytes'>;
 
 /** Failures: InvalidJob. */

@@ -19,7 +19,7 @@ import { type PlannedFile, versionsOf } from './find-input.ts';
 import { type FoundTable, findTaskTable, optionsOf, readTableFiles } from './find-tables.ts';
 import { storeInputVersions } from './input-versions.ts';
 import { planCopy } from './plan-copy.ts';
-import { planQuery, readTable } from './plan-query.ts';
+import { inferTableSchema, planQuery } from './plan-query.ts';
 import { planStages } from './plan-stages.ts';
 import { planRowRanges, planValues, planValueTypes, wholeSplits } from './plan-tables.ts';
 import type { JobSecrets } from './read-rows.ts';
@@ -176,7 +176,7 @@ async function planSideInputs(
     planned[name] = { kind: 'files', format, splits: await storeIfLarge(services.pangu, `${directory}/splits`, splits) };
   };
   for (const [name, { format, table: options }] of Object.entries(task.sideInputs ?? {}))
-    await add(name, piped[name]!, format, await readTable(services, task, piped[name]!, format, optionsOf(task, name, options)));
+    await add(name, piped[name]!, format, await inferTableSchema(services, task, piped[name]!, format, optionsOf(task, name, options)));
   for (const [name, { files, format, reading }] of Object.entries(tables)) await add(name, files, { kind: format }, reading);
   return Object.keys(planned).length > 0 ? planned : undefined;
 }

@@ -22,16 +22,21 @@ const ARCHIVES_CACHED = 32;
 /** The names of hashes that stand for files which are not listed. */
 const BUNDLES = ['its package', 'its image', 'its module', 'its programs', 'a program file'];
 
-/** By the version of the archive, oldest first. */
-const archives = new Map<string, Files | undefined>();
+/** Unpacked archives by version, the oldest entry first. */
+const archiveCache = new Map<string, Files | undefined>();
 
-/** @param job linked to its tables. @returns hashes by names that fit into "… changed" */
+/** Returns the hashes by display name, such as `its query` or `clean.py`, for messages like "… changed". `job` must be linked to its tables. */
 export async function programHashes(pangu: PanguClient, job: Job, task: Task): Promise<Fingerprints> {
   const { program, programs, image } = task;
   const module = 'module' in program && program.module.startsWith('pangu://') ? program.module.split('#')[0] : undefined;
-  const sent = programs === undefined ? new Map() : await readArchive(pangu, programs);
-  const files: Files = new Map([...(sent ?? []), ...inlineFiles(job)]);
-  const wholeFiles = { 'its package': task.package, 'its image': image, 'its module': module, 'its programs': sent ? undefined : programs };
+  const uploaded = programs === undefined ? new Map() : await readArchive(pangu, programs);
+  const files: Files = new Map([...(uploaded ?? []), ...inlineFiles(job)]);
+  const wholeFiles = {
+    'its package': task.package,
+    'its image': image,
+    'its module': module,
+    'its programs': uploaded ? undefined : programs,
+  };
   const hashes: Fingerprints = {};
   for (const [name, path] of Object.entries(wholeFiles)) if (path !== undefined) hashes[name] = await versionOf(pangu, path);
   const isOpaque = Object.keys(hashes).length > 0;
@@ -68,7 +73,7 @@ const fileOf = (path: string, bytes: Buffer, isExecutable: boolean) => ({
 const inlineFiles = ({ files = {} }: Job): Files =>
   new Map(Object.entries(files).map(([path, text]) => [path, fileOf(path, Buffer.from(text), text.startsWith('#!'))]));
 
-/** What `job submit` uploads is named by its hash, and is written again from time to time. */
+/** Identifies a file's content. An upload of `job submit` is identified by its name, a content hash, because it is rewritten periodically. */
 async function versionOf(pangu: PanguClient, path: string): Promise<string> {
   if (path.includes(`${SENT_PROGRAMS_DIRECTORY}/`)) return hashOf(posix.basename(path));
   const file = await findFile(pangu, path);
@@ -82,12 +87,12 @@ const findFile = (pangu: PanguClient, path: string): Promise<FileStat | undefine
 /** Undefined if the archive is missing, large or damaged, or has links. */
 async function readArchive(pangu: PanguClient, path: string): Promise<Files | undefined> {
   const version = await versionOf(pangu, path);
-  if (archives.has(version)) return archives.get(version);
+  if (archiveCache.has(version)) return archiveCache.get(version);
   const file = await findFile(pangu, path);
   if (file?.type !== 'file' || file.size > ARCHIVE_BYTES_MAX) return undefined;
   const files = await unpack(await pangu.readFile(path)).catch(() => undefined);
-  archives.set(version, files);
-  if (archives.size > ARCHIVES_CACHED) archives.delete(archives.keys().next().value!);
+  archiveCache.set(version, files);
+  if (archiveCache.size > ARCHIVES_CACHED) archiveCache.delete(archiveCache.keys().next().value!);
   return files;
 }
 

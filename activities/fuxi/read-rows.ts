@@ -14,7 +14,7 @@ import type { FuxiServices } from './services.ts';
 /** A job's result holds the values of up to 100 tasks, and a payload has at most 2 MiB. */
 const RESULT_BYTES_MAX = 16 * 1024;
 const RESULT_ROWS_MAX = 1_000;
-/** The length of a failed check's text, which has an example row. */
+/** Maximum length of a failed check's message, which includes an example row. */
 const PROBLEM_TEXT_MAX = 400;
 /** A larger table is not fetched. */
 const FILES_BYTES_MAX = 64 << 20;

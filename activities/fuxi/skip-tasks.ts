@@ -16,12 +16,12 @@ import { type ExaminedTask, examineTask, type Predecessors } from './task-key.ts
 
 export type Verdict =
   | { kind: 'skipped'; plan: PlannedTask }
-  /** Its output is not kept either. */
+  /** The task is never skipped, so its output is not kept. */
   | { kind: 'never'; because: string }
-  /** `waitsFor` are its predecessors that run. */
-  | { kind: 'open'; isFresh?: true; waitsFor?: string[]; examined?: ExaminedTask };
+  /** Decided when the task is planned. `isFresh`: the user has forced it to run. `waitsFor`: its predecessors that must run first. */
+  | { kind: 'undecided'; isFresh?: true; waitsFor?: string[]; examined?: ExaminedTask };
 
-export interface JobToSkip {
+export interface SkipRequest {
   runId: string;
   job: Job;
   programs: Record<string, Fingerprints>;
@@ -31,7 +31,7 @@ export interface JobToSkip {
 }
 
 /** @returns a verdict for each task that is not finished. Failures: InputNotFound. */
-export async function skipTasks(services: FuxiServices, request: JobToSkip): Promise<Map<string, Verdict>> {
+export async function skipTasks(services: FuxiServices, request: SkipRequest): Promise<Map<string, Verdict>> {
   const { runId, job, finished } = request;
   const verdicts = new Map<string, Verdict>();
   const done: Predecessors = { tables: {}, ranIn: {} };
@@ -45,10 +45,10 @@ export async function skipTasks(services: FuxiServices, request: JobToSkip): Pro
   const isDone = (name: string): boolean => Object.hasOwn(done.ranIn, name);
   for (const name of job.order) {
     const group = shuffleGroupOf(job, name);
-    // A group is decided at its last task, when all of its predecessors have been.
+    // Tasks that shuffles connect are decided together at the last of them, when all their predecessors have a verdict.
     if (name !== group.at(-1)) continue;
     const tasks = group.filter((each) => !isDone(each)).map((each) => job.tasks[each]!);
-    for (const [task, verdict] of await decideGroup(services, request, tasks, tasks.length < group.length, done)) {
+    for (const [task, verdict] of await decideGroup(services, request, tasks, done, { isPartlyDone: tasks.length < group.length })) {
       verdicts.set(task.name, verdict);
       if (verdict.kind === 'skipped') markDone(task, verdict.plan, winnersOfReuse(verdict.plan));
     }
@@ -60,21 +60,25 @@ export async function skipTasks(services: FuxiServices, request: JobToSkip): Pro
 /** Decides for one task, or for tasks that shuffles connect. */
 async function decideGroup(
   services: FuxiServices,
-  { runId, job, programs, indexes }: JobToSkip,
+  { runId, job, programs, indexes }: SkipRequest,
   tasks: readonly Task[],
-  isPartlyDone: boolean,
   done: Predecessors,
+  { isPartlyDone }: { isPartlyDone: boolean },
 ): Promise<[Task, Verdict][]> {
-  const each = (verdictOf: (task: Task, index: number) => Verdict): [Task, Verdict][] => tasks.map((task, i) => [task, verdictOf(task, i)]);
+  const verdictsBy = (verdictOf: (task: Task, index: number) => Verdict): [Task, Verdict][] =>
+    tasks.map((task, i) => [task, verdictOf(task, i)]);
   const reasons = await Promise.all(tasks.map((task) => whyNever(services, task)));
-  const culprit = tasks.find((_, i) => reasons[i] !== undefined);
-  if (culprit)
-    return each((_, i) => ({ kind: 'never', because: reasons[i] ?? `a shuffle connects it with ${culprit.name}, which always runs` }));
-  if (tasks.some(({ name }) => isFresh(job, name))) return each(() => ({ kind: 'open', isFresh: true }));
+  const unskippable = tasks.find((_, i) => reasons[i] !== undefined);
+  if (unskippable)
+    return verdictsBy((_, i) => ({
+      kind: 'never',
+      because: reasons[i] ?? `a shuffle connects it with ${unskippable.name}, which always runs`,
+    }));
+  if (tasks.some(({ name }) => isFresh(job, name))) return verdictsBy(() => ({ kind: 'undecided', isFresh: true }));
 
   const predecessors = tasks.flatMap((task) => predecessorsOf({ ...task, input: { kind: 'none' } }));
   const waitsFor = [...new Set(predecessors)].filter((name) => !Object.hasOwn(done.ranIn, name));
-  if (waitsFor.length > 0 || isPartlyDone) return each(() => ({ kind: 'open', waitsFor }));
+  if (waitsFor.length > 0 || isPartlyDone) return verdictsBy(() => ({ kind: 'undecided', waitsFor }));
 
   const examined: ExaminedTask[] = [];
   const kept: (KeptTask | undefined)[] = [];
@@ -84,9 +88,9 @@ async function decideGroup(
   }
   // The output of a shuffle's reader fits only the writers of the same run.
   if (kept.some((one) => !one || one.madeBy.runId !== kept[0]!.madeBy.runId))
-    return each((_, i) => ({ kind: 'open', examined: examined[i]! }));
+    return verdictsBy((_, i) => ({ kind: 'undecided', examined: examined[i]! }));
   const plans = await Promise.all(tasks.map((task, i) => planSkipped(services, runId, task, examined[i]!, kept[i]!)));
-  return each((_, i) => ({ kind: 'skipped', plan: plans[i]! }));
+  return verdictsBy((_, i) => ({ kind: 'skipped', plan: plans[i]! }));
 }
 
 async function whyNever({ sql }: FuxiServices, task: Task): Promise<string | undefined> {

@@ -8,7 +8,7 @@ import { tableSourcesOf } from '../../services/fuxi/core/task-graph.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import type { InputServices } from './find-input.ts';
 import { hashOf } from './hash.ts';
-import { contentOf, type OutputFile, outputFiles } from './output-files.ts';
+import { contentHashOf, type OutputFile, outputFiles } from './output-files.ts';
 import { unhashedScripts } from './program-hashes.ts';
 import { readStored } from './store-plan.ts';
 import { findTaskInputs, programFiles, type TaskInputs } from './task-inputs.ts';
@@ -31,7 +31,10 @@ export interface ExaminedTask {
 
 const outputName = (task: string): string => `the output of ${task}`;
 
-/** Without `predecessors`, what the task gets from other tasks is left out. Failures: InputNotFound, StorageFailed, KeptOutputLost. */
+/**
+ * Finds a task's inputs and their versions. Without `predecessors`, inputs from other tasks are left out.
+ * Failures: InputNotFound, StorageFailed, KeptOutputLost.
+ */
 export async function examineTask(
   services: InputServices,
   runId: string,
@@ -40,7 +43,7 @@ export async function examineTask(
   predecessors?: Predecessors,
 ): Promise<ExaminedTask> {
   const found = await findTaskInputs(services, task);
-  // `programs` has better versions of these.
+  // Leave out program files, because `programs` has more precise hashes of them.
   const isData = (name: string): boolean => !programFiles(task).includes(name);
   const versions = { ...programs, ...Object.fromEntries(Object.entries(found.fingerprints).filter(([name]) => isData(name))) };
   const unversioned = [...found.unversioned.filter(isData), ...unhashedScripts(task, programs)];
@@ -48,7 +51,7 @@ export async function examineTask(
   if (!predecessors) return { found, sources, versions, unversioned };
   const { tables, ranIn } = predecessors;
   for (const source of new Set(tableSourcesOf(task))) {
-    const content = contentOf((sources[source] = await outputFiles(services.pangu, runId, tables[source]!)));
+    const content = contentHashOf((sources[source] = await outputFiles(services.pangu, runId, tables[source]!)));
     if (content === undefined) unversioned.push(outputName(source));
     else versions[outputName(source)] = content;
   }
@@ -66,10 +69,10 @@ export async function instanceKeys(
   const { input, sideInputs = {}, tables: { input: inputTable, ...tables } = {}, forEach } = task;
   const mainNames = namesOf([...(input.kind === 'files' ? [input] : []), ...(inputTable ? [inputTable] : [])]);
   const sideNames = namesOf([...Object.values(sideInputs), ...Object.values(tables)]);
-  const sharedBeside = (own: string[], shared: string[]): string =>
+  const hashSharedInputs = (own: string[], shared: string[]): string =>
     hashOf(Object.entries(versions).filter(([name]) => !own.includes(name) || shared.includes(name)));
   if (forEach) {
-    const shared = sharedBeside('task' in forEach ? [outputName(forEach.task)] : [EACH_VALUES], [...mainNames, ...sideNames]);
+    const shared = hashSharedInputs('task' in forEach ? [outputName(forEach.task)] : [EACH_VALUES], [...mainNames, ...sideNames]);
     const values = await readStored<InstanceValues[]>(pangu, planned.instanceValues!);
     return values.map((each) => hashOf([shared, planned.valueTypes, each]));
   }
@@ -77,7 +80,7 @@ export async function instanceKeys(
 
   const { files, instances, table } = await readSplits(pangu, planned.splits);
   // The columns are inferred from all files, so one file can change how the others are read.
-  const shared = hashOf([sharedBeside(mainNames, sideNames), planned.table, table?.columns, table?.encoding]);
+  const shared = hashOf([hashSharedInputs(mainNames, sideNames), planned.table, table?.columns, table?.encoding]);
   // The path of an earlier task's file differs from run to run, and no program sees it.
   const identities = new Map<string, unknown>([
     ...[...found.files, ...(found.tables.input?.files ?? [])].map(({ path, contentVersion }) => [path, [path, contentVersion]] as const),

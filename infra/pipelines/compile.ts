@@ -11,7 +11,7 @@ import { UsageError } from '../terminal/action.ts';
 
 const LIBRARY = fileURLToPath(new URL('../../services/fuxi/pipeline/', import.meta.url));
 /** The modules that Temporal's sandbox provides. */
-const PROVIDED = /^(@temporalio\/(workflow|common)|assert|url|util)$/;
+const SANDBOX_MODULES = /^(@temporalio\/(workflow|common)|assert|url|util)$/;
 const loadPackage = createRequire(import.meta.url);
 
 export interface CompiledPipeline {
@@ -26,7 +26,7 @@ const workflowImports: Plugin = {
     build.onResolve({ filter: /^[^./]/ }, ({ path }) => {
       if (path === 'feitian/pipeline') return { path: `${LIBRARY}index.cjs` };
       const name = path.replace(/^node:/, '');
-      if (PROVIDED.test(name)) return { path: name, external: true };
+      if (SANDBOX_MODULES.test(name)) return { path: name, external: true };
       if (!isBuiltin(path) && !/^(@temporalio\/|feitian\/client$)/.test(path)) return undefined;
       return { errors: [{ text: `a workflow can't import ${path}; move that work into a step, such as typescript('file.ts#name')` }] };
     });
@@ -57,13 +57,13 @@ export async function compilePipeline(file: string, fields: object = {}): Promis
       plugins: [workflowImports],
     })
     .catch((error: BuildFailure) => {
-      throw error.errors ? new UsageError(`${file} can't run as a workflow:\n${error.errors.map(describeMistake).join('\n')}`) : error;
+      throw error.errors ? new UsageError(`${file} can't run as a workflow:\n${error.errors.map(describeBuildError).join('\n')}`) : error;
     });
   const own = Object.keys(metafile.inputs).filter((path) => !/^[<(]|node_modules\//.test(path));
   return { code: outputFiles[0]!.text, sources: own.map((path) => resolve(directory, path)).filter((path) => !path.startsWith(LIBRARY)) };
 }
 
-const describeMistake = ({ location, text }: Message): string => `  ${location ? `${location.file}:${location.line}: ` : ''}${text}`;
+const describeBuildError = ({ location, text }: Message): string => `  ${location ? `${location.file}:${location.line}: ` : ''}${text}`;
 
 /** Runs the top level of the module in this process. @returns what the user's file exports */
 export function exportsOf({ code }: CompiledPipeline): Record<string, unknown> {

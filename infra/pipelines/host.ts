@@ -26,7 +26,10 @@ interface RunningVersion {
   stop(): Promise<void>;
 }
 
-export async function startHost({ cluster, nuwa, identity }: RoleConfig, { name, id, env, log }: KeeperStart): Promise<RunningRole> {
+export async function startHost(
+  { cluster, nuwa, identity }: RoleConfig,
+  { name, id: deployedVersion, env, log }: KeeperStart,
+): Promise<RunningRole> {
   const temporal: TemporalConfig = JSON.parse(env[BUILT_IN_TEMPORAL]!);
   const deploymentName = deploymentOf(name);
   await prepareRuntime(log);
@@ -51,7 +54,7 @@ export async function startHost({ cluster, nuwa, identity }: RoleConfig, { name,
       },
     });
     const ended = runUntilStopped(worker, log);
-    // Sent programs expire by their modification time.
+    // Uploaded programs expire by their modification time, so touch them while this version runs.
     const markUsed = async (): Promise<void> => {
       for (const path of [versionPath(version), programs ?? []].flat()) await pangu.utimes(path, { modifiedAtMs: Date.now() });
     };
@@ -65,18 +68,18 @@ export async function startHost({ cluster, nuwa, identity }: RoleConfig, { name,
     log.info({ version }, 'pipeline.version-started');
   }
 
-  async function followVersions(): Promise<void> {
-    const { current = id, draining } = await readVersions(client, name);
-    const wanted = new Set([id, current, ...draining]);
+  async function reconcileWorkers(): Promise<void> {
+    const { current = deployedVersion, draining } = await readVersions(client, name);
+    const wanted = new Set([deployedVersion, current, ...draining]);
     for (const version of wanted)
       if (!running.has(version)) await startVersion(version).catch((error) => log.error({ version, error }, 'pipeline.version-failed'));
     for (const [version, { stop }] of running)
       if (!wanted.has(version)) await stop().then(() => log.info({ version }, 'pipeline.version-drained'));
   }
 
-  await startVersion(id);
-  const following = startLoop({ name: 'pipeline.versions', intervalMs: POLL_MS, clock: systemClock, log, round: followVersions });
-  while (!(await isRegistered(client, name, id))) await systemClock.sleep(REGISTER_POLL_MS);
+  await startVersion(deployedVersion);
+  const following = startLoop({ name: 'pipeline.versions', intervalMs: POLL_MS, clock: systemClock, log, round: reconcileWorkers });
+  while (!(await isRegistered(client, name, deployedVersion))) await systemClock.sleep(REGISTER_POLL_MS);
   const health = createServer((_, response) => response.end()).listen(Number(env.PORT), '127.0.0.1');
   await once(health, 'listening');
   return {

@@ -20,7 +20,7 @@ export async function createPipelineWorker(code: string, placement: Placement): 
       interceptors: { workflowModules: [workflowsPath] },
       bundlerOptions: {
         webpackConfigHook(config) {
-          // Before `node_modules`, which could be another one above the temporary directory.
+          // Search this installation's packages first: the default `node_modules` could resolve to an unrelated one above the temporary directory.
           config.resolve!.modules!.splice(-1, 0, ...packages);
           return config;
         },

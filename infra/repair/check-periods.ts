@@ -1,4 +1,4 @@
-/** Finds out which of a job's successful periods are stale. Lineage judges their data, and the job's schedule has the present programs. */
+/** Finds the successful periods of a job that are stale: lineage reports changed data, or the job's schedule now has different programs. */
 import { isDeepStrictEqual } from 'node:util';
 import { hasCode } from '../../services/base/errors.ts';
 import { declaredOutputs } from '../../services/fuxi/core/declared-data.ts';
@@ -30,7 +30,7 @@ export interface JobRecords {
   isPartial: boolean;
 }
 
-/** Lineage lists the inputs of every record that it returns. */
+/** The timeout is long because lineage lists the input files of every record that it returns. */
 const LINEAGE_TIMEOUT_MS = 300_000;
 
 /** Reads the records of all dates, because a run for any date may have replaced an output. */
@@ -52,13 +52,13 @@ export async function readRecords({ lineage }: Sources, { name, quotaGroup, time
 export async function checkPeriod(sources: Sources, history: JobHistory, records: JobRecords, period: Period): Promise<Period> {
   if (period.state !== 'done') return period;
   const { document } = history;
-  const check = !document ? checkData : document.pipeline ? checkPipeline : checkOutputs;
+  const check = !document ? checkRecordedOutputs : document.pipeline ? checkPipeline : checkDeclaredOutputs;
   const findings = await check({ sources, history, records, period });
   const state = findings.some((finding) => finding.state === 'stale') ? 'stale' : findings.length > 0 ? 'unknown' : 'done';
   return { ...period, state, reasons: [...new Set(findings.filter((finding) => finding.state === state).map(({ reason }) => reason))] };
 }
 
-interface Subject {
+interface PeriodContext {
   sources: Sources;
   history: JobHistory;
   records: JobRecords;
@@ -68,8 +68,8 @@ interface Subject {
 const dataFindings = ({ reasons }: CheckedRecord): Finding[] =>
   reasons.map((reason) => (isStale(reason) ? stale : unknown)(describeReason(reason)));
 
-/** Judges by the outputs that the run has published, where no document names them. */
-function checkData({ history, records, period }: Subject, sinceMs?: number): Finding[] {
+/** Checks the outputs that lineage has recorded for the period. Used if no document declares them: for pipelines and unscheduled jobs. */
+function checkRecordedOutputs({ history, records, period }: PeriodContext, sinceMs?: number): Finding[] {
   const isOfRun = (record: CheckedRecord): boolean =>
     isDeepStrictEqual({ ...record.parameters }, history.parameters) && record.publishedAtMs >= (sinceMs ?? 0);
   const own = (records.byPeriod.get(period.period) ?? []).filter(isOfRun);
@@ -78,22 +78,25 @@ function checkData({ history, records, period }: Subject, sinceMs?: number): Fin
 }
 
 /** The document of a period's run, for as long as Temporal keeps its history. */
-async function readRun({ sources: { client }, period: { run } }: Subject): Promise<{ document: JsonObject; startMs: number } | undefined> {
+async function readRun({
+  sources: { client },
+  period: { run },
+}: PeriodContext): Promise<{ document: JsonObject; startMs: number } | undefined> {
   const described = await client.workflow.getHandle(run!.workflowId, run!.runId).describe().catch(ignoreNotFound);
   return described && { document: (await workflowInputOf(client, run!)) as JsonObject, startMs: described.startTime.getTime() };
 }
 
-async function checkPipeline(subject: Subject): Promise<Finding[]> {
-  const run = await readRun(subject);
+async function checkPipeline(context: PeriodContext): Promise<Finding[]> {
+  const run = await readRun(context);
   // An earlier run may have taken another branch. No repair would renew what only that one has published.
-  const findings = checkData(subject, run?.startMs);
+  const findings = checkRecordedOutputs(context, run?.startMs);
   if (!run) return [...findings, unknown('Temporal no longer knows which version of the pipeline ran')];
-  const isCurrent = isDeepStrictEqual(run.document.pipeline, subject.history.document!.pipeline);
+  const isCurrent = isDeepStrictEqual(run.document.pipeline, context.history.document!.pipeline);
   return isCurrent ? findings : [...findings, stale('another version of the pipeline is deployed')];
 }
 
 /** Compares each output that the schedule's document has for this period with its record. */
-async function checkOutputs({ sources, history, records, period }: Subject): Promise<Finding[]> {
+async function checkDeclaredOutputs({ sources, history, records, period }: PeriodContext): Promise<Finding[]> {
   const job = await sources.jobAt(history.document!, period.run!.date);
   const outputs = declaredOutputs(job);
   if (outputs.length === 0) return [unknown('it publishes nothing, so it has no lineage')];

@@ -39,26 +39,27 @@ export async function readHistory(
 ): Promise<JobHistory> {
   const [found, { runs: all }] = await Promise.all([findSchedule(client, name), shennong.runsOfJob({ name, datePrefix: '' })]);
   const scheduled = found && identityOf(found.document, { plannedMs: Date.now(), hasParent: false });
-  const model = [...(scheduled ? [scheduled] : []), ...all.toSorted((a, b) => b.atMs - a.atMs)].find(
+  const defaults = [...(scheduled ? [scheduled] : []), ...all.toSorted((a, b) => b.atMs - a.atMs)].find(
     ({ quotaGroup }) => group === undefined || quotaGroup === group,
   );
-  if (!model) throw new Error(`${name} has no schedule and has never run${group ? ` in the group ${group}` : ''}; see: feitian job list`);
-  const schedule = model === scheduled ? found : undefined;
-  const cron = model.schedule === undefined ? undefined : parseCron(model.schedule);
+  if (!defaults)
+    throw new Error(`${name} has no schedule and has never run${group ? ` in the group ${group}` : ''}; see: feitian job list`);
+  const schedule = defaults === scheduled ? found : undefined;
+  const cron = defaults.schedule === undefined ? undefined : parseCron(defaults.schedule);
   const timetable = dailyUnlessTimed(cron ? new Timetable(cron.timeZone, cron) : timetableOf(schedule?.document ?? {}));
-  const parameters = { ...model.parameters, ...set };
+  const parameters = { ...defaults.parameters, ...set };
   return {
     name,
-    quotaGroup: model.quotaGroup,
+    quotaGroup: defaults.quotaGroup,
     parameters,
     ...(schedule && {
       document: { ...schedule.document, ...(set && { parameters }) },
       scheduledSince: timetable.dateAt(schedule.described.info.createdAt.getTime()),
     }),
     timetable,
-    isPeriodic: cron !== undefined || (schedule ? mentionsDate(schedule.document) : model.isDated),
+    isPeriodic: cron !== undefined || (schedule ? mentionsDate(schedule.document) : defaults.isDated),
     now: timetable.dateAt(Date.now()),
-    runs: all.filter(({ quotaGroup }) => quotaGroup === model.quotaGroup),
+    runs: all.filter(({ quotaGroup }) => quotaGroup === defaults.quotaGroup),
   };
 }
 
@@ -74,7 +75,7 @@ export function rangeOf({ runs, scheduledSince, now, timetable }: JobHistory, gi
   return { from: given.from ?? (dates[0]! > earliest ? dates[0]! : earliest), to };
 }
 
-/** The periods as the runs show them. `checkPeriods` finds the stale ones. */
+/** Lists the periods in a range, with the states of their runs. `checkPeriod` then finds those with stale outputs. */
 export function periodsIn(history: JobHistory, range: DateRange): Period[] {
   const { name, timetable, isPeriodic, now } = history;
   const dates = isPeriodic ? timetable.dates(range.from, range.to < now ? range.to : now, PERIODS_MAX) : [];

@@ -15,34 +15,34 @@ export interface DeclaredPeriod {
   /** The outputs that its runs have read. */
   recordedInputs: Output[];
   /**
-   * Set if nobody expects this period to run, because it is older than the schedule: the inputs of a date in the far future. An output that those
-   * include too, such as a whole table, is no reason to run it. Nor is an earlier period of the same job.
+   * Set only for a period that predates the schedule and has never run: the job's inputs for a date in the far future. An output that these also
+   * match, such as a whole table, is not specific to this period, so it is no reason to run it. Nor is an earlier period of the same job.
    */
-  timelessInputs?: DeclaredInput[] | undefined;
+  farFutureInputs?: DeclaredInput[] | undefined;
 }
 
-/** The lengths of a month, a day, an hour and a minute in a date. */
-const SPAN_LENGTHS = [7, 10, 13, 16];
+/** The lengths of the prefixes of `2026-01-31T02:15` that name its month, day, hour and minute. */
+const DATE_PREFIX_LENGTHS = [7, 10, 13, 16];
 
-/** Fills in `upstream`. @returns the nodes */
+/** Adds each period's dependencies to the `upstream` of its node, and returns the nodes. */
 export function linkPeriods(periods: readonly DeclaredPeriod[]): PeriodNode[] {
-  const [writers, spans] = [new Map<string, PeriodNode[]>(), new Map<string, PeriodNode[]>()];
+  const [writers, byDatePrefix] = [new Map<string, PeriodNode[]>(), new Map<string, PeriodNode[]>()];
   for (const { node } of periods) {
     for (const key of node.outputs) append(writers, key, node);
-    for (const length of SPAN_LENGTHS) append(spans, `${node.job}@${node.date.slice(0, length)}`, node);
+    for (const length of DATE_PREFIX_LENGTHS) append(byDatePrefix, `${node.job}@${node.date.slice(0, length)}`, node);
   }
   const index = new OutputIndex(new Map(periods.flatMap(({ outputs }) => outputs).map((output) => [outputKey(output), output])).values());
-  for (const { node, inputs, after, recordedInputs, timelessInputs } of periods) {
+  for (const { node, inputs, after, recordedInputs, farFutureInputs } of periods) {
     const link = (other: PeriodNode, output?: string): void => {
       // A job that reads all of its own table builds on its earlier periods only.
-      if (other.job === node.job && (other.date >= node.date || timelessInputs)) return;
+      if (other.job === node.job && (other.date >= node.date || farFutureInputs)) return;
       const { waits = false, reads = [] } = node.upstream.get(other) ?? {};
       node.upstream.set(other, output === undefined ? { waits: true, reads } : { waits, reads: [...reads, output] });
     };
-    for (const { name, date } of after) for (const other of spans.get(`${name}@${date}`) ?? []) link(other);
+    for (const { name, date } of after) for (const other of byDatePrefix.get(`${name}@${date}`) ?? []) link(other);
     const read = [...inputs.flatMap((input) => index.readBy(input)), ...recordedInputs];
-    const isCalledFor = node.upstream.size > 0 || read.some((output) => !timelessInputs?.some((input) => mayRead(input, output)));
-    for (const key of new Set(isCalledFor ? read.map(outputKey) : [])) for (const other of writers.get(key) ?? []) link(other, key);
+    const hasReasonToRun = node.upstream.size > 0 || read.some((output) => !farFutureInputs?.some((input) => mayRead(input, output)));
+    for (const key of new Set(hasReasonToRun ? read.map(outputKey) : [])) for (const other of writers.get(key) ?? []) link(other, key);
   }
   return periods.map(({ node }) => node);
 }

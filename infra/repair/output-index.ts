@@ -18,22 +18,22 @@ interface PartitionGroup {
 const isDate = (text: string): boolean => /^\d{4}-\d\d-\d\d/.test(text);
 
 export class OutputIndex {
-  readonly #at = new Map<string, Output[]>();
-  readonly #below = new Map<string, Output[]>();
+  readonly #byLocation = new Map<string, Output[]>();
+  readonly #byAncestor = new Map<string, Output[]>();
   readonly #groups = new Map<string, PartitionGroup[]>();
 
   constructor(outputs: Iterable<Output>) {
     for (const output of outputs) {
       const { location, partition = {} } = output;
-      append(this.#at, location, output);
-      for (const above of locationsAbove(location).slice(1)) append(this.#below, above, output);
+      append(this.#byLocation, location, output);
+      for (const above of locationsAbove(location).slice(1)) append(this.#byAncestor, above, output);
       const [column = '', date = ''] = Object.entries(partition).find(([, value]) => isDate(value)) ?? [];
       append(this.#groupOf(location, column.toLowerCase(), date.slice(0, 7)).byDay, date.slice(0, 10), output);
     }
   }
 
   readBy(input: DeclaredInput): Output[] {
-    const candidates = 'filePattern' in input ? this.#near(rootOf({ pattern: input.filePattern })) : this.#partitions(input);
+    const candidates = 'filePattern' in input ? this.#overlapping(rootOf({ pattern: input.filePattern })) : this.#partitions(input);
     return candidates.filter((output) => mayRead(input, output));
   }
 
@@ -44,8 +44,8 @@ export class OutputIndex {
     return group;
   }
 
-  #near(root: string): Output[] {
-    return [...locationsAbove(root).flatMap((above) => this.#at.get(above) ?? []), ...(this.#below.get(root) ?? [])];
+  #overlapping(root: string): Output[] {
+    return [...locationsAbove(root).flatMap((above) => this.#byLocation.get(above) ?? []), ...(this.#byAncestor.get(root) ?? [])];
   }
 
   #partitions({ sqlTable, partition = {}, filters = [[]] }: SqlTableSource): Output[] {

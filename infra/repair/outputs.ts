@@ -17,14 +17,14 @@ export const outputOf = (declared: DeclaredOutput): Output =>
     : { location: jobTableName(declared.table), ...(declared.partition ? { partition: declared.partition } : {}) };
 
 /** The same text for each way to write a value: `07` and `7`, or `2026-01-31T02:00` and `2026-01-31 02:00:00`. */
-const plainValue = (value: string): string =>
+const normalizeValue = (value: string): string =>
   value
     .replace(/^0+(?=\d+$)/, '')
     .replace(/^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:00)?$/, '$1 $2')
     .replace(/ 00:00$/, '');
 
 const partitionKeys = (partition: Record<string, string> = {}): string[] =>
-  Object.entries(partition).map(([column, value]) => `${column.toLowerCase()}=${plainValue(value)}`);
+  Object.entries(partition).map(([column, value]) => `${column.toLowerCase()}=${normalizeValue(value)}`);
 
 export const outputKey = ({ location, partition }: Output): string => [location, ...partitionKeys(partition).sort()].join('\0');
 

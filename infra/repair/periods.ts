@@ -16,11 +16,11 @@ export interface Period {
   date: string;
   state: PeriodState;
   reasons: string[];
-  /** The run that counts. */
+  /** The run that determines `state`. */
   run?: LedgerRun;
 }
 
-/** Days or times. Both are included. */
+/** An inclusive range. Each bound is a day, or a day with a time. */
 export interface DateRange {
   from: string;
   to: string;
@@ -32,7 +32,7 @@ export const addDays = (date: string, days: number): string => dateOf(localMsOf(
 /** More than a year of an hourly job. */
 export const PERIODS_MAX = 10_000;
 
-/** The periods of a job without times are days. */
+/** Defaults to daily periods for a job without a cron expression. */
 export const dailyUnlessTimed = (timetable: Timetable): Timetable =>
   timetable.cron ? timetable : timetableOf({ timezone: timetable.timezone, schedule: { cron: '@daily' } });
 

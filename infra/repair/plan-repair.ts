@@ -13,7 +13,7 @@ export interface PeriodNode extends Period {
   isChosen: boolean;
   /** The keys of its outputs. */
   outputs: string[];
-  /** It may publish more than `outputs`. */
+  /** A pipeline declares no outputs, so it may publish more than `outputs` lists. */
   isPipeline: boolean;
   upstream: Map<PeriodNode, Dependency>;
 }
@@ -36,7 +36,7 @@ export interface PlannedRun {
 
 export interface RepairPlan {
   runs: PlannedRun[];
-  /** What is affected, but does not run. */
+  /** Messages about periods that are affected, but do not run. */
   notes: string[];
 }
 
@@ -56,12 +56,12 @@ export function planRepair(nodes: readonly PeriodNode[], { job, only, downstream
   const covered = coveredBy(nodes, nodes.filter(isRoot), downstream ?? false);
   const shared = new SharedOutputs(nodes.filter((node) => hasData(node) || (covered.has(node) && node.isChosen && isAskedFor(node))));
   const overwriters = shared.overwritersAmong(nodes.filter((node) => covered.has(node)));
-  const earlierOf = (node: PeriodNode): PeriodNode[] => [...new Set([...node.upstream.keys(), ...(overwriters.get(node) ?? [])])];
+  const predecessorsOf = (node: PeriodNode): PeriodNode[] => [...new Set([...node.upstream.keys(), ...(overwriters.get(node) ?? [])])];
 
   const plan: RepairPlan = { runs: [], notes: [] };
   const positions = new Map<PeriodNode, number>();
-  for (const node of inOrder(new Set([...covered, ...overwriters.keys()]), earlierOf)) {
-    const earlier = earlierOf(node).filter((other) => positions.has(other));
+  for (const node of sortTopologically(new Set([...covered, ...overwriters.keys()]), predecessorsOf)) {
+    const earlier = predecessorsOf(node).filter((other) => positions.has(other));
     const upstream = earlier.find((other) => node.upstream.has(other));
     const overwriter = hasData(node) && overwriters.get(node)?.find((other) => positions.has(other));
     let why: string;
@@ -69,7 +69,7 @@ export function planRepair(nodes: readonly PeriodNode[], { job, only, downstream
     else if (overwriter) why = `${nameOf(overwriter)} replaces one of its outputs`;
     else if (downstream && upstream) why = `depends on ${nameOf(upstream)}`;
     else continue;
-    const obstacle = obstacleOf(node, shared, positions);
+    const obstacle = whyBlocked(node, shared, positions);
     if (obstacle === undefined) {
       positions.set(node, plan.runs.length);
       plan.runs.push({ job: node.job, period: node.period, date: node.date, why, after: earlier.map((other) => positions.get(other)!) });
@@ -81,7 +81,7 @@ export function planRepair(nodes: readonly PeriodNode[], { job, only, downstream
 }
 
 /** Why a period must not run, although it is affected. */
-function obstacleOf(node: PeriodNode, shared: SharedOutputs, planned: ReadonlyMap<PeriodNode, number>): string | undefined {
+function whyBlocked(node: PeriodNode, shared: SharedOutputs, planned: ReadonlyMap<PeriodNode, number>): string | undefined {
   if (node.state === 'running') return 'it has a run that has not ended; repeat this command afterwards';
   if (shared.isReplaced(node)) return 'a later period replaces its outputs';
   for (const [other, { waits, reads }] of node.upstream) {
@@ -104,8 +104,8 @@ function coveredBy(nodes: readonly PeriodNode[], roots: readonly PeriodNode[], d
   return covered;
 }
 
-/** Sorts topologically, and otherwise by period. */
-function inOrder(nodes: ReadonlySet<PeriodNode>, earlierOf: (node: PeriodNode) => PeriodNode[]): Set<PeriodNode> {
+/** Nodes that don't depend on each other are ordered by period. Throws on a cycle. */
+function sortTopologically(nodes: ReadonlySet<PeriodNode>, predecessorsOf: (node: PeriodNode) => PeriodNode[]): Set<PeriodNode> {
   const ordered = new Set<PeriodNode>();
   const path: PeriodNode[] = [];
   const visit = (node: PeriodNode): void => {
@@ -115,7 +115,7 @@ function inOrder(nodes: ReadonlySet<PeriodNode>, earlierOf: (node: PeriodNode) =
       throw new UsageError(`these depend on each other, so they have no order: ${cycle}. Repair one job at a time, without --downstream`);
     }
     path.push(node);
-    for (const other of earlierOf(node)) visit(other);
+    for (const other of predecessorsOf(node)) visit(other);
     ordered.add(path.pop()!);
   };
   for (const node of [...nodes].sort((a, b) => a.period.localeCompare(b.period))) visit(node);

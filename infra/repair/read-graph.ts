@@ -14,6 +14,7 @@ import { addDays, type DateRange, isInRange } from './periods.ts';
 import type { PeriodNode } from './plan-repair.ts';
 import type { Sources } from './sources.ts';
 
+/** A date for which no job has run. Parsing a document for it shows which inputs don't depend on the date. */
 const FAR_FUTURE = '2999-01-01';
 const OUTPUTS_PER_CALL = 1_000;
 
@@ -32,10 +33,10 @@ export async function readGraph(
   range: DateRange,
   schedules: readonly JobSchedule[],
 ): Promise<RepairGraph> {
-  const samples = new Map<string, { job: Job; inputs: DeclaredInput[] }>();
+  const farFutureJobs = new Map<string, { job: Job; inputs: DeclaredInput[] }>();
   for (const { name, document } of schedules) {
     const job = await sources.jobAt(document, FAR_FUTURE);
-    samples.set(name, { job, inputs: inputsOf(document, job) });
+    farFutureJobs.set(name, { job, inputs: inputsOf(document, job) });
   }
   const jobs = new Map<string, { history: JobHistory; periods: Map<string, DeclaredPeriod> }>();
   const read = async (name: string): Promise<DeclaredPeriod[]> => {
@@ -44,7 +45,7 @@ export async function readGraph(
       sources,
       history,
       range,
-      (other) => samples.get(other)?.job ?? (other === name ? history : undefined),
+      (other) => farFutureJobs.get(other)?.job ?? (other === name ? history : undefined),
     );
     jobs.set(name, { history, periods: new Map(periods.map((period) => [period.node.period, period])) });
     return periods;
@@ -60,18 +61,18 @@ export async function readGraph(
       withheld += answer.withheld;
       for (const [i, readers] of answer.readers.entries()) for (const reader of readers) reads.push({ output: outputs[at + i]!, reader });
     }
-    const shapes = distinct(outputs.map(({ location }) => ({ location: withoutDates(location) })));
-    for (const [other, { job, inputs }] of samples)
+    const outputsWithoutDates = distinct(outputs.map(({ location }) => ({ location: withoutDates(location) })));
+    for (const [other, { job, inputs }] of farFutureJobs)
       if (
         job.after?.jobs.some((awaited) => awaited.name === name) ||
-        inputs.some((input) => shapes.some((shape) => mayRead(shapeOf(input), shape))) ||
+        inputs.some((input) => outputsWithoutDates.some((output) => mayRead(inputWithoutDates(input), output))) ||
         reads.some(({ reader }) => reader.job === other)
       )
         names.add(other);
   }
   // A run would wait for hours if another job that it needs has failed, so the plan must know those too.
-  for (const { name } of [...names].flatMap((each) => samples.get(each)?.job.after?.jobs ?? []))
-    if (samples.has(name) && !jobs.has(name)) await read(name);
+  for (const { name } of [...names].flatMap((each) => farFutureJobs.get(each)?.job.after?.jobs ?? []))
+    if (farFutureJobs.has(name) && !jobs.has(name)) await read(name);
 
   const unscheduled: RepairGraph['unscheduled'] = [];
   for (const { output, reader } of reads) {
@@ -99,7 +100,7 @@ async function readPeriods(
   const known = rangeOf(history, {});
   // The day before is there for other time zones, and for what the first chosen period waits for.
   const from = [known.from, addDays(chosen.from, -1)].sort()[0]!;
-  const timeless = inputsOf(document, await sources.jobAt(document, FAR_FUTURE));
+  const farFutureInputs = inputsOf(document, await sources.jobAt(document, FAR_FUTURE));
   // A pipeline declares no outputs, so lineage has to tell them.
   const recorded = (list: Iterable<LineageRecord>): Output[] =>
     [...list].filter((record) => isDeepStrictEqual({ ...record.parameters }, parameters)).map(({ output }) => output);
@@ -117,9 +118,9 @@ async function readPeriods(
       node: { ...checked, job: name, isChosen, isPipeline, outputs: outputs.map(outputKey), upstream: new Map() },
       inputs: inputsOf(document, job),
       outputs,
-      after: (job.after?.jobs ?? []).filter((awaited) => isMeant(awaited, scheduled(awaited.name))),
+      after: (job.after?.jobs ?? []).filter((awaited) => refersToSchedule(awaited, scheduled(awaited.name))),
       recordedInputs: [],
-      timelessInputs: period.run || isChosen || period.date >= scheduledSince! ? undefined : timeless,
+      farFutureInputs: period.run || isChosen || period.date >= scheduledSince! ? undefined : farFutureInputs,
     });
   }
   return periods;
@@ -130,7 +131,7 @@ const isUndated = ({ output, date }: LineageRecord): boolean =>
   ![date, addDays(date, -366)].some((each) => outputKey(output).includes(each.slice(2, 4)));
 
 /** Whether an entry of `after` means the runs of this schedule. */
-const isMeant = ({ group, parameters }: NonNullable<Job['after']>['jobs'][number], other: JobOwner | undefined): boolean =>
+const refersToSchedule = ({ group, parameters }: NonNullable<Job['after']>['jobs'][number], other: JobOwner | undefined): boolean =>
   other !== undefined &&
   (group ?? other.quotaGroup) === other.quotaGroup &&
   Object.entries(parameters).every(([name, value]) => (other.parameters?.[name] ?? value) === value);
@@ -142,7 +143,7 @@ const inputsOf = (document: JsonObject, job: Job): DeclaredInput[] => [
 
 const distinct = (outputs: readonly Output[]): Output[] => [...new Map(outputs.map((output) => [outputKey(output), output])).values()];
 
-/** With all digits alike, an input of one date matches an output of any other. */
+/** Replaces every digit with 0, so that an input of one date matches an output of any other. */
 const withoutDates = (name: string): string => name.replace(/\d/g, '0');
-const shapeOf = (input: DeclaredInput): DeclaredInput =>
+const inputWithoutDates = (input: DeclaredInput): DeclaredInput =>
   'filePattern' in input ? { filePattern: withoutDates(input.filePattern) } : { sqlTable: withoutDates(input.sqlTable) };

@@ -23,7 +23,7 @@ export class SharedOutputs {
     return !isPipeline && outputs.length > 0 && this.laterOwners(node, outputs).length === outputs.length;
   }
 
-  /** For an owner and the periods after it, the earlier ones that write the same output. @param nodes in the order of their dates */
+  /** Maps each owner, and each later period, to the earlier periods that write the same output. `nodes` must be ordered by date. */
   overwritersAmong(nodes: readonly PeriodNode[]): Map<PeriodNode, PeriodNode[]> {
     const writers = new Map<string, PeriodNode[]>();
     for (const node of nodes) for (const output of this.isReplaced(node) ? [] : node.outputs) append(writers, keyOf(node, output), node);

@@ -1,4 +1,4 @@
-/** What a command asks in order to judge the periods of jobs. It asks with its user's rights. */
+/** The clients and helpers with which `job days` and repairs read the state of a job's periods. They have the rights of the command's user. */
 import type { Client } from '@temporalio/client';
 import { describeProblems } from '../../services/base/problems.ts';
 import { parseJob } from '../../services/fuxi/core/document.ts';

@@ -1,4 +1,7 @@
-/** Gives lineage the metadata of Pangu, OSS and ODPS. It finds files with the same functions as the planner of jobs. */
+/**
+ * Implements the interface through which lineage reads the metadata of files (Pangu), objects (OSS) and SQL tables (ODPS). It uses the same
+ * functions as the job planner, so both agree on which files an input has.
+ */
 import type { Queryable } from '../../services/base/database.ts';
 import { ignoreCodes } from '../../services/base/errors.ts';
 import { isOssPath, parseObjectPath } from '../../services/datasets/core/object-path.ts';
@@ -13,7 +16,7 @@ import { resourceOf } from '../../services/kuafu/resource-contract.ts';
 import { isPath } from '../../services/lineage/core/locations.ts';
 import type { Storage } from '../../services/lineage/storage-contract.ts';
 import { jobTableName } from '../../services/odps/core/table-name.ts';
-import { readTableRows } from '../../services/odps/loads/table-rows.ts';
+import { readTableMetadata } from '../../services/odps/loads/table-rows.ts';
 import { tableResources } from '../../services/odps/table-resources.ts';
 import { objectLister } from '../../services/oss/files/object-lister.ts';
 import { keyResource, objectContentVersion } from '../../services/oss/files-contract.ts';
@@ -22,10 +25,11 @@ import { fileFinder } from '../../services/pangu/master/tree/file-finder.ts';
 
 const ignoreMissing = ignoreCodes('ENOENT', 'ENOTDIR', 'EINVAL', 'ENAMETOOLONG', 'NoSuchBucket');
 
-const hiddenTest = ({ pattern, withHidden }: PatternSource): ((path: string) => boolean) =>
+/** Returns a predicate for the paths that an input ignores as hidden files. */
+const hiddenFileMatcher = ({ pattern, withHidden }: PatternSource): ((path: string) => boolean) =>
   withHidden ? () => false : hiddenFileTest(pattern);
 
-async function find(db: Queryable, pattern: string): Promise<FileVersion[]> {
+async function findFileVersions(db: Queryable, pattern: string): Promise<FileVersion[]> {
   if (isOssPath(pattern))
     return (await findObjects(objectLister(db), pattern)).map((object) => [object.path, objectContentVersion(object)]);
   return (await findFiles(fileFinder(db), pattern)).map(({ path, version }) => [path, version ?? null]);
@@ -33,23 +37,23 @@ async function find(db: Queryable, pattern: string): Promise<FileVersion[]> {
 
 export const lineageStorage: Storage = {
   async findFiles(db, source) {
-    const isHidden = hiddenTest(source);
-    return ((await find(db, source.pattern).catch(ignoreMissing)) ?? []).filter(([path]) => !isHidden(path));
+    const isHidden = hiddenFileMatcher(source);
+    return ((await findFileVersions(db, source.pattern).catch(ignoreMissing)) ?? []).filter(([path]) => !isHidden(path));
   },
   async listFiles(db, location) {
     const isHidden = hiddenFileTest(location);
-    const files = await find(db, patternBelow(location)).catch(ignoreMissing);
+    const files = await findFileVersions(db, patternBelow(location)).catch(ignoreMissing);
     if (files?.length === 0 && !isOssPath(location) && !(await fileFinder(db).stat(location).catch(ignoreMissing))) return undefined;
     return files?.filter(([path]) => !isHidden(path));
   },
-  readTable: readTableRows,
-  matcher(source) {
-    const [matches, isHidden] = [patternMatcher(source.pattern), hiddenTest(source)];
+  readTableMetadata,
+  pathMatcher(source) {
+    const [matches, isHidden] = [patternMatcher(source.pattern), hiddenFileMatcher(source)];
     return (path) => matches(path) && !isHidden(path);
   },
-  selector: fileSelector,
+  partitionFileSelector: fileSelector,
   tableName: jobTableName,
-  resources(location, cluster) {
+  permissionResources(location, cluster) {
     if (!isPath(location)) return tableResources(location, cluster);
     if (isSharedDirectoryPath(location)) return [resourceOf('fuxi', cluster, 'files', ...pathOnNode(location).split('/').filter(Boolean))];
     if (!isOssPath(location)) return [pathResource(location, cluster)];

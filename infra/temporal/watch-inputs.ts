@@ -39,7 +39,7 @@ export function startWatchingInputs(watcher: Watcher): Loop {
     }
     return Math.min(PAUSE_MS_MAX, Math.max(POLL_MS, PAUSE_FACTOR * (performance.now() - startMs)));
   };
-  // Temporal has its own alert.
+  // All errors count as transient, because an outage of Temporal has its own alert.
   return startLoop({ name: 'job.watch-inputs', intervalMs: POLL_MS, isTransient: () => true, clock: systemClock, log, round });
 }
 

@@ -28,7 +28,7 @@ export interface TaskQuery {
   /** Target number of input bytes per instance, if the query is cut into stages. */
   partBytes: number;
   /** A plan is wanted even for one instance, so that it fetches only the row groups that the query needs. */
-  prunes?: true;
+  wantsRowGroupPruning?: true;
 }
 
 /** The result of splitting a query into stages. Without `plan`, one instance runs it; `notes` says why, unless the input is small. */

@@ -1,7 +1,7 @@
 /** The workflow `fuxiTrigger` takes a document with `schedule.onChange`, and runs it once if an input has a new version. */
 import { JOBS_DIRECTORY } from './contract.ts';
 
-/** Has a file for each job, with the `versions` that it has run for. */
+/** The Pangu directory with one file for each job, which holds the input versions that the job has already run for. */
 export const WATCHED_DIRECTORY = `${JOBS_DIRECTORY}/watched`;
 
 export const FUXI_TRIGGER = 'fuxiTrigger';

@@ -21,8 +21,8 @@ import { createVirtualEnvironment } from './virtual-environment.ts';
 
 const LOCKS_PATH = '/fuxi/libraries';
 /** A probe starts an interpreter, so its answer is reused for this long. */
-const PLATFORM_KEPT_MS = 60_000;
-const TELL_WAITING_AFTER_MS = 5_000;
+const PLATFORM_CACHE_MS = 60_000;
+const WAIT_NOTICE_AFTER_MS = 5_000;
 const OUTPUT_TAIL_BYTES = 64 * 1024;
 
 export interface LibrariesOptions {
@@ -44,7 +44,7 @@ export interface ProvideOptions {
   signal: AbortSignal;
 }
 
-interface Wanted extends ProvideOptions {
+interface InstallRequest extends ProvideOptions {
   plan: InstallPlan;
   platform: Platform;
   key: string;
@@ -56,7 +56,7 @@ export class Libraries {
   readonly #cache: LocalCache;
   readonly #platforms = new Map<Language, { platform: Platform; probedAtMs: number }>();
   /** The containers of this node that wait for each key. One at a time fetches or installs. */
-  readonly #queues = new Map<string, { turn: Slots; length: number }>();
+  readonly #queues = new Map<string, { mutex: Slots; length: number }>();
 
   constructor(options: LibrariesOptions) {
     this.#options = options;
@@ -104,69 +104,71 @@ export class Libraries {
   async #entryOf(plan: InstallPlan, options: ProvideOptions): Promise<CacheEntry> {
     const platform = await this.#platformOf(plan.language, options.installer);
     const key = await installKey(plan, options.project, [platform.name, options.quotaGroup]);
-    const wanted = { ...options, plan, platform, key };
-    return (await this.#findLocal(wanted, await this.#store.find(key))) ?? this.#inTurn(wanted, () => this.#fetchOrInstall(wanted));
+    const request = { ...options, plan, platform, key };
+    return (
+      (await this.#findLocal(request, await this.#store.find(key))) ?? this.#withLocalLock(request, () => this.#fetchOrInstall(request))
+    );
   }
 
   async #platformOf(language: Language, installer: Installer): Promise<Platform> {
     const known = this.#platforms.get(language);
-    if (known && performance.now() - known.probedAtMs < PLATFORM_KEPT_MS) return known.platform;
+    if (known && performance.now() - known.probedAtMs < PLATFORM_CACHE_MS) return known.platform;
     const platform = await probePlatform(language, environmentOf(language, installer), installer.uid);
     this.#platforms.set(language, { platform, probedAtMs: performance.now() });
     return platform;
   }
 
-  async #findLocal({ key, platform }: Wanted, version: string | undefined): Promise<CacheEntry | undefined> {
+  async #findLocal({ key, platform }: InstallRequest, version: string | undefined): Promise<CacheEntry | undefined> {
     return version === undefined ? undefined : this.#cache.find(key, localVersion(version, platform));
   }
 
-  async #inTurn(wanted: Wanted, work: () => Promise<CacheEntry>): Promise<CacheEntry> {
-    const queue = this.#queues.get(wanted.key) ?? { turn: new Slots(1), length: 0 };
-    this.#queues.set(wanted.key, queue);
+  async #withLocalLock(request: InstallRequest, work: () => Promise<CacheEntry>): Promise<CacheEntry> {
+    const queue = this.#queues.get(request.key) ?? { mutex: new Slots(1), length: 0 };
+    this.#queues.set(request.key, queue);
     queue.length++;
     try {
-      await whileTelling(wanted, queue.turn.take(1, wanted.signal));
-      return await work().finally(() => queue.turn.release(1));
+      await withWaitNotice(request, queue.mutex.take(1, request.signal));
+      return await work().finally(() => queue.mutex.release(1));
     } finally {
-      if (--queue.length === 0) this.#queues.delete(wanted.key);
+      if (--queue.length === 0) this.#queues.delete(request.key);
     }
   }
 
-  async #fetchOrInstall(wanted: Wanted): Promise<CacheEntry> {
-    const { key, signal } = wanted;
+  async #fetchOrInstall(request: InstallRequest): Promise<CacheEntry> {
+    const { key, signal } = request;
     const first = await this.#store.find(key);
-    const found = (await this.#findLocal(wanted, first)) ?? (await this.#tryFetch(wanted, first));
+    const found = (await this.#findLocal(request, first)) ?? (await this.#tryFetch(request, first));
     if (found) return found;
 
-    const lock = await whileTelling(wanted, this.#options.nuwa.lock(`${LOCKS_PATH}/${key}`, { signal }));
+    const lock = await withWaitNotice(request, this.#options.nuwa.lock(`${LOCKS_PATH}/${key}`, { signal }));
     let version: string | undefined;
     try {
       version = await this.#store.find(key);
       if (version === undefined || version === first) {
         // A second try tells a damaged archive from a short outage.
-        const retried = await this.#tryFetch(wanted, version);
+        const retried = await this.#tryFetch(request, version);
         if (retried) return retried;
-        version = await this.#install(wanted);
+        version = await this.#install(request);
       }
     } finally {
       await lock.release();
     }
-    return this.#fetch(wanted, version);
+    return this.#fetch(request, version);
   }
 
   /** Undefined if the archive is missing or unreadable. */
-  async #tryFetch(wanted: Wanted, version: string | undefined): Promise<CacheEntry | undefined> {
+  async #tryFetch(request: InstallRequest, version: string | undefined): Promise<CacheEntry | undefined> {
     try {
-      return version === undefined ? undefined : await this.#fetch(wanted, version);
+      return version === undefined ? undefined : await this.#fetch(request, version);
     } catch (error) {
       // An install would not help if this node's disk is the problem.
-      if (wanted.signal.aborted || (error as NodeJS.ErrnoException).syscall !== undefined) throw error;
-      this.#options.log.warn({ key: wanted.key, error: messageOf(error) }, 'libraries.unreadable');
+      if (request.signal.aborted || (error as NodeJS.ErrnoException).syscall !== undefined) throw error;
+      this.#options.log.warn({ key: request.key, error: messageOf(error) }, 'libraries.unreadable');
       return undefined;
     }
   }
 
-  async #fetch({ key, plan, platform, signal }: Wanted, version: string): Promise<CacheEntry> {
+  async #fetch({ key, plan, platform, signal }: InstallRequest, version: string): Promise<CacheEntry> {
     const entry = await this.#cache.create(key);
     const { directory } = entry;
     try {
@@ -182,7 +184,7 @@ export class Libraries {
   }
 
   /** Installs in a temporary entry and stores the result. @returns the version of the archive */
-  async #install({ key, plan, project, installer, signal }: Wanted): Promise<string> {
+  async #install({ key, plan, project, installer, signal }: InstallRequest): Promise<string> {
     const stage = await this.#cache.create(key);
     const { directory } = stage;
     try {
@@ -222,10 +224,10 @@ function environmentOf(language: Language, { env }: Installer): Record<string, s
 }
 
 /** Explains a long wait in the user's log. */
-function whileTelling<T>({ installer }: Wanted, waiting: Promise<T>): Promise<T> {
+function withWaitNotice<T>({ installer }: InstallRequest, waiting: Promise<T>): Promise<T> {
   const timer = setTimeout(
     () => installer.print('feitian: waiting for another attempt, which prepares the libraries\n'),
-    TELL_WAITING_AFTER_MS,
+    WAIT_NOTICE_AFTER_MS,
   );
   return waiting.finally(() => clearTimeout(timer));
 }

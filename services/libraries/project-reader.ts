@@ -1,3 +1,4 @@
+/** Reads the files of a project directory from the local disk, for planning its installs. */
 import { readdirSync, readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { decodeText } from '../base/decode-text.ts';
@@ -6,7 +7,7 @@ import { LibraryError } from './contract.ts';
 import type { ProjectReader } from './core/project.ts';
 
 /** Hidden files, such as `.env` and `.git`, and the results of earlier installs and builds. */
-const NO_SOURCES = /^(?:\..*|node_modules|__pycache__|venv|.*\.egg-info)$/;
+const IGNORED_NAMES = /^(?:\..*|node_modules|__pycache__|venv|.*\.egg-info)$/;
 const PACKAGE_FILES_MAX = 2_000;
 
 /** With `isConfined`, a symbolic link that leaves the directory counts as missing, because Tubo can read files that the job must not. */
@@ -33,7 +34,7 @@ export function openProject(directory: string, { isConfined }: { isConfined: boo
       const files: string[] = [];
       const directories = [top];
       for (const each of directories) {
-        for (const name of readdirSync(join(root, each)).filter((entry) => !NO_SOURCES.test(entry))) {
+        for (const name of readdirSync(join(root, each)).filter((entry) => !IGNORED_NAMES.test(entry))) {
           const kind = kindOf(join(each, name));
           if (kind) (kind === 'file' ? files : directories).push(join(each, name));
         }

@@ -3,7 +3,7 @@
 import { inParallel } from '../base/in-parallel.ts';
 import { isStepTable } from '../fuxi/inputs-contract.ts';
 import type { Reason } from './contract.ts';
-import { compareFiles, firstFew, freshnessOf, type GraphNode, isStale, type LocatedReason, propagate } from './core/freshness.ts';
+import { compareFiles, freshnessOf, type GraphNode, isStale, type LocatedReason, propagate, truncateReasons } from './core/freshness.ts';
 import { belongsTo, outputName, sourceName } from './core/locations.ts';
 import type { StoredInput, StoredRecord } from './read-records.ts';
 import type { Snapshot } from './snapshot.ts';
@@ -70,7 +70,7 @@ function inheritedReasons({ freshness, upstream }: InputNode): LocatedReason[] {
   if (freshness === 'fresh') return [];
   const kind = freshness === 'stale' ? 'inputStale' : 'inputUnknown';
   const causes = upstream.filter((node) => node.freshness === freshness);
-  return firstFew(causes.map(({ record: { output, location } }) => ({ kind, subject: outputName(output), location })));
+  return truncateReasons(causes.map(({ record: { output, location } }) => ({ kind, subject: outputName(output), location })));
 }
 
 async function ownReasons(snapshot: Snapshot, record: StoredRecord): Promise<LocatedReason[]> {
@@ -83,13 +83,13 @@ async function ownReasons(snapshot: Snapshot, record: StoredRecord): Promise<Loc
     reasons.push({ kind: version ? 'outputChanged' : 'outputGone', subject: outputName(output), location });
   for (const input of inputs)
     for (const reason of await inputReasons(snapshot, record, input)) reasons.push({ ...reason, location: input.root });
-  return [...reasons, ...firstFew(untracked.map((subject): LocatedReason => ({ kind: 'untracked', subject, location })))];
+  return [...reasons, ...truncateReasons(untracked.map((subject): LocatedReason => ({ kind: 'untracked', subject, location })))];
 }
 
 async function inputReasons(snapshot: Snapshot, { publishedWith }: StoredRecord, input: StoredInput): Promise<Reason[]> {
   const { source, root, version, fileList, unversioned } = input;
   if (root.startsWith('file:')) return [{ kind: 'unversioned', subject: sourceName(source) }];
-  const present = await snapshot.presentInput(source);
+  const present = await snapshot.currentInput(source);
   if (present.version === version) return unversioned === null ? [] : [{ kind: 'unversioned', subject: unversioned }];
   if (present.files.length === 0 && isStepTable(root)) {
     const isLatest = (await snapshot.recordsReadBy(source)).some((step) => step.version === version);

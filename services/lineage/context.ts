@@ -1,4 +1,4 @@
-/** What the calls share: a snapshot, and the records as the caller may see them. */
+/** The context of lineage's RPC handlers, and the conversion of stored records to replies, without details that the caller may not read. */
 import type { Checked } from './check-records.ts';
 import type { CheckedRecord, LineageRecord } from './contract.ts';
 import { freshnessOf } from './core/freshness.ts';

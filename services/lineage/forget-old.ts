@@ -7,7 +7,7 @@ import { withSnapshot } from './snapshot.ts';
 import type { Storage } from './storage-contract.ts';
 import { records } from './tables.ts';
 
-/** As long as Shennong keeps the run, so that its calendar shows a deleted output as stale. */
+/** Records are kept as long as Shennong keeps runs, so that a job's calendar shows a deleted output as stale. */
 const KEEP_DAYS = 400;
 /** Each round checks a random sample, because old records of intact outputs stay forever. */
 const CHECKED_MAX = 2_000;

@@ -1,3 +1,4 @@
+/** The RPC handlers of lineage. Each call reads one database snapshot, and sees only the locations that its caller may read. */
 import { type Database, isDatabaseUnavailable } from '../base/database.ts';
 import { tryOr } from '../base/errors.ts';
 import type { CallContext, Implementation } from '../kuafu/contract.ts';
@@ -10,7 +11,7 @@ import { recordsOfJob } from './ops/records-of-job.ts';
 import { memoize, withSnapshot } from './snapshot.ts';
 import type { Storage } from './storage-contract.ts';
 
-/** As JSON. Kuafu's limit is 8 MiB of MessagePack, which is shorter. */
+/** The maximum size of a reply, measured as JSON. Kuafu's limit is 8 MiB of MessagePack, which is more compact. */
 const REPLY_BYTES_MAX = 8_000_000;
 
 export function implementLineage(db: Database, storage: Storage, cluster: string): Implementation {
@@ -19,7 +20,7 @@ export function implementLineage(db: Database, storage: Storage, cluster: string
     <Request, Reply>(op: (context: LineageContext, request: Request) => Promise<Reply>) =>
     async (request: Request, { caller }: CallContext): Promise<Reply> => {
       const mayRead = memoize((location: string) =>
-        tryOr(() => storage.resources(location, cluster), []).some((resource) => caller.refusal('read', resource) === undefined),
+        tryOr(() => storage.permissionResources(location, cluster), []).some((resource) => caller.refusal('read', resource) === undefined),
       );
       const reply = await guard(() => withSnapshot(db, storage, (snapshot) => op({ snapshot, cluster, mayRead }, request)))(request);
       if (Buffer.byteLength(JSON.stringify(reply)) > REPLY_BYTES_MAX)

@@ -9,7 +9,7 @@ export function parseTarget({ snapshot: { storage }, cluster }: LineageContext, 
   if (!/^(\/|(pangu|oss):\/\/[^/]|[^/]+$)/.test(location) || location.includes('\0'))
     throw refuse(`${location} is neither a path nor a table; write it like /sales/2026, oss://bucket/sales or eu.sales`);
   try {
-    storage.resources(location, cluster);
+    storage.permissionResources(location, cluster);
   } catch (error) {
     throw refuse(reasonOf(error));
   }

@@ -7,7 +7,7 @@ import { isPath, outputName, rootOf } from './core/locations.ts';
 import type { LineageChange } from './publish-contract.ts';
 import type { Storage } from './storage-contract.ts';
 import { records } from './tables.ts';
-import { listVersion, recordId, tableVersions } from './versions.ts';
+import { hashFileList, recordId, tableVersions } from './versions.ts';
 
 /** Errors: OutputChanged. */
 export const recordLineage =
@@ -29,11 +29,11 @@ export const recordLineage =
     await insertInputs(tx, change);
   };
 
-/** Locks a table, since the publication has not if it leaves the table as it is. */
+/** Returns the output's version in this transaction. It locks a table, because the publication has locked only the tables that it changes. */
 async function publishedVersion(storage: Storage, tx: Queryable, output: Output): Promise<string | undefined> {
   const { location, partition = {} } = output;
-  if (isPath(location)) return listVersion((await storage.listFiles(tx, location)) ?? []);
-  const table = await storage.readTable(tx, location, { values: Object.values(partition), lock: true });
+  if (isPath(location)) return hashFileList((await storage.listFiles(tx, location)) ?? []);
+  const table = await storage.readTableMetadata(tx, location, { values: Object.values(partition), lock: true });
   return table && tableVersions(location, table)(output);
 }
 

@@ -1,3 +1,4 @@
+/** Reads lineage records, with their inputs, from Postgres. */
 import { type SQL, sql } from 'drizzle-orm';
 import type { PgColumn } from 'drizzle-orm/pg-core';
 import type { Queryable } from '../base/database.ts';

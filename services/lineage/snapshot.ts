@@ -11,7 +11,7 @@ import type { PartNames } from './publish-contract.ts';
 import { overlaps, readRecords, type StoredRecord } from './read-records.ts';
 import type { FileVersion, InputSource, Storage } from './storage-contract.ts';
 import { fileLists, records } from './tables.ts';
-import { listVersion, tableList, tableVersions, unpackList } from './versions.ts';
+import { hashFileList, tableVersionList, tableVersions, unpackFileList } from './versions.ts';
 
 export interface NamedOutput {
   output: Output;
@@ -19,7 +19,7 @@ export interface NamedOutput {
   names?: PartNames | null | undefined;
 }
 
-const USUAL_ENDINGS = ['', '.csv', '.json', '.jsonl', '.parquet'];
+const USUAL_EXTENSIONS = ['', '.csv', '.json', '.jsonl', '.parquet'];
 
 export function withSnapshot<T>(db: Database, storage: Storage, work: (snapshot: Snapshot) => Promise<T>): Promise<T> {
   return db.transaction(async (tx) => {
@@ -38,63 +38,68 @@ export class Snapshot {
   }
 
   readonly table = memoize(async (name: string) => {
-    const rows = await this.storage.readTable(this.db, name);
-    return rows && { rows, select: this.#selector(rows), versionOf: tableVersions(name, rows) };
+    const rows = await this.storage.readTableMetadata(this.db, name);
+    return rows && { rows, select: this.#partitionFileSelector(rows), versionOf: tableVersions(name, rows) };
   });
 
   /** Undefined if the output does not exist. */
   async outputVersion(output: Output): Promise<string | undefined> {
     if (!isPath(output.location)) return (await this.table(output.location))?.versionOf(output);
     const files = await this.storage.listFiles(this.db, output.location);
-    return files && listVersion(files);
+    return files && hashFileList(files);
   }
 
   /** What a task would read now. */
-  readonly presentInput = memoize(async (source: InputSource): Promise<{ files: FileVersion[]; version: string }> => {
+  readonly currentInput = memoize(async (source: InputSource): Promise<{ files: FileVersion[]; version: string }> => {
     const files = 'pattern' in source ? await this.storage.findFiles(this.db, source) : await this.#partitions(source);
-    return { files, version: listVersion(files) };
+    return { files, version: hashFileList(files) };
   });
 
   async fileList(version: string): Promise<FileVersion[]> {
     const [list] = await this.db.select().from(fileLists).where(eq(fileLists.version, version));
-    return unpackList(list!.packed);
+    return unpackFileList(list!.packed);
   }
 
   /** The records of the outputs that an input reads. */
-  readonly recordsReadBy = memoize(async (source: InputSource): Promise<StoredRecord[]> => (await this.#filterAt(rootOf(source)))(source));
+  readonly recordsReadBy = memoize(
+    async (source: InputSource): Promise<StoredRecord[]> => (await this.#recordSelectorAt(rootOf(source)))(source),
+  );
 
-  readonly #filterAt = memoize(async (root: string) => this.filter(root, await readRecords(this.db, overlaps(records.location, root))));
+  readonly #recordSelectorAt = memoize(async (root: string) =>
+    this.outputSelector(root, await readRecords(this.db, overlaps(records.location, root))),
+  );
 
   /**
    * Returns a function that picks the outputs that an input at `root` reads. It goes by names and not by the files that were read, so an output
    * without rows has its readers too.
    */
-  async filter<Each extends NamedOutput>(root: string, outputs: readonly Each[]): Promise<(source: InputSource) => Each[]> {
+  async outputSelector<Each extends NamedOutput>(root: string, outputs: readonly Each[]): Promise<(source: InputSource) => Each[]> {
     const rows = isPath(root) ? undefined : (await this.table(root))?.rows;
     const files = outputs.flatMap(({ output: { partition = {} } }, i) => {
       const given = new Map(Object.entries(partition).map(([column, value]) => [column.toLowerCase(), value]));
       const values = rows?.partitionedBy.flatMap((column) => given.get(column.toLowerCase()) ?? []) ?? [];
       return values.length > 0 && values.length === rows!.partitionedBy.length ? [{ path: String(i), size: 0, partition: values }] : [];
     });
-    const select = rows && this.#selector({ ...rows, files });
+    const select = rows && this.#partitionFileSelector({ ...rows, files });
     const partitions = new Set(files.map(({ path }) => Number(path)));
     const wholeTables = outputs.filter((_, i) => !partitions.has(i));
     return (source) => {
       if ('sqlTable' in source) return [...wholeTables, ...(select?.(source) ?? []).map(({ path }) => outputs[Number(path)]!)];
-      const matches = this.storage.matcher(source);
-      const picksParts = /\d[^/]*$/.test(source.pattern);
-      return outputs.filter((output) => partPaths(output, picksParts).some(matches));
+      const matches = this.storage.pathMatcher(source);
+      // A digit in the pattern's file name may select specific parts, such as `part-00003`. Otherwise testing the first part is enough.
+      const allParts = /\d[^/]*$/.test(source.pattern);
+      return outputs.filter((output) => partPaths(output, { allParts }).some(matches));
     };
   }
 
   async #partitions(source: TableSelection): Promise<FileVersion[]> {
     const table = await this.table(source.sqlTable);
-    return table ? tableList(source.sqlTable, { ...table.rows, files: table.select(source) }) : [];
+    return table ? tableVersionList(source.sqlTable, { ...table.rows, files: table.select(source) }) : [];
   }
 
   /** A table may have been created again with other partition columns. An earlier selection then has no files. */
-  #selector(rows: PartitionedRows): ReturnType<Storage['selector']> {
-    const select = this.storage.selector(rows);
+  #partitionFileSelector(rows: PartitionedRows): ReturnType<Storage['partitionFileSelector']> {
+    const select = this.storage.partitionFileSelector(rows);
     return (selection) => {
       try {
         return select(selection);
@@ -106,9 +111,9 @@ export class Snapshot {
   }
 }
 
-function partPaths({ output: { location }, names }: NamedOutput, all: boolean): string[] {
-  if (!names) return USUAL_ENDINGS.map((ending) => `${location}/${partName(0)}${ending}`);
-  return Array.from({ length: all ? Math.max(1, names.parts) : 1 }, (_, i) => `${location}/${partName(i)}${names.ending}`);
+function partPaths({ output: { location }, names }: NamedOutput, { allParts }: { allParts: boolean }): string[] {
+  if (!names) return USUAL_EXTENSIONS.map((extension) => `${location}/${partName(0)}${extension}`);
+  return Array.from({ length: allParts ? Math.max(1, names.parts) : 1 }, (_, i) => `${location}/${partName(i)}${names.ending}`);
 }
 
 export function memoize<Key, Value>(compute: (key: Key) => Value): (key: Key) => Value {

@@ -11,14 +11,17 @@ export interface Storage {
   findFiles(db: Queryable, source: PatternSource): Promise<FileVersion[]>;
   /** The files below a directory or prefix, without hidden ones. Undefined if there is no such directory. */
   listFiles(db: Queryable, location: string): Promise<FileVersion[] | undefined>;
-  /** With `values`, files of other partitions may be left out. With `lock`, the table can't change until the transaction ends. */
-  readTable(db: Queryable, name: string, options?: { values?: string[]; lock?: boolean }): Promise<PartitionedRows | undefined>;
+  /**
+   * Reads a table's columns and file list. With `values`, files of partitions that lack these values may be left out. With `lock`, the table can't
+   * change until the transaction ends.
+   */
+  readTableMetadata(db: Queryable, name: string, options?: { values?: string[]; lock?: boolean }): Promise<PartitionedRows | undefined>;
   /** Returns a test for whether a job would read the file with a path. */
-  matcher(source: PatternSource): (path: string) => boolean;
+  pathMatcher(source: PatternSource): (path: string) => boolean;
   /** Returns a function for the files of the table that a job would read. It throws InvalidJob if the selection does not fit the table. */
-  selector(table: PartitionedRows): (selection: TableSelection) => PartitionedRows['files'];
+  partitionFileSelector(table: PartitionedRows): (selection: TableSelection) => PartitionedRows['files'];
   /** The name of a table in the catalogue. */
   tableName(written: string): string;
-  /** The resources of which each one permits reading a location. */
-  resources(location: string, cluster: string): string[];
+  /** The Zhongkui resources that guard a location. The right to read any one of them is enough. */
+  permissionResources(location: string, cluster: string): string[];
 }

@@ -5,7 +5,7 @@ import type { PartNames } from './publish-contract.ts';
 import type { InputSource } from './storage-contract.ts';
 
 /**
- * Invariants:
+ * The Postgres tables of lineage. Invariants:
  *
  * 1. An output has at most one record. It is written, with its inputs, in the transaction that publishes the output.
  * 2. Nothing here says whether an output is stale. That is computed on request, so writes to files and tables need not know of lineage.

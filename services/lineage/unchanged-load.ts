@@ -7,13 +7,13 @@ import type { Storage } from './storage-contract.ts';
 import { records } from './tables.ts';
 import { partitionsOf, tableVersions } from './versions.ts';
 
-/** @param db absent if the worker has no database */
+/** Finds an earlier load of the same content whose table or partition is unchanged since. A worker without a database (`db`) finds none. */
 export const createFindUnchangedLoad =
   (db: Queryable | undefined, storage: Storage): FindUnchangedLoad =>
   async (content) => {
     if (!db) return undefined;
     for (const { output, location, partition, version } of await readRecords(db, eq(records.content, content))) {
-      const table = await storage.readTable(db, location, { values: Object.values(partition ?? {}) });
+      const table = await storage.readTableMetadata(db, location, { values: Object.values(partition ?? {}) });
       if (!table || tableVersions(location, table)(output) !== version) continue;
       const paths = partition ? (partitionsOf(location, table).get(outputName(output)) ?? []) : table.files.map(({ path }) => path);
       return { output, version, paths };

@@ -1,4 +1,7 @@
-/** A *file list* has the names and versions of the files of an input or output. That of a table has its columns and its partitions. */
+/**
+ * Hashes and compresses *file lists*: the names and versions of the files of an input or output. The list of a SQL table has one entry for its
+ * columns and one for each partition. The hash of a list is the version of the whole input or output.
+ */
 import { createHash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { PartitionedRows } from '../fuxi/tables-contract.ts';
@@ -11,10 +14,10 @@ const hashOf = (value: unknown): string => createHash('sha256').update(JSON.stri
 
 export const recordId = (output: Output): string => hashOf(outputName(output));
 
-export const listVersion = (files: readonly FileVersion[]): string => hashOf([...files].sort(([a], [b]) => (a < b ? -1 : 1)));
+export const hashFileList = (files: readonly FileVersion[]): string => hashOf([...files].sort(([a], [b]) => (a < b ? -1 : 1)));
 
-export const packList = (files: readonly FileVersion[]): string => gzipSync(JSON.stringify(files), { level: 1 }).toString('base64');
-export const unpackList = (packed: string): FileVersion[] => JSON.parse(gunzipSync(Buffer.from(packed, 'base64')).toString());
+export const packFileList = (files: readonly FileVersion[]): string => gzipSync(JSON.stringify(files), { level: 1 }).toString('base64');
+export const unpackFileList = (packed: string): FileVersion[] => JSON.parse(gunzipSync(Buffer.from(packed, 'base64')).toString());
 
 /** The paths of a table's files, by the name of their partition. */
 export function partitionsOf(location: string, { files, partitionedBy }: PartitionedRows): Map<string, string[]> {
@@ -27,14 +30,14 @@ export function partitionsOf(location: string, { files, partitionedBy }: Partiti
 }
 
 /** The files of a SQL table never change, so their paths identify its rows. The entry for the columns comes first. */
-export function tableList(location: string, table: PartitionedRows): FileVersion[] {
+export function tableVersionList(location: string, table: PartitionedRows): FileVersion[] {
   const partitions = [...partitionsOf(location, table)].map(([name, paths]): FileVersion => [name, hashOf(paths.sort())]);
   return [[`the columns of ${location}`, hashOf(table.columns)], ...partitions];
 }
 
 /** Returns a function for the version of the table or of one of its partitions. */
 export function tableVersions(location: string, table: PartitionedRows): (output: Output) => string {
-  const list = tableList(location, table);
+  const list = tableVersionList(location, table);
   const byName = new Map(list);
-  return (output) => (output.partition ? hashOf([list[0], byName.get(outputName(output)) ?? null]) : listVersion(list));
+  return (output) => (output.partition ? hashOf([list[0], byName.get(outputName(output)) ?? null]) : hashFileList(list));
 }

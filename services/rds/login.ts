@@ -1,3 +1,4 @@
+/** The credentials of a database user, and the Postgres connection URL for them. */
 import type { Database } from './contract.ts';
 
 export interface Login {

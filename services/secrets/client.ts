@@ -1,3 +1,4 @@
+/** The interface of the secret store for other modules: an RPC client for jobs, and direct access for roles that have the database. */
 import { hasCode } from '../base/errors.ts';
 import { DAYU_MASTER_SERVICE } from '../dayu/contract.ts';
 import type { Implementation, KuafuClient, ServiceClient } from '../kuafu/contract.ts';

@@ -31,7 +31,7 @@ export class BackfillRun {
     const { progress } = this;
     const workflowId = backfilledJobId(job.name, date);
     progress.running.push(workflowId);
-    this.#show();
+    this.#showProgress();
     try {
       await executeChild('fuxiJob', {
         workflowId,
@@ -55,7 +55,7 @@ export class BackfillRun {
   /** Throws unless all jobs have succeeded. */
   end(): BackfillProgress {
     const { dates, done, failed } = this.progress;
-    this.#show();
+    this.#showProgress();
     if (isCancelled()) throw new CancelledFailure('the backfill was cancelled');
     if (failed.length === 0) return this.progress;
     const blocked = dates - done - failed.length;
@@ -64,7 +64,7 @@ export class BackfillRun {
     throw ApplicationFailure.create({ nonRetryable: true, type: 'JobsFailed', message });
   }
 
-  #show(): void {
+  #showProgress(): void {
     const { dates, done, running, failed } = this.progress;
     const jobs = [...running.map((id) => `runs    ${id}`), ...failed.slice(0, NAMED_MAX).map((id) => `failed  ${id}`)];
     setCurrentDetails([`**${done} of ${dates} done**`, '', ...codeBlock(jobs.join('\n'))].join('\n'));

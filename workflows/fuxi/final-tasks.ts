@@ -10,7 +10,7 @@ import type { TaskMasters } from './task-masters.ts';
 
 const { planFailureTasks } = proxyActivities<Activities>(PLAN_OPTIONS);
 
-/** Length of the failure message in the environment of a program. */
+/** Maximum length of the failure message that a program gets in its environment. */
 const FAILURE_TEXT_MAX = 8_192;
 
 export const hasTasksFor = (run: JobRun, when: NonNullable<Task['when']>): boolean =>
@@ -27,7 +27,7 @@ export async function runOnFailure(run: JobRun, masters: TaskMasters, failure: u
   const message = rootCauseOf(failure).message.replaceAll('\0', '').slice(0, FAILURE_TEXT_MAX);
   const failedTask = failedTaskOf(failure)?.task ?? '';
   run.failureVariables = { FEITIAN_FAILURE: message, FEITIAN_FAILED_TASK: failedTask.split('.')[0]! };
-  masters.giveBack();
+  masters.releaseContainers();
   try {
     const request = { runId: workflowInfo().runId, job: run.parsedJob };
     if (!run.planned) run.usePlan(await planFailureTasks.executeWithOptions({ summary: 'plan the tasks that run on failure' }, [request]));

@@ -17,7 +17,7 @@ import { invalidDocument } from '../invalid-document.ts';
 import { hasTasksFor, runAfterPublishing, runOnFailure } from './final-tasks.ts';
 import { cleanUp, correctedDocument, jobFailureOf } from './job-end.ts';
 import { setJobHandlers } from './job-handlers.ts';
-import { documentAfterLoss, indexOutputs } from './job-kept.ts';
+import { documentAfterKeptOutputLoss, indexOutputs } from './job-kept.ts';
 import { publish } from './job-publish.ts';
 import { JobRun, PLAN_OPTIONS } from './job-run.ts';
 import { resolveJobStart } from './job-start.ts';
@@ -32,7 +32,7 @@ import { TaskMasters } from './task-masters.ts';
 /** @param given the job document @param controls pause and priority settings, carried over when the job restarts itself (continue-as-new) */
 export async function fuxiJob(given: unknown, controls?: JobControls): Promise<JobResult> {
   beginCountingJob();
-  const { document, problems, notes, repeats } = await resolveJobStart(given, controls !== undefined);
+  const { document, problems, notes, duplicateOf } = await resolveJobStart(given, { isRestart: controls !== undefined });
   const parsed: ParsedJob = problems.length > 0 ? { ok: false, problems } : readDocument(document);
   if (!parsed.ok) {
     upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: 'failed' }]);
@@ -45,9 +45,9 @@ export async function fuxiJob(given: unknown, controls?: JobControls): Promise<J
   const masters = new TaskMasters(run);
   setJobHandlers(run, masters);
   if (run.job.pipeline) refuseTaskControls();
-  if (repeats === undefined) return runJob(run, masters);
-  // When the clocks go back, a local time occurs twice. `repeats` is the other run for it, so end without work or a record in Shennong.
-  run.state.startNotes = [`the clocks have gone back, and ${repeats} is the run for this time, so this run does nothing`];
+  if (duplicateOf === undefined) return runJob(run, masters);
+  // When the clocks go back, a local time occurs twice. `duplicateOf` is the other run for it, so end without work or a record in Shennong.
+  run.state.startNotes = [`the clocks have gone back, and ${duplicateOf} is the run for this time, so this run does nothing`];
   run.enter('done');
   return { outputs: [], tasks: {} };
 }
@@ -71,27 +71,26 @@ async function runJob(run: JobRun, masters: TaskMasters): Promise<JobResult> {
     { key: SEARCH_ATTRIBUTE_KEYS.priority, value: priority },
     { key: SEARCH_ATTRIBUTE_KEYS.phase, value: 'planning' },
   ]);
-  // Each optimisation is off when a history from before its patch replays. In the order below: write fewer progress updates; run local activities one
-  // at a time; start no timer during a local activity; use local activities at all (short-steps.ts). Each patch marker adds two events to the
-  // history, so a newer patch implies the older ones, which are then not recorded.
-  run.reportsLess = patched('fewer-reports');
-  run.turns = run.reportsLess || patched('steps-take-turns') ? new StepQueue() : undefined;
-  run.timersWait = run.turns !== undefined || patched('tasks-in-job');
-  run.shortSteps = run.timersWait || patched('short-steps');
-  run.skips = maySkip(run.job) && patched('skips-unchanged');
+  // Each optimisation is off when a history from before its patch replays. A patch marker adds two events to the history, so among the first four
+  // flags a newer patch implies the older ones below it, which are then not recorded.
+  run.omitsPublishingPhase = patched('fewer-reports');
+  run.stepQueue = run.omitsPublishingPhase || patched('steps-take-turns') ? new StepQueue() : undefined;
+  run.defersTimers = run.stepQueue !== undefined || patched('tasks-in-job');
+  run.usesLocalActivities = run.defersTimers || patched('short-steps');
+  run.maySkipTasks = maySkip(run.job) && patched('skips-unchanged');
   let failure: unknown;
   let restartDocument: unknown;
   try {
     return await runPhases(run, masters);
   } catch (error) {
     failure = error;
-    restartDocument = documentAfterLoss(run, error) ?? correctedDocument(run, error);
+    restartDocument = documentAfterKeptOutputLoss(run, error) ?? correctedDocument(run, error);
     if (restartDocument === undefined) {
       if (hasTasksFor(run, 'failed') && !isCancellation(error)) await runOnFailure(run, masters, error);
       throw jobFailureOf(run, error);
     }
   } finally {
-    await CancellationScope.nonCancellable(() => cleanUp(run, masters, failure, restartDocument !== undefined));
+    await CancellationScope.nonCancellable(() => cleanUp(run, masters, failure, { willRestart: restartDocument !== undefined }));
   }
   return await continueAsNew<typeof fuxiJob>(restartDocument, run.state.saveControls());
 }
@@ -101,7 +100,7 @@ async function runPhases(run: JobRun, masters: TaskMasters): Promise<JobResult> 
   if (run.job.after) {
     run.enter('waiting');
     run.state.recordDependencies(await waitForPrerequisites(run.job), Date.now());
-    run.begunAtMs = Date.now();
+    run.timeoutStartMs = Date.now();
     run.enter('planning');
   }
   run.show();
@@ -115,7 +114,7 @@ async function runPhases(run: JobRun, masters: TaskMasters): Promise<JobResult> 
   else await runTasks(run, masters);
 
   // A small job publishes within milliseconds, so skip the search attribute update, which costs Temporal one more write.
-  run.enter('publishing', { isListed: !(run.reportsLess && run.hasTasksInJob) });
+  run.enter('publishing', { updatesSearchAttribute: !(run.omitsPublishingPhase && run.hasInlineTaskMasters) });
   if (!planned.finished?.isPublished) await indexOutputs(run);
   const hasOutputs = run.state.publications().length + run.state.loads().length > 0;
   if (hasOutputs && !planned.finished?.isPublished) await publish(run);
@@ -140,9 +139,12 @@ async function planForThisRun(run: JobRun): Promise<PlannedJob> {
 }
 
 function plan(run: JobRun): Promise<PlannedJob> {
-  const skips = run.skips && { skips: run.state.skipsNothing ? ('nothing' as const) : ('unchanged' as const) };
+  const skips = run.maySkipTasks && { skips: run.state.skipsNothing ? ('nothing' as const) : ('unchanged' as const) };
   const input = { runId: workflowInfo().runId, job: run.parsedJob, ...skips };
   const summary = `plan ${run.job.name}: inputs, splits, destinations`;
   const activity = needsCurrentWorker(run.parsedJob) ? 'planTableJob' : 'planJob';
-  return runStep(run.shortSteps, PLAN_OPTIONS, (steps) => steps[activity].executeWithOptions({ summary }, [input]), { turns: run.turns });
+  return runStep(PLAN_OPTIONS, (steps) => steps[activity].executeWithOptions({ summary }, [input]), {
+    isLocal: run.usesLocalActivities,
+    stepQueue: run.stepQueue,
+  });
 }

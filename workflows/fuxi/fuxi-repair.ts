@@ -1,4 +1,7 @@
-/** A repair runs jobs for dates, a few at a time. A run starts when those before it have succeeded, so a failure holds back only its dependants. */
+/**
+ * A repair is a backfill of several jobs, a few runs at a time. A run starts when the runs in its `after` have succeeded, so a failure blocks only
+ * its dependants.
+ */
 import { schemaProblems } from '../../services/base/problems.ts';
 import { type BackfillProgress, repairSchema } from '../../services/fuxi/backfill-contract.ts';
 import { repairProblems } from '../../services/fuxi/core/repair-checks.ts';

@@ -38,10 +38,10 @@ export async function fuxiTask(given: TaskMasterRunnerInput): Promise<TaskRunRes
   const input = inputsPath === undefined ? given : await withInstanceInputs(given, inputsPath);
   const run = new TaskMasterRunner(input, new ParentJob(input));
   setHandler(grantSignal, (grant) => run.onGrant(grant));
-  setHandler(containersLostSignal, (lost) => run.containersLost(lost));
-  setHandler(giveBackSignal, (wanted) => run.giveBack(wanted));
+  setHandler(containersLostSignal, (lost) => run.onContainersLost(lost));
+  setHandler(giveBackSignal, (wanted) => run.onPreemption(wanted));
   setHandler(resyncSignal, ({ epoch }) => run.resync(epoch));
-  setHandler(partialSignal, (partial) => run.partial(partial));
+  setHandler(partialSignal, (partial) => run.onPartialResults(partial));
   setHandler(inputsRepairedSignal, (repaired) => run.onInputRepaired(repaired));
   setHandler(controlSignal, (control) => run.applyControls(control));
   setHandler(taskProgressQuery, () => run.master.progress);
@@ -51,20 +51,20 @@ export async function fuxiTask(given: TaskMasterRunnerInput): Promise<TaskRunRes
 async function withInstanceInputs(input: TaskMasterRunnerInput, path: string): Promise<TaskMasterRunnerInput> {
   const { indexes } = input.instances;
   const summary = `sizes and locations of the input of ${quantity(indexes.length, 'instance')}`;
-  const inputs = await runStep(true, READ_OPTIONS, (steps) => steps.readFacts.executeWithOptions({ summary }, [{ path, indexes }]));
+  const inputs = await runStep(READ_OPTIONS, (steps) => steps.readFacts.executeWithOptions({ summary }, [{ path, indexes }]));
   return { ...input, instances: { indexes, ...inputs } };
 }
 
 /** Signals the parent job. Temporal accepts 10,000 signals per workflow, so `report` throttles progress and returns when the next is due. */
 class ParentJob implements TaskOwner {
-  readonly turns: StepQueue | undefined;
+  readonly stepQueue: StepQueue | undefined;
   readonly #input: TaskMasterRunnerInput;
   #reportedAtMs: number;
   #lastReportJson = '';
 
   constructor(input: TaskMasterRunnerInput) {
     this.#input = input;
-    this.turns = input.stepsTakeTurns ? new StepQueue() : undefined;
+    this.stepQueue = input.stepsTakeTurns ? new StepQueue() : undefined;
     // With `shortSteps` (local activities, set by all new jobs), a task that ends within the first interval sends only its result.
     this.#reportedAtMs = input.shortSteps ? Date.now() : Number.NEGATIVE_INFINITY;
   }

@@ -10,7 +10,7 @@ const { findInputChange } = proxyActivities<Activities>({ startToCloseTimeout: '
 const { storeWatchedVersions } = proxyActivities<Activities>({ startToCloseTimeout: '15 seconds', retry });
 
 export async function fuxiTrigger(document: { name: string }): Promise<void> {
-  // The worker that has started this has seen a change, but an earlier trigger may have handled it since.
+  // A worker started this workflow because it saw a change, but an earlier trigger may have handled that change since.
   const change = await findInputChange.executeWithOptions({ summary: 'compare the versions of the inputs' }, [document]);
   if (!change) return;
   const { runId, memo = {} } = workflowInfo();

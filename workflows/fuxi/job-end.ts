@@ -33,7 +33,7 @@ export function correctedDocument(run: JobRun, error: unknown): unknown {
   return withTypesOf(run.document, task, message) ?? withTaskTypes(run.document, task.split('.')[0]!, message);
 }
 
-/** The same for a table that no pipe names. */
+/** Corrects the column types in the task's own `types`, for an input table that no pipe names. */
 function withTaskTypes(document: unknown, task: string, failure: string): unknown {
   const { tasks } = document as { tasks: Record<string, { types?: SuggestedTypes }> };
   const types = withSuggestedTypes(tasks[task]?.types ?? {}, failure);
@@ -44,14 +44,19 @@ function withTaskTypes(document: unknown, task: string, failure: string): unknow
  * Records the outcome and deletes the job's private files, also those at destinations outside Pangu (`copies`). A job that is about to restart itself
  * does not count as failed. If the activity cannot deliver the job's record to Shennong, a separate workflow keeps retrying.
  */
-export async function cleanUp(run: JobRun, masters: TaskMasters, failure: unknown, willRestart: boolean): Promise<void> {
+export async function cleanUp(
+  run: JobRun,
+  masters: TaskMasters,
+  failure: unknown,
+  { willRestart }: { willRestart: boolean },
+): Promise<void> {
   const outcome = failure === undefined ? 'done' : isCancellation(failure) ? 'cancelled' : 'failed';
   if (!willRestart) countMetric('jobs', 1, { outcome });
   if (failure !== undefined) {
     run.state.markFailed(isCancellation(failure) ? undefined : rootCauseOf(failure).message, Date.now());
     if (willRestart) run.show();
     else run.enter(outcome);
-    masters.giveBack();
+    masters.releaseContainers();
   }
   const { runId } = workflowInfo();
   const failed = outcome === 'failed' && !willRestart;
@@ -63,14 +68,12 @@ export async function cleanUp(run: JobRun, masters: TaskMasters, failure: unknow
   const record = jobRecordOf(run.document, { outcome, atMs: Date.now(), reason: progress.failure ?? '', usage });
   const input = { runId, ...(copies.length > 0 ? { copies } : {}), ...keep, ...keptForRetry, ...(willRestart ? {} : { record }) };
   const summary = `remove the job's private files${failed ? ', except for those of finished tasks' : ''}`;
-  const cleaned = await runStep(
-    run.shortSteps,
-    JOB_ACTIVITY_OPTIONS,
-    (steps) => steps.cleanupJob.executeWithOptions({ summary }, [input]),
-    { turns: run.turns },
-  );
+  const cleaned = await runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.cleanupJob.executeWithOptions({ summary }, [input]), {
+    isLocal: run.usesLocalActivities,
+    stepQueue: run.stepQueue,
+  });
   if (cleaned?.notKept !== undefined) noteNotKept(run, cleaned.notKept);
-  await Promise.all(masters.givingBack);
+  await Promise.all(masters.pendingReleases);
   if (cleaned?.isUnrecorded) await startReport(record, ParentClosePolicy.ABANDON);
 }
 

@@ -21,7 +21,7 @@ import {
 import type { TaskMasters } from './task-masters.ts';
 
 /**
- * Sets the handlers of a job's queries, signals and updates. A TaskMaster can run inside the job's own workflow (`masters.inJob`), so the job passes
+ * Sets the handlers of a job's queries, signals and updates. A TaskMaster can run inside the job's own workflow (`masters.inline`), so the job passes
  * on the signals meant for it: FuxiMaster grants containers, asks for their return, or asks for a full report of them (resync), and Tubo sends the
  * early results of a running batch. Reported progress is shown in the Temporal Web UI. A backup is a speculative attempt.
  */
@@ -34,20 +34,22 @@ export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
     run.show();
   });
   setHandler(shuffleLostSignal, (lost) => void run.lostOutputs.push(lost));
-  setHandler(grantSignal, (grant) => masters.inJob.get(grant.task ?? '')?.onGrant(grant));
+  setHandler(grantSignal, (grant) => masters.inline.get(grant.task ?? '')?.onGrant(grant));
   setHandler(containersLostSignal, (lost) => {
-    for (const task of masters.inJob.values()) task.containersLost(lost);
+    for (const task of masters.inline.values()) task.onContainersLost(lost);
   });
   setHandler(giveBackSignal, (wanted) => {
-    for (const task of masters.inJob.values()) task.giveBack(wanted);
+    for (const task of masters.inline.values()) task.onPreemption(wanted);
   });
-  setHandler(partialSignal, (partial) => [...masters.inJob.values()].find((task) => task.runs(partial))?.partial(partial));
+  setHandler(partialSignal, (partial) =>
+    [...masters.inline.values()].find((task) => task.isRunningBatch(partial))?.onPartialResults(partial),
+  );
   setHandler(resyncSignal, ({ epoch }) => masters.resync(epoch));
-  setHandler(pauseUpdate, (task?: string) => masters.pause(true, task), {
+  setHandler(pauseUpdate, (task?: string) => masters.setPaused(true, task), {
     validator: (task?: string) => run.state.assertCanPause(true, task),
     description: DESCRIPTIONS.pause,
   });
-  setHandler(resumeUpdate, (task?: string) => masters.pause(false, task), {
+  setHandler(resumeUpdate, (task?: string) => masters.setPaused(false, task), {
     validator: (task?: string) => run.state.assertCanPause(false, task),
     description: DESCRIPTIONS.resume,
   });

@@ -9,14 +9,14 @@ import { rootCauseOf } from '../root-cause.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import { runStep } from './short-steps.ts';
 
-/** Call before publishing. Failures: StorageFailed, KeptOutputLost. */
+/** Records the finished tasks' files in the job's indexes of kept outputs. Call it before publishing. Failures: StorageFailed, KeptOutputLost. */
 export async function indexOutputs(run: JobRun): Promise<void> {
   const tasks = run.planned?.kept && !run.indexed ? tasksToKeep(run) : [];
   if (tasks.length === 0) return;
   const request = { runId: workflowInfo().runId, scope: run.planned!.kept!, tasks };
   const summary = 'list the outputs that later runs can reuse';
-  run.indexed = await runStep(true, PLAN_OPTIONS, (steps) => steps.indexOutputs.executeWithOptions({ summary }, [request]), {
-    turns: run.turns,
+  run.indexed = await runStep(PLAN_OPTIONS, (steps) => steps.indexOutputs.executeWithOptions({ summary }, [request]), {
+    stepQueue: run.stepQueue,
   });
   if (run.indexed.problem !== undefined) noteNotKept(run, run.indexed.problem);
 }
@@ -40,24 +40,27 @@ function tasksToKeep({ planned, state, linkedJob }: JobRun): TaskToKeep[] {
 
 /** For the clean-up: the tasks whose private directories have files that later runs can use. */
 export async function outputsToKeep(run: JobRun): Promise<{ keep?: { directory: string; tasks: string[] } }> {
-  // The job has failed or was cancelled, and must end for that reason.
+  // An unpublished job has failed or was cancelled. Ignore an indexing error, so that it does not hide that outcome.
   if (!run.state.isPublished && !run.planned?.finished?.isPublished) await indexOutputs(run).catch(() => {});
-  const tasks = movingTasks(run);
+  const tasks = tasksToMove(run);
   return tasks.length > 0 ? { keep: { directory: run.planned!.kept!.directory, tasks } } : {};
 }
 
-/** Publishing leaves only tables behind. The shuffle data of a failed run stays for its retry. */
-function movingTasks({ indexed, linkedJob, state }: JobRun): string[] {
+/**
+ * The tasks whose private directories move to the kept directory. After publishing, only tasks with a table still have files to keep. After a
+ * failure, tasks with a shuffle stay in place for the retry.
+ */
+function tasksToMove({ indexed, linkedJob, state }: JobRun): string[] {
   return Object.keys(indexed?.files ?? {}).filter((name) => {
     const task = linkedJob.tasks[name]!;
     return state.isPublished ? tablePositionOf(task) >= 0 : !hasShuffle(task);
   });
 }
 
-/** The plans of a failed run for its retry, which finds the files of kept tasks by their versions. */
+/** Marks the moved tasks as reused in a failed run's plans, so that its retry finds their files in the kept directory. */
 export function withKeptFiles(run: JobRun, planned: Record<string, PlannedTask>): Record<string, PlannedTask> {
   const { workflowId, runId } = workflowInfo();
-  const moved = tasksToKeep(run).filter(({ task }) => movingTasks(run).includes(task));
+  const moved = tasksToKeep(run).filter(({ task }) => tasksToMove(run).includes(task));
   const plans = moved.map(({ task, counts }): [string, PlannedTask] => {
     const reuse = { files: run.indexed!.files[task]!, counts, madeBy: { workflowId, runId }, toRun: [], empty: [] };
     return [task, { ...planned[task]!, skipping: { ...planned[task]!.skipping, reuse } }];
@@ -71,8 +74,8 @@ export function noteNotKept(run: JobRun, reason: string): void {
 }
 
 /** If a kept output was lost while the job used it, returns the document with which the job starts again. That run skips nothing. */
-export function documentAfterLoss(run: JobRun, error: unknown): unknown {
-  if (!run.skips) return undefined;
+export function documentAfterKeptOutputLoss(run: JobRun, error: unknown): unknown {
+  if (!run.maySkipTasks) return undefined;
   const cause = rootCauseOf(error);
   const isLost = cause instanceof ApplicationFailure && (cause.type === 'KeptOutputLost' || cause.message.includes(`${KEPT_DIRECTORY}/`));
   if (!isLost || isCancellation(error) || run.state.isPublished || run.state.skipsNothing) return undefined;

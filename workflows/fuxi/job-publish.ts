@@ -24,6 +24,7 @@ export async function publish(run: JobRun): Promise<void> {
   } catch (error) {
     if (!(error instanceof ActivityFailure && error.cause instanceof ApplicationFailure && error.cause.type === 'OutputChanged'))
       throw error;
+    // An output that needed no write has changed since the comparison, so load all tables after all.
     await loadAndCommit(
       run,
       compared.map(({ unchanged: _, ...load }) => load),
@@ -31,6 +32,7 @@ export async function publish(run: JobRun): Promise<void> {
   }
 }
 
+/** Marks a load as `unchanged` if its SQL table already has the task's rows. */
 async function compareLoads(run: JobRun): Promise<ComparedLoads> {
   const loads = run.state.loads();
   if (loads.length === 0 || !patched('compares-loads')) return loads.map(({ task }) => ({ task }));
@@ -39,12 +41,12 @@ async function compareLoads(run: JobRun): Promise<ComparedLoads> {
     loads: loads.map(({ task, destination }) => ({ table: tableOf(run, task), destination })),
   };
   const summary = 'find the tables that have their rows already';
-  return runStep(true, JOB_ACTIVITY_OPTIONS, (steps) => steps.compareLoads.executeWithOptions({ summary }, [request]), {
-    turns: run.turns,
+  return runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.compareLoads.executeWithOptions({ summary }, [request]), {
+    stepQueue: run.stepQueue,
   });
 }
 
-function recordedRun({ document, job: { name, partOf, quotaGroup } }: JobRun): Run {
+function lineageRunOf({ document, job: { name, partOf, quotaGroup } }: JobRun): Run {
   const { workflowId, runId, parent } = workflowInfo();
   const { date, period, isDated, parameters } = identityOf(document, runStart());
   const step = partOf !== undefined && parent && { parentRunId: parent.runId };
@@ -63,14 +65,15 @@ async function loadAndCommit(run: JobRun, compared: ComparedLoads): Promise<void
   }
   const summary = `publish ${[...publications.map(({ directory }) => directory), ...loads.map(({ destination }) => destination.table)].join(', ')}`;
   const writers = [...publications, ...loads].map(({ task }) => task);
-  const lineage = { run: recordedRun(run), tasks: taskOrigins(run.linkedJob, run.planned!.tasks, writers), loads: compared };
+  const lineage = { run: lineageRunOf(run), tasks: taskOrigins(run.linkedJob, run.planned!.tasks, writers), loads: compared };
   const request = { runId, publications, lineage, ...(tables.length > 0 ? { tables } : {}) };
   // Publishing can't be cancelled, because the output may already be visible.
   if (needsCurrentWorker(run.parsedJob) || publications.some(({ reused }) => reused))
     return CancellationScope.nonCancellable(() => publishOutputs.executeWithOptions({ summary }, [request]));
   // New runs never use a local activity: if the job is cancelled meanwhile, Temporal may drop the result, and a published job would end as cancelled.
-  const isShort = run.shortSteps && !run.reportsLess && !patched('publishing-is-recorded');
+  // Runs with `omitsPublishingPhase` are newer than this patch, so they need no marker for it.
+  const isLocal = run.usesLocalActivities && !run.omitsPublishingPhase && !patched('publishing-is-recorded');
   await CancellationScope.nonCancellable(() =>
-    runStep(isShort, JOB_ACTIVITY_OPTIONS, (steps) => steps.publishJob.executeWithOptions({ summary }, [request])),
+    runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.publishJob.executeWithOptions({ summary }, [request]), { isLocal }),
   );
 }

@@ -32,7 +32,7 @@ export class JobRun {
   linkedJob: Job;
   /** The linked job, with its SQL tasks expanded into stages as far as they are planned. */
   job: Job;
-  /** What the tasks with `when: failed` learn of the failure. */
+  /** Environment variables that describe the job's failure to the tasks with `when: failed`. */
   failureVariables: Record<string, string> = {};
   readonly document: unknown;
   planned: PlannedJob | undefined;
@@ -43,24 +43,29 @@ export class JobRun {
   /** How often instances were rerun because their output was lost. A retry of a failed run continues that run's count. */
   repairs = 0;
   /** Start of the job's `timeout`, which excludes the wait for other jobs. */
-  begunAtMs = workflowInfo().startTime.getTime();
+  timeoutStartMs = workflowInfo().startTime.getTime();
   /** Set if this run was reset in Temporal to a point after its planning. The plan then refers to private files that the previous run has deleted. */
   inheritsPlan = false;
   /** The history event to which a user should reset the run so that it plans again. */
   plannedAtEvent = 0;
   /** Suffix for the ids of child workflows after a reset, when TaskMasters of the previous run may still be ending under their ids. */
   childSuffix = '';
-  /** Whether the TaskMasters run inside this workflow instead of as children. */
-  hasTasksInJob = false;
-  /** Deferred tasks that run as children in spite of that, because they have turned out to have too many instances. */
+  /** Whether the TaskMasters run inline (inside this workflow) instead of as child workflows. */
+  hasInlineTaskMasters = false;
+  /** Deferred tasks that turned out to have too many instances to run inline. */
   readonly #childTasks = new Set<string>();
-  // Runs that an older version started must replay as recorded, so these patch flags are unset in them (short-steps.ts). New runs use local
-  // activities for quick steps (`shortSteps`), one at a time (`turns`), start no timer during one, and write fewer progress updates.
-  shortSteps = false;
-  skips = false;
-  timersWait = false;
-  reportsLess = false;
-  turns: StepQueue | undefined;
+
+  // Patch flags. A run that an older version started must replay as recorded, so it has only the flags that existed then.
+  /** Quick activities run as local activities (short-steps.ts). */
+  usesLocalActivities = false;
+  /** Runs the local activities one at a time. */
+  stepQueue: StepQueue | undefined;
+  /** TaskMasters start no timer while a local activity runs. The same patch introduced inline TaskMasters. */
+  defersTimers = false;
+  /** A small job does not write the phase `publishing` to its search attribute. */
+  omitsPublishingPhase = false;
+  /** The job has tasks that are skipped if their programs and inputs are unchanged. */
+  maySkipTasks = false;
 
   constructor(job: Job, document: unknown) {
     this.parsedJob = job;
@@ -75,19 +80,19 @@ export class JobRun {
     if (!linked.ok) throw invalidDocument('InvalidJob', linked.problems);
     this.linkedJob = linked.job;
     this.#recordPlan(planned);
-    this.hasTasksInJob = this.timersWait && this.#instancesInJob() <= INSTANCES_IN_JOB_MAX;
+    this.hasInlineTaskMasters = this.defersTimers && this.#inlineInstances() <= INSTANCES_IN_JOB_MAX;
   }
 
   /** Adds the plan of a deferred task. */
   addPlan({ tasks, stages }: TaskPlan): void {
     const earlier = this.planned!;
     this.#recordPlan({ ...earlier, tasks: { ...earlier.tasks, ...tasks }, stages: { ...earlier.stages, ...stages } });
-    if (this.#instancesInJob() > INSTANCES_IN_JOB_MAX) for (const name of Object.keys(tasks)) this.#childTasks.add(name);
+    if (this.#inlineInstances() > INSTANCES_IN_JOB_MAX) for (const name of Object.keys(tasks)) this.#childTasks.add(name);
     this.show();
   }
 
-  runsInJob(task: string): boolean {
-    return this.hasTasksInJob && !this.#childTasks.has(task);
+  runsInline(task: string): boolean {
+    return this.hasInlineTaskMasters && !this.#childTasks.has(task);
   }
 
   #recordPlan(planned: PlannedJob): void {
@@ -96,7 +101,8 @@ export class JobRun {
     this.state.recordPlan(this.linkedJob, planned, Date.now());
   }
 
-  #instancesInJob(): number {
+  /** Counts the instances that would run inline, weighted by how much each adds to the history. Reused instances don't count. */
+  #inlineInstances(): number {
     const weightOf = (name: string): number => (this.job.tasks[name] ? historyWeightOf(this.job.tasks[name]) : 1);
     return Object.entries(this.planned!.tasks).reduce(
       (sum, [name, { instances, skipping }]) =>
@@ -105,13 +111,14 @@ export class JobRun {
     );
   }
 
+  /** Shows the job's progress in Temporal's Web UI. */
   show(): void {
     setCurrentDetails(jobDetails(this.state.progress(), this.state.plan, workflowInfo().namespace));
   }
 
-  enter(phase: JobPhase, { isListed = true } = {}): void {
+  enter(phase: JobPhase, { updatesSearchAttribute = true } = {}): void {
     this.state.phase = phase;
-    if (isListed) upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
+    if (updatesSearchAttribute) upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
     this.show();
   }
 }

@@ -25,11 +25,11 @@ export interface JobStart {
   problems: Problem[];
   notes: string[];
   /** Set if this run is a duplicate: the workflow id of the run that the schedule started for the same local time, before the clocks went back. */
-  repeats?: string;
+  duplicateOf?: string;
 }
 
 /** @param isRestart the job has restarted itself, so `given` was already checked */
-export async function resolveJobStart(given: unknown, isRestart: boolean): Promise<JobStart> {
+export async function resolveJobStart(given: unknown, { isRestart }: { isRestart: boolean }): Promise<JobStart> {
   const isReadable = typeof given === 'object' && given !== null;
   const found = isReadable && !isRestart ? await checkStart(given as JsonObject) : {};
   return { problems: [], notes: [], ...found, document: withDate(withScheduleFields(given, workflowInfo().memo), plannedStartMs()) };
@@ -48,15 +48,15 @@ async function checkStart(document: JsonObject): Promise<Partial<JobStart>> {
   if (!patched('reads-its-schedule')) return {};
   const { problems = [], notes = [] } =
     isFromPlainClient || document.schedule === undefined ? await readSchedule(scheduleId, document) : {};
-  const repeats = problems.length === 0 ? await findEarlierDuplicate(document) : undefined;
-  return { problems, notes, ...(repeats ? { repeats } : {}) };
+  const duplicateOf = problems.length === 0 ? await findEarlierDuplicate(document) : undefined;
+  return { problems, notes, ...(duplicateOf ? { duplicateOf } : {}) };
 }
 
 /** Reads and checks the Temporal schedule that started the job, in a local activity. Warns if nobody would be notified of a failure (`isUntold`). */
 async function readSchedule(scheduleId: string, document: JsonObject): Promise<Partial<JobStart>> {
   const { quotaGroup } = identityOf(document, runStart());
   const request = { scheduleId, quotaGroup, timezone: typeof document.timezone === 'string' ? document.timezone : undefined };
-  const { fields, isUntold } = await runStep(true, READ_OPTIONS, (steps) =>
+  const { fields, isUntold } = await runStep(READ_OPTIONS, (steps) =>
     steps.readSchedule.executeWithOptions({ summary: 'read the time zone and the times of the schedule' }, [request]),
   );
   if (fields) upsertMemo({ [SCHEDULE_MEMO]: fields });
@@ -80,7 +80,5 @@ async function findEarlierDuplicate(document: JsonObject): Promise<string | unde
   if (firstMs === undefined || !workflowId.endsWith(suffix) || !runsOncePerDate(fields)) return undefined;
   const earlierId = workflowId.slice(0, -suffix.length) + suffixOf(firstMs);
   const summary = 'look for a run for the same local time';
-  return (await runStep(true, READ_OPTIONS, (steps) => steps.hasStarted.executeWithOptions({ summary }, [earlierId])))
-    ? earlierId
-    : undefined;
+  return (await runStep(READ_OPTIONS, (steps) => steps.hasStarted.executeWithOptions({ summary }, [earlierId]))) ? earlierId : undefined;
 }

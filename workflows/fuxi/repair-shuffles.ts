@@ -48,7 +48,7 @@ async function repairTask(run: JobRun, masters: TaskMasters, name: string, insta
       firstAttempt,
       suffix: `.again-${repair}`,
     });
-    masters.giveBack();
+    masters.releaseContainers();
     run.state.recordRepair(name, missing, replaceWinners(run.state.winners(name), winners, missing));
   }
   for (const running of masters.running) {

@@ -32,7 +32,7 @@ export function startTasks(run: JobRun, masters: TaskMasters, tasks: readonly Ta
   return [...started.values()];
 }
 
-/** `giveBack` releases the task's containers in the end, unless a successor starts at once and can reuse them. */
+/** Runs a task, and then releases its containers, unless a successor starts at once and can reuse them. */
 async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<void> {
   if (run.state.isFinished(task.name)) return;
   if (run.planned!.tasks[task.name]!.isDeferred) return runDeferred(run, masters, task);
@@ -41,21 +41,21 @@ async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<v
   if (skipping) run.state.recordSkipping(task.name, skipping, Date.now());
   const indexes = numbersIn(skipping?.reuse?.toRun ?? [[0, planned.instances]]);
   const results = await Promise.all(startShards(run, masters, task, indexes));
-  const ran = joinWinners(results.map((result) => result.winners));
-  const winners = skipping?.reuse ? replaceWinners(winnersOfReuse(planned), ran, indexes) : ran;
+  const newWinners = joinWinners(results.map((result) => result.winners));
+  const winners = skipping?.reuse ? replaceWinners(winnersOfReuse(planned), newWinners, indexes) : newWinners;
   const failed = joinFailures(results.map((result) => result.failed ?? []));
   const outcome: TaskOutcome = { winners, ...(failed.length > 0 ? { failed } : {}) };
   // The last stage of a query has the name of its task, but not its other fields.
   const declared = run.linkedJob.tasks[task.name];
-  // Checks are kept only if they have passed.
+  // A skipped check has passed before, because the output of a failed one is never kept.
   if (declared?.checksOf !== undefined && !isSkipped(skipping)) await assertChecksPass(run, declared, outcome.winners);
   if (declared?.isResult) outcome.values = await rowsOf(run, declared, outcome.winners);
   if (declared?.load && patched('loads-have-notes')) await addLoadNotes(run, declared, outcome.winners);
   run.state.finishTask(task.name, outcome, Date.now());
   run.show();
   const reusesContainers = (name: string): boolean =>
-    !run.planned!.tasks[name]!.isDeferred && run.runsInJob(name) === run.runsInJob(task.name);
-  if (!run.state.unblockedBy(task.name).some(reusesContainers)) masters.giveBack();
+    !run.planned!.tasks[name]!.isDeferred && run.runsInline(name) === run.runsInline(task.name);
+  if (!run.state.unblockedBy(task.name).some(reusesContainers)) masters.releaseContainers();
 }
 
 async function runDeferred(run: JobRun, masters: TaskMasters, task: Task): Promise<void> {

@@ -11,7 +11,7 @@ import type { TaskMasters } from './task-masters.ts';
  * @param when selects the tasks that run after publishing or after a failure, instead of the ordinary ones
  */
 export async function runTasks(run: JobRun, masters: TaskMasters, when?: Task['when']): Promise<void> {
-  // Outputs that the ordinary tasks have missed need no repair any more.
+  // The ordinary tasks have ended, so the shuffle outputs that they reported as lost need no repair.
   if (when) run.lostOutputs.length = 0;
   const scope = new CancellationScope();
   await scope.run(async () => {
@@ -37,7 +37,7 @@ export async function runTasks(run: JobRun, masters: TaskMasters, when?: Task['w
 export function deadline(run: JobRun): Promise<never>[] {
   const { timeoutMs } = run.job;
   if (timeoutMs === undefined) return [];
-  const leftMs = run.begunAtMs + timeoutMs - Date.now();
+  const leftMs = run.timeoutStartMs + timeoutMs - Date.now();
   const late = async (): Promise<never> => {
     await sleep(Math.max(1, leftMs), { summary: "the job's timeout" });
     throw ApplicationFailure.create({

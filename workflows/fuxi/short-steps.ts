@@ -41,9 +41,9 @@ export class StepQueue {
   #last: Promise<unknown> = Promise.resolve();
 
   enqueue<T>(step: () => Promise<T>): Promise<T> {
-    const taken = this.#last.then(step);
-    this.#last = taken.catch(() => {});
-    return taken;
+    const result = this.#last.then(step);
+    this.#last = result.catch(() => {});
+    return result;
   }
 }
 
@@ -51,25 +51,24 @@ export class StepQueue {
 const local = proxyLocalActivities({ startToCloseTimeout: '3 seconds', retry: { maximumAttempts: 1 } }) as unknown as Steps;
 
 /**
- * Runs a step as a local activity, queued in `turns`. After a timeout or retryable failure, calls `onLong` and runs it as a normal activity with
- * `options`. `isShort` is false for workflows of an older version, whose histories have normal activities only.
+ * Runs a step as a local activity, queued in `stepQueue`. After a timeout or retryable failure, calls `onFallback` and runs it as a normal
+ * activity with `options`. `isLocal` is false for workflows of an older version, whose histories have normal activities only.
  */
 export async function runStep<T>(
-  isShort: boolean,
   options: ActivityOptions,
   step: (steps: Steps) => Promise<T>,
-  { onLong, turns }: { onLong?: () => void; turns?: StepQueue | undefined } = {},
+  { isLocal = true, onFallback, stepQueue }: { isLocal?: boolean; onFallback?: () => void; stepQueue?: StepQueue | undefined } = {},
 ): Promise<T> {
-  if (isShort) {
+  if (isLocal) {
     try {
-      return await (turns ? turns.enqueue(() => step(local)) : step(local));
+      return await (stepQueue ? stepQueue.enqueue(() => step(local)) : step(local));
     } catch (error) {
       // When a history is replayed, a timeout is not wrapped in an ActivityFailure.
       const cause = error instanceof ActivityFailure ? error.cause : error;
-      const mayWorkLater = cause instanceof TimeoutFailure || (cause instanceof ApplicationFailure && !cause.nonRetryable);
-      if (!mayWorkLater) throw error;
+      const isRetryable = cause instanceof TimeoutFailure || (cause instanceof ApplicationFailure && !cause.nonRetryable);
+      if (!isRetryable) throw error;
     }
   }
-  onLong?.();
+  onFallback?.();
   return step(proxyActivities<Activities>(options));
 }

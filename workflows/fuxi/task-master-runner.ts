@@ -106,7 +106,7 @@ export interface TaskOwner {
   /** Set only if the TaskMaster runs inside the job's workflow; the job then releases its containers. Returns the task names for an exchange. */
   names?: (() => Pick<Exchange, 'task' | 'siblings' | 'ended'>) | undefined;
   /** The queue that runs the workflow's local activities one at a time. */
-  readonly turns?: StepQueue | undefined;
+  readonly stepQueue?: StepQueue | undefined;
   /** Reports progress after each change. @returns when to call again if the report was deferred, or else Infinity */
   report(master: TaskMaster, ended: boolean): number;
   /** Asks the job to reproduce lost outputs of an earlier task. Rejects if the job can't be signalled. */
@@ -134,7 +134,7 @@ export class TaskMasterRunner {
   #grantedMiB: number;
   /** Grants that arrived out of order and wait for their predecessors. */
   #earlyGrants: GrantSignal[] = [];
-  readonly #shortSteps: boolean;
+  readonly #usesLocalActivities: boolean;
   /** Number of exchanges that are currently running as local activities. */
   #localExchanges = 0;
   /** Number of finished instances that the metric `instances` already includes. */
@@ -147,7 +147,7 @@ export class TaskMasterRunner {
     this.#taskInput = input.input;
     this.#priority = input.job.priority;
     this.#grantedMiB = task.resources.memoryMiB;
-    this.#shortSteps = input.shortSteps ?? false;
+    this.#usesLocalActivities = input.shortSteps ?? false;
     this.master = new TaskMaster(
       {
         task: task.name,
@@ -184,24 +184,24 @@ export class TaskMasterRunner {
     this.#dirty = true;
   }
 
-  containersLost({ containers, reason }: ContainersLostSignal): void {
+  onContainersLost({ containers, reason }: ContainersLostSignal): void {
     this.#applyEvent(() => this.master.lose(containers, reason, Date.now()));
   }
 
-  giveBack(wanted: GiveBackSignal): void {
+  onPreemption(wanted: GiveBackSignal): void {
     this.#applyEvent(() => this.master.giveBack(wanted, Date.now()));
   }
 
-  runs({ batch, container }: Pick<PartialSignal, 'batch' | 'container'>): boolean {
+  isRunningBatch({ batch, container }: Pick<PartialSignal, 'batch' | 'container'>): boolean {
     return this.#batches.get(batch)?.container === container;
   }
 
-  partial({ batch, results, released, isInstalling }: PartialSignal): void {
+  onPartialResults({ batch, results, released, isInstalling }: PartialSignal): void {
     if (isInstalling === undefined) this.#applyEvent(() => this.master.partial(batch, results, released, Date.now()));
-    else if (this.#batches.has(batch)) this.#applyEvent(() => this.#showInstall(batch, isInstalling));
+    else if (this.#batches.has(batch)) this.#applyEvent(() => this.#setInstalling(batch, isInstalling));
   }
 
-  #showInstall(batch: number, isInstalling: boolean): void {
+  #setInstalling(batch: number, isInstalling: boolean): void {
     if (isInstalling) this.#installing.add(batch);
     else this.#installing.delete(batch);
     if (this.#installing.size > 0) this.master.progress.installing = this.#installing.size;
@@ -213,7 +213,7 @@ export class TaskMasterRunner {
     if (this.#isOutdated(grant.epoch)) return;
     this.#enterEpoch(grant.epoch);
     if (grant.number <= this.#grantSeen) return;
-    if (this.#shortSteps && grant.number > this.#grantSeen + 1) {
+    if (this.#usesLocalActivities && grant.number > this.#grantSeen + 1) {
       this.#earlyGrants.push(grant);
       return;
     }
@@ -304,7 +304,7 @@ export class TaskMasterRunner {
   /** Fails the task if the job could not be told about lost inputs. Only the job can reproduce them, so the task would wait forever. */
   #failOnLostSignal(task: string, error: unknown): void {
     logAndIgnore(error);
-    if (!this.#shortSteps || isCancellation(error)) return;
+    if (!this.#usesLocalActivities || isCancellation(error)) return;
     const reason = error instanceof Error ? error.message : String(error);
     this.#applyEvent(() => this.master.giveUp('ShuffleLost', `outputs of ${task} are lost, and the job could not be told: ${reason}`));
   }
@@ -323,7 +323,7 @@ export class TaskMasterRunner {
     const scope = new CancellationScope();
     const ended = this.#followBatch(batch, scope).finally(() => {
       this.#batches.delete(batch.id);
-      this.#showInstall(batch.id, false);
+      this.#setInstalling(batch.id, false);
       this.#dirty = true;
     });
     this.#batches.set(batch.id, { container: batch.container.id, scope, ended });
@@ -418,10 +418,10 @@ export class TaskMasterRunner {
       resources: this.#resources,
       ...(task.labels ? { labels: task.labels } : {}),
       ...(task.gang ? { gang: true } : {}),
-      ...(this.#shortSteps ? { grantInReply: true } : {}),
+      ...(this.#usesLocalActivities ? { grantInReply: true } : {}),
       ...exchanged,
     };
-    let isLocal = this.#shortSteps;
+    let isLocal = this.#usesLocalActivities;
     if (isLocal) this.#localExchanges++;
     const endLocal = (): void => {
       if (!isLocal) return;
@@ -432,13 +432,12 @@ export class TaskMasterRunner {
       const summary = `${task.name}: ${exchanged.want} containers wanted, ${exchanged.holding.length} held`;
       // `never`: why FuxiMaster can never grant the request. In histories of older versions, an exchange has no result.
       const answer: { never?: string; grant?: GrantSignal } | undefined = await runStep(
-        this.#shortSteps,
         EXCHANGE_OPTIONS,
         (steps) => steps.exchange.executeWithOptions({ summary }, toRevoke.length > 0 ? [request, toRevoke] : [request]),
-        { onLong: endLocal, turns: this.#owner.turns },
+        { isLocal: this.#usesLocalActivities, onFallback: endLocal, stepQueue: this.#owner.stepQueue },
       );
       this.#grantedMiB = request.resources.memoryMiB;
-      if (this.#shortSteps) this.#applyEvent(() => this.master.acknowledge());
+      if (this.#usesLocalActivities) this.#applyEvent(() => this.master.acknowledge());
       if (answer?.grant) this.onGrant(answer.grant);
       const unsatisfiableReason = this.#grantedMiB === this.master.memoryMiB ? answer?.never : undefined;
       if (unsatisfiableReason !== undefined) this.#applyEvent(() => this.master.waitsFor(unsatisfiableReason, Date.now()));

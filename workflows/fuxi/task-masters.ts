@@ -40,7 +40,7 @@ interface TaskMasterHandle {
 }
 
 /**
- * Starts the TaskMasters of a job, inside its workflow or as child workflows, and passes on messages from users and FuxiMaster. Replay must be
+ * Starts the TaskMasters of a job, inline (in its workflow) or as child workflows, and passes on messages from users and FuxiMaster. Replay must be
  * deterministic, so each inherits the job's patch flags for local activities, which depend on the version that started it (short-steps.ts).
  */
 export class TaskMasters {
@@ -49,10 +49,10 @@ export class TaskMasters {
   /** Number of TaskMasters that have not ended, including those that are being started. */
   count = 0;
   /** TaskMasters that are part of this workflow, by name. */
-  readonly inJob = new Map<string, TaskMasterRunner>();
+  readonly inline = new Map<string, TaskMasterRunner>();
   /** Pending exchanges (messages to FuxiMaster about wanted and held containers) that release containers. The job waits for them before it ends. */
-  readonly givingBack: Promise<void>[] = [];
-  /** In-job TaskMasters that have ended. Each exchange lists them all, since an earlier exchange may have been cancelled. */
+  readonly pendingReleases: Promise<void>[] = [];
+  /** Inline TaskMasters that have ended. Each exchange lists them all, since an earlier exchange may have been cancelled. */
   readonly #ended: string[] = [];
   #exchanges = 0;
 
@@ -72,7 +72,7 @@ export class TaskMasters {
     const { workflowId, runId, startTime } = workflowInfo();
     const planned = this.#run.planned!.tasks[task.name]!;
     const { bytes, preferred, nodes, facts, sideInputs } = planned;
-    // A task for failures reads no rows of other tasks, and must also run if their secrets are the cause.
+    // A task with `when: failed` reads no rows of other tasks, and must run even if their secrets caused the failure.
     const jobSecrets = task.when === 'failed' ? [] : secretsOf(this.#run).names;
     const settings = taskSettingsOf(runId, this.#run.job, task, planned, jobSecrets);
     if (task.when === 'failed') settings.env = { ...settings.env, ...this.#run.failureVariables };
@@ -102,14 +102,14 @@ export class TaskMasters {
       ...(sideInputs ? { sideInputs } : {}),
       output: taskOutputOf(this.#plannedRun, task),
       paused: this.#run.state.isPaused(task.name),
-      ...(this.#run.shortSteps ? { shortSteps: true } : {}),
-      ...(this.#run.timersWait ? { timersWait: true } : {}),
-      ...(this.#run.turns ? { stepsTakeTurns: true } : {}),
+      ...(this.#run.usesLocalActivities ? { shortSteps: true } : {}),
+      ...(this.#run.defersTimers ? { timersWait: true } : {}),
+      ...(this.#run.stepQueue ? { stepsTakeTurns: true } : {}),
     };
     this.count++;
     try {
       const name = `${task.name}${suffix}`;
-      const result = await (this.#run.runsInJob(task.name) ? this.#runInJob(name, input) : this.#runAsChild(name, input));
+      const result = await (this.#run.runsInline(task.name) ? this.#runInline(name, input) : this.#runAsChild(name, input));
       this.#run.state.report(task.name, shard, result.progress, result.decisions, Date.now());
       return result;
     } catch (error) {
@@ -123,16 +123,16 @@ export class TaskMasters {
     }
   }
 
-  async #runInJob(name: string, input: TaskMasterRunnerInput): Promise<TaskRunResult> {
+  async #runInline(name: string, input: TaskMasterRunnerInput): Promise<TaskRunResult> {
     const owner: TaskOwner = {
-      names: () => ({ task: name, siblings: [...this.inJob.keys()].filter((other) => other !== name), ended: [...this.#ended] }),
+      names: () => ({ task: name, siblings: [...this.inline.keys()].filter((other) => other !== name), ended: [...this.#ended] }),
       report: (master) => {
         this.#run.state.report(input.task.name, input.shard, { ...master.progress }, master.takeNewDecisions(), Date.now());
         this.#run.show();
         return Number.POSITIVE_INFINITY;
       },
       shuffleLost: async (lost) => void this.#run.lostOutputs.push(lost),
-      turns: this.#run.turns,
+      stepQueue: this.#run.stepQueue,
     };
     beginCountingTask();
     const runner = new TaskMasterRunner(input, owner);
@@ -141,12 +141,12 @@ export class TaskMasters {
       control: (control: Control) => runner.applyControls(control),
       onInputRepaired: (inputs: InputsRepaired) => runner.onInputRepaired(inputs),
     };
-    this.inJob.set(name, runner);
+    this.inline.set(name, runner);
     this.running.add(running);
     try {
       return await runner.main();
     } finally {
-      this.inJob.delete(name);
+      this.inline.delete(name);
       this.running.delete(running);
       this.#ended.push(name);
     }
@@ -186,7 +186,7 @@ export class TaskMasters {
 
   // ---- control by users ----
 
-  pause(paused: boolean, task?: string): Promise<void> {
+  setPaused(paused: boolean, task?: string): Promise<void> {
     this.#run.state.pause(paused, task);
     return this.control((running) => ({ paused: this.#run.state.isPaused(running) }), task);
   }
@@ -212,15 +212,15 @@ export class TaskMasters {
   // ---- FuxiMaster ----
 
   /** Releases the containers of ended tasks. If another task starts immediately, its first exchange releases them instead, so that it can get them. */
-  giveBack(): void {
+  releaseContainers(): void {
     if (this.#ended.length > 0)
-      this.givingBack.push(CancellationScope.nonCancellable(() => this.#sendEmptyExchange({ ended: [...this.#ended] })));
+      this.pendingReleases.push(CancellationScope.nonCancellable(() => this.#sendEmptyExchange({ ended: [...this.#ended] })));
   }
 
-  /** Reports all containers to a FuxiMaster that has restarted and waits for them. A job without in-job TaskMasters sends an empty exchange. */
+  /** Reports all containers to a FuxiMaster that has restarted and waits for them. A job without inline TaskMasters sends an empty exchange. */
   async resync(epoch: string): Promise<void> {
-    for (const task of this.inJob.values()) task.resync(epoch);
-    if (this.inJob.size === 0) await this.#sendEmptyExchange({ epoch });
+    for (const task of this.inline.values()) task.resync(epoch);
+    if (this.inline.size === 0) await this.#sendEmptyExchange({ epoch });
   }
 
   async #sendEmptyExchange(more: { epoch?: string; ended?: string[] }): Promise<void> {
@@ -228,8 +228,8 @@ export class TaskMasters {
     const { user, quotaGroup, priority } = this.#run.job;
     const nothing = { grantSeen: 0, resources: { cpu: 1, memoryMiB: 1 }, want: 0, holding: [], avoid: [], prefer: {} };
     const request = { taskWorkflowId, taskRunId, sequence: ++this.#exchanges, user, quotaGroup, priority, ...nothing, ...more };
-    await runStep(true, EXCHANGE_OPTIONS, (steps) => steps.exchange.executeWithOptions({ summary: 'no more containers held' }, [request]), {
-      turns: this.#run.turns,
+    await runStep(EXCHANGE_OPTIONS, (steps) => steps.exchange.executeWithOptions({ summary: 'no more containers held' }, [request]), {
+      stepQueue: this.#run.stepQueue,
     });
   }
 }

@@ -9,7 +9,7 @@ export interface DaysView {
   quotaGroup: string;
   parameters: Record<string, string>;
   isScheduled: boolean;
-  /** `id` is that of the run that counts. */
+  /** `id` is the workflow id of the run that determines the period's state. */
   periods: (Omit<Period, 'run'> & { id?: string })[];
 }
 

@@ -30,10 +30,10 @@ export async function findLibraries(
   const tasks = Object.values(document.tasks as Record<string, TaskLike | null>).filter(
     (task) => task?.run && !task.package && !task.image,
   );
-  const isAsked = document.requirements === true || tasks.some((task) => task!.requirements === true);
-  if (document.requirements === false && !isAsked) return { files: [], fields: {} };
-  const sourcesOf = (ending: RegExp): Promise<string[]> =>
-    Promise.all(programs.filter(({ path }) => ending.test(path)).map(({ path }) => readFile(join(directory, path), 'utf8')));
+  const isRequested = document.requirements === true || tasks.some((task) => task!.requirements === true);
+  if (document.requirements === false && !isRequested) return { files: [], fields: {} };
+  const sourcesOf = (extension: RegExp): Promise<string[]> =>
+    Promise.all(programs.filter(({ path }) => extension.test(path)).map(({ path }) => readFile(join(directory, path), 'utf8')));
   const commands = tasks.map((task) => [task!.run!.command].flat().join('\n'));
   const pythonLines = [...commands, ...(await sourcesOf(/\.(ba)?sh$/))].filter((text) => /\bpython/.test(text));
   const ownModules = new Set(programs.flatMap(({ path }) => path.replace(/\.py$/, '').split('/')));
@@ -41,8 +41,8 @@ export async function findLibraries(
     tasks.some((task) => task!.run!.python) ||
     [...pythonLines, ...(await sourcesOf(/\.py$/))].some((text) => importsPythonPackage(text, ownModules));
   const found = [
-    ...(isAsked || (needsPython && !Array.isArray(document.requirements)) ? [findLibraryFiles(directory, 'python')] : []),
-    ...(isAsked || (await sourcesOf(/\.[cm]?[jt]sx?$/)).some(importsNpmPackage) ? [findLibraryFiles(directory, 'node')] : []),
+    ...(isRequested || (needsPython && !Array.isArray(document.requirements)) ? [findLibraryFiles(directory, 'python')] : []),
+    ...(isRequested || (await sourcesOf(/\.[cm]?[jt]sx?$/)).some(importsNpmPackage) ? [findLibraryFiles(directory, 'node')] : []),
   ];
   const files = found.flatMap((each) => each.files);
   const hasOtherPrograms = tasks.some((task) => task!.run!.command ?? task!.run!.module);

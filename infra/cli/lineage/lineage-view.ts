@@ -1,3 +1,4 @@
+/** Formats the result of `feitian lineage` as text. */
 import type { CheckedRecord, Lineage, RecordedInput } from '../../../services/lineage/contract.ts';
 import { describeReason } from '../../../services/lineage/core/describe-reason.ts';
 import { isPath, outputName } from '../../../services/lineage/core/locations.ts';

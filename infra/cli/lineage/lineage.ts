@@ -1,3 +1,4 @@
+/** `feitian lineage`: shows the inputs, the readers and the freshness of a path or table. */
 import type { Command } from 'commander';
 import { lineageClient } from '../../../services/lineage/client.ts';
 import { onCluster } from '../../connect/cluster.ts';
@@ -5,7 +6,7 @@ import { UsageError } from '../../terminal/action.ts';
 import { verb } from '../shared/verb.ts';
 import { lineageText } from './lineage-view.ts';
 
-/** The service lists all inputs upstream of the target. */
+/** The timeout is long because the service lists the files of every input upstream of the target. */
 const TIMEOUT_MS = 120_000;
 
 export function register(program: Command): void {

@@ -22,7 +22,7 @@ import type { VerbOptions } from '../shared/verb.ts';
 import { deployedJobOf, descriptorOf, findService, requireDeployed } from './pipeline-service.ts';
 import { assertValid, type Pipeline, readPipeline } from './read-pipeline.ts';
 
-/** A worker is healthy once Temporal knows its version, which leaves nothing to observe afterwards. */
+/** The rollout's health check. A worker is healthy once Temporal has registered its version, so no bake time is needed. */
 const GATE = { healthyWithinMs: 120_000, bakeMs: 0 };
 
 export interface DeployedPipeline {
@@ -38,12 +38,12 @@ export async function deployPipeline(entry: string, options: VerbOptions & Value
   const { name, version, source } = pipeline;
   const application = deploymentOf(name);
   const document = await withUser(withParametersAndDate(pipeline.documentFor(application), options), cluster, false);
-  assertValid(document.schedule ? document : withAnyParameters(document));
+  assertValid(document.schedule ? document : withPlaceholderParameters(document));
   await withTemporal(dir, async (client) => {
     await assertMayReplace({ client, cluster }, dir, name);
     const release = await registerRelease(dir, pipeline, { document, source });
     say(`feitian: starting the worker of ${name}`);
-    await succeed(await startRollout(client, shortId(application), { application, version: release, user: userName(), gate: GATE }));
+    await waitForSuccess(await startRollout(client, shortId(application), { application, version: release, user: userName(), gate: GATE }));
     await setCurrentVersion(client, name, version);
     if (!document.schedule && (await removeSchedule(client, name))) say(`feitian: ${name} has no schedule any more`);
   });
@@ -63,12 +63,12 @@ export async function removePipeline(
   if (open) throw new Error(`the workflow ${open} needs the worker of ${name}; wait for it, or cancel it in the Web UI`);
   await removeSchedule(client, name);
   const application = deploymentOf(name);
-  await succeed(await startWorkflow(client, 'dayuRemove', shortId('remove', application), { application, user: userName() }));
+  await waitForSuccess(await startWorkflow(client, 'dayuRemove', shortId('remove', application), { application, user: userName() }));
   return { name, removed: true };
 }
 
-/** Without a schedule, each run gives the required parameters. */
-const withAnyParameters = (document: JsonObject): JsonObject => ({
+/** Lets a document without a schedule pass validation: its required parameters get their values only when a run starts. */
+const withPlaceholderParameters = (document: JsonObject): JsonObject => ({
   ...document,
   parameters: Object.fromEntries(Object.entries(document.parameters ?? {}).map(([name, value]) => [name, value ?? name])),
 });
@@ -78,11 +78,11 @@ async function assertMayReplace({ client, cluster }: Temporal, dir: string, name
   const deployed = service && deployedJobOf(service);
   const advice = 'remove it, or set another "config.name"';
   if (service?.desired && !deployed) throw new UsageError(`the service ${service.application} is no pipeline; ${advice}`);
-  if (schedule && !isHosted(schedule.document)) throw new UsageError(`another job has the schedule ${name}; ${advice}`);
+  if (schedule && !isDeployedPipeline(schedule.document)) throw new UsageError(`another job has the schedule ${name}; ${advice}`);
   if (deployed) await assertMayControl(cluster, name, deployed.document);
 }
 
-const isHosted = ({ name, pipeline }: JsonObject): boolean =>
+const isDeployedPipeline = ({ name, pipeline }: JsonObject): boolean =>
   (pipeline as JsonObject | undefined)?.taskQueue === deploymentOf(String(name));
 
 /** @returns the version of the release */
@@ -101,10 +101,10 @@ async function registerRelease(dir: string, { name, version, code, programs }: P
 
 async function removeSchedule(client: Client, name: string): Promise<boolean> {
   const schedule = await findSchedule(client, name);
-  if (!schedule || !isHosted(schedule.document)) return false;
+  if (!schedule || !isDeployedPipeline(schedule.document)) return false;
   await scheduleHandle(client, name).delete();
   return true;
 }
 
-const succeed = (handle: WorkflowHandle): Promise<unknown> =>
+const waitForSuccess = (handle: WorkflowHandle): Promise<unknown> =>
   handle.result().catch((error) => Promise.reject(new Error(describeFailure(explainFailure(error)))));

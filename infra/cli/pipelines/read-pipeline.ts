@@ -13,7 +13,7 @@ import { isObject, type PackedPrograms, packPrograms, withCluster } from '../fux
 import { statFile } from '../fuxi/matching-files.ts';
 import type { JobSource } from '../fuxi/send-job.ts';
 
-/** With its prefix, it must be the name of a service. */
+/** A pipeline's name. `pipeline-<name>` must be a valid name for a Dayu service. */
 const NAME = /^[a-z0-9]([a-z0-9-]{0,29}[a-z0-9])?$/;
 const RESERVED_FIELDS = ['tasks', 'pipes', 'pipeline', 'partOf', 'files', 'programs', 'date', 'fresh', 'retryOf', 'submitter'];
 const FUNCTION_FILE = /(?<=['"`])[^'"`\n{}]+\.(py|[cm]?[jt]s)(?=#)/g;

@@ -1,3 +1,4 @@
+/** Decides from its syntax tree whether a query is deterministic. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { nodesIn, parseSql } from './syntax-tree.ts';
 

@@ -33,7 +33,7 @@ export async function chooseColumnTypes(
   connection: DuckDBConnection,
   sql: string,
   tables: readonly TypedTable[],
-  feedsTask: boolean,
+  { feedsTask }: { feedsTask: boolean },
 ): Promise<QueryMismatch | undefined> {
   const texts = [sql, ...tables.flatMap(({ query }) => query ?? [])];
   const words = new Set(texts.join(' ').toLowerCase().match(WORDS));

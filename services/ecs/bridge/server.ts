@@ -13,14 +13,14 @@ import { freeBridgeAddress } from '../core/addresses.ts';
 import { Bridge, hasRoute } from './bridge.ts';
 import { BRIDGE_SERVICE, type BridgeEntry, followBridges, hostIdentity } from './registry.ts';
 
-const CHECK_MS = 5_000;
+const ROUTE_CHECK_MS = 5_000;
 
 export const start: StartRole = async (config) => {
   const log = createLogger({ role: BRIDGE_SERVICE });
-  const { address: host } = await lookup(new URL(config.listen).hostname, { family: 4 });
-  if (host === '0.0.0.0') throw new Error(`${BRIDGE_SERVICE} needs --listen with the address at which other hosts reach this one`);
-  return await runRole(config, { service: BRIDGE_SERVICE, instance: host, log }, async ({ nuwa, addCleanup }) => {
-    const bridge = await Bridge.open(await reserveBridgeAddress(nuwa, host), host);
+  const { address: hostIp } = await lookup(new URL(config.listen).hostname, { family: 4 });
+  if (hostIp === '0.0.0.0') throw new Error(`${BRIDGE_SERVICE} needs --listen with the address at which other hosts reach this one`);
+  return await runRole(config, { service: BRIDGE_SERVICE, instance: hostIp, log }, async ({ nuwa, addCleanup }) => {
+    const bridge = await Bridge.open(await reserveBridgeAddress(nuwa, hostIp), hostIp);
     addCleanup(() => bridge.close());
     const stopping = new AbortController();
     addCleanup(() => stopping.abort());
@@ -30,17 +30,20 @@ export const start: StartRole = async (config) => {
       fail = (why) => signal.aborted || resolve(why);
     });
     let connected: Promise<unknown> = Promise.resolve();
-    const take = (bridges: readonly BridgeEntry[]): void => {
-      const others = bridges.map((each) => each.host).filter((each) => each !== host);
-      connected = connected.then(() => bridge.connect(others)).catch((error) => fail(messageOf(error)));
+    const connectToPeers = (bridges: readonly BridgeEntry[]): void => {
+      const peerIps = bridges.map((each) => each.host).filter((each) => each !== hostIp);
+      connected = connected.then(() => bridge.connect(peerIps)).catch((error) => fail(messageOf(error)));
     };
-    const { ended } = await followBridges(nuwa, { signal, log, take });
+    const { ended } = await followBridges(nuwa, { signal, log, take: connectToPeers });
     void ended.then(() => fail('the other bridges cannot be followed'));
     void bridge.sandbox.ended.then(() => fail('the namespaces of the bridge have ended'));
-    const round = async (): Promise<void> => void ((await hasRoute()) || fail('the device or the route of the bridge was removed'));
-    startLoop({ name: 'bridge.look', intervalMs: CHECK_MS, signal, clock: systemClock, log, round });
+    const checkRoute = async (): Promise<void> => {
+      if (!(await hasRoute())) fail('the device or the route of the bridge was removed');
+    };
+    startLoop({ name: 'bridge.look', intervalMs: ROUTE_CHECK_MS, signal, clock: systemClock, log, round: checkRoute });
     return {
       implementations: [],
+      // `computer` identifies the kernel and namespaces of this process, so that a guest's keeper can find the bridge on its own host.
       registration: { attributes: { computer: await hostIdentity(), sandbox: bridge.sandbox.pid } },
       begin: () => ({ exitReason }),
     };
@@ -48,11 +51,13 @@ export const start: StartRole = async (config) => {
 };
 
 /** Returns the host's address in the guest network. It is reserved in Nuwa permanently, so that connections survive a restart of the bridge. */
-async function reserveBridgeAddress(nuwa: NuwaClient, host: string): Promise<string> {
+async function reserveBridgeAddress(nuwa: NuwaClient, hostIp: string): Promise<string> {
   for (;;) {
     const taken = await childrenOf(nuwa, BRIDGES_PATH);
     const hosts = new Map(taken.map(({ path, value }) => [path.slice(BRIDGES_PATH.length + 1), Buffer.from(value).toString()]));
-    for (const [address, each] of hosts) if (each === host) return address;
-    await nuwa.create(`${BRIDGES_PATH}/${freeBridgeAddress(hosts)}`, Buffer.from(host), { parents: true }).catch(ignoreCodes('NodeExists'));
+    for (const [address, each] of hosts) if (each === hostIp) return address;
+    await nuwa
+      .create(`${BRIDGES_PATH}/${freeBridgeAddress(hosts)}`, Buffer.from(hostIp), { parents: true })
+      .catch(ignoreCodes('NodeExists'));
   }
 }

@@ -9,7 +9,7 @@ export const GPU = 'gpu';
 /** How much of each device a container uses, by the device's id. */
 export type DeviceShares = Readonly<Record<string, number>>;
 
-/** Rounding errors of sums such as 0.1 + 0.2 are smaller. */
+/** Absorbs floating-point errors in sums such as 0.1 + 0.2. */
 const TOLERANCE = 1e-9;
 
 /** The ids of a node's devices: those that Tubo itself may see, or else the numbers from 0. */

@@ -10,11 +10,11 @@ import type { Job } from './job.ts';
 import type { Fingerprints, PlannedTask } from './planned-job.ts';
 
 export const KEPT_DIRECTORY = `${JOBS_DIRECTORY}/kept`;
-/** Counted from the last use. A weekly job can miss one run. */
+/** Days after its last use until a kept output expires. Long enough for a weekly job to miss one run. */
 export const KEPT_DAYS = 15;
 
 /** The subdirectory of a run's private directory for long lists of versions. A retry needs them after the directory of their task has moved. */
-export const REUSED_DIRECTORY = '.versions';
+export const VERSION_LISTS_DIRECTORY = '.versions';
 
 /** A quota on the directory of a group limits what its jobs keep. */
 export const keptDirectoryOf = ({ quotaGroup, name }: Pick<Job, 'quotaGroup' | 'name'>): string =>

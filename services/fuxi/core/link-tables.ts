@@ -15,7 +15,7 @@ export interface QueryLinks {
   sql?: string;
 }
 
-/** By task. A job has none unless a query names more than its pipes give it. */
+/** Links by task name. A task has an entry only if its query names a table that its pipes don't provide, or filters its input table. */
 export type JobLinks = Record<string, QueryLinks>;
 
 export function linkTables(job: Job, links: JobLinks = {}): ParsedJob {
@@ -62,7 +62,7 @@ function addTableOutput(task: Task): void {
   task.output = outputs.length === 1 ? outputs[0]! : { kind: 'several', outputs };
 }
 
-/** Keeps bad rows from later tasks, except from those that the checks themselves read. */
+/** Makes a task wait for the checks of its predecessors, unless those checks themselves depend on the task. */
 function waitForChecks(tasks: Record<string, Task>, task: Task): void {
   if (task.when) return;
   for (const checks of predecessorsOf(task).map(checksNameOf))

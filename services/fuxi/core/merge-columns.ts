@@ -6,7 +6,10 @@ import { quotedName } from '../../base/sql-quote.ts';
 import { FuxiError } from '../contract.ts';
 import { type ColumnType, DECIMAL_WIDTH_MAX, leavesOf, scalar, storedType, TEXT, type TypedColumn, typeSql } from './column-type.ts';
 
-/** A column as a file of a task's table declares it. `also` is set for numbers and dates that were inferred from text, and for such text. */
+/**
+ * A column as one file of a task's table declares it. `also` is its alternative type: the number or date type that its values have when parsed. It
+ * is set for columns inferred from text, whether they were converted or stayed text.
+ */
 export interface DeclaredColumn extends TypedColumn {
   also?: string;
 }

@@ -5,7 +5,7 @@ import type { RunIdentity } from './run-identity.ts';
 /** The key in the memo of a pipeline's workflow for the fields that its jobs inherit. */
 export const PIPELINE_MEMO = 'feitianPipeline';
 export const STEPS_SIGNAL = 'stepsDone';
-/** Has the table of each step, in `<quota group>/<workflow id>/<step>`. */
+/** The Pangu directory for the table of each step, at `<quota group>/<workflow id>/<step>`. */
 export const STEP_TABLES_DIRECTORY = '/.pipelines';
 
 /** The task queues of `feitian pipeline run` begin with this. Each has a worker only while its command runs. */

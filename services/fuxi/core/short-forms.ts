@@ -11,7 +11,7 @@ import { readsTables, type TableSource, type Task, writesTable } from './job.ts'
 import { mentionsDate } from './job-dates.ts';
 import { ANY_PATH } from './task-fields.ts';
 
-const ENDINGS: Readonly<Record<TableFormat, string>> = { csv: '.csv', json: '.json', parquet: '.parquet' };
+const EXTENSIONS: Readonly<Record<TableFormat, string>> = { csv: '.csv', json: '.json', parquet: '.parquet' };
 const NO_DATE = 'has {date} or {hour}, but the job has no date; add a "timezone" or a "date" to it';
 const PARTITION_OF_PATH = 'is for a "table"; for files, put the value into the "path"';
 export const NO_TABLE_OUTPUT = 'gives no table; only "sql", "python", "typescript" and a "command" with "stdout" do';
@@ -83,5 +83,5 @@ function addDestination(task: Task, given: NonNullable<TaskSpec['output']>, at: 
   const output = fileOutput(task, { filePattern: path!, overwrite: false, ...(format ? { format } : {}) }, at, refuseHere);
   // A copy replaces single files and not the directory, so it has no earlier parts.
   const replaces = overwrite ?? ('operator' in task.program && task.program.operator === 'copy' ? false : 'parts');
-  addOutput(task, { ...output, overwrite: replaces, ...(format ? { ending: ENDINGS[format] } : {}) }, at, refuseHere);
+  addOutput(task, { ...output, overwrite: replaces, ...(format ? { ending: EXTENSIONS[format] } : {}) }, at, refuseHere);
 }

@@ -1,4 +1,4 @@
-/** The rules of skipping: which tasks may take their output from an earlier run, and the words for why one runs or does not. */
+/** The rules of skipping: which tasks may take their output from an earlier run, and the messages that explain why a task runs. */
 import { outputsOf } from '../contract.ts';
 import type { Job, OneDestination, Task } from './job.ts';
 import type { KeptTask } from './kept-outputs.ts';
@@ -10,7 +10,7 @@ const NAMED_MAX = 5;
 export const FRESH_RUN = 'runs again: a fresh run was asked for';
 
 /**
- * Why a task always runs, or undefined if it may be skipped. Without `cache`, that takes a program whose output follows from its inputs.
+ * Why a task always runs, or undefined if it may be skipped. Unless `cache` is set, only a deterministic program may be skipped.
  * @param isRepeatable its query uses neither the clock nor random numbers
  */
 export function whyNeverSkipped(task: Task, isRepeatable: boolean): string | undefined {
@@ -26,7 +26,7 @@ export function whyNeverSkipped(task: Task, isRepeatable: boolean): string | und
 /** Whether the planner has to look for kept outputs at all. */
 export const maySkip = ({ tasks }: Job): boolean => Object.values(tasks).some((task) => whyNeverSkipped(task, true) === undefined);
 
-/** Whether `fresh` names the task, or one that it comes after. A name covers the helper tasks, such as `total.checks`. */
+/** Whether the job's `fresh` forces the task to run, by naming it or an ancestor. A name includes its helper tasks, such as `total.checks`. */
 export function isFresh({ fresh = [], tasks }: Pick<Job, 'fresh' | 'tasks'>, name: string): boolean {
   return fresh === true || (fresh.length > 0 && [name, ...ancestorsOf(tasks, name)].some((each) => fresh.includes(each.split('.')[0]!)));
 }

@@ -1,3 +1,4 @@
+/** Substitutes an instance's values of `forEach` for the `$name` parameters of its query. */
 import { quoted } from '../../base/sql-quote.ts';
 import { FuxiError, type InstanceValues, type JsonValue } from '../contract.ts';
 import { type ColumnType, parseType, typeSql } from './column-type.ts';

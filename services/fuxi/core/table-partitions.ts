@@ -18,13 +18,14 @@ const EXAMPLES: Readonly<Record<string, string>> = { DATE: '2026-01-31', TIMESTA
 /** Errors: InvalidJob if `partition` does not fit the table. */
 export function selectFiles(table: PartitionedRows, { sqlTable, partition = {}, filters = [[]] }: SqlTableSource): TableFile[] {
   const exact = Object.entries(partition).map(([column, value]) => exactTest(table, sqlTable, column, value));
+  // `filters` has one list of conditions for each reference to the table in the query. A file is needed if any reference can read it.
   const references = filters.map((conditions) => conditions.flatMap((condition) => conditionTest(table, condition) ?? []));
   return table.files.filter(
     (file) => exact.every((test) => test(file)) && references.some((tests) => tests.every((test) => test(file) ?? true)),
   );
 }
 
-/** `selectFiles` for many sources. With an index of the files, a source that names its partitions does not scan the whole table. */
+/** Returns a `selectFiles` for repeated use on one table. It indexes the files, so a source that names its partitions needs no full scan. */
 export function fileSelector(table: PartitionedRows): (source: SqlTableSource) => TableFile[] {
   const indexes = table.partitionedBy.map((name, i) => {
     const { type } = partitionColumn(table, name)!;
@@ -40,11 +41,11 @@ export function fileSelector(table: PartitionedRows): (source: SqlTableSource) =
     const keys = values.map((value) => found && sortKey(found.type, value));
     return !found || keys.includes(undefined) ? table.files : [undefined, ...keys].flatMap((key) => indexes[found.index]!.get(key) ?? []);
   };
-  const fewest = (conditions: ColumnCondition[]): TableFile[] =>
+  const fewestCandidates = (conditions: ColumnCondition[]): TableFile[] =>
     conditions.map(candidates).reduce((a, b) => (b.length < a.length ? b : a), table.files);
   return (source) => {
     const exact = Object.entries(source.partition ?? {}).map(([column, value]) => equality(column, value));
-    const files = new Set((source.filters ?? [[]]).flatMap((conditions) => fewest([...exact, ...conditions])));
+    const files = new Set((source.filters ?? [[]]).flatMap((conditions) => fewestCandidates([...exact, ...conditions])));
     return selectFiles({ ...table, files: [...files] }, source);
   };
 }

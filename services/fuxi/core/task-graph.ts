@@ -1,4 +1,4 @@
-/** The order of a job's tasks: what each one waits for, and the mistakes that this order can have. */
+/** The dependency graph of a job's tasks: predecessors, topological order, and validation. */
 import type { ReportProblem } from '../../base/problems.ts';
 import { outputsOf } from '../contract.ts';
 import { findCycle, topologicalOrder } from './dag.ts';

@@ -26,7 +26,7 @@ type TaskOptions = Pick<
   | 'memoryMiBMax'
 >;
 
-/** A timer of Node can't wait much longer. */
+/** Node's timers overflow after 2^31 ms, which is 24.8 days. */
 const TIMEOUT_DAYS_MAX = 24;
 
 /** Fields that the document leaves out are absent, so that the jobs of older documents keep their signatures. */

@@ -32,7 +32,10 @@ export function taskSettingsOf(runId: string, job: Job, task: Task, planned: Pla
 const withoutKeys = (record: Record<string, string>, keys: object = {}): Record<string, string> =>
   Object.fromEntries(Object.entries(record).filter(([key]) => !Object.hasOwn(keys, key)));
 
-/** The task without the values of `forEach`, which are in its plan. During an upgrade, it keeps off the nodes that could not honour it. */
+/**
+ * Returns the task without the values of `forEach`, which are in its plan. A task that needs newer features gets a node label, so that it is not
+ * scheduled on older nodes during an upgrade.
+ */
 export function taskToRun({ forEach: _, ...task }: Task, settings: TaskSettings): Task {
   const { program, tables } = task;
   const usesTables = tables !== undefined || 'function' in program || 'stdout' in program || tablePositionOf(task) >= 0;

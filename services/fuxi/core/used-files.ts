@@ -9,7 +9,7 @@ import type { Program } from '../contract.ts';
 export type ProgramTexts = ReadonlyMap<string, string | undefined>;
 
 export const SOURCE_FILE = /\.(py|sh|bash|[cm]?[jt]s|rb|p[lm]|awk|php|lua|R)$/;
-/** Tools read these without being told to. */
+/** Scripts that interpreters and tools load implicitly. */
 const IMPLICIT_SCRIPT = /(^|\/)(\.[^/]*|(__init__|sitecustomize|conftest)\.py|[^/]*\.config\.\w+)$/;
 /** A program with one of these can open files that it does not name. */
 const DYNAMIC =
@@ -22,10 +22,10 @@ const HAS_IMPORTS = /\.(py|[cm]?[jt]s)$/;
 export function usedFiles(program: Program, programs: readonly Program[], texts: ProgramTexts): string[] {
   const paths = [...texts.keys()];
   if ('operator' in program) return [];
-  if ('sql' in program) return paths.filter((path) => !SOURCE_FILE.test(path) && isQuoted(program.sql, path));
-  const own = reachable(program, texts);
+  if ('sql' in program) return paths.filter((path) => !SOURCE_FILE.test(path) && queryMayRead(program.sql, path));
+  const own = reachableFiles(program, texts);
   if (own.size === 0 || isDynamic(program, own, texts)) return paths;
-  const others = new Set(programs.flatMap((other) => [...reachable(other, texts)]));
+  const others = new Set(programs.flatMap((other) => [...reachableFiles(other, texts)]));
   return paths.filter((path) => own.has(path) || !others.has(path) || !SOURCE_FILE.test(path) || IMPLICIT_SCRIPT.test(path));
 }
 
@@ -36,18 +36,18 @@ export const entryScripts = (program: Program): string[] =>
     .map((word) => word.replace(/^\.\//, ''));
 
 /** Whether a query has the file's name, or a pattern. Paths in the cluster are absolute, so they do not count. */
-const isQuoted = (sql: string, path: string): boolean =>
-  sql.includes(nameOf(path)) || /['"](?!\/|\w+:\/\/)[^'"\s]*[*?[][^'"\s]*['"]/.test(sql);
+const queryMayRead = (sql: string, path: string): boolean =>
+  sql.includes(baseName(path)) || /['"](?!\/|\w+:\/\/)[^'"\s]*[*?[][^'"\s]*['"]/.test(sql);
 
 function entryOf(program: Program): string {
   if ('command' in program) return program.command.join(' ');
   return ('function' in program ? program.function : 'module' in program ? program.module : '').replace(/#[^#]*$/, '');
 }
 
-function reachable(program: Program, texts: ProgramTexts): Set<string> {
+function reachableFiles(program: Program, texts: ProgramTexts): Set<string> {
   const paths = [...texts.keys()];
   const entry = entryOf(program);
-  // `python -m clean` names a file without its ending.
+  // `python -m clean` names a file without its extension.
   const words = 'command' in program ? program.command.filter((word) => !paths.includes(word)).join(' ') : '';
   const found = new Set(paths.filter((path) => entry.includes(path)).concat(paths.filter(namedBy(words, words))));
   // The set grows during the iteration.
@@ -59,16 +59,16 @@ function reachable(program: Program, texts: ProgramTexts): Set<string> {
   return found;
 }
 
-/** A text names a file by its name, its directory, or an ending that it appends. `imports` can also name it without its ending. */
+/** A text names a file by its name, its directory, or an extension that it appends. `imports` can also name it without its extension. */
 function namedBy(text: string, imports: string): (path: string) => boolean {
   const wordsOf = (some: string): Set<string> => new Set(some.split(/[^\p{L}\p{N}_-]+/u));
   const [words, imported] = [wordsOf(text), wordsOf(imports)];
-  const endings = [...text.matchAll(/["'`}*]\.\w+(?=["'`])|%[sd]\.\w+/g)].map(([ending]) => ending.slice(ending.indexOf('.')));
+  const extensions = [...text.matchAll(/["'`}*]\.\w+(?=["'`])|%[sd]\.\w+/g)].map(([extension]) => extension.slice(extension.indexOf('.')));
   return (path) =>
-    text.includes(nameOf(path)) ||
-    imported.has(nameOf(path).split('.')[0]!) ||
+    text.includes(baseName(path)) ||
+    imported.has(baseName(path).split('.')[0]!) ||
     directoriesOf(path).some((directory) => words.has(directory)) ||
-    endings.some((ending) => path.endsWith(ending));
+    extensions.some((extension) => path.endsWith(extension));
 }
 
 function isDynamic(program: Program, own: ReadonlySet<string>, texts: ProgramTexts): boolean {
@@ -79,5 +79,5 @@ function isDynamic(program: Program, own: ReadonlySet<string>, texts: ProgramTex
   });
 }
 
-const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
+const baseName = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
 const directoriesOf = (path: string): string[] => path.split('/').slice(0, -1);

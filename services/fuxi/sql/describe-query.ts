@@ -14,7 +14,7 @@ export async function describeQuery(
   // A pivot can't be serialised, and its columns are values of its input.
   if ((await parseSql(connection, sql)).error) return {};
   const tables = Object.entries(inputs).map(([name, columns]) => ({ name, columns: columns.map((column) => ({ ...column })) }));
-  const mismatch = await chooseColumnTypes(connection, sql, tables, false);
+  const mismatch = await chooseColumnTypes(connection, sql, tables, { feedsTask: false });
   if (mismatch && /^(IO|Permission) Error/.test(mismatch.problem)) return {};
   if (mismatch) return { problem: [...(mismatch.cause ? [mismatch.cause] : mismatch.reasons), mismatch.problem].join('\n') };
   const described = await connection.runAndReadAll(`describe from query(${quoted(sql)})`);

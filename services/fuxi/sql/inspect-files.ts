@@ -20,17 +20,19 @@ const FORMATS: Readonly<Record<string, TableFormat>> = {
 const FILES_AT_ONCE = 16;
 const START_BYTES = 64;
 
-/** Files without a known ending, such as the parts that jobs write, count as having the format of the first of them that is not empty. */
+/** Files without a known extension, such as the parts that jobs write, count as having the format of the first of them that is not empty. */
 export async function detectFormat(files: readonly TableFile[]): Promise<TableFormat> {
-  const byName = ({ path }: TableFile): TableFormat | undefined =>
+  const formatByExtension = ({ path }: TableFile): TableFormat | undefined =>
     FORMATS[
       path
         .toLowerCase()
         .split('.')
         .at(compressionOf(path) ? -2 : -1)!
     ];
-  const unnamed = files.find((file) => !byName(file) && file.size > 0);
-  const formats = [...new Set([...files.flatMap((file) => byName(file) ?? []), ...(unnamed ? [await byContent(unnamed)] : [])])].sort();
+  const unrecognized = files.find((file) => !formatByExtension(file) && file.size > 0);
+  const formats = [
+    ...new Set([...files.flatMap((file) => formatByExtension(file) ?? []), ...(unrecognized ? [await formatByContent(unrecognized)] : [])]),
+  ].sort();
   if (formats.length <= 1) return formats[0] ?? 'csv';
   throw new FuxiError(
     'InputCorrupt',
@@ -38,7 +40,7 @@ export async function detectFormat(files: readonly TableFile[]): Promise<TableFo
   );
 }
 
-async function byContent(file: TableFile): Promise<TableFormat> {
+async function formatByContent(file: TableFile): Promise<TableFormat> {
   const parts: Uint8Array[] = [];
   if (!file.isCompressed) for await (const part of file.read(0, START_BYTES)) parts.push(part);
   const start = String(Buffer.concat(parts));

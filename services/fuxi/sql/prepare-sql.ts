@@ -41,7 +41,7 @@ export async function prepareSql(template: string, assignment: AttemptAssignment
     const main = input.kind === 'none' ? undefined : tables.find(({ name }) => name === 'input');
     // Skip the query if there is no input file, since the columns are then unknown.
     if (!main && input.kind !== 'none') return false;
-    assertQueryFitsInput(await chooseColumnTypes(connection, sql, tables, feedsShuffle));
+    assertQueryFitsInput(await chooseColumnTypes(connection, sql, tables, { feedsTask: feedsShuffle }));
     const queryWithNumericSorting = await rewriteNumericSorts(connection, sql, tables);
     for (const table of tables) await table.fill(!main || table === main ? counts : { bytesIn: 0, recordsIn: 0 });
     const rows = await deliverResult(connection, queryWithNumericSorting, outputs, join(directory, 'result'), output);

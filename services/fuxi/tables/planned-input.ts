@@ -1,3 +1,4 @@
+/** Looks up in a task's plan which files and ranges one instance reads. */
 import type { SplitsFile, TableFormat } from '../../datasets/contract.ts';
 import { TABLE_FORMATS } from '../../datasets/contract.ts';
 import type { FileInput } from '../../datasets/files/input-files.ts';

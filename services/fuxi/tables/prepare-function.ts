@@ -104,7 +104,7 @@ async function locate({ function: reference }: FunctionProgram, services: Runner
   const [, path = '', name] = /^(.+)#([^#]+)$/s.exec(reference) ?? [];
   if (!name) throw new FuxiError('ProgramNotFound', `${reference} must name a file and a function, as in model.py#fit`);
   const inside = path.includes('://') ? undefined : insidePath(path);
-  // A relative path also holds in an image.
+  // Use a relative path, which is valid inside an image too.
   if (inside !== undefined && existsSync(join(services.workDirectory, inside))) return { programDirectory: '.', file: inside, name };
   const found = await findModule(path, services.directories, services.pangu);
   const programDirectory = inside === undefined ? dirname(found) : found.slice(0, -inside.length);

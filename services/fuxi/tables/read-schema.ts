@@ -35,11 +35,11 @@ export async function readMergedColumns(
 ): Promise<MergedColumn[]> {
   const groups = new Map<string, FileGroup>();
   const addFile = async ([index, file]: [number, TableFile]): Promise<void> => {
-    const end = await readFooterBytes(file);
-    const footer = readFooter(end);
+    const footerBytes = await readFooterBytes(file);
+    const footer = readFooter(footerBytes);
     const declared = metadataValue(footer, COLUMNS_KEY);
     const key = declared ?? schemaKey(footer);
-    const group = groups.get(key) ?? { firstIndex: index, columns: emptyColumns(connection, declared, end, scratch) };
+    const group = groups.get(key) ?? { firstIndex: index, columns: emptyColumns(connection, declared, footerBytes, scratch) };
     groups.set(key, group);
     group.firstIndex = Math.min(group.firstIndex, index);
     const statistics = columnStatistics(footer);
@@ -72,18 +72,18 @@ export async function readMergedColumns(
 async function emptyColumns(
   connection: DuckDBConnection,
   declared: string | undefined,
-  end: Buffer,
+  footerBytes: Buffer,
   scratch: string,
 ): Promise<PartColumn[]> {
-  const columns: DeclaredColumn[] = declared === undefined ? await describeFooter(connection, end, scratch) : JSON.parse(declared);
+  const columns: DeclaredColumn[] = declared === undefined ? await describeFooter(connection, footerBytes, scratch) : JSON.parse(declared);
   return columns.map((column) => ({ ...column, hasOnlyNulls: true, magnitude: 0 }));
 }
 
-async function describeFooter(connection: DuckDBConnection, end: Buffer, scratch: string): Promise<DeclaredColumn[]> {
+async function describeFooter(connection: DuckDBConnection, footerBytes: Buffer, scratch: string): Promise<DeclaredColumn[]> {
   const directory = await mkdtemp(join(scratch, 'footer-'));
   try {
     const path = join(directory, 'footer.parquet');
-    await writeFile(path, Buffer.concat([PARQUET_MAGIC, end]));
+    await writeFile(path, Buffer.concat([PARQUET_MAGIC, footerBytes]));
     const columns = await describeRows(connection, `read_parquet(${quoted(path)}, hive_partitioning = false)`);
     return columns.map(({ name, type }) => ({ name, type: parseType(type) }));
   } finally {

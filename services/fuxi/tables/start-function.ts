@@ -11,9 +11,9 @@ import type { RunnerServices } from '../runner/runner-services.ts';
 import { sandboxed } from '../runner/sandbox.ts';
 import { threadsFor } from './attempt-database.ts';
 
-/** Moves the channel to the descriptors 3 and 4, so that the function reads nothing from standard input, and all that it prints goes to the log. */
+/** Moves the runner's message pipes to descriptors 3 and 4. The function then has an empty stdin, and all that it prints goes to the log. */
 const REDIRECT = 'exec "$@" 3<&0 4>&1 </dev/null >&2';
-/** Arrow, OpenBLAS, MKL and torch follow the first. */
+/** Variables that limit the threads of libraries. Arrow, OpenBLAS, MKL and torch all read OMP_NUM_THREADS. */
 const THREAD_VARIABLES = ['OMP_NUM_THREADS', 'POLARS_MAX_THREADS', 'RAYON_NUM_THREADS', 'NUMEXPR_NUM_THREADS'];
 /** The share of the container's memory for the heap of a TypeScript function. */
 const HEAP_SHARE = 0.75;

@@ -38,7 +38,7 @@ const VALUE_FILES_MAX = 4;
 export class Assignments {
   readonly #services: AssignmentServices;
   readonly #valueFiles = new Map<string, Promise<InstanceValues[]>>();
-  /** A program may live as long as its runner, with the secrets that it was started with. So those stay in use, and masked, if they are changed. */
+  /** Secrets are cached per runner: its program keeps the values that it started with, so those must stay masked after a secret is changed. */
   readonly #secrets = new WeakMap<RunnerProcess, { task: string } & TaskSecrets>();
 
   constructor(services: AssignmentServices) {

@@ -16,7 +16,7 @@ import { sandboxed } from '../runner/sandbox.ts';
 import { chownTree, killUser } from './sandbox.ts';
 import type { MonitoredContainer } from './watch-use.ts';
 
-/** Enough for a compiler. A task with a larger grant gets that. */
+/** An installer's memory limit, enough to compile native code. If the task's own limit is higher, that applies. */
 const INSTALL_MIB = 4_096;
 /** A hung installer would block all jobs that need its libraries. */
 const INSTALL_MINUTES_MAX = 60;

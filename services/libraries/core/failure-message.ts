@@ -14,12 +14,12 @@ const REASONS = [
 /** The first few lines say what is wrong, and the rest gives advice. */
 const REASON_LINES_MAX = 3;
 
-/** `ending` says how the installer ended, such as `exit code 1`. */
-export function failureMessage(output: string, ending: string): string {
+/** `exitStatus` says how the installer ended, such as `exit code 1`. */
+export function failureMessage(output: string, exitStatus: string): string {
   const lines = output.split(/[\r\n]+/).filter((line) => line.trim() !== '');
   const lastStep = lines.slice(lines.findLastIndex((line) => line.startsWith('$ ')) + 1);
   const found = REASONS.map((pattern) => lastStep.flatMap((line) => pattern.exec(line)?.[1]?.trim() ?? [])).find((each) => each.length > 0);
-  const reason = found?.slice(0, REASON_LINES_MAX).join(': ') ?? [lastStep.at(-1)?.trim(), `(${ending})`].filter(Boolean).join(' ');
+  const reason = found?.slice(0, REASON_LINES_MAX).join(': ') ?? [lastStep.at(-1)?.trim(), `(${exitStatus})`].filter(Boolean).join(' ');
   const end = lines.slice(-LINES_MAX).map((line) => line.slice(0, LINE_LENGTH_MAX));
   return [`the libraries could not be installed: ${reason.slice(0, REASON_LENGTH_MAX)}`, "end of the installer's output:", ...end].join(
     '\n',

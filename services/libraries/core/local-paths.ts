@@ -1,3 +1,4 @@
+/** Resolves the local paths that requirement files mention, and lists the files at them. */
 import { LibraryError } from '../contract.ts';
 import type { ProjectReader } from './project.ts';
 

@@ -17,7 +17,7 @@ export function freshnessOf(reasons: readonly Reason[]): Freshness {
   return reasons.length > 0 ? 'unknown' : 'fresh';
 }
 
-export function firstFew<Each extends Reason>(reasons: readonly Each[]): Each[] {
+export function truncateReasons<Each extends Reason>(reasons: readonly Each[]): Each[] {
   const more = reasons.length - NAMED_MAX;
   return reasons.slice(0, NAMED_MAX).map((reason, i) => (more > 0 && i === NAMED_MAX - 1 ? { ...reason, more } : reason));
 }
@@ -25,7 +25,7 @@ export function firstFew<Each extends Reason>(reasons: readonly Each[]): Each[] 
 /** The differences between the files that a task has read and those that it would read now. */
 export function compareFiles(read: readonly FileVersion[], present: readonly FileVersion[]): Reason[] {
   const [before, now] = [new Map(read), new Map(present)];
-  const reasons = (kind: Reason['kind'], files: FileVersion[]): Reason[] => firstFew(files.map(([subject]) => ({ kind, subject })));
+  const reasons = (kind: Reason['kind'], files: FileVersion[]): Reason[] => truncateReasons(files.map(([subject]) => ({ kind, subject })));
   const changed = present.filter(([name, version]) => before.has(name) && before.get(name) !== version);
   const added = present.filter(([name]) => !before.has(name));
   const gone = read.filter(([name]) => !now.has(name));

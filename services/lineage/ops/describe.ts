@@ -1,3 +1,4 @@
+/** The RPC method `describe`: the records of a path or table, and those upstream and downstream of it, each with its freshness. */
 import { hasCode } from '../../base/errors.ts';
 import { KuafuError } from '../../kuafu/contract.ts';
 import { checkRecords } from '../check-records.ts';
@@ -54,15 +55,15 @@ async function findAtPath(snapshot: Snapshot, path: string): Promise<Found> {
   const { db, storage } = snapshot;
   const own = await readRecords(db, overlaps(records.location, path));
   const below = own.filter(({ location }) => isWithin(location, path));
-  const readBy = await snapshot.filter(path, below);
-  const present = async (): Promise<string[]> =>
-    (await snapshot.presentInput({ pattern: path, withHidden: true })).files.map(([name]) => name);
+  const readBy = await snapshot.outputSelector(path, below);
+  const currentPaths = async (): Promise<string[]> =>
+    (await snapshot.currentInput({ pattern: path, withHidden: true })).files.map(([name]) => name);
   const readers: string[] = [];
   for (const { source, root, record } of await db.select().from(inputs).where(overlaps(inputs.root, path))) {
     if (!('pattern' in source)) continue;
-    if (isWithin(root, path) || readBy(source).length > 0 || (await present()).some(storage.matcher(source))) readers.push(record);
+    if (isWithin(root, path) || readBy(source).length > 0 || (await currentPaths()).some(storage.pathMatcher(source))) readers.push(record);
   }
-  return { own, readers, exists: below.length + readers.length > 0 || (await present()).length > 0 };
+  return { own, readers, exists: below.length + readers.length > 0 || (await currentPaths()).length > 0 };
 }
 
 async function findAtTable(snapshot: Snapshot, { location, partition }: Output): Promise<Found> {
@@ -70,7 +71,7 @@ async function findAtTable(snapshot: Snapshot, { location, partition }: Output):
   const [table, own] = [await snapshot.table(location), await snapshot.recordsReadBy(source)];
   const outputs: Output[] = partition && table ? own.flatMap(({ output }) => (output.partition ? [output] : [])) : [{ location }];
   try {
-    for (const file of partition && table ? snapshot.storage.selector(table.rows)(source) : []) {
+    for (const file of partition && table ? snapshot.storage.partitionFileSelector(table.rows)(source) : []) {
       const values = table!.rows.partitionedBy.flatMap((column, i) => (file.partition[i] === null ? [] : [[column, file.partition[i]]]));
       outputs.push({ location, partition: Object.fromEntries(values) });
     }

@@ -1,3 +1,4 @@
+/** The RPC method `readersOf`: for each given output, the records of the outputs that were made from it. */
 import { type LineageContext, publicRecord } from '../context.ts';
 import type { LineageRecord, Output } from '../contract.ts';
 import { parseTarget } from '../parse-target.ts';
@@ -35,7 +36,7 @@ export async function findReaders(snapshot: Snapshot, outputs: readonly Output[]
   const byLocation = new Map<string, typeof all>();
   for (const each of all) byLocation.get(each.output.location)?.push(each) ?? byLocation.set(each.output.location, [each]);
   for (const [location, here] of byLocation) {
-    const readBy = await snapshot.filter(location, here);
+    const readBy = await snapshot.outputSelector(location, here);
     for (const { source, record } of await db.select().from(inputs).where(overlaps(inputs.root, location)))
       for (const { readers } of readBy(source)) readers.add(record);
   }

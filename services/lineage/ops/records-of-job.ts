@@ -1,3 +1,4 @@
+/** The RPC method `recordsOfJob`: the records of a job's outputs in a range of dates, each with its freshness. */
 import { and, eq, sql } from 'drizzle-orm';
 import { isStepTable } from '../../fuxi/inputs-contract.ts';
 import { checkRecords } from '../check-records.ts';

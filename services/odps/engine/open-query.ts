@@ -156,12 +156,9 @@ export async function openQuery(
     }
     const otsNotes = tables.filter(isOtsTable).flatMap((table) => table.notes ?? []);
     if (statement.isDescription) notes.push(...otsNotes);
-    const mismatch = await chooseColumnTypes(
-      connection,
-      statement.query,
-      [...tables, ...views.map((view) => ({ ...view, columns: [] }))],
-      false,
-    );
+    const mismatch = await chooseColumnTypes(connection, statement.query, [...tables, ...views.map((view) => ({ ...view, columns: [] }))], {
+      feedsTask: false,
+    });
     if (mismatch) {
       const error = statement.edited.relocated(await binderError(connection, statement.edited.sql, mismatch.problem));
       throw withCauses(error, mismatch, otsNotes);

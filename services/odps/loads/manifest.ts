@@ -1,3 +1,4 @@
+/** The manifest of a load: it lists the files that a job has staged for a SQL table, until its publication commits them. */
 import type { TableLoad } from '../../fuxi/tables-contract.ts';
 import type { TableLayout } from '../core/load-target.ts';
 import type { TableFile } from '../store/stored-table.ts';

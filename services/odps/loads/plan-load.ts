@@ -1,3 +1,4 @@
+/** Validates the destination of a load (a job's write to a SQL table), and determines the table's layout and the partition to replace. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import type { Queryable } from '../../base/database.ts';
 import { quoted } from '../../datasets/client.ts';

@@ -11,8 +11,8 @@ export const tableRows = (table: TableLayout, files: PartitionedRows['files']): 
   columns: table.columns.map(({ name, type, key }) => ({ name, type, ...(key === undefined ? {} : { key }) })),
 });
 
-/** Reads a table with the files whose partition has all of `values`. Undefined if there is none, or if it is a view. */
-export async function readTableRows(
+/** Reads a table's columns, and lists the files whose partition has all of `values`. Undefined for a missing table or a view. */
+export async function readTableMetadata(
   db: Queryable,
   name: string,
   { values = [], lock = false }: { values?: string[]; lock?: boolean } = {},

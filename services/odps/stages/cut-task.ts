@@ -23,6 +23,7 @@ import { dependsOnOrder } from './depends-on-order.ts';
 import { splitQuery } from './split-query.ts';
 
 export function createTaskCutter(storage: Storage, sharedDirectories: readonly string[]): CutTask {
+  // `inputBytesMax` limits the input that a query streams when it runs. This query is only planned, so it needs no allowance.
   const services = { storage, files: { sharedDirectories }, inputBytesMax: 0 };
   return async (query) => {
     const planner = await openPlanner(await mkdtemp(join(tmpdir(), 'feitian-stages-')));
@@ -47,11 +48,13 @@ async function cutTask(services: SourceServices, planner: Planner, request: Task
     types: undefined,
     directory,
     fetching: { signal: new AbortController().signal },
+    // Tracks the local copies of input files. They are deleted with the planner's directory, so the cache needs no size limit.
     used: new LocalFiles(directory, Number.POSITIVE_INFINITY).begin(),
   };
   const tables: QueryTable[] = [];
   for (const table of request.tables) tables.push(await openSource(services, connection, table, options));
-  if (await chooseColumnTypes(connection, request.sql, tables, false)) return singleInstance("it can't be planned from its inputs alone");
+  const queryError = await chooseColumnTypes(connection, request.sql, tables, { feedsTask: false });
+  if (queryError) return singleInstance("it can't be planned from its inputs alone");
   const reason = await dependsOnOrder(connection, request.sql);
   if (reason) return singleInstance(reason);
   const query = {
@@ -61,10 +64,11 @@ async function cutTask(services: SourceServices, planner: Planner, request: Task
     functions: [],
     planner: async () => planner,
   };
-  const needed = await pruneInput({ ...query, connection });
-  const partitions = partitionsFor(bytesRead(tables, needed), 1, request.partBytes);
-  if (partitions === 1 && !request.prunes) return { notes: [] };
+  const neededRowGroups = await pruneInput({ ...query, connection });
+  const partitions = partitionsFor(bytesRead(tables, neededRowGroups), 1, request.partBytes);
+  if (partitions === 1 && !request.wantsRowGroupPruning) return { notes: [] };
   // Produce a single result file, as one instance would.
-  const { plan, notes } = await splitQuery({ ...query, needed: async () => needed }, partitions, true);
-  return plan.stages.length > 1 || request.prunes ? { plan, notes } : { notes };
+  const endsInOneInstance = true;
+  const { plan, notes } = await splitQuery({ ...query, needed: async () => neededRowGroups }, partitions, endsInOneInstance);
+  return plan.stages.length > 1 || request.wantsRowGroupPruning ? { plan, notes } : { notes };
 }

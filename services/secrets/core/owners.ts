@@ -1,3 +1,4 @@
+/** The owners and names under which secrets are stored, and which quota groups' secrets a group can see. */
 import type { Binding } from '../contract.ts';
 
 export const groupOwner = (group: string): string => `group:${group}`;

@@ -1,3 +1,4 @@
+/** The RPC methods `missing` and `read`, which resolve a job's references to the secrets of quota groups, apps and bindings. */
 import type { SecretsContext } from '../context.ts';
 import { parseAppReference, secretReference } from '../contract.ts';
 import { groupOwner, visibleGroups } from '../core/owners.ts';

@@ -106,7 +106,7 @@ test('a dependant is left out if it runs, needs a failed job, or would read the 
 
 test('a job that reads all days does not run for the days before it existed', () => {
   const inputs = [{ filePattern: '/a' }];
-  const readers = [period('b', 1, 'missing', { inputs, timelessInputs: inputs }), period('b', 2, 'done', { inputs })];
+  const readers = [period('b', 1, 'missing', { inputs, farFutureInputs: inputs }), period('b', 2, 'done', { inputs })];
   expect(namesOf([period('a', 0, 'stale', writes('/a/0')), ...readers])).toEqual(['a 29', 'b 31']);
 });
 

@@ -139,7 +139,7 @@ test("patterns match what Pangu's client finds, and the index of partitions sele
   for (let i = 0; i < 150; i++) {
     const pattern = `/glob/${[...some(() => pick('a', '*', '**', '{a,b}', 'a?')).slice(1), pick('*', '**', '*.csv', 'y')].join('/')}`;
     const found = (await jobs.pangu.glob(pattern)).map(({ path }) => path);
-    expect(paths.filter(lineageStorage.matcher({ pattern })).sort(), pattern).toEqual(found);
+    expect(paths.filter(lineageStorage.pathMatcher({ pattern })).sort(), pattern).toEqual(found);
     const source = { sqlTable: 't', filters: some(() => some(condition)), partition: pick(undefined, { a: '2' }) };
     expect(new Set(fileSelector(table)(source))).toEqual(new Set(selectFiles(table, source)));
   }
