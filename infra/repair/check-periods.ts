@@ -4,6 +4,7 @@ import { hasCode } from '../../services/base/errors.ts';
 import { declaredOutputs } from '../../services/fuxi/core/declared-data.ts';
 import type { Job } from '../../services/fuxi/core/job.ts';
 import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
+import { changedNames } from '../../services/fuxi/core/skipping.ts';
 import type { CheckedRecord, Output } from '../../services/lineage/contract.ts';
 import { describeReason } from '../../services/lineage/core/describe-reason.ts';
 import { isStale } from '../../services/lineage/core/freshness.ts';
@@ -91,7 +92,9 @@ async function checkPipeline(context: PeriodContext): Promise<Finding[]> {
   // An earlier run may have taken another branch. No repair would renew what only that one has published.
   const findings = checkRecordedOutputs(context, run?.startMs);
   if (!run) return [...findings, unknown('Temporal no longer knows which version of the pipeline ran')];
-  const isCurrent = isDeepStrictEqual(run.document.pipeline, context.history.document!.pipeline);
+  // `pipeline run` has a task queue of its own, also for the version that is deployed.
+  const versionOf = ({ pipeline }: JsonObject): unknown => (pipeline as JsonObject | undefined)?.version ?? pipeline;
+  const isCurrent = isDeepStrictEqual(versionOf(run.document), versionOf(context.history.document!));
   return isCurrent ? findings : [...findings, stale('another version of the pipeline is deployed')];
 }
 
@@ -132,8 +135,7 @@ async function programFindings(sources: Sources, job: Job, records: readonly Che
       .flatMap(([task, recorded]) => {
         const hashes = present[task];
         if (!hashes) return [stale(`the task ${task} was removed`)];
-        const changed = Object.keys({ ...recorded, ...hashes }).filter((name) => recorded[name] !== hashes[name]);
-        return changed.map((name) => stale(`task ${task}: ${name} changed`));
+        return changedNames(recorded, hashes).map((name) => stale(`task ${task}: ${name} changed`));
       });
   } catch (error) {
     if (!hasCode(error, 'PermissionDenied', 'EACCES')) throw error;

@@ -9,6 +9,7 @@ import type { JobSchedule } from '../temporal/job-schedules.ts';
 import { checkPeriod, readRecords } from './check-periods.ts';
 import { type JobHistory, periodsIn, rangeOf, readHistory } from './job-history.ts';
 import { type DeclaredPeriod, linkPeriods } from './link-periods.ts';
+import { datesSharing } from './output-dates.ts';
 import { mayRead, outputKey, outputOf } from './outputs.ts';
 import { addDays, type DateRange, isInRange } from './periods.ts';
 import type { PeriodNode } from './plan-repair.ts';
@@ -104,13 +105,17 @@ async function readPeriods(
   // A pipeline declares no outputs, so lineage has to tell them.
   const recorded = (list: Iterable<LineageRecord>): Output[] =>
     [...list].filter((record) => isDeepStrictEqual({ ...record.parameters }, parameters)).map(({ output }) => output);
-  const undated = recorded([...records.byOutput.values()].filter(isUndated));
+  const shared = [...records.byOutput.values()].flatMap((record) => {
+    const isWrittenOn = datesSharing(outputKey(record.output), record);
+    return isWrittenOn ? [{ record, isWrittenOn }] : [];
+  });
+  const sharedOn = (date: string): LineageRecord[] => shared.filter(({ isWrittenOn }) => isWrittenOn(date)).map(({ record }) => record);
   const periods: DeclaredPeriod[] = [];
   for (const period of periodsIn(history, { from, to: known.to })) {
     const job = await sources.jobAt(document, period.date);
     const isPipeline = job.pipeline !== undefined;
     const outputs = isPipeline
-      ? distinct([...recorded(records.byPeriod.get(period.period) ?? []), ...undated])
+      ? distinct(recorded([...(records.byPeriod.get(period.period) ?? []), ...sharedOn(period.date)]))
       : declaredOutputs(job).map(outputOf);
     const isChosen = isInRange(period.date, chosen);
     const checked = await checkPeriod(sources, history, records, period);
@@ -125,10 +130,6 @@ async function readPeriods(
   }
   return periods;
 }
-
-/** An output whose name has neither the year of its run nor the one before is taken to be the same for all dates. */
-const isUndated = ({ output, date }: LineageRecord): boolean =>
-  ![date, addDays(date, -366)].some((each) => outputKey(output).includes(each.slice(2, 4)));
 
 /** Whether an entry of `after` means the runs of this schedule. */
 const refersToSchedule = ({ group, parameters }: NonNullable<Job['after']>['jobs'][number], other: JobOwner | undefined): boolean =>

@@ -6,6 +6,8 @@ import { BACKFILL_DATES_MAX, type Repair } from '../backfill-contract.ts';
 const INPUT_BYTES_MAX = 1_900_000;
 const HISTORY_BYTES_MAX = 30_000_000;
 
+const bytesOf = (value: object): number => new TextEncoder().encode(JSON.stringify(value)).length;
+
 /** Checks the size and the references of a repair. Each job checks its own document. */
 export function repairProblems(repair: Repair): Problem[] {
   const { jobs, runs } = repair;
@@ -13,10 +15,9 @@ export function repairProblems(repair: Repair): Problem[] {
     { path: 'runs', message: `has ${formatCount(runs.length)} jobs, ${why}; choose fewer days` },
   ];
   if (runs.length > BACKFILL_DATES_MAX) return tooMany(`but at most ${formatCount(BACKFILL_DATES_MAX)} are allowed`);
-  const sizes = new Map(jobs.map((job) => [job.document.name, JSON.stringify(job).length]));
+  const sizes = new Map(jobs.map((job) => [job.document.name, bytesOf(job)]));
   const historyBytes = runs.reduce((sum, { job }) => sum + (sizes.get(job) ?? 0), 0);
-  if (historyBytes > HISTORY_BYTES_MAX || JSON.stringify(repair).length > INPUT_BYTES_MAX)
-    return tooMany('which are too large for one workflow');
+  if (historyBytes > HISTORY_BYTES_MAX || bytesOf(repair) > INPUT_BYTES_MAX) return tooMany('which are too large for one workflow');
   if (sizes.size < jobs.length) return [{ path: 'jobs', message: 'has two documents of the same name' }];
   const positions = new Map(runs.map(({ job, date }, i) => [`${job} ${date}`, i]));
   return runs.flatMap(({ job, date, after }, i) => [
