@@ -21,7 +21,7 @@ export async function fuxiTrigger(document: { name: string }): Promise<void> {
     parentClosePolicy: ParentClosePolicy.REQUEST_CANCEL,
     staticSummary: document.name,
   }).catch((error) => {
-    // A failed job has notified its team, and would fail again on the same input.
+    // A failed job has notified its team, and would fail again on the same input. One that a person has ended must not start again.
     if (!(error instanceof ChildWorkflowFailure)) throw error;
   });
   await storeWatchedVersions.executeWithOptions({ summary: 'store the versions that the job ran for' }, [document.name, change.versions]);

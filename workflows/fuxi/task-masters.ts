@@ -170,6 +170,10 @@ export class TaskMasters {
     };
     this.running.add(running);
     try {
+      // A user may have changed these while the child was starting. The signal fails if the child has ended already.
+      const [paused, { priority }] = [this.#run.state.isPaused(task.name), this.#run.state];
+      if ((paused !== input.paused || priority !== input.job.priority) && patched('controls-reach-starting-child'))
+        await running.control({ paused, priority }).catch(() => {});
       return await handle.result();
     } finally {
       this.running.delete(running);
