@@ -1,4 +1,3 @@
-import { ignoreCodes } from '../../services/base/errors.ts';
 import { inParallel } from '../../services/base/in-parallel.ts';
 import type { TaskTable } from '../../services/fuxi/core/planned-job.ts';
 import type { TableDestination } from '../../services/fuxi/tables-contract.ts';
@@ -7,6 +6,7 @@ import type { PanguClient } from '../../services/pangu/contract.ts';
 import { withHeartbeats } from '../heartbeats.ts';
 import { asJobFailure } from './failures.ts';
 import { LOCATE_CONCURRENCY } from './find-input.ts';
+import { hasReplicas } from './has-replicas.ts';
 import { hashOf } from './hash.ts';
 import { contentHashOf, outputFiles } from './output-files.ts';
 import type { FuxiServices } from './services.ts';
@@ -49,8 +49,7 @@ export function createCompareLoads({ pangu, findUnchangedLoad }: Pick<FuxiServic
 async function haveReplicas(pangu: PanguClient, paths: readonly string[]): Promise<boolean> {
   let isIntact = true;
   const check = async (path: string): Promise<void> => {
-    const chunks = await pangu.locate(path).catch(ignoreCodes('ENOENT'));
-    if (!chunks?.every(({ nodes }) => nodes.length > 0)) isIntact = false;
+    if (!(await hasReplicas(pangu, path))) isIntact = false;
   };
   await inParallel(paths, LOCATE_CONCURRENCY, () => true, check);
   return isIntact;

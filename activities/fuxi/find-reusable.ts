@@ -1,6 +1,5 @@
 /** Finds out how much of a task's kept output can be used: all of it, that of some instances, or none. */
 import { heartbeat } from '@temporalio/activity';
-import { hasCode } from '../../services/base/errors.ts';
 import { inParallel } from '../../services/base/in-parallel.ts';
 import { jobDirectory } from '../../services/fuxi/contract.ts';
 import { rangesOf } from '../../services/fuxi/core/instance-ranges.ts';
@@ -16,6 +15,7 @@ import type { Fingerprints } from '../../services/fuxi/core/planned-job.ts';
 import { changedNames } from '../../services/fuxi/core/skipping.ts';
 import type { FileStat, PanguClient } from '../../services/pangu/contract.ts';
 import { LOCATE_CONCURRENCY } from './find-input.ts';
+import { hasReplicas } from './has-replicas.ts';
 import { keptObjectsVersion } from './kept-objects.ts';
 import { findKeptFiles } from './output-files.ts';
 import type { FuxiServices } from './services.ts';
@@ -96,19 +96,10 @@ async function readableInstances(pangu: PanguClient, { files, counts, failed = [
   const check = async (instance: number): Promise<void> => {
     if (hasFailed.has(instance) || !outputs.every((output) => output.has(instance))) return;
     const own = outputs.flatMap((output) => output.get(instance) ?? []);
-    for (const file of own) if (!(await hasReplicas(pangu, file))) return;
+    for (const file of own) if (file.size > 0 && !(await hasReplicas(pangu, file.path))) return;
     readable.set(instance, own);
     heartbeat();
   };
   await inParallel(Array(counts.instances).keys(), LOCATE_CONCURRENCY, () => true, check);
   return readable;
-}
-
-async function hasReplicas(pangu: PanguClient, { path, size }: FileStat): Promise<boolean> {
-  try {
-    return size === 0 || (await pangu.locate(path)).every(({ nodes }) => nodes.length > 0);
-  } catch (error) {
-    if (hasCode(error, 'ENOENT')) return false;
-    throw error;
-  }
 }

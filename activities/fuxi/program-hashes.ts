@@ -46,7 +46,9 @@ export async function programHashes(pangu: PanguClient, job: Job, task: Task): P
   // The other steps of a pipeline share these files, and any script may be one of theirs.
   if (job.partOf !== undefined) all.push(...[...files.keys()].filter((path) => SOURCE_FILE.test(path)).map((path) => ({ module: path })));
   const used = (isOpaque ? [...files.keys()] : usedFiles(program, all, texts)).sort().map((path) => [path, files.get(path)!.hash] as const);
-  const readsHour = isOpaque || 'command' in program || used.length === 0 || used.some(([path]) => texts.get(path)?.includes('HOUR'));
+  // A script that was too large to scan may read anything.
+  const mayReadHour = (path: string): boolean => texts.get(path)?.toUpperCase().includes('HOUR') ?? SOURCE_FILE.test(path);
+  const readsHour = isOpaque || 'command' in program || used.length === 0 || used.some(([path]) => mayReadHour(path));
   for (const [name, part] of Object.entries(definitionOf(task, readsHour))) hashes[name] = hashOf(part);
   return { ...hashes, ...(used.length > NAMED_FILES_MAX ? { 'a program file': hashOf(used) } : Object.fromEntries(used)) };
 }

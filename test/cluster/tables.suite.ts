@@ -18,7 +18,7 @@ export const tablesSuite = (cluster: () => TestCluster) =>
     const run = async (sql: string, instances: number | 'auto', to: string) => {
       const source = { filePattern: `pangu://local${directory}/in`, format: 'csv', splitBytes: 1 };
       const handle = await test.submit({
-        name: 'tables',
+        name: newId('tables'),
         tasks: { sum: { run: { sql }, instances } },
         pipes: [
           { source, destination: { accessPoint: 'sum:input' } },

@@ -15,9 +15,9 @@ const CLOCK = /^(age|current_(local)?(date|time|timestamp)|localtime(stamp)?)$/i
 /** DuckDB lists no stability for table functions. These read nothing but their arguments. */
 const PURE_TABLE_FUNCTIONS = ['range', 'generate_series', 'unnest', 'json_each', 'json_tree'];
 
-let cached: Promise<Functions> | undefined;
+let cached: Functions | undefined;
 /** Cached: the functions are the same in every database, and listing them is slow. */
-const functions = (connection: DuckDBConnection): Promise<Functions> => (cached ??= readFunctions(connection));
+const functions = async (connection: DuckDBConnection): Promise<Functions> => (cached ??= await readFunctions(connection));
 
 async function readFunctions(connection: DuckDBConnection): Promise<Functions> {
   // Macros without parameters, and those in pg_catalog, describe the session.
