@@ -1,5 +1,6 @@
 /** Builds the part of a publication that records its lineage. */
 import { BUILDS_DIRECTORY } from '../../services/ace/contract.ts';
+import { findFiles } from '../../services/datasets/client.ts';
 import type { TaskPublication } from '../../services/fuxi/core/planned-job.ts';
 import type { TaskOrigin } from '../../services/fuxi/core/task-origins.ts';
 import type { InputVersions } from '../../services/fuxi/inputs-contract.ts';
@@ -18,6 +19,8 @@ export interface JobLineage {
   tasks: Record<string, TaskOrigin>;
   /** The loads into SQL tables. Without the `unchanged` ones, they are in the same order as the publication's tables. */
   loads: ComparedLoad[];
+  /** The step tables that the job's pipeline has read. They count as inputs of all tasks, and don't change while its run is open. */
+  valuesFrom?: string[];
 }
 
 export type ComparedPublication = TaskPublication & Pick<PublishedOutput, 'keptVersion'>;
@@ -32,13 +35,13 @@ type Written = Omit<PublishedOutput, 'programs' | 'inputs' | 'untracked'>;
 /** @param destinations of the loaded tables. @returns undefined if there is nothing to record */
 export async function lineageChange(
   pangu: PanguClient,
-  { run, tasks, loads }: JobLineage,
+  { run, tasks, loads, valuesFrom = [] }: JobLineage,
   publications: readonly ComparedPublication[],
   destinations: readonly (TableDestination | undefined)[],
 ): Promise<LineageChange | undefined> {
   const written = [...writtenFiles(publications), ...writtenTables(loads, destinations)];
   if (written.length === 0) return undefined;
-  const { inputs, fileLists } = await readInputs(pangu, tasks);
+  const { inputs, fileLists } = await readInputs(pangu, tasks, valuesFrom);
   const outputs = written.map((output): PublishedOutput => {
     const taskAndAncestors = new Set([output.task]);
     for (const name of taskAndAncestors) for (const earlier of tasks[name]!.predecessors) taskAndAncestors.add(earlier);
@@ -79,6 +82,7 @@ function writtenTables(loads: readonly ComparedLoad[], destinations: readonly (T
 async function readInputs(
   pangu: PanguClient,
   tasks: JobLineage['tasks'],
+  valuesFrom: readonly string[],
 ): Promise<{ inputs: Map<string, ReadInput[]> } & Pick<LineageChange, 'fileLists'>> {
   const fileLists: LineageChange['fileLists'] = {};
   let length = 0;
@@ -93,8 +97,13 @@ async function readInputs(
     // The first entry of a table is for its columns.
     return { source, files: files.length - ('sqlTable' in source ? 1 : 0), version, ...(unversioned && { unversioned }) };
   };
+  const shared: ReadInput[] = [];
+  for (const pattern of valuesFrom) {
+    const files = await findFiles(pangu, pattern);
+    shared.push(summarize({ source: { pattern }, files: files.map(({ path, version }) => [path, version ?? null]) }));
+  }
   const inputs = new Map<string, ReadInput[]>();
   for (const [name, task] of Object.entries(tasks))
-    inputs.set(name, (await readStored<InputVersions[]>(pangu, task.inputs ?? [])).map(summarize));
+    inputs.set(name, (await readStored<InputVersions[]>(pangu, task.inputs ?? [])).map(summarize).concat(shared));
   return { inputs, fileLists };
 }

@@ -43,7 +43,9 @@ export async function planOrSkip(services: FuxiServices, request: SkippableTask)
   const reuse = mayReuse ? await reuseInstances(services.pangu, runId, task.name, keptRuns, keys) : undefined;
   if (reuse) {
     skipping.reuse = reuse;
-    skipping.because += `; ${reuse.counts.instances} of ${quantity(keys.length, 'instance')} skipped: unchanged since ${reuse.madeBy.workflowId}`;
+    // A file or a value may only have been removed.
+    const reason = reuse.toRun.length > 0 ? `${because}; ` : '';
+    skipping.because = `${reason}${reuse.counts.instances} of ${quantity(keys.length, 'instance')} skipped: unchanged since ${reuse.madeBy.workflowId}`;
   }
   return plan;
 }

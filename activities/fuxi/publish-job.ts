@@ -32,19 +32,21 @@ export interface PublishRequest {
  * StorageFailed, InvalidJob (rows no longer fit their table), OutputChanged.
  */
 export function createPublishJob({ pangu, ossFiles, sqlTables }: Pick<FuxiServices, 'pangu' | 'ossFiles' | 'sqlTables'>) {
-  async function compare(publication: TaskPublication): Promise<ComparedPublication> {
+  /** The objects of a skipped task are not published again if they are still in their bucket. They get a `keptVersion`. */
+  async function markKeptObjects(publication: TaskPublication): Promise<ComparedPublication> {
     const { directory, reused, ending = '' } = publication;
     if (!reused || !isOssPath(directory)) return publication;
     return { ...publication, keptVersion: await keptObjectsVersion(ossFiles, await readStored<KeptFiles>(pangu, reused), ending) };
   }
 
   async function publish({ runId, publications, tables = [], lineage }: PublishRequest): Promise<void> {
-    const compared = await Promise.all(publications.map(compare));
+    const compared = await Promise.all(publications.map(markKeptObjects));
     const changed = compared.filter(({ keptVersion }) => keptVersion === undefined);
     const all = await Promise.all(changed.map((publication) => withFiles(pangu, runId, publication)));
     const directories = all.filter(({ directory }) => !isOssPath(directory));
     const objects = all.filter(({ directory }) => isOssPath(directory)).map((publication) => asObjects(runId, publication));
-    while (publications.length + tables.length + (lineage?.loads.length ?? 0) > 0) {
+    if (publications.length + tables.length + (lineage?.loads.length ?? 0) === 0) return;
+    for (;;) {
       const { change, destinations } = await sqlTables.change(tables);
       const recorded = lineage && (await lineageChange(pangu, lineage, compared, destinations));
       const changes = {
@@ -77,9 +79,10 @@ export function createPublishJob({ pangu, ossFiles, sqlTables }: Pick<FuxiServic
   };
 }
 
+/** The error code from the part of the transaction that changes objects, SQL tables or lineage. */
 const participantCode = (error: unknown): unknown => (error instanceof PanguError ? error.details.participantCode : undefined);
 
-/** An instance whose winning attempt has the number 0 has no file. That of a skipped instance must still have its version. */
+/** An instance whose winning attempt has the number 0 has no file. A skipped instance has a kept file, and publishing fails if that has changed. */
 async function withFiles(pangu: PanguClient, runId: string, publication: TaskPublication): Promise<Required<Publication>> {
   const { task, directory, overwrite, useTrash, ending = '', winners } = publication;
   const reused = await reusedFiles(pangu, runId, { ...publication, position: 0 });

@@ -4,6 +4,7 @@ import { hasCode } from '../../services/base/errors.ts';
 import { declaredOutputs } from '../../services/fuxi/core/declared-data.ts';
 import type { Job } from '../../services/fuxi/core/job.ts';
 import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
+import { isStepTable } from '../../services/fuxi/core/pipelines.ts';
 import { changedNames } from '../../services/fuxi/core/skipping.ts';
 import type { CheckedRecord, Output } from '../../services/lineage/contract.ts';
 import { describeReason } from '../../services/lineage/core/describe-reason.ts';
@@ -70,12 +71,18 @@ const dataFindings = ({ reasons }: CheckedRecord): Finding[] =>
   reasons.map((reason) => (isStale(reason) ? stale : unknown)(describeReason(reason)));
 
 /** Checks the outputs that lineage has recorded for the period. Used if no document declares them: for pipelines and unscheduled jobs. */
-function checkRecordedOutputs({ history, records, period }: PeriodContext, sinceMs?: number): Finding[] {
-  const isOfRun = (record: CheckedRecord): boolean =>
-    isDeepStrictEqual({ ...record.parameters }, history.parameters) && record.publishedAtMs >= (sinceMs ?? 0);
-  const own = (records.byPeriod.get(period.period) ?? []).filter(isOfRun);
-  if (records.isPartial) return [...own.flatMap(dataFindings), unknown('you may not read all outputs of the job')];
-  return own.length > 0 ? own.flatMap(dataFindings) : [unknown('it has published nothing, or other runs have replaced its outputs')];
+function checkRecordedOutputs({ history, records, period }: PeriodContext, sinceMs = 0): Finding[] {
+  const all = (records.byPeriod.get(period.period) ?? []).filter((record) =>
+    isDeepStrictEqual({ ...record.parameters }, history.parameters),
+  );
+  const own = all.filter(({ publishedAtMs }) => publishedAtMs >= sinceMs);
+  const leftOver = all
+    .filter(({ publishedAtMs, output }) => publishedAtMs < sinceMs && !isStepTable(output.location))
+    .filter(({ reasons }) => !reasons.some(({ kind }) => kind === 'outputGone' || kind === 'outputChanged'))
+    .map(({ output }) => unknown(`${outputName(output)} still has the data of an earlier run, since the last run did not publish it`));
+  const findings = [...own.flatMap(dataFindings), ...leftOver];
+  if (records.isPartial) return [...findings, unknown('you may not read all outputs of the job')];
+  return own.length > 0 ? findings : [...findings, unknown('it has published nothing, or other runs have replaced its outputs')];
 }
 
 /** The document of a period's run, for as long as Temporal keeps its history. */

@@ -36,6 +36,8 @@ export interface JobDocument {
   pipeline?: { workflow: string; taskQueue: string; version?: string };
   /** The name of the pipeline that has started this job. Written by `feitian/pipeline`. */
   partOf?: string;
+  /** The step tables whose rows that pipeline has read. Lineage records them as inputs; with `many`, freshness is unknown. */
+  valuesFrom?: string[] | 'many';
   /** The libraries of all tasks that don't name their own. */
   requirements?: JobRequirements;
   /** Small programs and other files for all tasks: their texts by relative path, up to 512 KiB in all. */

@@ -1,12 +1,14 @@
 /** Writes the records of a publication. It runs in a Pangu master, last in the transaction, so it sees the outputs as they are published. */
-import { inArray, sql } from 'drizzle-orm';
+import { and, eq, inArray, sql } from 'drizzle-orm';
 import type { Queryable } from '../base/database.ts';
+import { isStepTable } from '../fuxi/inputs-contract.ts';
 import type { Participant } from '../pangu/participant-contract.ts';
 import { LineageError, type Output } from './contract.ts';
 import { isPath, outputName, rootOf } from './core/locations.ts';
 import type { LineageChange } from './publish-contract.ts';
+import { overlaps } from './read-records.ts';
 import type { Storage } from './storage-contract.ts';
-import { records } from './tables.ts';
+import { inputs, records } from './tables.ts';
 import { hashFileList, recordId, tableVersions } from './versions.ts';
 
 /** Errors: OutputChanged. */
@@ -25,6 +27,7 @@ export const recordLineage =
       added.push({ id: ids[i]!, ...output, ...run, ...fields, version, publishedWith });
     }
     await tx.delete(records).where(inArray(records.id, ids));
+    if (run.parentRunId !== undefined) await addToEarlierSteps(tx, run.parentRunId, publishedWith);
     await tx.insert(records).values(added);
     await insertInputs(tx, change);
   };
@@ -55,4 +58,15 @@ async function insertInputs(tx: Queryable, { outputs, fileLists }: LineageChange
   await tx.execute(
     sql`insert into lineage.inputs select * from jsonb_populate_recordset(null::lineage.inputs, ${JSON.stringify(inputs)}::jsonb)`,
   );
+}
+
+/** A pipeline's run can replace what its earlier jobs have read. That counts as writing to its own input, which does not make it stale. */
+async function addToEarlierSteps(tx: Queryable, parentRunId: string, published: readonly Output[]): Promise<void> {
+  for (const output of published.filter(({ location }) => !isStepTable(location))) {
+    const readers = tx.select({ id: inputs.record }).from(inputs).where(overlaps(inputs.root, output.location));
+    await tx
+      .update(records)
+      .set({ publishedWith: sql`${records.publishedWith} || ${JSON.stringify([output])}::jsonb` })
+      .where(and(eq(records.parentRunId, parentRunId), inArray(records.id, readers)));
+  }
 }

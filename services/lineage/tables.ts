@@ -37,7 +37,7 @@ export const records = lineage.table(
     task: text('task').notNull(),
     programs: jsonb('programs').$type<LineageRecord['programs']>().notNull(),
     untracked: jsonb('untracked').$type<string[]>().notNull(),
-    /** All outputs of the publication. */
+    /** All outputs of the publication, and those with which its pipeline's run has later replaced one of its inputs. */
     publishedWith: jsonb('published_with').$type<Output[]>().notNull(),
   },
   (row) => [

@@ -56,6 +56,12 @@ export const lineageSuite = (cluster: () => TestCluster) =>
       expect(await states('day-sums')).toEqual(['fresh', 'fresh']);
     });
 
+    it('an output that lacks a failed instance is not fresh', async () => {
+      const some = { run: sh('exit {item}'), forEach: [0, 1], cache: true, mayFail: 1, retry: { maxAttempts: 1 }, output: '/lineage/some' };
+      await run({ some }, { name: 'partial' });
+      expect(await states('partial')).toEqual(['unknown: task some: some of its instances have failed, as "mayFail" allows']);
+    });
+
     it('a table that changes during the publication is loaded after all', async () => {
       await sql('create table twice (n int, part timestamp) partitioned by (part)');
       const load = (n: number, part: string) => ({ run: { sql: `select ${n} as n` }, output: { table: 'twice', partition: { part } } });

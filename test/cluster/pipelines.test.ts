@@ -6,6 +6,7 @@ import { cleanStepTables } from '../../infra/temporal/clean-step-tables.ts';
 import { connectWorker } from '../../infra/temporal/connect-worker.ts';
 import { findSchedule } from '../../infra/temporal/job-schedules.ts';
 import { silentLogger } from '../../services/base/log.ts';
+import { lineageClient } from '../../services/lineage/client.ts';
 import { failureOf, openCluster, resultOf, type TestCluster } from '../helpers/cluster.ts';
 import { eventually } from '../helpers/eventually.ts';
 import { pipelineExample, pipelines } from '../helpers/pipelines.ts';
@@ -96,6 +97,16 @@ describe("pipelines in a team's own worker", () => {
     }
     await expire();
     expect((await pangu.usage('/.pipelines')).files).toBe(0);
+  });
+
+  it('an output is stale when the source of a value has changed, but not because the run itself has replaced that', async () => {
+    const { pangu, kuafu } = cluster();
+    const freshnessOf = async (location: string) => (await lineageClient(kuafu, 'local').describe({ location })).records[0]!.freshness;
+    await Promise.all([pangu.writeFile('/rate.json', '{"rate": 2}'), sql('create table counter as select 1 as n')]);
+    await Promise.all([execute('converted'), execute('counts')]);
+    expect([await freshnessOf('/converted'), await freshnessOf('counter')]).toEqual(['fresh', 'unknown']);
+    await pangu.writeFile('/rate.json', '{"rate": 3}');
+    expect(await freshnessOf('/converted')).toBe('stale');
   });
 
   it('a workflow that was reset refuses to read the tables of its earlier steps', async () => {

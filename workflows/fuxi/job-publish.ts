@@ -65,7 +65,9 @@ async function loadAndCommit(run: JobRun, compared: ComparedLoads): Promise<void
   }
   const summary = `publish ${[...publications.map(({ directory }) => directory), ...loads.map(({ destination }) => destination.table)].join(', ')}`;
   const writers = [...publications, ...loads].map(({ task }) => task);
-  const lineage = { run: lineageRunOf(run), tasks: taskOrigins(run.linkedJob, run.planned!.tasks, writers), loads: compared };
+  const tasks = taskOrigins(run.linkedJob, { planned: run.planned!.tasks, done: run.state.finishedTasks() }, writers);
+  const { valuesFrom } = run.job;
+  const lineage = { run: lineageRunOf(run), tasks, loads: compared, ...(Array.isArray(valuesFrom) && { valuesFrom }) };
   const request = { runId, publications, lineage, ...(tables.length > 0 ? { tables } : {}) };
   // Publishing can't be cancelled, because the output may already be visible.
   if (needsCurrentWorker(run.parsedJob) || publications.some(({ reused }) => reused))

@@ -35,7 +35,7 @@ export async function prepareRetry(temporal: Temporal, id: string, { dir, progra
   const { job, present, wasFresh } = await loadSubmittedJob(temporal, run);
   const tasks = Object.keys(job.document.tasks ?? {});
   if (from !== undefined && !tasks.includes(from)) throw new UsageError(`${id} has no task "${from}"; its tasks are ${tasks.join(', ')}`);
-  if (refusal) say(`the tasks before ${from} run again too, unless they can be skipped`);
+  if (refusal) say(`${id} can't be continued, so any other tasks run again too, unless they can be skipped`);
   const chosen = program ?? (present.state === 'changed' ? await askNewOrOld(id) : 'old');
   if (present.state === 'unknown' && program === 'new') throw noPrograms(present.why);
   if (present.state === 'unknown' && !program) say(`it runs with the programs that were sent, which can't be compared: ${present.why}`);

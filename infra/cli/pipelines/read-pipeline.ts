@@ -15,7 +15,19 @@ import type { JobSource } from '../fuxi/send-job.ts';
 
 /** A pipeline's name. `pipeline-<name>` must be a valid name for a Dayu service. */
 const NAME = /^[a-z0-9]([a-z0-9-]{0,29}[a-z0-9])?$/;
-const RESERVED_FIELDS = ['tasks', 'pipes', 'pipeline', 'partOf', 'files', 'programs', 'date', 'fresh', 'retryOf', 'submitter'];
+const RESERVED_FIELDS = [
+  'tasks',
+  'pipes',
+  'pipeline',
+  'partOf',
+  'valuesFrom',
+  'files',
+  'programs',
+  'date',
+  'fresh',
+  'retryOf',
+  'submitter',
+];
 const FUNCTION_FILE = /(?<=['"`])[^'"`\n{}]+\.(py|[cm]?[jt]s)(?=#)/g;
 const WORD = /[\p{L}\p{N}_./-]+/gu;
 

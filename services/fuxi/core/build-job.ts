@@ -45,7 +45,7 @@ export function buildJob(document: UsableDocument): ParsedJob {
       refuse('fresh', `there is no task "${name}"; the tasks are ${Object.keys(document.tasks).join(', ')}`);
   if (problems.length > 0) return { ok: false, problems };
 
-  const { name, user, quotaGroup, priority, timeout, retryOf, files, submitter, pipeline, partOf } = document;
+  const { name, user, quotaGroup, priority, timeout, retryOf, files, submitter, pipeline, partOf, valuesFrom } = document;
   const limits = timeout === undefined ? {} : { timeoutMs: parseMs(timeout)! };
   const retry = retryOf === undefined ? {} : { retryOf };
   const job: Job = {
@@ -59,6 +59,7 @@ export function buildJob(document: UsableDocument): ParsedJob {
     ...(files ? { files } : {}),
     ...(pipeline ? { pipeline } : {}),
     ...(partOf ? { partOf } : {}),
+    ...(valuesFrom ? { valuesFrom } : {}),
     tasks,
     order,
   };

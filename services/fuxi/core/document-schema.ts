@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { TABLE_FORMATS } from '../../datasets/contract.ts';
 import { bindingSchema, requirementsSchema, SHUFFLES, tableOptionsSchema } from '../contract.ts';
 import { ATTEMPTS_DEFAULT } from './failure-policy.ts';
+import { STEP_TABLES_DIRECTORY } from './pipelines.ts';
 import { RUN_FIELDS, timeSchema } from './run-fields.ts';
 import { INSTANCES_MAX } from './shards.ts';
 import {
@@ -197,6 +198,7 @@ export const jobSchema = z.strictObject({
   pipes: z.array(pipeSchema).default([]),
   pipeline: pipelineSchema.optional(),
   partOf: nameSchema.optional(),
+  valuesFrom: z.union([z.array(z.string().startsWith(`${STEP_TABLES_DIRECTORY}/`)).max(100), z.literal('many')]).optional(),
   requirements: librariesSchema.optional(),
   files: filesSchema.optional(),
   programs: panguPath.optional(),

@@ -132,6 +132,8 @@ export interface Job {
   pipeline?: { workflow: string; taskQueue: string; version?: string };
   /** The name of the pipeline that has started this job. */
   partOf?: string;
+  /** The step tables whose rows that pipeline has read. Lineage records them as inputs; with `many`, freshness is unknown. */
+  valuesFrom?: string[] | 'many';
   tasks: Record<string, Task>;
   /** Task names in topological order: each comes after all tasks that it waits for. */
   order: string[];

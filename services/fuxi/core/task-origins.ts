@@ -1,23 +1,33 @@
 /** Collects from a job's plan what lineage records about the tasks that lead to its outputs. */
 import type { Job } from './job.ts';
-import type { PlannedTask } from './planned-job.ts';
+import type { FinishedTasks, PlannedTask } from './planned-job.ts';
 import { whyNeverSkipped } from './skipping.ts';
 import { ancestorsOf, predecessorsOf } from './task-graph.ts';
 
 export interface TaskOrigin extends Pick<PlannedTask, 'inputs' | 'programs'> {
   predecessors: string[];
-  /** Why the task may depend on more than its inputs. */
+  /** Why another run on the same inputs could give another output. */
   untracked?: string;
 }
 
 /** @param writers the tasks that have an output */
-export function taskOrigins({ tasks }: Job, planned: Record<string, PlannedTask>, writers: readonly string[]): Record<string, TaskOrigin> {
+export function taskOrigins(
+  { tasks, valuesFrom }: Job,
+  { planned, done }: Pick<FinishedTasks, 'planned' | 'done'>,
+  writers: readonly string[],
+): Record<string, TaskOrigin> {
+  const whyUntracked = (name: string): string | undefined => {
+    const { inputs, skipping } = planned[name]!;
+    if (!inputs) return 'an older version of Feitian has planned it';
+    if (done[name]?.failed) return 'some of its instances have failed, as "mayFail" allows';
+    if (valuesFrom === 'many') return 'its pipeline has read values from too many tables to record them';
+    return whyNeverSkipped(tasks[name]!, skipping !== undefined);
+  };
   const names = new Set(writers.flatMap((name) => [name, ...ancestorsOf(tasks, name)]));
   return Object.fromEntries(
     [...names].map((name) => {
-      const { inputs, programs, skipping } = planned[name]!;
-      const untracked = inputs ? whyNeverSkipped(tasks[name]!, skipping !== undefined) : 'an older version of Feitian has planned it';
-      return [name, { predecessors: predecessorsOf(tasks[name]!), inputs, programs, untracked }];
+      const { inputs, programs } = planned[name]!;
+      return [name, { predecessors: predecessorsOf(tasks[name]!), inputs, programs, untracked: whyUntracked(name) }];
     }),
   );
 }

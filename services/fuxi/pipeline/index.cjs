@@ -2,7 +2,7 @@
  * The run-time part of `feitian/pipeline` (see index.d.ts). It is plain JavaScript, because Temporal's bundler compiles no TypeScript in installed
  * packages. Teams' own workers replay their histories with it, so a change in the order of its commands needs `patched`.
  */
-const { addStep, configure, nameStep, tablePathOf } = require('./jobs.cjs');
+const { addStep, configure, markRead, nameStep, tablePathOf } = require('./jobs.cjs');
 const { refuse } = require('./refuse.cjs');
 const { assertTemplate, literalOf, sourceSql } = require('./sql-text.cjs');
 
@@ -19,7 +19,9 @@ class Table {
   async rows() {
     const step = this.source.step?.job.isOpen ? this.source.step : queryAll('rows', this);
     step.fields.result = true;
-    return (await step.job.result).values[step.name];
+    const { values } = await step.job.result;
+    markRead(step);
+    return values[step.name];
   }
 
   async value() {

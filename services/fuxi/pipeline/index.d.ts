@@ -19,7 +19,10 @@ export interface Run<Parameter extends string = string> {
 
 /** The type of `export const config`, which `feitian pipeline` reads. The default `name` is that of the workflow. */
 export type PipelineConfig = Partial<
-  Omit<JobDocument, 'tasks' | 'pipes' | 'pipeline' | 'partOf' | 'files' | 'programs' | 'date' | 'fresh' | 'retryOf' | 'submitter'>
+  Omit<
+    JobDocument,
+    'tasks' | 'pipes' | 'pipeline' | 'partOf' | 'valuesFrom' | 'files' | 'programs' | 'date' | 'fresh' | 'retryOf' | 'submitter'
+  >
 >;
 
 /** A reference to rows in the cluster. */

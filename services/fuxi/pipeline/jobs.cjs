@@ -26,6 +26,8 @@ const STEPS_IN_JOB_MAX = 50;
 /** A job adds up to 15 events to the workflow's history, which Temporal ends at 51,200 events or 50 MB. */
 const JOBS_MAX = 2_000;
 const STEPS_MAX = 10_000;
+/** As in the schema of a job document. */
+const VALUE_SOURCES_MAX = 100;
 const SEGMENT_LENGTH_MAX = 255;
 
 const configured = {};
@@ -33,6 +35,8 @@ const countsByLabel = new Map();
 const names = new Set();
 const unfinished = new Set();
 const counts = { jobs: 0, steps: 0 };
+/** The tables whose rows the workflow has read. Any later step may depend on them, by a constant or by a branch. */
+const valueSources = new Set();
 let lastJob;
 
 function configure(fields) {
@@ -88,8 +92,15 @@ function segmentOf(text) {
 
 const tablePathOf = ({ job, name }) => `${job.directory}/${name}`;
 
+/** The lineage of this step's table has the earlier sources, so a loop does not grow the set. */
+function markRead(step) {
+  for (const path of step.job.valueSources) valueSources.delete(path);
+  valueSources.add(tablePathOf(step));
+}
+
 async function runJob(job) {
   job.isOpen = false;
+  job.valueSources = [...valueSources];
   if (job.steps.length === 0) return undefined;
   const read = job.steps.flatMap(({ input, forEach, query = [] }) => [input?.step, forEach?.step, ...query]);
   const earlierJobs = read.filter((step) => step?.job && step.job !== job).map((step) => step.job.result);
@@ -99,7 +110,8 @@ async function runJob(job) {
   const { name } = job.fields;
   const tasks = Object.assign({}, ...job.steps.map(tasksOf));
   const workflowId = `${workflowInfo().workflowId}.${first}`;
-  const result = await executeJob(workflowId, { ...job.fields, name: `${name.slice(0, 50)}.${first}`, partOf: name, tasks });
+  const valuesFrom = job.valueSources.length > VALUE_SOURCES_MAX ? 'many' : job.valueSources;
+  const result = await executeJob(workflowId, { ...job.fields, name: `${name.slice(0, 50)}.${first}`, partOf: name, valuesFrom, tasks });
   await reportSteps(workflowId, job.steps, result);
   return result;
 }
@@ -164,4 +176,4 @@ async function finishJobs() {
   for (const job of unfinished) if (!job.scope.consideredCancelled) await job.result;
 }
 
-module.exports = { PIPELINE_MEMO, addStep, configure, finishJobs, nameStep, tablePathOf };
+module.exports = { PIPELINE_MEMO, addStep, configure, finishJobs, markRead, nameStep, tablePathOf };

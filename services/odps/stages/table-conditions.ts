@@ -1,7 +1,7 @@
 /**
  * Finds the conditions that every row of a table must meet to affect a query's result, so that a job depends only on the partitions that it can read.
- * They are the conjuncts of `where` and `on` that compare a column with literals. Each rejects null, so the rows that an outer join adds in place of
- * the omitted ones are rejected too. A condition may name a column that the table lacks, and then says nothing about it.
+ * They are the conjuncts of `where` and `on` that compare a column with literals. Each is null-rejecting, so it also removes the null-padded rows that
+ * partition pruning causes in an outer join. A condition may name a column that the table lacks, and then says nothing about it.
  */
 import type { Node } from '../../datasets/client.ts';
 import type { ColumnCondition, SqlLiteral } from '../../fuxi/tables-contract.ts';

@@ -96,8 +96,8 @@ function distanceFrom({ chunkServers }: MasterContext, near: string | undefined,
 }
 
 /**
- * Queues replicas for deletion from their disks. If a writer continued without a replica, no other is known to be complete yet, so its file is kept
- * for now as a *spare* (background/spares.ts). With `why`, the loss is recorded in the ledger, the log of replica losses and repairs.
+ * Queues replicas for deletion from their disks. A replica that a writer has dropped stays on its disk until another is known to be complete,
+ * as a *spare* (background/spares.ts). With `why`, the loss is recorded in the ledger, the log of replica losses and repairs.
  */
 export async function discardReplicas(
   tx: Queryable,
@@ -124,7 +124,7 @@ export const MANAGED_BY_MASTERS = sql`(c.state = 'sealed' or (i.kind = 'random' 
 
 /**
  * The number of bytes of chunk `c` of file `i` on one replica, as far as masters know. The `length` of a random-access file's chunk is its maximum
- * size. A log's open chunk counts when it is sealed, as it does for the size of the file.
+ * size. A log's chunk counts as 0 bytes until it is sealed, as it does for the size of the file.
  */
 export const REPLICA_BYTES = sql`(case
   when i.kind = 'random' then least(c.length, greatest(i.size - c."offset", 0))
