@@ -60,7 +60,8 @@ export class ResultCache {
 /** @returns undefined if a file of the query can change without a new version (it is not `isFixed`) */
 function keyOf({ sql, tables, views }: CacheableQuery): string | undefined {
   if (tables.length === 0 || !tables.every(({ source }) => source.isFixed)) return undefined;
-  const read = tables.map(({ name, columns, source: { files, versions } }) => ({ name, columns, files, versions }));
+  // An append changes only the size.
+  const read = tables.map(({ name, columns, source: { files, versions, sizes } }) => ({ name, columns, files, versions, sizes }));
   return JSON.stringify([sql, views, read]);
 }
 

@@ -24,12 +24,13 @@ afterAll(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-const source = (version: string, isFixed = true) => ({ files: ['x.parquet'], versions: [version], isFixed }) as never;
+const source = (version: string, isFixed: boolean, size: number) =>
+  ({ files: ['x.parquet'], sizes: [size], versions: [version], isFixed }) as never;
 let runs = 0;
 /** @returns which run has given the answer */
-async function ask(sql: string, { version = '1', isFixed = true, ms = 150, rows = 1, value = '0' } = {}): Promise<unknown> {
+async function ask(sql: string, { version = '1', size = 1, isFixed = true, ms = 150, rows = 1, value = '0' } = {}): Promise<unknown> {
   const connection = await database.connect();
-  const query = { connection, sql, views: [], tables: [{ name: 't', columns: [], source: source(version, isFixed) }] as never };
+  const query = { connection, sql, views: [], tables: [{ name: 't', columns: [], source: source(version, isFixed, size) }] as never };
   await results.find(query, [], async () => {
     const endsMs = performance.now() + ms;
     while (performance.now() < endsMs);
@@ -46,6 +47,7 @@ test('the same query over the same files runs once', async () => {
   expect(await ask('select min(id) from t')).not.toBe(run);
   expect(await ask('select max(id) from t', { version: '2' })).not.toBe(run);
   expect(await ask('select max(id) from t')).toBe(run);
+  expect(await ask('select max(id) from t', { size: 2 })).not.toBe(run);
 });
 
 test.each([
