@@ -1,7 +1,7 @@
 import { heartbeat } from '@temporalio/activity';
 import { hasCode } from '../../services/base/errors.ts';
 import { inParallel } from '../../services/base/in-parallel.ts';
-import { findFiles, findObjects, hiddenFileTest } from '../../services/datasets/client.ts';
+import { findFiles, findObjects, hiddenFileTest, withLogLengths } from '../../services/datasets/client.ts';
 import type { SplitsFile } from '../../services/datasets/contract.ts';
 import type { LeftOut } from '../../services/datasets/core/left-out.ts';
 import { isOssPath } from '../../services/datasets/core/object-path.ts';
@@ -70,7 +70,7 @@ function find({ pangu, sharedFiles, ossFiles }: InputServices, pattern: string):
 }
 
 async function findInPangu(pangu: PanguClient, pattern: string): Promise<PlannedFile[]> {
-  return locateFiles(pangu, await findFiles(pangu, pattern));
+  return locateFiles(pangu, await withLogLengths(pangu, await findFiles(pangu, pattern)));
 }
 
 /** Adds the nodes that store each file. */

@@ -4,7 +4,7 @@
  */
 import { hasCode, ignoreCodes } from '../../services/base/errors.ts';
 import { describeProblems } from '../../services/base/problems.ts';
-import { findFiles, findObjects, hiddenFileTest } from '../../services/datasets/client.ts';
+import { findFiles, findObjects, hiddenFileTest, withLogLengths } from '../../services/datasets/client.ts';
 import { isOssPath } from '../../services/datasets/core/object-path.ts';
 import { isSharedDirectoryPath } from '../../services/datasets/core/shared-path.ts';
 import { versionOf } from '../../services/datasets/files-contract.ts';
@@ -100,6 +100,9 @@ async function listVersions(services: InputServices, input: DeclaredInput): Prom
 async function listFiles({ pangu, ossFiles, sharedFiles }: InputServices, pattern: string): Promise<{ path: string; version: string }[]> {
   if (isOssPath(pattern)) return findObjects(ossFiles, pattern);
   if (isSharedDirectoryPath(pattern)) return (await findFiles(sharedFiles, pattern)).map((file) => ({ ...file, version: versionOf(file) }));
-  // A file counts once it is closed. Its id reveals that it was replaced and put back, since a run may have read the bytes in between.
-  return (await findFiles(pangu, pattern)).flatMap(({ path, id, version }) => (version ? { path, version: `${id} ${version}` } : []));
+  const files = await withLogLengths(pangu, await findFiles(pangu, pattern));
+  // A file counts once it is closed, and a log when it grows. The id reveals a file that was replaced and put back while a run read it.
+  return files.flatMap(({ path, id, version, kind, size }) =>
+    version || kind === 'log' ? { path, version: `${id} ${version ?? size}` } : [],
+  );
 }

@@ -27,6 +27,7 @@ export { findFiles } from './files/find-files.ts';
 export { findObjects } from './files/find-objects.ts';
 export { hiddenFileTest } from './files/hidden-files.ts';
 export { FileInput, type InputSlice, type Storage } from './files/input-files.ts';
+export { withLogLengths } from './files/log-lengths.ts';
 export { connectObjects } from './files/object-files.ts';
 export { readSplits } from './files/read-splits.ts';
 export { SharedFiles } from './files/shared-files.ts';

@@ -48,7 +48,7 @@ export interface FileStat {
   id?: string | undefined;
   /**
    * Files with equal versions have equal bytes. It is the `digest` of the writer's `close`, until the file is opened for writing again; otherwise it
-   * is made of id, lease epoch and size. Absent for a directory, for a file that is being written, and while masters run an earlier version.
+   * is made of id, lease epoch and size. Absent for a directory, a log or a file that is being written, and while masters run an earlier version.
    */
   version?: string | undefined;
   type: 'file' | 'directory';
@@ -198,7 +198,7 @@ export interface PanguFile {
   sync(): Promise<void>;
   /**
    * Syncs and closes a file. Safe to call twice. `digest` is a hash of all its bytes, in up to 64 letters, digits and `._-`. It becomes the version
-   * of a new append-only file, and is ignored for others.
+   * of a new append-only file, and is ignored for others. The reader of a log returns its whole length as `size`.
    */
   close(options?: { digest?: string }): Promise<FileStat>;
   /** Cancels writing and removes the file. A file that was opened with `a` is closed instead, and keeps the new bytes that were synced. */

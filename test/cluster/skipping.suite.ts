@@ -17,7 +17,7 @@ const instancesRun = ({ tasks }: JobResult) =>
 
 export const skippingSuite = (cluster: () => TestCluster) =>
   describe('skipping', () => {
-    const { start, why } = shortJobs(cluster);
+    const { start, why, sql } = shortJobs(cluster);
     const put = (path: string, text: string) => cluster().pangu.writeFile(path, text, { parents: true });
     const remove = (path: string) => cluster().pangu.rm(path, { recursive: true, skipTrash: true });
     const lines = (directory: string) => outputLines(cluster().pangu, directory);
@@ -72,6 +72,21 @@ export const skippingSuite = (cluster: () => TestCluster) =>
         await expect(run('bad', { a: { run: { sql: 'select 1 as x' }, checks: { rowsMin: 2 } } })).rejects.toMatchObject({
           cause: { type: 'CheckFailed' },
         });
+    });
+
+    it('a job and a query read all records of a log, each time that it has grown', async () => {
+      const tasks = {
+        copy: { run: sh('cat'), input: '/skip-log.json', cache: true, output: '/skip/log' },
+        count: { run: { sql: "select count(*) as n from '/skip-log.json'" }, result: true },
+      };
+      const log = await cluster().pangu.openLog('/skip-log.json');
+      for (const n of [1, 2]) {
+        await log.append(`{"n":${n}}\n`);
+        expect((await run('log', tasks)).values).toEqual({ count: [{ n }] });
+        expect(await lines('/skip/log')).toHaveLength(n);
+        expect(String(await sql("select max(n) from 'pangu://local/skip-log.json'"))).toBe(String(n));
+      }
+      await log.close();
     });
 
     it('runs only the instances of new and changed files and values', async () => {

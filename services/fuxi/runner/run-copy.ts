@@ -7,6 +7,7 @@ import { digestOf } from '../../base/digest.ts';
 import { NO_BYTES } from '../../datasets/core/memory.ts';
 import { isSharedDirectoryPath } from '../../datasets/core/shared-path.ts';
 import { inputFailure } from '../../datasets/files/input-failure.ts';
+import { withLogLengths } from '../../datasets/files/log-lengths.ts';
 import { readSplits } from '../../datasets/files/read-splits.ts';
 import { SharedFiles } from '../../datasets/files/shared-files.ts';
 import type { FoundFile } from '../../datasets/files-contract.ts';
@@ -66,7 +67,7 @@ interface Source {
 /** `version`: the file's version at planning time, which is checked for files outside Pangu. */
 async function openSource(path: string, version = '', pangu: PanguClient, shared: SharedFiles): Promise<Source> {
   try {
-    const found = await (isSharedDirectoryPath(path) ? shared : pangu).stat(path);
+    const found = isSharedDirectoryPath(path) ? await shared.stat(path) : (await withLogLengths(pangu, [await pangu.stat(path)]))[0]!;
     return {
       found,
       async *read() {

@@ -1,6 +1,13 @@
 /** Resolves a statement's path to one file, all below a directory, or all that match a pattern. */
 import { hasCode } from '../../base/errors.ts';
-import { findFiles as findIn, findObjects, hiddenFileTest, isSharedDirectoryPath, SharedFiles } from '../../datasets/client.ts';
+import {
+  findFiles as findIn,
+  findObjects,
+  hiddenFileTest,
+  isSharedDirectoryPath,
+  SharedFiles,
+  withLogLengths,
+} from '../../datasets/client.ts';
 import { versionOf } from '../../datasets/files-contract.ts';
 import type { ServiceClient } from '../../kuafu/contract.ts';
 import type { ossFilesService } from '../../oss/files-contract.ts';
@@ -18,7 +25,7 @@ export interface FoundFile {
 }
 
 export interface FileServices {
-  pangu: Pick<PanguClient, 'glob' | 'stat'>;
+  pangu: Pick<PanguClient, 'glob' | 'stat' | 'open'>;
   objects: ServiceClient<typeof ossFilesService>;
   sharedDirectories?: readonly string[];
 }
@@ -41,7 +48,7 @@ async function find({ pangu, objects, sharedDirectories = [] }: FileServices, pa
     return found.map((file) => ({ path: file.path, size: file.size, version: versionOf(file) }));
   }
   // Pangu files are append-only, except random-access files.
-  return (await findIn(pangu, pattern)).map(({ path, size, id, kind }) => ({
+  return (await withLogLengths(pangu, await findIn(pangu, pattern))).map(({ path, size, id, kind }) => ({
     path,
     size,
     ...(id === undefined ? {} : { version: id, isFixed: kind !== 'random' }),

@@ -190,7 +190,7 @@ export class FileReader implements PanguFile {
 
   async close(): Promise<FileStat> {
     this.#closed = true;
-    return this.stat;
+    return this.stat.kind === 'log' ? { ...this.stat, size: this.length } : this.stat;
   }
 
   async abort(): Promise<void> {

@@ -1,8 +1,9 @@
-import type { FileState, InodeType } from './states.ts';
+import type { FileKind, FileState, InodeType } from './states.ts';
 
 export interface Versioned {
   id: string;
   type: InodeType;
+  kind: FileKind;
   state: FileState;
   size: number;
   epoch: number;
@@ -13,9 +14,9 @@ const CREATOR_EPOCH = 1;
 
 /**
  * Implements `FileStat.version`. Every later writer raises the epoch, so a digest needs no invalidation, which masters of an earlier version would
- * omit. The writers of a log take no lease, but they only append, which changes the size.
+ * omit. A log has no version, because it grows without telling a master.
  */
-export function fileVersion({ id, type, state, size, epoch, digest }: Versioned): string | undefined {
-  if (type === 'directory' || state === 'open') return undefined;
+export function fileVersion({ id, type, kind, state, size, epoch, digest }: Versioned): string | undefined {
+  if (type === 'directory' || kind === 'log' || state === 'open') return undefined;
   return digest !== null && epoch === CREATOR_EPOCH ? digest : `${id}:${epoch}:${size}`;
 }
