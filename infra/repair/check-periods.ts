@@ -94,13 +94,17 @@ async function readRun({
   return described && { document: (await workflowInputOf(client, run!)) as JsonObject, startMs: described.startTime.getTime() };
 }
 
+/** `pipeline run` has a task queue of its own, so the queue counts only for a team's own worker, which has no version. */
+function versionOf({ pipeline = {} }: JsonObject): unknown[] {
+  const { workflow, version, taskQueue } = pipeline as JsonObject;
+  return [workflow, version ?? taskQueue];
+}
+
 async function checkPipeline(context: PeriodContext): Promise<Finding[]> {
   const run = await readRun(context);
   // An earlier run may have taken another branch. No repair would renew what only that one has published.
   const findings = checkRecordedOutputs(context, run?.startMs);
   if (!run) return [...findings, unknown('Temporal no longer knows which version of the pipeline ran')];
-  // `pipeline run` has a task queue of its own, also for the version that is deployed.
-  const versionOf = ({ pipeline }: JsonObject): unknown => (pipeline as JsonObject | undefined)?.version ?? pipeline;
   const isCurrent = isDeepStrictEqual(versionOf(run.document), versionOf(context.history.document!));
   return isCurrent ? findings : [...findings, stale('another version of the pipeline is deployed')];
 }
