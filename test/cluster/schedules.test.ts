@@ -343,12 +343,13 @@ describe('the team', () => {
   });
 });
 
+describe('repair by day', () => repairSuite(() => test));
+describe('a job with onChange', () => triggersSuite(() => test));
+
+// This stops the cluster, so it must be last.
 it('`down` says which jobs run', async () => {
   await test.submit(shell('open', 'true', { after: { files: ['pangu://local/never'] } }), 'open');
   await eventually(async () => expect(await ran('job', 'list', '--limit', '1')).toMatch(/^open +running/m));
   expect(await run('down')).toMatchObject({ code: 0, stderr: expect.stringMatching(/these jobs run, .*: open\n/) });
   expect((await run('health')).code).toBe(1);
 });
-
-describe('repair by day', () => repairSuite(() => test));
-describe('a job with onChange', () => triggersSuite(() => test));
