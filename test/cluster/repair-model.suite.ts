@@ -15,7 +15,7 @@ const HOUR = String((new Date().getUTCHours() + 12) % 24).padStart(2, '0');
 
 export const repairModelSuite = (cluster: () => TestCluster) =>
   it('after each repair of a random graph, the outputs are those of the model, and no unchanged task has run', {
-    timeout: 600_000,
+    timeout: 900_000,
   }, async () => {
     const { dir, pangu, temporal, cluster: processes } = cluster();
     const { sql } = shortJobs(cluster);

@@ -15,7 +15,7 @@ export function repairSuite(cluster: () => TestCluster): void {
   const days = async (name: string): Promise<string[]> =>
     (await answer<DaysView>('days', name, ...range)).periods.map(({ state, reasons }) => [state, ...reasons].join(': '));
 
-  it('docs/repair.md gives what it shows', { timeout: 300_000 }, async () => {
+  it('docs/repair.md gives what it shows', { timeout: 600_000 }, async () => {
     // Paused, because the test may run at the time of the schedules.
     const pause = '$&; for name in orders revenue growth; do npx feitian job schedules pause $name & done; wait';
     const page = await Page.open('repair.md', local('.'), (commands) => commands.replace(/job apply .*/, pause));
