@@ -1,14 +1,13 @@
 import type { Logger } from '../../services/base/log.ts';
-import type { Guard } from '../../services/kuafu/guard-contract.ts';
 import { connectNuwa } from '../../services/nuwa/client.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
-import { delegate, openGuard, openIdentity, reportToken } from '../../services/zhongkui/client.ts';
+import { delegate, type OpenGuard, openGuard, openIdentity, reportToken } from '../../services/zhongkui/client.ts';
 import type { ProcessIdentity, SecurityConfig } from '../../services/zhongkui/contract.ts';
 
 /** The identity of a role's process, the guard that authenticates its callers, and the Nuwa client through which it learns of revoked keys. */
 export interface ProcessSecurity {
   identity: ProcessIdentity;
-  guard: Guard;
+  guard: OpenGuard;
   /** Absent if this process starts before Nuwa. */
   nuwa?: NuwaClient;
   /** Connects to the Nuwa servers at these addresses and follows revocations, for a process that starts before Nuwa. */

@@ -31,5 +31,9 @@ export const accessKeySchema = z.object({
 });
 export type AccessKey = z.output<typeof accessKeySchema>;
 
+/** The identity for which an access key is made, with the fingerprint of its key. */
+export const keyOwnerSchema = z.object({ name: z.string().max(512), key: z.string().regex(/^[\w-]{43}$/) });
+export type KeyOwner = z.output<typeof keyOwnerSchema>;
+
 export const keyPairSchema = z.object({ accessKeyId: z.string(), secretAccessKey: z.string() });
 export type KeyPair = z.output<typeof keyPairSchema>;

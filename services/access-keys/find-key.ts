@@ -2,6 +2,7 @@ import { and, eq, isNull } from 'drizzle-orm';
 import { type Clock, systemClock } from '../base/clock.ts';
 import type { Queryable } from '../base/database.ts';
 import type { Capability } from '../zhongkui/contract.ts';
+import type { RevocationList } from '../zhongkui/revocations-contract.ts';
 import { secretOf } from './secret.ts';
 import { accessKeys } from './tables.ts';
 import { parentOf, temporaryHolder } from './temporary-key.ts';
@@ -15,8 +16,8 @@ export interface KeyHolder {
 type Found = (KeyHolder & { readonly secret: string }) | undefined;
 export type FindKey = (accessKeyId: string) => Promise<Found>;
 
-/** TTL of the key cache: a revocation takes effect everywhere within this time. */
-export const KEY_CACHE_TTL_MS = 5_000;
+/** TTL of the key cache: new requests notice a revocation within this time. With the interval of key-watch.ts, it stays below the promised 5 s. */
+export const KEY_CACHE_TTL_MS = 3_000;
 /** Maximum number of cache entries. Unknown ids are cached too, so this bounds the memory that requests with random ids can take. */
 const CACHE_ENTRIES_MAX = 10_000;
 
@@ -26,14 +27,19 @@ interface CacheEntry {
 }
 
 /** Creates the lookup of access keys by id, with a short-lived cache in front of the database. */
-export function createFindKey(db: Queryable, clusterKey: Buffer, clock: Pick<Clock, 'monotonicMs' | 'nowMs'> = systemClock): FindKey {
+export function createFindKey(
+  db: Queryable,
+  clusterKey: Buffer,
+  clock: Pick<Clock, 'monotonicMs' | 'nowMs'> = systemClock,
+  revocations?: RevocationList,
+): FindKey {
   const cache = new Map<string, CacheEntry>();
   const findStored: FindKey = (accessKeyId) => {
     const nowMs = clock.monotonicMs();
     const cached = cache.get(accessKeyId);
     if (cached && nowMs < cached.untilMs) return cached.found;
     if (cache.size >= CACHE_ENTRIES_MAX) cache.clear();
-    const found = readKey(db, accessKeyId, clusterKey);
+    const found = readKey(db, accessKeyId, clusterKey, revocations);
     cache.set(accessKeyId, { found, untilMs: nowMs + KEY_CACHE_TTL_MS });
     found.catch(() => cache.delete(accessKeyId));
     return found;
@@ -45,11 +51,13 @@ export function createFindKey(db: Queryable, clusterKey: Buffer, clock: Pick<Clo
   };
 }
 
-async function readKey(db: Queryable, accessKeyId: string, clusterKey: Buffer): Promise<Found> {
-  const { id, name, capabilities, revokedAt } = accessKeys;
+async function readKey(db: Queryable, accessKeyId: string, clusterKey: Buffer, revocations: RevocationList | undefined): Promise<Found> {
+  const { id, name, capabilities, revokedAt, revocableBy } = accessKeys;
   const [row] = await db
-    .select({ name, capabilities })
+    .select({ name, capabilities, revocableBy })
     .from(accessKeys)
     .where(and(eq(id, accessKeyId), isNull(revokedAt)));
-  return row && { accessKeyId, ...row, secret: secretOf(accessKeyId, clusterKey) };
+  // The role `oss` copies revocations into the table, but it may be down.
+  if (!row || revocations?.check(row.revocableBy ?? []).isRevoked) return undefined;
+  return { accessKeyId, name: row.name, capabilities: row.capabilities, secret: secretOf(accessKeyId, clusterKey) };
 }

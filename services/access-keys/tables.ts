@@ -9,4 +9,8 @@ export const accessKeys = pgSchema('oss').table('access_keys', {
   capabilities: jsonb('capabilities').$type<readonly Capability[]>().notNull(),
   createdAt: time('created_at').notNull().defaultNow(),
   revokedAt: time('revoked_at'),
+  /** The identity that made the key, or for which it was made. Null for bindings, and for keys from before this column. */
+  owner: text('owner'),
+  /** The key fingerprints and token ids whose revocation ends this key. The list only grows: a rotation adds the new key. */
+  revocableBy: jsonb('revocable_by').$type<readonly string[]>(),
 });

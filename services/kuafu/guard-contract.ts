@@ -51,6 +51,8 @@ export interface Caller {
   readonly token: string;
   /** The name of the identity that delegated the rights, if it differs. It is for the audit log. */
   readonly from?: string;
+  /** The token ids and keys of the caller's delegation chain. The issuer's key is left out, because it is revoked after a routine rotation. */
+  readonly revocableBy?: readonly string[];
   /** Why the operation is not allowed now, or undefined if it is. Runs for each call, so it answers from memory, even about expiry and revocation. */
   refusal(operation: string, resource: string): string | undefined;
   /**

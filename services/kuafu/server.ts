@@ -80,8 +80,8 @@ export interface ServeOptions {
   allowsAnonymous?: boolean;
 }
 
-/** Interval for rechecking the credentials of running calls, which can outlive them by this long. Revocations take longer than that to spread. */
-const CALLERS_CHECK_MS = 10_000;
+/** Interval for rechecking the credentials of running calls, which can outlive them by this long. */
+const CALLERS_CHECK_MS = 1_000;
 /** Interval of the log entries that sum up repeated protocol violations and refused connections. */
 const REPEATS_FLUSH_MS = 10_000;
 /** The pause suggested to a refused caller: about the time in which a full server completes many of its calls. */

@@ -88,7 +88,7 @@ export function startOdps(
       identity: config.identity,
     });
     addCleanup(() => engine.close());
-    const findUser = createFindKey(db, await ensureClusterKey(nuwa));
+    const findUser = createFindKey(db, await ensureClusterKey(nuwa), systemClock, config.revocations);
     const postgres = await servePostgres({ ...config.endpoint, onPortTaken: config.onPortTaken, engine, findUser, measure, log });
     addCleanup(() => postgres.stop());
     addCleanup(reportUse(metrics, { postgres, engine, memoryMiB, spillMiB }));

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { ACCESS_KEY_CODES, accessKeySchema, keyPairSchema, rightsSchema } from '../access-keys/contract.ts';
+import { ACCESS_KEY_CODES, accessKeySchema, keyOwnerSchema, keyPairSchema, rightsSchema } from '../access-keys/contract.ts';
 import { FeitianError } from '../base/errors.ts';
 import { defineService, idempotentMethod, method } from '../kuafu/contract.ts';
 import { resourceOf } from '../kuafu/resource-contract.ts';
@@ -61,7 +61,7 @@ export const ossService = defineService(OSS_SERVICE, {
 
     /** The caller must also be allowed to do everything that the key may do. This is the only time that the secret is returned. Errors: InvalidName, InvalidRights. */
     createKey: method({
-      request: z.object({ name: z.string(), capabilities: rightsSchema }),
+      request: z.object({ name: z.string(), capabilities: rightsSchema, owner: keyOwnerSchema.optional() }),
       response: keyPairSchema,
       access: { operation: 'admin', on: (request) => request.capabilities.map(({ resource }) => resource) },
     }),

@@ -1,4 +1,5 @@
-import { createFindKey, ensureClusterKey } from '../access-keys/client.ts';
+import { createFindKey, ensureClusterKey, keepStoringRevocations } from '../access-keys/client.ts';
+import { systemClock } from '../base/clock.ts';
 import { createLogger } from '../base/log.ts';
 import { measureRequests } from '../base/measure-requests.ts';
 import { createMetrics } from '../base/metrics.ts';
@@ -22,7 +23,7 @@ import { ossWorkService } from './work-contract.ts';
 /** Starts the role `oss`. All state is in Postgres, Pangu and Nuwa, so any number of processes can run. `clusterKey` derives access keys' secrets. */
 export function startOss(config: RoleConfig, iceberg: IcebergHandler): Promise<RunningRole> {
   const log = createLogger({ role: OSS_SERVICE });
-  const { cluster, endpoint, onPortTaken } = config;
+  const { cluster, endpoint, onPortTaken, revocations } = config;
   const { region = 'local', domains = ['localhost'] } = (config.settings ?? {}) as Partial<OssSettings>;
   return runRole(config, { service: OSS_SERVICE, log }, async ({ nuwa, openDatabase, openPangu, addCleanup }) => {
     const db = await openDatabase();
@@ -30,11 +31,12 @@ export function startOss(config: RoleConfig, iceberg: IcebergHandler): Promise<R
     const store = openStore({ db, pangu, log });
     addCleanup(() => store.close());
     const clusterKey = await ensureClusterKey(nuwa);
+    if (revocations) addCleanup(keepStoringRevocations(db, revocations, log).stop);
     addCleanup(reportBuckets({ db, log }));
     const s3 = await serveS3({
       store,
       tables: { iceberg, db, pangu },
-      findKey: createFindKey(db, clusterKey),
+      findKey: createFindKey(db, clusterKey, systemClock, revocations),
       measure: measureRequests(createMetrics(OSS_METRICS)),
       ...endpoint,
       onPortTaken,

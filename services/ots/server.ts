@@ -38,7 +38,7 @@ export function startOts(
 ): Promise<RunningRole & { ots: string }> {
   const { cluster, dataDir, endpoint, onPortTaken } = config;
   return runRole(config, { service: OTS_SERVICE, log }, async ({ nuwa, kuafu, openDatabase, openPangu, addCleanup }) => {
-    const findKey = createFindKey(await openDatabase({ connectionsMax: 2 }), await ensureClusterKey(nuwa));
+    const findKey = createFindKey(await openDatabase({ connectionsMax: 2 }), await ensureClusterKey(nuwa), systemClock, config.revocations);
     const database = await openItemsDatabase(config.databaseUrl!);
     addCleanup(database.close);
     const pangu = onDemand(openPangu).get;

@@ -7,6 +7,7 @@ import type { OtsWorkPort } from '../ots/work-contract.ts';
 import type { WorkflowCounter } from '../shennong/contract.ts';
 import type { JobRunsPort } from '../shennong/jobs-contract.ts';
 import type { ProcessIdentity, SecurityConfig } from '../zhongkui/contract.ts';
+import type { RevocationList } from '../zhongkui/revocations-contract.ts';
 
 /**
  * Configuration of a role: a service that a process is started for, with `feitian run <role> [<role>…]`. The local cluster, the compose file and a
@@ -50,6 +51,8 @@ export interface RoleConfig {
   workflows?: () => Promise<WorkflowPort & RolloutPort & QueryPort & OtsWorkPort & WorkflowCounter & JobRunsPort>;
   /** Decides which calls this role accepts. @default all */
   guard?: Guard;
+  /** The revocations that the guard knows. @default none */
+  revocations?: RevocationList;
   /** The identity for this role's own calls. @default none */
   identity?: ProcessIdentity;
   /** The configuration from which `guard` and `identity` are created. Absent if the process was started without security. */

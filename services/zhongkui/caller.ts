@@ -56,6 +56,7 @@ export class GuardedCaller implements Caller {
   readonly key: string;
   readonly token: string;
   readonly from?: string;
+  readonly revocableBy: readonly string[];
   readonly grant: Grant;
   readonly #issuer: string;
   readonly #state: GuardState;
@@ -78,6 +79,7 @@ export class GuardedCaller implements Caller {
     this.key = grant.holder;
     this.token = links.at(-1)!.digest;
     if (first!.name !== grant.name) this.from = first!.name;
+    this.revocableBy = links.flatMap(({ id, holder }) => [id, holder]);
     this.grant = grant;
     this.#issuer = first!.signer;
     this.#state = sources;

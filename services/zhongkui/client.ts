@@ -1,10 +1,12 @@
 /** Zhongkui's API for other services: the identity of a process, the guard that checks callers, and token issuing and delegation. */
+
 import { createHash } from 'node:crypto';
 import { type Clock, systemClock } from '../base/clock.ts';
 import type { Logger } from '../base/log.ts';
 import type { Guard } from '../kuafu/guard-contract.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';
 import { createAudit } from './audit.ts';
+import { checkDependencies } from './core/revocation.ts';
 import { createGuard } from './guard.ts';
 import { type IssueOptions, type Issuer, issue as issueAt } from './issuer.ts';
 import { openTrust } from './keys/trust-file.ts';
@@ -12,6 +14,7 @@ import { countingAudit, reportRevocations } from './report-metrics.ts';
 import { followRevocations } from './revocations/follower.ts';
 import { revoke as revokeAt } from './revocations/revoke.ts';
 import { NO_REVOCATIONS, type RevocationView } from './revocations/view.ts';
+import type { DependencyCheck, RevocationList } from './revocations-contract.ts';
 import { type DelegateOptions, delegate as delegateAt, type IssuedToken, type KeyWithToken } from './tokens/delegate.ts';
 
 export { authorityFiles } from './certificates/authority-files.ts';
@@ -108,6 +111,7 @@ export interface OpenGuardOptions {
 }
 
 export interface OpenGuard extends Guard {
+  readonly revocations: RevocationList;
   /** Starts to follow the revocations. Resolves when they are loaded. Before that, all callers are rejected, unless `trustStale` is set. */
   follow(nuwa: Pick<NuwaClient, 'follow' | 'get'>): Promise<void>;
   close(): void;
@@ -130,6 +134,7 @@ export async function openGuard(options: OpenGuardOptions): Promise<OpenGuard> {
   if (nuwa) await follow(nuwa);
   return {
     ...guard,
+    revocations,
     follow,
     close() {
       closing.abort();
@@ -141,13 +146,17 @@ export async function openGuard(options: OpenGuardOptions): Promise<OpenGuard> {
 }
 
 /** Revocations whose source is set later. Until then, the data counts as out of date. */
-class DeferredRevocations implements RevocationView {
+class DeferredRevocations implements RevocationView, RevocationList {
   #source: RevocationView = { ...NO_REVOCATIONS, freshUntilMs: Number.NEGATIVE_INFINITY };
   #attached = 0;
 
   attach(source: RevocationView): void {
     this.#source = source;
     this.#attached++;
+  }
+
+  check(revocableBy: readonly string[]): DependencyCheck {
+    return checkDependencies(revocableBy, this.revocations);
   }
 
   get version(): number {

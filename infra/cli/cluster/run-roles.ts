@@ -75,7 +75,8 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
   try {
     for (const [index, role] of roles.entries()) {
       const onPortTaken = (): void => notifyLauncher({ kind: 'waiting' });
-      const started = await start(role, { ...configs[index]!, guard: security?.guard, identity: security?.identity, onPortTaken });
+      const { guard, identity } = security ?? {};
+      const started = await start(role, { ...configs[index]!, guard, revocations: guard?.revocations, identity, onPortTaken });
       running.push(started);
       void started.exitReason?.then((why) => beginStop('over', why));
     }

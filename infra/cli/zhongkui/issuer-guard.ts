@@ -2,8 +2,10 @@
  * Stops `feitian key revoke` from revoking the issuer's key while tokens depend on it, and lists the steps to replace the key first. Otherwise all
  * processes would refuse each other within half a minute. Also detects such lockouts for `feitian status`.
  */
+
 import { hasCode } from '../../../services/base/errors.ts';
 import { type IssuedRecord, type KeyDirectory, keyDirectory, readTrustFile, type TrustedKey } from '../../../services/zhongkui/client.ts';
+import { REPLACED } from '../../../services/zhongkui/core/revocation.ts';
 import { keyViews } from './key-view.ts';
 
 /** Why revoking the key with this fingerprint would lock others out, or undefined. A trusted key with `untilMs` is a previous issuer key. */
@@ -74,8 +76,7 @@ export async function invalidatedIdentities(
 const becauseOf = ({ of, reason }: { of: string; reason: string }): string =>
   reason.startsWith(REPLACED) ? `${of} was ${reason}` : `${of} was revoked (${reason})`;
 
-/** Prefix of the reason that `feitian key rotate` records. */
-export const REPLACED = 'replaced by ';
+export { REPLACED };
 
 export async function trustedKeys(keys: KeyDirectory): Promise<readonly TrustedKey[]> {
   return await readTrustFile(keys.trustFile).then(

@@ -4,7 +4,7 @@ import { inTransaction, type Queryable } from '../../base/database.ts';
 import { hasCode } from '../../base/errors.ts';
 import { formatCapability, isNarrower } from '../../zhongkui/client.ts';
 import { checkRights } from '../check-rights.ts';
-import { type AccessKey, AccessKeyError, type KeyPair } from '../contract.ts';
+import { type AccessKey, AccessKeyError, type KeyOwner, type KeyPair } from '../contract.ts';
 import { assertMayGive, assertMayManageKey, mayManageKey } from '../permission.ts';
 import { lockKey, toAccessKey } from '../read-key.ts';
 import { newAccessKeyId, secretOf } from '../secret.ts';
@@ -22,17 +22,25 @@ type TransactionContext = Omit<KeysContext, 'db'> & { readonly db: Queryable };
 
 const NAME = /^[\w.@-]{1,64}$/;
 
-/** Creates an access key, and returns its id and secret. Errors: InvalidName, InvalidRights, PermissionDenied. */
+/**
+ * Creates an access key, and returns its id and secret. It ends when the caller's key is revoked, or that of `owner`, whom only an administrator
+ * may name. Errors: InvalidName, InvalidRights, PermissionDenied.
+ */
 export async function createKey(
   context: TransactionContext,
-  { name, capabilities }: Pick<AccessKey, 'name' | 'capabilities'>,
+  { name, capabilities, owner }: Pick<AccessKey, 'name' | 'capabilities'> & { owner?: KeyOwner | undefined },
   caller: Caller,
 ): Promise<KeyPair> {
   if (!NAME.test(name)) throw new AccessKeyError('InvalidName', `${name} is not a key name: use 1 to 64 letters, digits and . _ @ -`);
   checkRights(capabilities, context.cluster);
   assertMayGive(caller, capabilities);
+  if (owner) assertMayGive(caller, [{ resource: `zhongkui://${context.cluster}/`, operations: ['admin'] }]);
   const id = newAccessKeyId();
-  await context.db.insert(accessKeys).values({ id, name, capabilities });
+  const origin = caller.revocableBy && {
+    owner: owner?.name ?? caller.from ?? caller.name,
+    revocableBy: [...caller.revocableBy, ...(owner ? [owner.key] : [])],
+  };
+  await context.db.insert(accessKeys).values({ id, name, capabilities, ...origin });
   context.log.info({ accessKeyId: id, name, by: caller.name }, 'access_key.created');
   return { accessKeyId: id, secretAccessKey: secretOf(id, context.clusterKey) };
 }

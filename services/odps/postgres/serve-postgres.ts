@@ -2,11 +2,12 @@ import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { createServer, type Socket } from 'node:net';
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
+import { KeyWatch } from '../../access-keys/client.ts';
 import { listenAt } from '../../base/listen-at.ts';
 import type { Logger } from '../../base/log.ts';
 import type { RoleConfig } from '../../roles/config-contract.ts';
 import type { MeasureQuery } from '../measure-queries.ts';
-import type { SqlEngine } from '../session-contract.ts';
+import type { SqlEngine, SqlSession } from '../session-contract.ts';
 import { authenticate, type FindUser } from './authenticate.ts';
 import { Connection } from './connection.ts';
 import { Inbox } from './inbox.ts';
@@ -20,6 +21,8 @@ const STARTUP_BYTES_MAX = 10_000;
 const STARTUP_MS_MAX = 60_000;
 /** Grace period for running statements at shutdown. The process has 10 s to stop all its roles. */
 const STOP_MS_MAX = 8_000;
+/** How long a client whose access has ended may take to read the reason. */
+const LAST_MESSAGE_MS_MAX = 1_000;
 const CANCEL_KEY_BYTES = 8;
 
 /** The base type, the role's `endpoint`, supplies the listen address and the TLS files. */
@@ -51,8 +54,9 @@ export async function servePostgres(options: PostgresServerOptions): Promise<Pos
   const secure = tls && createSecureContext({ cert: await readFile(tls.certificateFile), key: await readFile(tls.keyFile) });
   const clients = new Set<Client>();
   const byKey = new Map<string, Connection>();
+  const keys = new KeyWatch(options.findUser);
   const server = createServer({ noDelay: true, keepAlive: true }, (socket) => {
-    const client = new Client(socket, { ...options, secure, byKey, isFull: clients.size >= connectionsMax });
+    const client = new Client(socket, { ...options, secure, byKey, keys, isFull: clients.size >= connectionsMax });
     clients.add(client);
     client
       .serve()
@@ -80,6 +84,7 @@ export async function servePostgres(options: PostgresServerOptions): Promise<Pos
 interface ClientOptions extends PostgresServerOptions {
   readonly secure: SecureContext | undefined;
   readonly byKey: Map<string, Connection>;
+  readonly keys: KeyWatch;
   readonly isFull: boolean;
 }
 
@@ -90,6 +95,8 @@ class Client {
   #inbox: Inbox;
   #outbox: Outbox;
   #connection: Connection | undefined;
+  #session: SqlSession | undefined;
+  #stopWatching: (() => void) | undefined;
 
   constructor(socket: Socket, options: ClientOptions) {
     this.#options = options;
@@ -115,6 +122,7 @@ class Client {
       if (!(error instanceof PostgresError)) throw error;
     } finally {
       clearTimeout(deadline);
+      this.#stopWatching?.();
       this.#socket.end();
       await this.#connection?.close();
     }
@@ -165,13 +173,15 @@ class Client {
     const user = await authenticate(name, findUser, this.#inbox, this.#outbox);
     if (!user) return undefined;
 
-    const connection = await Connection.open(engine, user, parameters, {
+    const open: SqlEngine['open'] = async (...given) => (this.#session = await engine.open(...given));
+    const connection = await Connection.open({ ...engine, open }, user, parameters, {
       inbox: this.#inbox,
       outbox: this.#outbox,
       measure,
       messageBytesMax,
     });
     this.#connection = connection;
+    this.#stopWatching = this.#options.keys.add(name, user, (reason) => this.#endAccess(reason));
     const key = randomBytes(CANCEL_KEY_BYTES);
     byKey.set(key.toString('hex'), connection);
     this.#socket.once('close', () => {
@@ -180,6 +190,18 @@ class Client {
     });
     writeCancelKey(this.#outbox, key);
     return connection;
+  }
+
+  #endAccess(reason: string): void {
+    const error = new PostgresError('invalidAuthorization', `terminating connection because ${reason}`);
+    this.#connection!.stop();
+    this.#connection!.cancel(error);
+    // A closed session refuses the statements and commits that the client has already sent.
+    this.#session!.close().catch((error) => this.#options.log.warn({ error }, 'postgres.connection-failed'));
+    writeError(this.#outbox, error, 'FATAL');
+    void this.#outbox.flush();
+    this.#socket.end();
+    setTimeout(() => this.destroy(), LAST_MESSAGE_MS_MAX).unref();
   }
 
   #closeForShutdown(): void {

@@ -13,7 +13,7 @@ import { authorize, authorizeCreation } from './authorize.ts';
 import { type Call, findCall } from './calls.ts';
 import { NO_QUERY, parseIncoming } from './incoming.ts';
 import { bodyOf } from './payload.ts';
-import type { Incoming, S3Request } from './request.ts';
+import type { Incoming, RequestObserver, S3Request } from './request.ts';
 
 export interface RequestContext {
   readonly store: ObjectStore;
@@ -27,25 +27,26 @@ export interface RequestContext {
 }
 
 /**
- * Authenticates, authorizes and runs one S3 request. `onCall` gets the action once it is known. Client errors reject with an S3Error. A `call` is the
+ * Authenticates, authorizes and runs one S3 request. Client errors reject with an S3Error. A `call` is the
  * S3 operation that the request names; its `of` says whether it works on the service, a bucket or an object.
  */
 export async function answerRequest(
   context: RequestContext,
   message: IncomingMessage,
   id: string,
-  onCall: (action: string) => void,
+  observer: RequestObserver,
 ): Promise<S3Response> {
   const incoming = parseIncoming(message, id, context.domains);
   if (incoming.method === 'OPTIONS') return { headers: answerPreflight(incoming, await findBucket(context.store, incoming.bucket)) };
-  if (incoming.isForWebsite) return serveWebsite(context, incoming, onCall);
+  if (incoming.isForWebsite) return serveWebsite(context, incoming, observer);
   const { tables } = context;
-  if (tables && incoming.bucket === tables.iceberg.bucket) return answerTables({ ...context, ...tables }, incoming, onCall);
+  if (tables && incoming.bucket === tables.iceberg.bucket) return answerTables({ ...context, ...tables }, incoming, observer);
   const call = findCall(incoming);
-  onCall(call.action ?? 's3:DeleteObject');
+  observer.onCall(call.action ?? 's3:DeleteObject');
 
   const request = await authenticate(incoming, { findKey: context.findKey, region: context.region, nowMs: Date.now() });
-  if (!request.caller) checkAnonymousCall({ ...incoming, isCopy: incoming.headers['x-amz-copy-source'] !== undefined });
+  if (request.caller) observer.onSigner(request.caller);
+  else checkAnonymousCall({ ...incoming, isCopy: incoming.headers['x-amz-copy-source'] !== undefined });
   const callContext = callContextOf(context, request);
   if (call.of === 'service' && request.caller) {
     if (call.action === 's3:CreateBucket') authorizeCreation(request, context.cluster, incoming.bucket!);
@@ -79,8 +80,8 @@ function callContextOf({ store, region, cluster, findKey }: RequestContext, requ
   };
 }
 
-async function serveWebsite(context: RequestContext, incoming: Incoming, onCall: (action: string) => void): Promise<S3Response> {
-  onCall('s3:GetObject');
+async function serveWebsite(context: RequestContext, incoming: Incoming, observer: RequestObserver): Promise<S3Response> {
+  observer.onCall('s3:GetObject');
   const bucket = await findBucket(context.store, incoming.bucket);
   const request = { ...incoming, query: NO_QUERY, body: await bodyOf(incoming) };
   const website = bucket?.settings.website as Website | undefined;

@@ -11,7 +11,7 @@ import type { RequestContext } from './answer-request.ts';
 import { authenticate } from './authenticate.ts';
 import { findCall } from './calls.ts';
 import { bodyOf } from './payload.ts';
-import type { Incoming } from './request.ts';
+import type { Incoming, RequestObserver } from './request.ts';
 import { schemeOf } from './scheme.ts';
 
 /** The Iceberg handler, and the stores that hold the tables: Postgres (metadata) and Pangu (files). */
@@ -25,10 +25,10 @@ type Context = Pick<RequestContext, 'findKey' | 'region' | 'cluster'> & Tables;
 const FORM_BYTES_MAX = 64 * 1024;
 const BUCKET: Omit<Bucket, 'name'> = { createdAtMs: 0, owner: '', versioning: 'off', bytesMax: null, objectsMax: null, settings: {} };
 
-export function answerTables(context: Context, incoming: Incoming, onCall: (action: string) => void): Promise<S3Response> {
+export function answerTables(context: Context, incoming: Incoming, observer: RequestObserver): Promise<S3Response> {
   const isForCatalogue = incoming.key?.startsWith('v1/') ?? false;
-  onCall(isForCatalogue ? 'iceberg:Catalogue' : 's3:GetObject');
-  return isForCatalogue ? serveCatalogue(context, incoming) : readObject(context, incoming);
+  observer.onCall(isForCatalogue ? 'iceberg:Catalogue' : 's3:GetObject');
+  return isForCatalogue ? serveCatalogue(context, incoming) : readObject(context, incoming, observer);
 }
 
 async function serveCatalogue(context: Context, incoming: Incoming): Promise<S3Response> {
@@ -48,10 +48,11 @@ async function serveCatalogue(context: Context, incoming: Incoming): Promise<S3R
   return { status, headers: { 'content-type': 'application/json', 'cache-control': 'no-store' }, body: JSON.stringify(body) };
 }
 
-async function readObject(context: Context, incoming: Incoming): Promise<S3Response> {
+async function readObject(context: Context, incoming: Incoming, observer: RequestObserver): Promise<S3Response> {
   const { run } = findCall(incoming);
   const request = await authenticate(incoming, { ...context, nowMs: Date.now() });
   const { caller, key } = request;
+  if (caller) observer.onSigner(caller);
   if (key === undefined || (run !== getObject && run !== headObject))
     throw new S3Error(
       'AccessDenied',

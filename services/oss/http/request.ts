@@ -39,3 +39,9 @@ export interface S3Request extends Incoming {
   readonly caller?: KeyHolder;
   readonly body: Body;
 }
+
+/** Is told what becomes known about a request while it is answered. */
+export interface RequestObserver {
+  onCall(action: string): void;
+  onSigner(caller: KeyHolder): void;
+}

@@ -1,11 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { KeyWatch } from '../../access-keys/client.ts';
 import type { Logger } from '../../base/log.ts';
 import type { measureRequests } from '../../base/measure-requests.ts';
 import { type EndpointOptions, serveEndpoint } from '../../base/serve-endpoint.ts';
 import { S3Error } from '../error.ts';
 import { answerRequest, type RequestContext } from './answer-request.ts';
+import type { RequestObserver } from './request.ts';
 import { errorResponse, errorXml, sendResponse } from './send-response.ts';
 
 export interface ServeOptions extends EndpointOptions, RequestContext {
@@ -19,8 +21,9 @@ const HEADER_BYTES_MAX = 8 * 1024;
 /** Serves the S3 protocol. The returned `endpoint` is the URL for clients. */
 export async function serveS3(options: ServeOptions): Promise<{ endpoint: string; stop(): Promise<void> }> {
   const nextId = requestIds();
+  const keys = new KeyWatch(options.findKey);
   const endpoint = await serveEndpoint({ ...options, headerBytesMax: HEADER_BYTES_MAX }, (server) => {
-    server.on('request', (message, response) => void answer(options, nextId(), message, response));
+    server.on('request', (message, response) => void answer(options, keys, nextId(), message, response));
     server.on('checkContinue', (message: IncomingMessage, response: ServerResponse) => {
       continueWhenRead(message, response);
       server.emit('request', message, response);
@@ -31,12 +34,22 @@ export async function serveS3(options: ServeOptions): Promise<{ endpoint: string
   return { endpoint: endpoint.url, stop: endpoint.stop };
 }
 
-async function answer(options: ServeOptions, id: string, message: IncomingMessage, response: ServerResponse): Promise<void> {
+async function answer(
+  options: ServeOptions,
+  keys: KeyWatch,
+  id: string,
+  message: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
   const request = { id, method: message.method!, path: message.url! };
   const measured = options.measure?.(message, response) ?? {};
-  const onCall = (action: string): void => void (measured.action = action);
+  let stopWatching: (() => void) | undefined;
+  const observer: RequestObserver = {
+    onCall: (action) => void (measured.action = action),
+    onSigner: (caller) => void (stopWatching = keys.add(caller.accessKeyId, caller, () => response.destroy())),
+  };
   try {
-    const reply = await answerRequest(options, message, id, onCall).catch((error) =>
+    const reply = await answerRequest(options, message, id, observer).catch((error) =>
       errorResponse(toS3Error(error, request, options.log), request),
     );
     const awaitsContinue = message.headers.expect !== undefined && !message.readableDidRead && !message.complete;
@@ -46,6 +59,8 @@ async function answer(options: ServeOptions, id: string, message: IncomingMessag
   } catch (error) {
     if (!response.destroyed) options.log.warn({ ...request, error }, 'oss.answer.broken');
     response.destroy();
+  } finally {
+    stopWatching?.();
   }
 }
 

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import pg from 'pg';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
@@ -6,14 +7,16 @@ import { type PostgresServer, servePostgres } from '../../../../services/odps/po
 import { TABLES_DIRECTORY } from '../../../../services/odps/store/store-files.ts';
 import { eventually } from '../../../helpers/eventually.ts';
 import { type EngineUnderTest, ROOT, startEngine } from '../engine/engine-under-test.ts';
+import { LONG_QUERY } from './open-server.ts';
 
 const USER = { ...ROOT, name: 'ann', secret: 'secret' };
 let odps: EngineUnderTest;
 let server: PostgresServer;
+const revoked = new Set<string>();
 beforeAll(async () => {
   odps = await startEngine();
   const capabilities = [...ROOT.capabilities, { resource: 'pangu://test/out', operations: ['write' as const] }];
-  const findUser = async () => ({ ...USER, capabilities });
+  const findUser = async (name: string) => (revoked.has(name) ? undefined : { ...USER, capabilities });
   server = await servePostgres({ engine: odps.engine, findUser, measure: (prepare) => prepare(), log: silentLogger });
 });
 afterAll(async () => {
@@ -314,4 +317,17 @@ test('definitions, rows and savepoints in a seeded order end as in Postgres', as
     await both(pick('commit', 'commit', 'commit', 'rollback'));
     for (const table of ['t', 'u', 'w']) await both(`select * from ${table} x order by x`, b);
   }
+});
+
+test("a revoked user's sessions end, idle or busy, and commit nothing", async () => {
+  const url = `postgres://left:secret@${server.address}/feitian`;
+  const [idle, busy] = [await connect(url), await connect(url)];
+  await idle('begin; insert into u values (1)');
+  await busy('begin; insert into t values (3)');
+  const [told, running] = [once(idle.client, 'error'), busy(`${LONG_QUERY}; commit`)];
+  revoked.add('left');
+  expect(await told).toMatchObject([{ code: '28000', message: expect.stringContaining('revoked') }]);
+  expect(await running).toBe('28000');
+  await eventually(() => expect(server.clients.connected).toBe(2));
+  expect(await a('select n from t union all select n from u order by n')).toEqual([1, 2]);
 });
