@@ -45,6 +45,7 @@ const GROUPS: Record<string, Record<string, TopLevelCommand>> = {
     events: { summary: 'list alerts and failed jobs; set up notifications', load: () => import('./shennong/events.ts') },
     work: { summary: 'watch, pause or cancel long-running work', load: () => import('./cluster/work.ts') },
     key: { summary: 'manage keys and access rights', load: () => import('./zhongkui/key.ts') },
+    audit: { summary: 'who did what, and what was refused', load: () => import('./audit/audit.ts') },
     dashboards: { summary: 'export Grafana dashboards and alert rules', load: () => import('./shennong/dashboards.ts') },
     run: { summary: 'run roles of a multi-host cluster in the foreground', load: () => import('./cluster/run.ts') },
     'cluster-file': { summary: 'write the cluster.json of a multi-host cluster', load: () => import('./cluster/cluster-file.ts') },

@@ -1,6 +1,11 @@
+import { openAuditWriter } from '../../services/audit/client.ts';
+import { type AuditLog, auditService } from '../../services/audit/contract.ts';
 import type { Logger } from '../../services/base/log.ts';
-import { connectNuwa } from '../../services/nuwa/client.ts';
+import { createKuafuClient } from '../../services/kuafu/client.ts';
+import type { KuafuClient } from '../../services/kuafu/contract.ts';
+import { connectNuwa, nuwaResolver } from '../../services/nuwa/client.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
+import { SHENNONG_SERVICE } from '../../services/shennong/contract.ts';
 import { delegate, type OpenGuard, openGuard, openIdentity, reportToken } from '../../services/zhongkui/client.ts';
 import type { ProcessIdentity, SecurityConfig } from '../../services/zhongkui/contract.ts';
 
@@ -8,6 +13,7 @@ import type { ProcessIdentity, SecurityConfig } from '../../services/zhongkui/co
 export interface ProcessSecurity {
   identity: ProcessIdentity;
   guard: OpenGuard;
+  audit: AuditLog;
   /** Absent if this process starts before Nuwa. */
   nuwa?: NuwaClient;
   /** Connects to the Nuwa servers at these addresses and follows revocations, for a process that starts before Nuwa. */
@@ -25,6 +31,8 @@ export interface ProcessSecurityOptions {
   /** Set for processes that must serve before Nuwa can tell them about revocations: Nuwa's servers, and the authority that certifies them. */
   startsFirst: boolean;
   creator: string;
+  /** Keeps the audit records that are not sent yet. */
+  dataDir: string;
   log: Logger;
 }
 
@@ -33,8 +41,18 @@ export async function openSecurity(options: ProcessSecurityOptions): Promise<Pro
   const { cluster, security, startsFirst, creator, log } = options;
   const identity = await openIdentity(security.identityFile, { log });
   const stopReporting = reportToken(identity);
-  const guard = await openGuard({ cluster, trustFile: security.trustFile, trustStale: startsFirst, log });
   let nuwa: NuwaClient | undefined;
+  let kuafu: KuafuClient | undefined;
+  const audit = openAuditWriter({
+    directory: options.dataDir,
+    log,
+    async send(records, signal) {
+      if (!nuwa) throw new Error('this process is not connected to Nuwa');
+      kuafu ??= createKuafuClient({ resolver: nuwaResolver(nuwa, { cluster }), identity });
+      await kuafu.service(auditService, `nuwa://${cluster}/${SHENNONG_SERVICE}/`).append({ records }, { signal });
+    },
+  });
+  const guard = await openGuard({ cluster, trustFile: security.trustFile, trustStale: startsFirst, auditLog: audit, log });
   const followAt = async (addresses: readonly string[]): Promise<NuwaClient> => {
     nuwa ??= await connectNuwa({ addresses, cluster, creator, identity, log });
     await guard.follow(nuwa);
@@ -42,8 +60,10 @@ export async function openSecurity(options: ProcessSecurityOptions): Promise<Pro
   };
   if (!startsFirst) await followAt(options.nuwa);
   const leave = async (): Promise<void> => {
+    await audit.close();
     const session = nuwa;
     nuwa = undefined;
+    await kuafu?.close();
     await session?.close();
   };
   const own: ProcessIdentity = {
@@ -59,6 +79,7 @@ export async function openSecurity(options: ProcessSecurityOptions): Promise<Pro
   return {
     identity: own,
     guard,
+    audit,
     ...(nuwa ? { nuwa } : {}),
     followAt,
     leave,

@@ -1,4 +1,6 @@
 /** Access key functions for the services that external clients connect to. */
+
+export { accessKeyActor, namesOfKeys } from './audit.ts';
 export { checkSignature, checkSignedText } from './check-signature.ts';
 export { type Chunking, type ChunkSigning, readChunks } from './chunked-payload.ts';
 export { ensureClusterKey } from './cluster-key.ts';

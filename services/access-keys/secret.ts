@@ -5,6 +5,8 @@ const ID_CHARACTERS = 20;
 const SECRET_CHARACTERS = 40;
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
 
+export const isAccessKeyId = (text: string): boolean => text.length === ID_CHARACTERS && /^FT[A-Z2-7]+$/.test(text);
+
 /** A random id of 90 bits. */
 export function newAccessKeyId(): string {
   let id = 'FT';

@@ -189,6 +189,8 @@ export interface CallContext {
   readonly trace?: string;
   /** The caller. `NOBODY` (guard-contract.ts) if the server has no guard, or if the method is open and the call has no identity. */
   readonly caller: Caller;
+  /** The caller's address, for the audit log. */
+  readonly peer?: string;
 }
 
 /** A message of a stream with its attachment, which is empty if there is none. */

@@ -29,14 +29,14 @@ export interface Identity {
   present(challenge: Challenge): Credentials;
 }
 
-/** The server's side of authentication: verifies credentials and audits calls. */
+/** The server's side of authentication: verifies credentials and audits calls. `peer` is the address of the client, if it has one. */
 export interface Guard {
   /** Throws FeitianError for refused credentials (forged, expired, revoked, wrong holder), with `details.undecided` if the guard can't tell now. */
-  admit(credentials: Credentials, challenge: Challenge): Promise<Caller> | Caller;
+  admit(credentials: Credentials, challenge: Challenge, peer?: string): Promise<Caller> | Caller;
   /** Called for each refusal, for the audit log; `caller` is NOBODY if none was authenticated. */
-  refused(caller: Caller, method: string, operation: string, resource: string, reason: string): void;
+  refused(caller: Caller, method: string, operation: string, resource: string, reason: string, peer?: string): void;
   /** Called for each allowed call, for the audit log, so it must be fast. */
-  allowed(caller: Caller, method: string, operation: string, resource: string): void;
+  allowed(caller: Caller, method: string, operation: string, resource: string, peer?: string): void;
 }
 
 export interface Caller {
@@ -51,6 +51,7 @@ export interface Caller {
   readonly token: string;
   /** The name of the identity that delegated the rights, if it differs. It is for the audit log. */
   readonly from?: string;
+  readonly isDelegated?: boolean;
   /** The token ids and keys of the caller's delegation chain. The issuer's key is left out, because it is revoked after a routine rotation. */
   readonly revocableBy?: readonly string[];
   /** Why the operation is not allowed now, or undefined if it is. Runs for each call, so it answers from memory, even about expiry and revocation. */

@@ -1,3 +1,4 @@
+import { implementCommandAudit } from '../audit/client.ts';
 import { systemClock } from '../base/clock.ts';
 import { createLogger, type Logger } from '../base/log.ts';
 import { systemRandom } from '../base/random.ts';
@@ -50,7 +51,7 @@ export interface NuwaOptions {
  * `consent`. Watchers are woken when the server has long had no leader. The process ends if the group refuses this server.
  */
 export async function startNuwa(
-  config: Pick<RoleConfig, 'cluster' | 'dataDir' | 'listen' | 'nuwaServer' | 'guard' | 'identity'>,
+  config: Pick<RoleConfig, 'cluster' | 'dataDir' | 'listen' | 'nuwaServer' | 'guard' | 'audit' | 'identity'>,
   options: NuwaOptions = {},
 ): Promise<RunningRole & { address: string; group: Group }> {
   const { cluster, dataDir, listen, nuwaServer, guard = 'none', identity } = config;
@@ -93,6 +94,7 @@ export async function startNuwa(
     consent: () => storage.birth.becomeVoter(),
   };
   const implementations = [implement(nuwaService, createNuwaHandlers(nuwa)), implement(nuwaPeerService, peerHandlers(receiver))];
+  if (config.audit) implementations.push(implementCommandAudit(config.audit));
   const server = await serve({ address: listen, implementations, guard, cluster, limits: LIMITS, log }).catch(async (error: unknown) => {
     await storage.close();
     throw error;

@@ -1,4 +1,5 @@
 import { isAllowed } from '../access-keys/client.ts';
+import { type AuditLog, callerActor } from '../audit/contract.ts';
 import type { CallContext, ServiceHandlers } from '../kuafu/contract.ts';
 import { type odpsService, SqlError } from './contract.ts';
 import type { MeasureQuery } from './measure-queries.ts';
@@ -8,11 +9,12 @@ import type { QueryPlanner, SqlEngine, SqlUser } from './session-contract.ts';
 export const queryHandlers = (
   engine: SqlEngine & QueryPlanner,
   measure: MeasureQuery,
+  audit?: AuditLog,
 ): Omit<ServiceHandlers<typeof odpsService>, 'lend'> => ({
-  async query({ sql, quotaGroup }, { caller, signal, send }) {
+  async query({ sql, quotaGroup }, { caller, peer, signal, send }) {
     const { toJsonValue } = await import('./json-value.ts'); // imported lazily, because it loads DuckDB
     const session = await engine.open(
-      { ...userOf(caller), quotaGroup: () => quotaGroup },
+      { ...userOf(caller), quotaGroup: () => quotaGroup, record: (access) => audit?.record('sql', callerActor(caller, peer), access) },
       (stages) => void send({ rows: [], stages }).catch(() => {}),
     ); // sending fails if the caller has disconnected
     try {

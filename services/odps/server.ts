@@ -43,7 +43,7 @@ export function startOdps(
   config: RoleConfig,
   log: Logger = createLogger({ role: ODPS_SERVICE }),
 ): Promise<RunningRole & { address: string; sql: string }> {
-  const { cluster, dataDir, sharedDirectories = [] } = config;
+  const { cluster, dataDir, audit, sharedDirectories = [] } = config;
   const { memoryMiB, inputMiB } = config.settings as OdpsSettings;
   return runRole(config, { service: ODPS_SERVICE, log }, async ({ nuwa, kuafu, openDatabase, openPangu, addCleanup }) => {
     const [db, pangu] = [await openDatabase(), await openPangu()];
@@ -89,11 +89,11 @@ export function startOdps(
     });
     addCleanup(() => engine.close());
     const findUser = createFindKey(db, await ensureClusterKey(nuwa), systemClock, config.revocations);
-    const postgres = await servePostgres({ ...config.endpoint, onPortTaken: config.onPortTaken, engine, findUser, measure, log });
+    const postgres = await servePostgres({ ...config.endpoint, onPortTaken: config.onPortTaken, engine, findUser, measure, audit, log });
     addCleanup(() => postgres.stop());
     addCleanup(reportUse(metrics, { postgres, engine, memoryMiB, spillMiB }));
     return {
-      implementations: [implement(odpsService, { ...queryHandlers(engine, measure), lend: lendFiles(pangu, cluster) })],
+      implementations: [implement(odpsService, { ...queryHandlers(engine, measure, audit), lend: lendFiles(pangu, cluster) })],
       begin: () => ({ sql: postgres.address }),
     };
   });

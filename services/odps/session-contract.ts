@@ -1,5 +1,7 @@
 /** The interface between a client frontend, such as the Postgres protocol, and the query engine. */
+
 import type { DuckDBType, DuckDBValue } from '@duckdb/node-api';
+import type { RecordAccess } from '../audit/contract.ts';
 import type { Capability } from '../zhongkui/contract.ts';
 import type { StageProgress } from './contract.ts';
 import type { PlannedQuery, PlanRequest } from './query-contract.ts';
@@ -13,6 +15,8 @@ export interface SqlUser {
   quotaGroup?(): string;
   /** Whether the next statement must be refused if it writes. @default false */
   isReadOnly?(): boolean;
+  /** Writes to the audit log. */
+  readonly record?: RecordAccess | undefined;
 }
 
 export interface ResultColumn {

@@ -23,7 +23,7 @@ import { ossWorkService } from './work-contract.ts';
 /** Starts the role `oss`. All state is in Postgres, Pangu and Nuwa, so any number of processes can run. `clusterKey` derives access keys' secrets. */
 export function startOss(config: RoleConfig, iceberg: IcebergHandler): Promise<RunningRole> {
   const log = createLogger({ role: OSS_SERVICE });
-  const { cluster, endpoint, onPortTaken, revocations } = config;
+  const { cluster, endpoint, onPortTaken, revocations, audit } = config;
   const { region = 'local', domains = ['localhost'] } = (config.settings ?? {}) as Partial<OssSettings>;
   return runRole(config, { service: OSS_SERVICE, log }, async ({ nuwa, openDatabase, openPangu, addCleanup }) => {
     const db = await openDatabase();
@@ -41,6 +41,7 @@ export function startOss(config: RoleConfig, iceberg: IcebergHandler): Promise<R
       ...endpoint,
       onPortTaken,
       domains,
+      audit,
       region,
       cluster,
       log,
@@ -48,7 +49,7 @@ export function startOss(config: RoleConfig, iceberg: IcebergHandler): Promise<R
     addCleanup(() => s3.stop());
     return {
       implementations: [
-        implement(ossService, adminHandlers({ cluster, db, store, clusterKey, log })),
+        implement(ossService, adminHandlers({ cluster, db, store, clusterKey, log }, audit)),
         implement(ossFilesService, filesHandlers({ store })),
         implement(ossWorkService, workHandlers({ store, log, nowMs: Date.now, ...credentialsFor(clusterKey) })),
       ],

@@ -1,4 +1,5 @@
 import { isAllowed } from '../access-keys/client.ts';
+import { type AuditLog, callerActor } from '../audit/contract.ts';
 import type { CallContext, ServiceHandlers } from '../kuafu/contract.ts';
 import type { otsService } from './contract.ts';
 import type { Frontend } from './frontend.ts';
@@ -7,11 +8,15 @@ import { answerCall } from './ops/calls.ts';
 import { listLimits, setLimit } from './ops/limits.ts';
 
 /** Handlers for the OTS calls that arrive through Kuafu instead of HTTP, authenticated by a token. `frontend` is this server's state. */
-export function otsHandlers(frontend: Frontend): ServiceHandlers<typeof otsService> {
-  const callOf = (action: string, { caller }: CallContext): Call => ({
+export function otsHandlers(frontend: Frontend, audit?: AuditLog): ServiceHandlers<typeof otsService> {
+  const callOf = (action: string, { caller, peer }: CallContext): Call => ({
     ...frontend,
     action,
-    caller: { name: caller.name, may: (operation, resource) => isAllowed(caller, operation, resource) },
+    caller: {
+      name: caller.name,
+      may: (operation, resource) => isAllowed(caller, operation, resource),
+      record: (access) => audit?.record('ots', callerActor(caller, peer), access),
+    },
   });
   return {
     call: async ({ action, request }, context) => ({ answer: await answerCall(callOf(action, context), request) }),

@@ -36,7 +36,7 @@ export function startOts(
   host: OtsHost,
   log: Logger = createLogger({ role: OTS_SERVICE }),
 ): Promise<RunningRole & { ots: string }> {
-  const { cluster, dataDir, endpoint, onPortTaken } = config;
+  const { cluster, dataDir, endpoint, onPortTaken, audit } = config;
   return runRole(config, { service: OTS_SERVICE, log }, async ({ nuwa, kuafu, openDatabase, openPangu, addCleanup }) => {
     const findKey = createFindKey(await openDatabase({ connectionsMax: 2 }), await ensureClusterKey(nuwa), systemClock, config.revocations);
     const database = await openItemsDatabase(config.databaseUrl!);
@@ -93,12 +93,12 @@ export function startOts(
       startLoop({ ...loopOptions, name: 'ots.sweep', round: sweepAll }),
     );
     addCleanup(() => Promise.all(loops.map((loop) => loop.stop())));
-    const served = await serveTables({ ...endpoint, onPortTaken, frontend, findKey, measure: metrics.measure });
+    const served = await serveTables({ ...endpoint, onPortTaken, frontend, findKey, audit, measure: metrics.measure });
     addCleanup(() => served.stop());
     log.info({ endpoint: served.url }, 'ots.listening');
     return {
       implementations: [
-        implement(otsService, otsHandlers(frontend)),
+        implement(otsService, otsHandlers(frontend, audit)),
         implement(otsWorkService, workHandlers(frontend)),
         implement(otsRowsService, rowsHandlers(frontend)),
         implement(otsLocationService, locationHandlers(locationServices, location)),

@@ -1,3 +1,4 @@
+import type { AuditLog } from '../audit/contract.ts';
 import type { EndpointAddress } from '../base/serve-endpoint.ts';
 import type { RolloutPort } from '../dayu/contract.ts';
 import type { WorkflowPort } from '../fuxi/contract.ts';
@@ -51,6 +52,8 @@ export interface RoleConfig {
   workflows?: () => Promise<WorkflowPort & RolloutPort & QueryPort & OtsWorkPort & WorkflowCounter & JobRunsPort>;
   /** Decides which calls this role accepts. @default all */
   guard?: Guard;
+  /** Where the role records what its clients do. The guard records RPCs by itself. @default none */
+  audit?: AuditLog;
   /** The revocations that the guard knows. @default none */
   revocations?: RevocationList;
   /** The identity for this role's own calls. @default none */

@@ -29,6 +29,8 @@ export interface ShennongPorts {
   workflows: WorkflowCounter & JobRunsPort;
   /** Starts the lineage service, which this role hosts. */
   lineage?(role: RoleResources, log: Logger): Promise<Implementation>;
+  /** Starts the store of the audit log, which this role hosts. */
+  audit?(role: RoleResources, log: Logger): Promise<Implementation>;
   /** Extra scrape targets that are not processes of Feitian: `<role>=<host>:<port>`, separated by commas. @default none */
   scrape?: string | undefined;
   /** Address of Prometheus, which is asked whether alerts have ended. Without it, their records end only when Alertmanager reports that. */
@@ -90,6 +92,7 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
           firing: async () => ({ events: await store.firing() }),
           ...jobs.handlers,
         }),
+        ...(ports.audit ? [await ports.audit(role, log)] : []),
         ...(ports.lineage ? [await ports.lineage(role, log)] : []),
       ],
       registration: { attributes: { http: `http://${http.address}` } },

@@ -1,6 +1,6 @@
 /**
- * The audit log records who called, with which key, which operation, and whether it was allowed or why not. It never contains tokens, proofs or keys,
- * only fingerprints.
+ * Writes the guard's decisions to the process's own log, which can be read while the cluster's audit log (services/audit) is down. The lines never
+ * contain tokens, proofs or keys, only fingerprints.
  *
  * Its growth is bounded. A refusal is written at once, and its repeats are counted ("and 312 more"). Allowed calls are written only at the log level
  * `debug`, because even an idle cluster's processes call each other all the time. They are counted by caller, method, operation and the prefix of the

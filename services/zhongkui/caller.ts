@@ -5,6 +5,7 @@
  * The cached validity holds until a known time (the token's expiry, a future revocation, or the maximum age of the revocation data), or until the
  * version of the revocations or trusted keys changes. So each call only compares two numbers and the time, and needs no timers.
  */
+import { processResource } from '../audit/contract.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Caller } from '../kuafu/guard-contract.ts';
 import type { Grant } from './contract.ts';
@@ -18,6 +19,7 @@ import { type Allowance, allowancesForUnnamed, type Limiter, type LimitRefusal }
 import type { RevocationView } from './revocations/view.ts';
 
 export interface VerifiedToken {
+  readonly cluster: string;
   readonly grant: Grant;
   /** All links, from the issuer's to the last one. */
   readonly links: readonly ChainLink[];
@@ -56,6 +58,9 @@ export class GuardedCaller implements Caller {
   readonly key: string;
   readonly token: string;
   readonly from?: string;
+  readonly isDelegated: boolean;
+  /** Whether this is a process of the cluster, or a program to which one has delegated rights. */
+  readonly isInternal: boolean;
   readonly revocableBy: readonly string[];
   readonly grant: Grant;
   readonly #issuer: string;
@@ -73,13 +78,16 @@ export class GuardedCaller implements Caller {
   /** The limits for calls that name no resource, by scheme (such as `pangu`). A server has few schemes, so the map stays small. */
   readonly #schemeLimits = new Map<string, readonly (readonly Allowance[])[]>();
 
-  constructor({ grant, links }: VerifiedToken, sources: GuardState) {
+  constructor({ cluster, grant, links }: VerifiedToken, sources: GuardState) {
     const [first] = links;
     this.name = grant.name;
     this.key = grant.holder;
     this.token = links.at(-1)!.digest;
     if (first!.name !== grant.name) this.from = first!.name;
     this.revocableBy = links.flatMap(({ id, holder }) => [id, holder]);
+    this.isDelegated = links.length > 1;
+    this.isInternal =
+      first!.name.startsWith('service/') && coveringCapability(first!.capabilities, 'read', processResource(cluster)) !== undefined;
     this.grant = grant;
     this.#issuer = first!.signer;
     this.#state = sources;

@@ -1,6 +1,7 @@
 /** Zhongkui's API for other services: the identity of a process, the guard that checks callers, and token issuing and delegation. */
 
 import { createHash } from 'node:crypto';
+import type { AuditLog } from '../audit/contract.ts';
 import { type Clock, systemClock } from '../base/clock.ts';
 import type { Logger } from '../base/log.ts';
 import type { Guard } from '../kuafu/guard-contract.ts';
@@ -106,6 +107,7 @@ export interface OpenGuardOptions {
   nuwa?: Pick<NuwaClient, 'follow' | 'get'>;
   /** Accept a revocation list of any age. Only for Nuwa's own servers, which are the source of that list. @default false */
   trustStale?: boolean;
+  auditLog?: AuditLog;
   log: Logger;
   clock?: Clock;
 }
@@ -119,12 +121,12 @@ export interface OpenGuard extends Guard {
 
 /** Creates a guard with its data sources: trusted keys from a file, revocations from Nuwa, and the audit log. */
 export async function openGuard(options: OpenGuardOptions): Promise<OpenGuard> {
-  const { cluster, trustFile, nuwa, trustStale = false, log, clock = systemClock } = options;
+  const { cluster, trustFile, nuwa, trustStale = false, auditLog, log, clock = systemClock } = options;
   const closing = new AbortController();
   const trust = await openTrust(trustFile, { log });
   const audit = createAudit({ log: log.child({ log: 'audit' }), clock });
   const revocations = new DeferredRevocations();
-  const guard = createGuard({ cluster, trust, clock, revocations, audit: countingAudit(audit), trustStale });
+  const guard = createGuard({ cluster, trust, clock, revocations, audit: countingAudit(audit), auditLog, trustStale });
   const stopReporting = reportRevocations(revocations, clock);
   const follow = (from: Pick<NuwaClient, 'follow' | 'get'>): Promise<void> => {
     const follower = followRevocations({ nuwa: from, log, signal: closing.signal, clock });

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
+import { type AuditLog, callerActor, LOGIN } from '../audit/contract.ts';
 import { type Clock, systemClock } from '../base/clock.ts';
-import type { Caller, Challenge, Credentials, Guard } from '../kuafu/guard-contract.ts';
+import { type Challenge, type Credentials, type Guard, NOBODY } from '../kuafu/guard-contract.ts';
 import { type Audit, NO_AUDIT } from './audit.ts';
 import { GuardedCaller } from './caller.ts';
 import { TOKEN_BYTES_MAX, ZhongkuiError } from './contract.ts';
@@ -8,6 +9,7 @@ import { GenerationCache } from './generations.ts';
 import { type PublicKey, publicKeyFromX } from './keys/key-pair.ts';
 import type { Trust } from './keys/trust-file.ts';
 import { Limiter } from './limiter.ts';
+import { recordAllowedCall } from './record-calls.ts';
 import type { RevocationView } from './revocations/view.ts';
 import { checkProof } from './tokens/proof.ts';
 import { verifyToken } from './tokens/verify-token.ts';
@@ -18,7 +20,9 @@ export interface GuardOptions {
   trust: Trust;
   revocations: RevocationView;
   clock?: Clock;
+  /** For the process's own log and metrics. */
   audit?: Audit;
+  auditLog?: AuditLog | undefined;
   /** Accepts revocation data of any age. Only for Nuwa's servers, which must admit each other before they can serve it. @default false */
   trustStale?: boolean;
 }
@@ -36,7 +40,7 @@ interface Verified {
  * same token needs only one signature check, of its proof, and shares the caller object and its cache.
  */
 export function createGuard(options: GuardOptions): Guard {
-  const { cluster, trust, revocations, clock = systemClock, audit = NO_AUDIT, trustStale = false } = options;
+  const { cluster, trust, revocations, clock = systemClock, audit = NO_AUDIT, auditLog, trustStale = false } = options;
   // `perTurnClock` caches the time for all calls from one socket read. Test clocks are used directly, as they change only when a test says so.
   const callClock = clock === systemClock ? perTurnClock(clock) : clock;
   const sources = { clock: callClock, trust, revocations, trustStale, limiter: new Limiter(callClock) };
@@ -64,12 +68,18 @@ export function createGuard(options: GuardOptions): Guard {
     return verified;
   };
 
-  const admit = async ({ token, proof }: Credentials, challenge: Challenge): Promise<Caller> => {
+  /** `onToken` gets the identity that a genuine token names, before the client has proved to be it. */
+  const admit = async (
+    { token, proof }: Credentials,
+    challenge: Challenge,
+    onToken: (claimed: GuardedCaller) => void,
+  ): Promise<GuardedCaller> => {
     if (challenge.cluster !== cluster) throw new ZhongkuiError('WrongHolder', `the challenge is not one of cluster ${cluster}`);
     if (typeof token !== 'string' || token.length > TOKEN_BYTES_MAX)
       throw new ZhongkuiError('TokenMalformed', `this is not a valid token: the maximum length is ${TOKEN_BYTES_MAX} bytes`);
     const digest = createHash('sha256').update(token).digest();
     const { caller, holder } = await verifiedOf(token, digest.toString('base64url'));
+    onToken(caller);
     // Check the token before the proof (the caller's signature of the challenge), to save work if it has expired.
     assertStillValid(caller);
     await checkProof(proof, digest, holder, challenge);
@@ -78,19 +88,26 @@ export function createGuard(options: GuardOptions): Guard {
   };
 
   return {
-    async admit(credentials, challenge) {
+    async admit(credentials, challenge, peer) {
+      let claimed = NOBODY;
       try {
-        const caller = await admit(credentials, challenge);
+        const caller = await admit(credentials, challenge, (named) => (claimed = named));
         audit.admitted(caller);
+        if (!caller.isInternal) auditLog?.record('rpc', callerActor(caller, peer), { action: LOGIN });
         return caller;
       } catch (error) {
         const refusal = error instanceof ZhongkuiError ? error : new ZhongkuiError('TokenMalformed', 'the credentials are not valid');
         audit.rejected(refusal);
+        auditLog?.record('rpc', callerActor(claimed, peer), { action: LOGIN, refusal: refusal.code });
         throw refusal;
       }
     },
-    refused: (caller, method, operation, resource, reason) => audit.refused(caller, method, operation, resource, reason),
-    allowed(caller, method, operation, resource) {
+    refused(caller, method, operation, resource, reason, peer) {
+      audit.refused(caller, method, operation, resource, reason);
+      auditLog?.record('rpc', callerActor(caller, peer), { action: method, resource, refusal: reason });
+    },
+    allowed(caller, method, operation, resource, peer) {
+      if (auditLog && caller instanceof GuardedCaller) recordAllowedCall(auditLog, caller, method, operation, resource, peer);
       audit.allowed(caller, method, operation, caller instanceof GuardedCaller ? caller.prefixOf(operation, resource) : '');
     },
   };

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe } from 'vitest';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
+import { auditSuite } from './audit.suite.ts';
 import { metricsSuite } from './metrics.suite.ts';
 import { securitySuite } from './security.suite.ts';
 
@@ -13,5 +14,6 @@ describe('single roles', () => {
 
   const cluster = (): TestCluster => test;
   metricsSuite(cluster);
+  auditSuite(cluster);
   securitySuite(cluster);
 });

@@ -3,8 +3,6 @@ import { existsSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import type { Command } from 'commander';
 import { pause } from '../../../services/base/pause.ts';
-import { parseMs } from '../../../services/base/units.ts';
-import { parseTargetTime } from '../../backup/archive/parse-target-time.ts';
 import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { type LogLine, LogsReader } from '../../cluster/read-logs.ts';
 import { hasHandWrittenClusterFile } from '../../cluster/written-by-hand.ts';
@@ -13,6 +11,7 @@ import { say, UsageError } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { formatTime } from '../../terminal/units.ts';
+import { parseSince } from '../shared/since.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 
 type Options = VerbOptions & { since?: string; job?: string; follow?: boolean };
@@ -69,13 +68,6 @@ async function printLogs(given: readonly string[], { dir, json, job, since, foll
 /** The logs that may hold a role's lines. With `feitian up --together`, roles share a process and its log, named `masters` or `node`. */
 const withSharedLog = (name: string): string[] =>
   isRoleName(name) && name !== 'nuwa' && name !== 'zhongkui' ? [name, roleOf(name).needs.node ? 'node' : 'masters'] : [name];
-
-function parseSince(text: string): number {
-  const ago = parseMs(text);
-  const timestamp = ago === undefined ? parseTargetTime(text, Date.now()) : Date.now() - ago;
-  if (typeof timestamp !== 'number') throw new UsageError(`--since "${text}" is not a time such as 10m, 2h, 10:30 or "2026-12-21 10:30"`);
-  return timestamp;
-}
 
 function describe({ process, atMs, text }: LogLine): string {
   const head = `${formatTime(atMs)}.${String(atMs % 1_000).padStart(3, '0')} ${process.padEnd(18)}`;

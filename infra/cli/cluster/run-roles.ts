@@ -28,7 +28,7 @@ export interface RunRolesOptions<Name extends string> {
 /** `startsFirst`: the process must serve before Nuwa can tell it about revocations, as Nuwa's own servers and the certificate authority do. */
 export async function runRoles<Name extends string>({ roles, configs, start, stopMsMax, log }: RunRolesOptions<Name>): Promise<void> {
   const names: readonly string[] = roles;
-  const { cluster, nuwa: nuwaServers, security: securityConfig, proxy } = configs[0]!;
+  const { cluster, nuwa: nuwaServers, security: securityConfig, proxy, dataDir } = configs[0]!;
   bypassProxyFor(nuwaServers);
   // The proxy itself connects directly.
   if (proxy && !names.includes('kuafu-proxy')) useProxy(proxy);
@@ -37,7 +37,7 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
   const startsFirst = names.includes('nuwa') || names.includes('zhongkui');
   const hostTls = securityConfig?.tls ? await openHostTls(securityConfig.tls, { log }) : undefined;
   const security = securityConfig
-    ? await openSecurity({ cluster, security: securityConfig, nuwa: nuwaServers, startsFirst, creator, log })
+    ? await openSecurity({ cluster, security: securityConfig, nuwa: nuwaServers, startsFirst, creator, dataDir, log })
     : undefined;
   if (!security) log.warn({}, 'role.insecure');
 
@@ -75,8 +75,8 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
   try {
     for (const [index, role] of roles.entries()) {
       const onPortTaken = (): void => notifyLauncher({ kind: 'waiting' });
-      const { guard, identity } = security ?? {};
-      const started = await start(role, { ...configs[index]!, guard, revocations: guard?.revocations, identity, onPortTaken });
+      const { guard, audit, identity } = security ?? {};
+      const started = await start(role, { ...configs[index]!, guard, audit, revocations: guard?.revocations, identity, onPortTaken });
       running.push(started);
       void started.exitReason?.then((why) => beginStop('over', why));
     }

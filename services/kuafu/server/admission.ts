@@ -31,6 +31,17 @@ export class Admission {
     this.#cluster = cluster;
   }
 
+  /** The admission for one connection, which tells the guard the client's address. */
+  forPeer(peer: string): Admission {
+    const { guard } = this;
+    const withPeer: Guard = {
+      admit: (credentials, challenge) => guard.admit(credentials, challenge, peer),
+      refused: (caller, method, operation, resource, reason) => guard.refused(caller, method, operation, resource, reason, peer),
+      allowed: (caller, method, operation, resource) => guard.allowed(caller, method, operation, resource, peer),
+    };
+    return new Admission(withPeer, this.#cluster);
+  }
+
   newChallenge(binding: Uint8Array | undefined): Challenge {
     const challenge = { nonce: new Uint8Array(randomBytes(NONCE_BYTES)), cluster: this.#cluster };
     return binding ? { ...challenge, binding } : challenge;

@@ -14,6 +14,7 @@ export interface ServerCallInit {
   remainingMs: number;
   meter: CallMeter;
   caller: Caller;
+  peer: string;
   trace: string | undefined;
   flags: number;
 }
@@ -31,6 +32,7 @@ export class ServerCall implements CallContext, AlarmItem {
   readonly meter: CallMeter;
   readonly trace: string | undefined;
   readonly caller: Caller;
+  readonly peer: string;
   readonly flags: number;
   /** The time that was left until the deadline when the call started. */
   readonly #allowedMs: number;
@@ -49,6 +51,7 @@ export class ServerCall implements CallContext, AlarmItem {
     this.#alarm = init.alarm;
     this.meter = init.meter;
     this.caller = init.caller;
+    this.peer = init.peer;
     this.trace = init.trace;
     this.flags = init.flags;
     this.#allowedMs = init.remainingMs;

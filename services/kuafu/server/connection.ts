@@ -12,6 +12,7 @@ import { parseWith } from '../schema.ts';
 import type { FrameSink } from '../streams/outgoing.ts';
 import { SendThrottle } from '../streams/send-throttle.ts';
 import type { Channel, ChannelEvents } from '../transport.ts';
+import type { Admission } from './admission.ts';
 import { ServerCall, type ServerCallInit } from './call.ts';
 import { Callers } from './callers.ts';
 import { encodeReply } from './encode-reply.ts';
@@ -32,8 +33,7 @@ const UNROUTED = meterOf('server', '', '');
 
 /**
  * The server side of one RPC connection: authorizes each request, runs its handler and sends the reply. A client sends its credentials once, and each
- * request then refers to them by a slot number (`frame.number`). Authorization goes through the whole server's `shared.admission`, which asks the
- * guard.
+ * request then refers to them by a slot number (`frame.number`). Authorization goes through `Admission`, which asks the guard.
  *
  *   greeting --hello--> open --drain--> draining --last reply, peer closes--> closed
  *
@@ -50,6 +50,7 @@ export class ServerConnection implements ChannelEvents {
   readonly #helloTimeout: AlarmItem;
   /** Undefined if callers are not authenticated. */
   readonly #callers: Callers | undefined;
+  readonly #admission: Admission | undefined;
   readonly #wire: FrameSink;
   readonly #frameWatch: StalledFrameDetector;
   readonly #replies: ReplyLimiter;
@@ -64,7 +65,8 @@ export class ServerConnection implements ChannelEvents {
     this.#replies = new ReplyLimiter(channel, shared.unsent);
     this.#wire = { send: (frame) => channel.send(frame), throttle: new SendThrottle(channel, shared.unsent) };
     this.#helloTimeout = { atMs: shared.clock.monotonicMs() + HELLO_TIMEOUT_MS, due: () => this.onProtocolViolation('no hello in time') };
-    const { admission, clock, alarm, log } = shared;
+    const { clock, alarm, log } = shared;
+    const admission = (this.#admission = shared.admission?.forPeer(channel.peer));
     if (!admission) return;
     const counted = (requests: number, bytes: number): void => {
       shared.calls += requests;
@@ -214,7 +216,7 @@ export class ServerConnection implements ChannelEvents {
   #refuseUnauthenticated(id: number, slot: number, bytes: number): void {
     const failure = this.#callers?.failureOf(slot);
     const reason = `${failure?.reason ?? 'no identity came with the call'}: an unauthenticated caller may not send ${bytes} bytes`;
-    this.#shared.admission!.refusedUnread(reason);
+    this.#admission!.refusedUnread(reason);
     this.#refuse(id, 'Unauthenticated', reason, failure?.details);
   }
 
@@ -261,7 +263,7 @@ export class ServerConnection implements ChannelEvents {
     let caller: Caller = NOBODY;
     if (callers) {
       caller = callers.callerOf(frame.number);
-      const refusal = shared.admission!.refuseCaller(served, caller, callers.failureOf(frame.number));
+      const refusal = this.#admission!.refuseCaller(served, caller, callers.failureOf(frame.number));
       if (refusal) return this.#refuseWith(id, refusal, meter);
     }
     if (!(remainingMs > 0)) return this.#refuse(id, 'DeadlineExceeded', 'the deadline passed before the call began', undefined, meter);
@@ -270,7 +272,7 @@ export class ServerConnection implements ChannelEvents {
       return this.#refuse(id, 'InvalidRequest', `${service}.${name}: ${request.problem.text}`, { issues: request.problem.issues }, meter);
     if (callers) {
       try {
-        const refusal = shared.admission!.refuseRequest(served, caller, request.value, requestBytes);
+        const refusal = this.#admission!.refuseRequest(served, caller, request.value, requestBytes);
         if (refusal) return this.#refuseWith(id, refusal, meter);
       } catch (error) {
         return this.#refuseWith(id, error, meter, 'kuafu.access.failed', { service, method: name });
@@ -280,7 +282,19 @@ export class ServerConnection implements ChannelEvents {
     meter.received(requestBytes);
     const { clock, alarm } = shared;
     const { attachment, flags } = frame;
-    const init: ServerCallInit = { id, requestBytes, attachment, clock, alarm, remainingMs, meter, caller, trace, flags };
+    const init: ServerCallInit = {
+      id,
+      requestBytes,
+      attachment,
+      clock,
+      alarm,
+      remainingMs,
+      meter,
+      caller,
+      peer: this.#channel.peer,
+      trace,
+      flags,
+    };
     let call: ServerCall;
     if (method.kind === 'stream') {
       const streamRefusal = streamOverload(shared);
@@ -376,7 +390,7 @@ export class ServerConnection implements ChannelEvents {
     const reported = call.abortedWith ?? maskDownstreamAuthError(error);
     call.meter.failed(codeOf(reported), call.tookMs());
     if (reported instanceof KuafuError && reported.code === 'PermissionDenied')
-      this.#shared.admission?.refusedByHandler(`${service}.${name}`, call.caller, reported);
+      this.#admission?.refusedByHandler(`${service}.${name}`, call.caller, reported);
     const logged = logHiddenError(this.#shared.log, reported, error, 'kuafu.handler.failed', { service, method: name, trace: call.trace });
     const alreadyReported = call instanceof ServerStream && call.errorSent;
     if (this.#state !== 'closed' && !alreadyReported) this.#sendError(call.id, reported, logged);

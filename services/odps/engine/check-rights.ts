@@ -1,4 +1,4 @@
-/** Checks a SQL user's rights on files, tables, schemas, functions and quota groups. The `check` functions throw PermissionDenied. */
+/** Checks a SQL user's rights on files, tables, schemas, functions and quota groups. The `check` functions throw PermissionDenied, and audit allowed reads. */
 import { messageOf } from '../../base/errors.ts';
 import { isSharedDirectoryPath, pathOnNode } from '../../datasets/client.ts';
 import { DEFAULT_GROUP } from '../../fuxi/groups-contract.ts';
@@ -23,6 +23,7 @@ export function checkMayRead(user: SqlUser, { path, position }: Pick<NamedFiles,
   const resource = resourceAt(path, position, cluster);
   if (!may(user, 'read', resource))
     throw new SqlError('PermissionDenied', `${user.name} may not read ${path}`, { details: { position, resource } });
+  user.record?.({ action: 'select', resource });
 }
 
 export function checkMayWrite(user: SqlUser, path: string, cluster: string): void {
@@ -31,7 +32,7 @@ export function checkMayWrite(user: SqlUser, path: string, cluster: string): voi
     throw new SqlError('PermissionDenied', `${user.name} may not write ${path}`, { details: { resource } });
 }
 
-const functionResource = (name: string, cluster: string): string => resourceOf(ODPS_SERVICE, cluster, 'functions', name);
+export const functionResource = (name: string, cluster: string): string => resourceOf(ODPS_SERVICE, cluster, 'functions', name);
 
 export const mayUseTable = (user: SqlUser, operation: TableOperation, table: string, cluster: string): boolean =>
   tableResources(table, cluster).some((resource) => may(user, operation, resource));
@@ -47,6 +48,7 @@ export function checkTableRight(user: SqlUser, operation: TableOperation, table:
   const resource = tableResource(table, cluster);
   if (!mayUseTable(user, operation, table, cluster))
     throw new SqlError('PermissionDenied', `${user.name} may not ${operation} the table ${table}`, { details: { resource } });
+  if (operation === 'read') user.record?.({ action: 'select', resource });
 }
 
 const otsResource = (table: string, cluster: string): string => resourceOf(OTS_SERVICE, cluster, table);
@@ -54,8 +56,8 @@ const otsResource = (table: string, cluster: string): string => resourceOf(OTS_S
 export const mayReadOts = (user: SqlUser, table: string, cluster: string): boolean => may(user, 'read', otsResource(table, cluster));
 
 export function checkOtsTable(user: SqlUser, table: string, cluster: string): void {
-  if (mayReadOts(user, table, cluster)) return;
   const resource = otsResource(table, cluster);
+  if (mayReadOts(user, table, cluster)) return user.record?.({ action: 'select', resource });
   const details = { resource, hint: `That needs the right ${resource}:read.` };
   throw new SqlError('PermissionDenied', `${user.name} may not read the table ots.${table}`, { details });
 }
@@ -89,7 +91,7 @@ function resourceAt(path: string, position: number, cluster: string): string {
   return resourceOfPath(wildcardAt < 0 ? path : path.slice(0, path.lastIndexOf('/', wildcardAt) + 1), cluster, { position });
 }
 
-function resourceOfPath(path: string, cluster: string, details: Record<string, unknown> = {}): string {
+export function resourceOfPath(path: string, cluster: string, details: Record<string, unknown> = {}): string {
   try {
     if (isSharedDirectoryPath(path)) return resourceOf('fuxi', cluster, 'files', ...pathOnNode(path).split('/').filter(Boolean));
     const [start, bucket] = OBJECTS.exec(path) ?? [];

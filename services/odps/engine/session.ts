@@ -25,6 +25,7 @@ import { sqlErrorOf } from './errors.ts';
 import { explainQuery, planColumns } from './explain-query.ts';
 import { type OpenQuery, openQuery, type QueryOptions, type QueryServices } from './open-query.ts';
 import { isOtsTable } from './open-source.ts';
+import { recordingChange, recordingRefusal } from './record-statement.ts';
 import { runQuery, streamResult } from './run-query.ts';
 import { TARGET_TABLE } from './target.ts';
 
@@ -87,9 +88,10 @@ export class Session implements SqlSession {
     return this.#statement(signal, async (signal) => {
       const context = { signal, runsAtOnce };
       const explanation = readExplain(sql);
-      if (explanation) return this.#prepareQuery(explanation.query, context, explanation);
+      if (explanation) return recordingRefusal(this.#user, 'explain', this.#prepareQuery(explanation.query, context, explanation));
       const change = readChange(sql);
-      return change ? this.#prepareChange(change, sql, context) : this.#prepareQuery(sql, context);
+      const preparing = change ? this.#prepareChange(change, sql, context) : this.#prepareQuery(sql, context);
+      return recordingRefusal(this.#user, change?.kind ?? 'select', preparing);
     });
   }
 
@@ -111,7 +113,7 @@ export class Session implements SqlSession {
       columns,
       run: (values, signal) =>
         this.#statement(signal, async (signal) => {
-          const query = await run(values, signal);
+          const query = await recordingRefusal(this.#user, 'select', run(values, signal));
           const answer = await streamResult(query, explanation ? columns : query.columns, signal);
           return { ...answer, ...(explanation ? { command: 'EXPLAIN' } : {}), rows: this.#closingAfter(query, answer.rows, signal) };
         }),
@@ -120,9 +122,10 @@ export class Session implements SqlSession {
   }
 
   async #prepareChange(change: Change, sql: string, context: PrepareContext): Promise<PreparedSql> {
+    const services = await this.#services();
     const prepared = await prepareChange(
       {
-        services: await this.#services(),
+        services,
         user: this.#user,
         sql,
         prepareQuery: (query, options) =>
@@ -138,7 +141,8 @@ export class Session implements SqlSession {
         this.#statement(signal, async (signal) => {
           this.#checkAllowed(change);
           try {
-            return { columns: [], rows: noRows(), ...(await prepared.run(values, signal)) };
+            const outcome = await recordingChange(this.#user, change, services.cluster, prepared.run(values, signal));
+            return { columns: [], rows: noRows(), ...outcome };
           } finally {
             this.#epoch++;
             if (!this.#tables.transaction) await this.#tables.discardUnpublished();

@@ -11,10 +11,13 @@ const STATUS = {
 export class IcebergError extends Error {
   override readonly name = 'IcebergError';
   readonly type: keyof typeof STATUS;
+  /** The key that a refused client has named, for the audit log. */
+  readonly accessKeyId: string | undefined;
 
-  constructor(type: keyof typeof STATUS, message: string) {
+  constructor(type: keyof typeof STATUS, message: string, accessKeyId?: string) {
     super(message);
     this.type = type;
+    this.accessKeyId = accessKeyId;
   }
 
   get status(): number {

@@ -14,7 +14,13 @@ const KEY_LIFETIME_MS = 24 * 3_600_000;
 const TOKEN_LIFETIME_S = 3_600;
 
 /** Answers a token request. `form` is its URL-encoded body. Errors: BadRequestException, NotAuthorizedException. */
-export async function issueToken(form: string, authorization: string | undefined, findKey: FindKey, nowMs: number): Promise<object> {
+export async function issueToken(
+  form: string,
+  authorization: string | undefined,
+  findKey: FindKey,
+  nowMs: number,
+  onLogin?: (accessKeyId: string) => void,
+): Promise<object> {
   const fields = new URLSearchParams(form);
   if (fields.get('grant_type') !== 'client_credentials')
     throw new IcebergError(
@@ -24,6 +30,7 @@ export async function issueToken(form: string, authorization: string | undefined
   const [id, secret] = [fields.get('client_id'), fields.get('client_secret')];
   const given = id !== null && secret !== null ? { accessKeyId: id, secretAccessKey: secret } : pairOf(authorization, 'Basic');
   await findHolder(given, findKey);
+  onLogin?.(given!.accessKeyId);
   const key = temporaryKey({ accessKeyId: given!.accessKeyId, secret: given!.secretAccessKey }, ODPS_SERVICE, nowMs + KEY_LIFETIME_MS);
   const token = Buffer.from(`${key.accessKeyId}:${key.secretAccessKey}`).toString('base64url');
   return {
@@ -58,6 +65,7 @@ async function findHolder(given: KeyPair | undefined, findKey: FindKey): Promise
     throw new IcebergError(
       'NotAuthorizedException',
       'the access key is unknown, its secret is wrong, or the token is too old: set `credential` to ID:SECRET of an access key',
+      given?.accessKeyId,
     );
   const { secret: _, ...holder } = found;
   return holder;

@@ -2,7 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { createServer, type Socket } from 'node:net';
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
-import { KeyWatch } from '../../access-keys/client.ts';
+import { accessKeyActor, KeyWatch } from '../../access-keys/client.ts';
+import { type AuditLog, LOGIN, type RecordAccess } from '../../audit/contract.ts';
 import { listenAt } from '../../base/listen-at.ts';
 import type { Logger } from '../../base/log.ts';
 import type { RoleConfig } from '../../roles/config-contract.ts';
@@ -31,6 +32,7 @@ export interface PostgresServerOptions extends NonNullable<RoleConfig['endpoint'
   /** The user name is the id of an access key, and the password is its secret. */
   findUser: FindUser;
   measure: MeasureQuery;
+  audit?: AuditLog | undefined;
   log: Logger;
   /** Called if the port is taken; see `RoleConfig`. */
   onPortTaken?: (() => void) | undefined;
@@ -95,6 +97,8 @@ class Client {
   #inbox: Inbox;
   #outbox: Outbox;
   #connection: Connection | undefined;
+  /** Is set once the client has named a user. */
+  #record: RecordAccess | undefined;
   #session: SqlSession | undefined;
   #stopWatching: (() => void) | undefined;
 
@@ -117,6 +121,8 @@ class Client {
     } catch (error) {
       // Hide other errors: they may reveal cluster internals, and the client may not be authenticated.
       const shown = error instanceof PostgresError ? error : new PostgresError('internalError', 'the server has failed');
+      // Only the code is recorded: the message quotes the user name, which may be a misplaced password.
+      if (!this.#connection) this.#record?.({ action: LOGIN, refusal: `SQLSTATE ${shown.sqlState}` });
       writeError(this.#outbox, shown, 'FATAL');
       await this.#outbox.flush();
       if (!(error instanceof PostgresError)) throw error;
@@ -162,6 +168,8 @@ class Client {
 
   async #open({ minor, parameters }: Extract<StartMessage, { kind: 'start' }>): Promise<Connection | undefined> {
     const { engine, findUser, measure, secure, isFull, byKey, messageBytesMax = 64 * 1024 ** 2 } = this.#options;
+    const actor = accessKeyActor(parameters.get('user'), this.#socket.remoteAddress);
+    this.#record = (access) => this.#options.audit?.record('sql', actor, access);
     if (isFull) throw new PostgresError('tooManyConnections', 'sorry, too many clients already');
     if (secure && !(this.#socket instanceof TLSSocket)) {
       throw new PostgresError('invalidAuthorization', 'the server accepts only encrypted connections', { hint: 'Use sslmode=require.' });
@@ -174,13 +182,14 @@ class Client {
     if (!user) return undefined;
 
     const open: SqlEngine['open'] = async (...given) => (this.#session = await engine.open(...given));
-    const connection = await Connection.open({ ...engine, open }, user, parameters, {
+    const connection = await Connection.open({ ...engine, open }, { ...user, record: this.#record }, parameters, {
       inbox: this.#inbox,
       outbox: this.#outbox,
       measure,
       messageBytesMax,
     });
     this.#connection = connection;
+    this.#record({ action: LOGIN });
     this.#stopWatching = this.#options.keys.add(name, user, (reason) => this.#endAccess(reason));
     const key = randomBytes(CANCEL_KEY_BYTES);
     byKey.set(key.toString('hex'), connection);
@@ -194,6 +203,7 @@ class Client {
 
   #endAccess(reason: string): void {
     const error = new PostgresError('invalidAuthorization', `terminating connection because ${reason}`);
+    this.#record!({ action: 'session', refusal: reason });
     this.#connection!.stop();
     this.#connection!.cancel(error);
     // A closed session refuses the statements and commits that the client has already sent.

@@ -1,5 +1,6 @@
 import { checkKey, createKey, keys, revokeKey } from '../../access-keys/client.ts';
 import { AccessKeyError } from '../../access-keys/contract.ts';
+import { type AuditLog, callerActor } from '../../audit/contract.ts';
 import { isDatabaseUnavailable } from '../../base/database.ts';
 import type { CallContext, ServiceHandlers } from '../../kuafu/contract.ts';
 import { unavailableWhile } from '../../kuafu/server.ts';
@@ -18,21 +19,33 @@ const STORE_ERRORS: Partial<Record<S3Error['code'], readonly [OssCode, (bucket: 
 };
 
 /** RPC handlers that manage buckets and access keys. `narrowKey` reduces a key's rights. `guarded` reports a Postgres outage as `Unavailable`. */
-export function adminHandlers(context: AdminContext): ServiceHandlers<typeof ossService> {
+export function adminHandlers(context: AdminContext, audit?: AuditLog): ServiceHandlers<typeof ossService> {
   const guarded = unavailableWhile(isDatabaseUnavailable, 'Postgres');
   const handle =
     <Request, Reply>(op: (context: AdminContext, request: Request, caller: Caller) => Promise<Reply>) =>
     (request: Request, { caller }: CallContext) =>
       guarded((received: Request) => op(context, received, caller).catch(rethrow))(request);
+  /** Records which access key a call has changed. The guard can't, because a key is no resource. */
+  const changeKey =
+    <Request extends object, Reply extends object>(
+      name: string,
+      op: (context: AdminContext, request: Request, caller: Caller) => Promise<Reply>,
+    ) =>
+    async (request: Request, call: CallContext): Promise<Reply> => {
+      const reply = await handle(op)(request, call);
+      const { accessKeyId }: { accessKeyId?: string } = { ...request, ...reply };
+      audit?.record('rpc', callerActor(call.caller, call.peer), { action: `oss.${name}`, resource: accessKeyId });
+      return reply;
+    };
   return {
     buckets: handle(buckets),
     createBucket: handle(createBucket),
     removeBucket: handle(removeBucket),
     setQuota: handle(setQuota),
-    createKey: handle(createKey),
+    createKey: changeKey('createKey', createKey),
     keys: handle(keys),
-    narrowKey: handle(narrowKey),
-    revokeKey: handle(revokeKey),
+    narrowKey: changeKey('narrowKey', narrowKey),
+    revokeKey: changeKey('revokeKey', revokeKey),
     checkKey: handle(checkKey),
   };
 }

@@ -8,12 +8,13 @@ import type { Bucket, ObjectStore } from '../store-contract.ts';
 import { answerPreflight, corsResponseHeaders } from './answer-cors.ts';
 import { answerTables, type Tables } from './answer-tables.ts';
 import { answerWebsite, errorPage } from './answer-website.ts';
-import { authenticate } from './authenticate.ts';
+import { authenticateObserved } from './authenticate.ts';
 import { authorize, authorizeCreation } from './authorize.ts';
 import { type Call, findCall } from './calls.ts';
 import { NO_QUERY, parseIncoming } from './incoming.ts';
 import { bodyOf } from './payload.ts';
 import type { Incoming, RequestObserver, S3Request } from './request.ts';
+import type { RequestAudit } from './request-audit.ts';
 
 export interface RequestContext {
   readonly store: ObjectStore;
@@ -42,18 +43,26 @@ export async function answerRequest(
   const { tables } = context;
   if (tables && incoming.bucket === tables.iceberg.bucket) return answerTables({ ...context, ...tables }, incoming, observer);
   const call = findCall(incoming);
-  observer.onCall(call.action ?? 's3:DeleteObject');
+  const { action = 's3:DeleteObject' } = call;
+  const { audit } = observer;
+  observer.onCall(action);
 
-  const request = await authenticate(incoming, { findKey: context.findKey, region: context.region, nowMs: Date.now() });
-  if (request.caller) observer.onSigner(request.caller);
-  else checkAnonymousCall({ ...incoming, isCopy: incoming.headers['x-amz-copy-source'] !== undefined });
-  const callContext = callContextOf(context, request);
-  if (call.of === 'service' && request.caller) {
-    if (call.action === 's3:CreateBucket') authorizeCreation(request, context.cluster, incoming.bucket!);
-    return call.run(callContext);
+  const request = await authenticateObserved(incoming, { findKey: context.findKey, region: context.region, nowMs: Date.now() }, observer);
+  try {
+    if (!request.caller) checkAnonymousCall({ ...incoming, isCopy: incoming.headers['x-amz-copy-source'] !== undefined });
+  } catch (error) {
+    throw audit.refused(action, incoming.bucket, incoming.key, error);
   }
+  if (call.of === 'service' && request.caller) {
+    if (call.action === 's3:CreateBucket')
+      audit.check(action, incoming.bucket, undefined, () => authorizeCreation(request, context.cluster, incoming.bucket!));
+    else audit.allowed(action, incoming.bucket);
+    // Not audited further: ListBuckets checks rights only to filter its list.
+    return call.run(callContextOf(context, request));
+  }
+  const callContext = callContextOf(context, request, audit);
   const bucket = request.caller ? await context.store.bucket(incoming.bucket!) : await findBucket(context.store, incoming.bucket);
-  if (!bucket) throw new S3Error('AccessDenied');
+  if (!bucket) throw audit.refused(action, incoming.bucket, incoming.key, new S3Error('AccessDenied'));
   if (call.of === 'service') {
     callContext.allow(call.action, bucket, incoming.key);
     return call.run(callContext);
@@ -61,8 +70,11 @@ export async function answerRequest(
   return withCors(request, bucket, () => runOn(call, { ...callContext, bucket }));
 }
 
-function callContextOf({ store, region, cluster, findKey }: RequestContext, request: S3Request): ServiceCall {
-  const allow: ServiceCall['allow'] = (action, bucket, key) => authorize(request, cluster, action, bucket, key);
+function callContextOf({ store, region, cluster, findKey }: RequestContext, request: S3Request, audit?: RequestAudit): ServiceCall {
+  const allow: ServiceCall['allow'] = (action, bucket, key) => {
+    const check = (): void => authorize(request, cluster, action, bucket, key);
+    return audit ? audit.check(action, bucket.name, key, check) : check();
+  };
   return {
     request,
     store,
@@ -87,7 +99,7 @@ async function serveWebsite(context: RequestContext, incoming: Incoming, observe
   const website = bucket?.settings.website as Website | undefined;
   // The same error for a missing bucket and for one without a website, so that bucket names are not revealed.
   if (!bucket || !website) return errorPage(new S3Error('NoSuchWebsiteConfiguration'), request);
-  return withCors(request, bucket, () => answerWebsite({ ...callContextOf(context, request), bucket }, website));
+  return withCors(request, bucket, () => answerWebsite({ ...callContextOf(context, request, observer.audit), bucket }, website));
 }
 
 /** Undefined instead of NoSuchBucket, for anonymous callers, who must not learn which buckets exist. */

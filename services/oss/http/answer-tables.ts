@@ -8,7 +8,7 @@ import type { S3Response } from '../ops/operation.ts';
 import { readText } from '../ops/read-document.ts';
 import type { Bucket, ObjectVersion } from '../store-contract.ts';
 import type { RequestContext } from './answer-request.ts';
-import { authenticate } from './authenticate.ts';
+import { authenticateObserved } from './authenticate.ts';
 import { findCall } from './calls.ts';
 import { bodyOf } from './payload.ts';
 import type { Incoming, RequestObserver } from './request.ts';
@@ -28,10 +28,10 @@ const BUCKET: Omit<Bucket, 'name'> = { createdAtMs: 0, owner: '', versioning: 'o
 export function answerTables(context: Context, incoming: Incoming, observer: RequestObserver): Promise<S3Response> {
   const isForCatalogue = incoming.key?.startsWith('v1/') ?? false;
   observer.onCall(isForCatalogue ? 'iceberg:Catalogue' : 's3:GetObject');
-  return isForCatalogue ? serveCatalogue(context, incoming) : readObject(context, incoming, observer);
+  return isForCatalogue ? serveCatalogue(context, incoming, observer) : readObject(context, incoming, observer);
 }
 
-async function serveCatalogue(context: Context, incoming: Incoming): Promise<S3Response> {
+async function serveCatalogue(context: Context, incoming: Incoming, { audit }: RequestObserver): Promise<S3Response> {
   const { method, headers, rawPath, query } = incoming;
   // A reverse proxy may terminate TLS.
   const scheme = headers['x-forwarded-proto'] === 'https' ? 'https' : schemeOf(incoming);
@@ -41,6 +41,7 @@ async function serveCatalogue(context: Context, incoming: Incoming): Promise<S3R
     query,
     authorization: headers.authorization,
     s3: { endpoint: `${scheme}://${headers.host}`, region: context.region },
+    record: (accessKeyId, access) => audit.recordCatalogue(accessKeyId, access),
     body: async () => readText(await bodyOf(incoming), FORM_BYTES_MAX),
   });
   if (!body) return { status };
@@ -49,17 +50,15 @@ async function serveCatalogue(context: Context, incoming: Incoming): Promise<S3R
 }
 
 async function readObject(context: Context, incoming: Incoming, observer: RequestObserver): Promise<S3Response> {
-  const { run } = findCall(incoming);
-  const request = await authenticate(incoming, { ...context, nowMs: Date.now() });
+  const { run, action = 's3:DeleteObject' } = findCall(incoming);
+  const request = await authenticateObserved(incoming, { ...context, nowMs: Date.now() }, observer);
   const { caller, key } = request;
-  if (caller) observer.onSigner(caller);
+  const refusal = (message: string): unknown => observer.audit.refused(action, incoming.bucket, key, new S3Error('AccessDenied', message));
   if (key === undefined || (run !== getObject && run !== headObject))
-    throw new S3Error(
-      'AccessDenied',
-      'The files of tables can only be read, by the names that the catalogue gives: change tables with SQL',
-    );
+    throw refusal('The files of tables can only be read, by the names that the catalogue gives: change tables with SQL');
   const object = caller && (await context.iceberg.openObject(context, caller, key));
-  if (!object) throw new S3Error('AccessDenied', 'There is no such file of a table, or this access key may not read the table');
+  if (!object) throw refusal('There is no such file of a table, or this access key may not read the table');
+  observer.audit.allowed(action, incoming.bucket);
   const version: ObjectVersion = {
     key,
     versionId: 'null',

@@ -1,8 +1,9 @@
 import { checkSignature, type FindKey, isPresigned } from '../../access-keys/client.ts';
+import { LOGIN } from '../../audit/contract.ts';
 import { S3Error } from '../core/s3-error.ts';
 import { bodyOf, payloadKind } from './payload.ts';
 import { isPostForm, readPostForm } from './post-form.ts';
-import type { Incoming, S3Request } from './request.ts';
+import type { Incoming, RequestObserver, S3Request } from './request.ts';
 import { rethrowAsS3Error, SIGNED_SERVICE } from './signatures.ts';
 import { withHeadersOfQuery } from './with-headers.ts';
 
@@ -19,6 +20,20 @@ export async function authenticate(incoming: Incoming, options: AuthenticateOpti
   const signer = await checkSignature(incoming, expected).catch(rethrowAsS3Error);
   const request = isPresigned(incoming.query) ? withHeadersOfQuery(incoming) : incoming;
   return { ...request, ...(signer ? { caller: signer.holder } : {}), body: await bodyOf(incoming, signer?.signing) };
+}
+
+/** Authenticates a request, and tells the observer the result. */
+export async function authenticateObserved(
+  incoming: Incoming,
+  options: AuthenticateOptions,
+  observer: RequestObserver,
+): Promise<S3Request> {
+  const request = await authenticate(incoming, options).catch((error) => {
+    throw observer.audit.refused(LOGIN, incoming.bucket, undefined, error);
+  });
+  observer.audit.signer = request.caller?.accessKeyId;
+  if (request.caller) observer.onSigner(request.caller);
+  return request;
 }
 
 /** The payload hash that the signature covers: the header `x-amz-content-sha256` (`payloadKind`). Only presigned URLs may omit it. */

@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { KeyHolder } from '../../access-keys/client.ts';
 import type { Checksum, ChecksumAlgorithm } from '../store-contract.ts';
+import type { RequestAudit } from './request-audit.ts';
 
 /** An S3 request whose URL is parsed, but whose signature is not checked yet. */
 export interface Incoming {
@@ -42,6 +43,7 @@ export interface S3Request extends Incoming {
 
 /** Is told what becomes known about a request while it is answered. */
 export interface RequestObserver {
+  readonly audit: RequestAudit;
   onCall(action: string): void;
   onSigner(caller: KeyHolder): void;
 }

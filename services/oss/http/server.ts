@@ -2,16 +2,19 @@ import { randomBytes } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { KeyWatch } from '../../access-keys/client.ts';
+import type { AuditLog } from '../../audit/contract.ts';
 import type { Logger } from '../../base/log.ts';
 import type { measureRequests } from '../../base/measure-requests.ts';
 import { type EndpointOptions, serveEndpoint } from '../../base/serve-endpoint.ts';
 import { S3Error } from '../error.ts';
 import { answerRequest, type RequestContext } from './answer-request.ts';
 import type { RequestObserver } from './request.ts';
+import { RequestAudit } from './request-audit.ts';
 import { errorResponse, errorXml, sendResponse } from './send-response.ts';
 
 export interface ServeOptions extends EndpointOptions, RequestContext {
   log: Logger;
+  audit?: AuditLog | undefined;
   measure?: ReturnType<typeof measureRequests>;
 }
 
@@ -45,6 +48,7 @@ async function answer(
   const measured = options.measure?.(message, response) ?? {};
   let stopWatching: (() => void) | undefined;
   const observer: RequestObserver = {
+    audit: new RequestAudit(options.audit, options.cluster, message),
     onCall: (action) => void (measured.action = action),
     onSigner: (caller) => void (stopWatching = keys.add(caller.accessKeyId, caller, () => response.destroy())),
   };

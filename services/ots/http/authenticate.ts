@@ -1,6 +1,8 @@
 import { hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
-import { checkSignature, type FindKey, SignatureError } from '../../access-keys/client.ts';
+import { accessKeyActor, checkSignature, type FindKey, SignatureError } from '../../access-keys/client.ts';
+import { type Access, type AuditLog, LOGIN } from '../../audit/contract.ts';
+import { clientAddress } from '../../base/client-address.ts';
 import { coveringCapability } from '../../zhongkui/client.ts';
 import { OtsError } from '../contract.ts';
 import type { Caller } from '../ops/call.ts';
@@ -8,15 +10,34 @@ import type { Caller } from '../ops/call.ts';
 const NO_QUERY: ReadonlyMap<string, string> = new Map();
 
 /** Verifies a DynamoDB request's AWS signature and returns its signer. Any region is accepted, so that programs need not change theirs. */
-export async function authenticate(message: IncomingMessage, body: Buffer, findKey: FindKey, nowMs: number): Promise<Caller> {
+export async function authenticate(
+  message: IncomingMessage,
+  body: Buffer,
+  findKey: FindKey,
+  nowMs: number,
+  audit?: AuditLog,
+): Promise<Caller> {
+  const address = clientAddress(message);
+  const record = (id: string | undefined, access: Access): void => audit?.record('ots', accessKeyActor(id, address), access);
   const [rawPath = '/', rawQuery = ''] = message.url!.split('?');
   const request = { message, method: message.method!, rawPath, rawQuery, query: NO_QUERY };
   const signer = await checkSignature(request, { service: 'dynamodb', nowMs, findKey, payloadHash: () => hash('sha256', body) }).catch(
-    throwAsOtsError,
+    (error) => {
+      if (error instanceof SignatureError) record(error.details.AWSAccessKeyId, { action: LOGIN, refusal: error.code });
+      return throwAsOtsError(error);
+    },
   );
-  if (!signer) throw new OtsError('MissingAuthenticationTokenException', 'Request is missing Authentication Token');
+  if (!signer) {
+    record(undefined, { action: LOGIN, refusal: 'MissingAuthenticationTokenException' });
+    throw new OtsError('MissingAuthenticationTokenException', 'Request is missing Authentication Token');
+  }
   const { name, accessKeyId, capabilities } = signer.holder;
-  return { name, accessKeyId, may: (operation, resource) => coveringCapability(capabilities, operation, resource) !== undefined };
+  return {
+    name,
+    accessKeyId,
+    may: (operation, resource) => coveringCapability(capabilities, operation, resource) !== undefined,
+    record: (access) => record(accessKeyId, access),
+  };
 }
 
 function throwAsOtsError(error: unknown): never {

@@ -1,9 +1,11 @@
 /** The HTTP server for DynamoDB's protocol: every call is a POST of JSON, and the header X-Amz-Target names the call. */
+
 import { isUtf8 } from 'node:buffer';
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { crc32 } from 'node:zlib';
 import type { FindKey } from '../../access-keys/client.ts';
+import type { AuditLog } from '../../audit/contract.ts';
 import type { measureRequests } from '../../base/measure-requests.ts';
 import { type Endpoint, type EndpointOptions, serveEndpoint } from '../../base/serve-endpoint.ts';
 import { type OtsCode, OtsError } from '../contract.ts';
@@ -15,6 +17,7 @@ import { authenticate } from './authenticate.ts';
 export interface ServeOptions extends EndpointOptions {
   frontend: Frontend;
   findKey: FindKey;
+  audit?: AuditLog | undefined;
   measure?: ReturnType<typeof measureRequests>;
 }
 
@@ -33,7 +36,11 @@ export function serveTables(options: ServeOptions): Promise<Endpoint> {
   return serveEndpoint(options, (server) => server.on('request', (message, response) => void answer(options, message, response)));
 }
 
-async function answer({ frontend, findKey, measure }: ServeOptions, message: IncomingMessage, response: ServerResponse): Promise<void> {
+async function answer(
+  { frontend, findKey, audit, measure }: ServeOptions,
+  message: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
   // Health check for load balancers.
   if (message.method === 'GET' && message.url === '/') return void response.end('healthy: Feitian OTS\n');
   const action = TARGET.exec(String(message.headers['x-amz-target']))?.[1] ?? '';
@@ -46,7 +53,7 @@ async function answer({ frontend, findKey, measure }: ServeOptions, message: Inc
         'UnknownOperationException',
         "This address speaks DynamoDB's protocol, and the header X-Amz-Target names no call of it",
       );
-    const caller = await authenticate(message, body, findKey, frontend.nowMs());
+    const caller = await authenticate(message, body, findKey, frontend.nowMs(), audit);
     if (!isUtf8(body)) throw malformed('The request is not UTF-8');
     send(response, 200, await answerCall({ ...frontend, action, caller }, body.toString()));
   } catch (error) {

@@ -1,4 +1,5 @@
 /** The context of one DynamoDB call (`Call`: the server's dependencies and the caller), and helpers that check rights and look up tables. */
+import type { RecordAccess } from '../../audit/contract.ts';
 import { OtsError } from '../contract.ts';
 import { tableArn } from '../core/describe.ts';
 import { notFound } from '../core/errors.ts';
@@ -14,6 +15,8 @@ export interface Caller {
   readonly name: string;
   readonly accessKeyId?: string;
   may(operation: Right, resource: string): boolean;
+  /** Writes to the audit log. */
+  readonly record?: RecordAccess | undefined;
 }
 
 export interface Call extends Frontend {
@@ -31,9 +34,16 @@ export const ANY_RIGHT: readonly Right[] = ['read', 'write', 'admin'];
 export const may = ({ caller, cluster }: Pick<Call, 'caller' | 'cluster'>, rights: readonly Right[], tableName: string): boolean =>
   rights.some((right) => caller.may(right, `ots://${cluster}/${tableName}`));
 
+/** Writes a decision to the audit log, and returns it. */
+export function recorded({ caller, action }: Pick<Call, 'caller' | 'action'>, resource: string, isAllowed: boolean): boolean {
+  caller.record?.({ action, resource, refusal: isAllowed ? undefined : 'AccessDeniedException' });
+  return isAllowed;
+}
+
 export function requireRight(call: Pick<Call, 'caller' | 'cluster' | 'action'>, rights: readonly Right[], tableName: string): void {
-  if (may(call, rights, tableName)) return;
-  const needed = `ots://${call.cluster}/${tableName}:${rights[0]}`;
+  const resource = `ots://${call.cluster}/${tableName}`;
+  if (recorded(call, resource, may(call, rights, tableName))) return;
+  const needed = `${resource}:${rights[0]}`;
   throw new OtsError(
     'AccessDeniedException',
     `User: ${call.caller.name} is not authorized to perform: dynamodb:${call.action} on resource: ${tableArn(tableName || '*')}; it needs the right ${needed}`,

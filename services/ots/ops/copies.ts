@@ -8,7 +8,7 @@ import { invalid } from '../core/errors.ts';
 import type { Fields } from '../core/fields.ts';
 import { tableNameOfArn } from '../core/requests/common.ts';
 import { findTask, listTasks, type Task } from '../store/tasks.ts';
-import { type Call, may, type Right, requireRight } from './call.ts';
+import { type Call, may, type Right, recorded, requireRight } from './call.ts';
 
 const NAMES = { export: 'Export', import: 'Import' } as const;
 const CLIENT_TOKEN_KEPT_MS = 8 * 3_600_000;
@@ -19,7 +19,7 @@ const VIEW_RIGHTS: readonly Right[] = ['read', 'admin'];
 /** Requires a right on the object `key` and everything below it. */
 export function requireObjectRight({ caller, cluster, action }: Call, right: 'read' | 'write', bucket: string, key: string): void {
   const resource = keyResource(cluster, bucket, key);
-  if (caller.may(right, resource)) return;
+  if (recorded({ caller, action }, resource, caller.may(right, resource))) return;
   throw new OtsError(
     'AccessDeniedException',
     `User: ${caller.name} is not authorized to perform: dynamodb:${action} on resource: arn:aws:s3:::${bucket}/${key}; it needs the right ${resource}:${right}`,

@@ -1,0 +1,42 @@
+import { hasCode, messageOf } from '../../services/base/errors.ts';
+import type { ClusterInfo } from '../cluster/cluster-file.ts';
+import { say } from '../terminal/action.ts';
+import { commandIdentity } from './identity.ts';
+
+export interface CommandReport {
+  readonly action: string;
+  readonly resources: readonly string[];
+  /** Why the action was refused. Absent if it was allowed. */
+  readonly refusal?: string | undefined;
+}
+
+const REPORT_MS_MAX = 5_000;
+
+/** Writes what a command asks of Temporal to the audit log. A failure is only a warning, so that a damaged cluster can still be repaired. */
+export async function reportCommand(cluster: ClusterInfo, { action, resources, refusal }: CommandReport): Promise<void> {
+  const [{ commandAuditService, RECORDS_PER_CALL_MAX }, { createKuafuClient }] = await Promise.all([
+    import('../../services/audit/contract.ts'),
+    import('../../services/kuafu/client.ts'),
+  ]);
+  try {
+    const identity = await commandIdentity(cluster);
+    if (!identity) return;
+    const servers = cluster.nuwa.kuafu.map((address) => (address.includes('://') ? address : `tcp://${address}`));
+    const kuafu = createKuafuClient({ identity, resolver: { resolve: async () => servers, suspect() {} } });
+    const audit = kuafu.service(commandAuditService, `nuwa://${cluster.name}/nuwa/`, { tryTimeoutMs: REPORT_MS_MAX / 2 });
+    const left = [...new Set(resources)];
+    try {
+      do
+        await audit.report(
+          { action, resources: left.splice(0, RECORDS_PER_CALL_MAX), ...(refusal === undefined ? {} : { refusal }) },
+          { timeoutMs: REPORT_MS_MAX },
+        );
+      while (left.length > 0);
+    } finally {
+      await kuafu.close();
+    }
+  } catch (error) {
+    // A cluster of an older version has no audit log, and the server records a refused key by itself.
+    if (!hasCode(error, 'Unimplemented', 'Unauthenticated')) say(`"${action}" is not in the audit log: ${messageOf(error)}`);
+  }
+}

@@ -1,0 +1,2 @@
+export { implementCommandAudit } from './commands.ts';
+export { openAuditWriter } from './writer.ts';

@@ -1,0 +1,33 @@
+import { systemClock } from '../base/clock.ts';
+import { isDatabaseUnavailable } from '../base/database.ts';
+import type { Logger } from '../base/log.ts';
+import { startLoop } from '../base/loop.ts';
+import type { Implementation } from '../kuafu/contract.ts';
+import { implement, unavailableWhile } from '../kuafu/server.ts';
+import type { RoleResources } from '../roles/client.ts';
+import { auditService } from './contract.ts';
+import { forgetOld } from './forget-old.ts';
+import { append } from './ops/append.ts';
+import { list } from './ops/list.ts';
+
+const HOUR_MS = 3_600_000;
+
+/** Serves the audit log as a part of another role. Readers have their own connections, so that they can't hold up the writers. */
+export async function serveAudit(role: RoleResources, cluster: string, retentionDays: number, log: Logger): Promise<Implementation> {
+  const [writing, reading] = [await role.openDatabase({ connectionsMax: 1 }), await role.openDatabase({ connectionsMax: 2 })];
+  const loop = startLoop({
+    name: 'audit.forget',
+    intervalMs: HOUR_MS,
+    firstMs: HOUR_MS / 12,
+    isTransient: isDatabaseUnavailable,
+    clock: systemClock,
+    log,
+    round: () => forgetOld(reading, retentionDays * 24 * HOUR_MS, Date.now()),
+  });
+  role.addCleanup(loop.stop);
+  const guarded = unavailableWhile(isDatabaseUnavailable, 'Postgres');
+  return implement(auditService, {
+    append: (request, { caller }) => guarded(() => append(writing, request.records, caller.name).then(() => ({})))(request),
+    list: (request, { caller }) => guarded(async () => ({ records: await list(reading, cluster, request, caller) }))(request),
+  });
+}
