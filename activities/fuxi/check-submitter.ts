@@ -3,8 +3,10 @@ import { isOssPath, parseObjectPath } from '../../services/datasets/core/object-
 import { isSharedDirectoryPath, pathOnNode } from '../../services/datasets/core/shared-path.ts';
 import { jobChallenge } from '../../services/fuxi/client.ts';
 import type { Job } from '../../services/fuxi/core/job.ts';
+import { isUserOf, NO_USER } from '../../services/fuxi/core/job-user.ts';
 import { fileAccessesOf } from '../../services/fuxi/core/submission.ts';
 import { quotaResource } from '../../services/fuxi/master-contract.ts';
+import type { Caller } from '../../services/kuafu/guard-contract.ts';
 import { resourceOf } from '../../services/kuafu/resource-contract.ts';
 import { keyResource } from '../../services/oss/files-contract.ts';
 import { pathResource } from '../../services/pangu/client.ts';
@@ -41,7 +43,18 @@ export async function checkSubmitter(
     );
   const challenge = jobChallenge(cluster, job, workflowId, submitter.expires);
   const signer = await signerOf(guard, submitter, challenge, { what: 'job', nowMs });
-  const wanted: RequiredPermission[] = [{ operation: 'run', resource: quotaResource(job.quotaGroup, cluster) }];
+  // Services sign the jobs of queries and builds for the users who asked for them.
+  if (job.user !== NO_USER && !isUserOf(signer.name, job.user) && !signer.name.startsWith('service/'))
+    throw refuse(
+      'PermissionDenied',
+      `${signer.name} has signed a job of the user ${job.user}; remove "user" from the document, and sign it again`,
+    );
+  assertPermitted(guard, signer, METHOD, jobPermissions(signer, linked, cluster));
+}
+
+/** The rights that a linked job needs: on its quota group, files, tables, secrets and bindings. Failure: PermissionDenied, for an invalid path. */
+export function jobPermissions(signer: Pick<Caller, 'refusal'>, linked: Job, cluster: string): RequiredPermission[] {
+  const wanted: RequiredPermission[] = [{ operation: 'run', resource: quotaResource(linked.quotaGroup, cluster) }];
   for (const { operation, path } of fileAccessesOf(linked)) wanted.push({ operation, resource: resourceAt(path, cluster) });
   for (const { tables = {}, load, secrets = {}, bind = {} } of Object.values(linked.tasks)) {
     wanted.push(...secretPermissions(Object.values(secrets), cluster), ...bindingPermissions(bind, cluster));
@@ -49,7 +62,7 @@ export async function checkSubmitter(
       if ('sqlTable' in source) wanted.push(tablePermission(signer, 'read', source.sqlTable, cluster));
     if (load) wanted.push(tablePermission(signer, 'write', load.table, cluster));
   }
-  assertPermitted(guard, signer, METHOD, wanted);
+  return wanted;
 }
 
 /** The resource name of a path: in a directory that all nodes mount, in OSS, or in Pangu. */

@@ -12,7 +12,6 @@ import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 import type { InputFormat, RecordFormat, Splits, TableFormat, TextFormat } from '../datasets/contract.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
-import { resourceOf } from '../kuafu/resource-contract.ts';
 import type { LibraryRequest } from '../libraries/contract.ts';
 import type { SortOrder } from './core/sort-options.ts';
 
@@ -338,9 +337,7 @@ export interface BatchHeartbeat {
 
 // ---- Tubo ----
 
-/** The resource for everything that a job run leaves on the nodes: attempts and their logs. */
-const runResource = (runId: string, cluster: string): string => resourceOf('fuxi', cluster, 'runs', runId);
-
+/** The handlers check the caller's rights, because only the node knows whose job a run is (tubo/log-access.ts). */
 export const tuboService = defineService(TUBO_SERVICE, {
   errors: FuxiError,
   methods: {
@@ -361,10 +358,7 @@ export const tuboService = defineService(TUBO_SERVICE, {
           }),
         ),
       }),
-      access: {
-        operation: 'read',
-        on: ({ runId }, cluster) => (runId === undefined ? `fuxi://${cluster}/runs` : runResource(runId, cluster)),
-      },
+      access: 'identified',
     }),
     /** The standard error of one attempt: at most `length` bytes from `offset`. */
     log: idempotentMethod({
@@ -378,7 +372,7 @@ export const tuboService = defineService(TUBO_SERVICE, {
       }),
       response: z.object({ totalBytes: z.number().int() }),
       replyAttachment: true,
-      access: { operation: 'read', on: ({ runId }, cluster) => runResource(runId, cluster) },
+      access: 'identified',
     }),
   },
 });

@@ -1,5 +1,5 @@
 /** Fetches the logs of a job's attempts from the nodes, for `feitian job logs` and `app push`. */
-import { messageOf } from '../../../services/base/errors.ts';
+import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { TUBO_SERVICE, tuboService } from '../../../services/fuxi/contract.ts';
 import type { ServiceClient } from '../../../services/kuafu/contract.ts';
 import { SERVICES_PATH } from '../../../services/nuwa/contract.ts';
@@ -31,6 +31,7 @@ export async function attemptLogs(connection: ClusterConnection, filter: LogFilt
   const perNode = await Promise.all(
     nodes.map((node) =>
       logsOfNode(connection, node, filter).catch((error) => {
+        if (hasCode(error, 'PermissionDenied')) throw error;
         unreachableNodes.push(`${node} (${messageOf(error)})`);
         return [];
       }),

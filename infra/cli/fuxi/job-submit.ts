@@ -96,8 +96,8 @@ async function submit({ document: given, source }: PreparedJob, options: SubmitO
   const id = options.id ?? newJobId(document);
   const start = async (client: Client, cluster: ClusterInfo): Promise<WorkflowHandleWithFirstExecutionRunId> => {
     const isSigned = Boolean(options.sign || cluster.requireSubmitter);
-    // Don't add the user to a retry or to an already signed document: both need the job unchanged.
-    const withOwner = document.retryOf || document.submitter ? document : await withUser(document, cluster, isSigned);
+    // Unless it is signed now, a retry keeps its user, and a signed document must stay unchanged.
+    const withOwner = !isSigned && (document.retryOf || document.submitter) ? document : await withUser(document, cluster, isSigned);
     const sent = isSigned ? await signJob(withOwner, id, cluster) : withOwner;
     const startOptions = { staticSummary: document.name as string, ...(source ? { memo: { source } } : {}) };
     return await startWorkflow(client, JOB_WORKFLOW_TYPE, id, sent, startOptions).catch((error: Error) => {

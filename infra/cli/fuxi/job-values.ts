@@ -1,9 +1,11 @@
 /** Applies command-line values to a job document: `--set`, `--date` and the submitting user. */
+
 import { type Command, InvalidArgumentError } from 'commander';
 import type { JsonObject } from '../../../services/fuxi/core/job-dates.ts';
+import { userOfIdentity } from '../../../services/fuxi/core/job-user.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { commandIdentity } from '../../connect/identity.ts';
-import { UsageError } from '../../terminal/action.ts';
+import { say, UsageError } from '../../terminal/action.ts';
 import { userName } from '../shared/user-name.ts';
 
 export type { JsonObject };
@@ -39,14 +41,15 @@ export function withParametersAndDate(document: JsonObject, { set, date, timezon
   };
 }
 
-/** Strips the prefix of a Zhongkui identity: `user/alice` becomes `alice`. */
-export const userOfIdentity = (name: string): string => name.replace(/^user\//, '');
-
 /**
  * Sets `user` unless the document has one. All users of a local cluster share its admin identity, which therefore says little about who submits. So
- * the identity's name is used only if the job will be signed with its key, or if FEITIAN_IDENTITY selects an identity.
+ * the identity's name is used only if the job will be signed with its key, or if FEITIAN_IDENTITY selects an identity. A signed job always counts
+ * for its signer.
  */
 export async function withUser(document: JsonObject, cluster: ClusterInfo, isSigned: boolean): Promise<JsonObject> {
   const identity = isSigned || process.env.FEITIAN_IDENTITY ? await commandIdentity(cluster) : undefined;
-  return { user: identity ? userOfIdentity(identity.name) : userName(), ...document };
+  const user = identity ? userOfIdentity(identity.name) : userName();
+  if (!identity || !isSigned) return { user, ...document };
+  if ((document.user ?? user) !== user) say(`feitian: the job counts for ${user}, whose key is in use, and not for ${document.user}`);
+  return { ...document, user };
 }

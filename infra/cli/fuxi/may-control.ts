@@ -1,9 +1,10 @@
+import { userOfIdentity } from '../../../services/fuxi/core/job-user.ts';
 import { quotaResource } from '../../../services/fuxi/master-contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { commandIdentity } from '../../connect/identity.ts';
 import type { Temporal } from '../../connect/temporal.ts';
 import { findSchedule, type JobSchedule } from '../../temporal/job-schedules.ts';
-import { type JsonObject, userOfIdentity } from './job-values.ts';
+import type { JsonObject } from './job-values.ts';
 
 /** Throws unless this command's identity is the job's user or may use its quota group. Only prevents mistakes: Temporal itself checks no keys. */
 export async function assertMayControl(cluster: ClusterInfo, what: string, { quotaGroup = 'default', user }: JsonObject): Promise<void> {

@@ -10,6 +10,7 @@ export interface AttemptRow {
   state: 'running' | 'done' | 'failed' | 'killed';
   pid?: number;
   startedAtMs: number;
+  owner: { user: string; quotaGroup: string | undefined };
 }
 
 /** Number of ended attempts that are kept. */
@@ -31,6 +32,11 @@ export class AttemptTable {
     delete row.pid;
     this.#ended.push(row);
     if (this.#ended.length > 2 * ENDED_MAX) this.#ended = this.#ended.slice(-ENDED_MAX);
+  }
+
+  ownerOf(runId: string): AttemptRow['owner'] | undefined {
+    const isOfRun = (row: AttemptRow): boolean => row.runId === runId;
+    return (this.#ended.findLast(isOfRun) ?? [...this.#running].find(isOfRun))?.owner;
   }
 
   /** The attempts of one job run, oldest first. Without `runId`: all running attempts. */

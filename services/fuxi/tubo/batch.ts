@@ -134,7 +134,7 @@ class Batch {
     const { job, task } = this.#request;
     const startedAtMs = Date.now();
     const attemptId = { runId: job.runId, task, instance, attempt };
-    const row = table.begin({ ...attemptId, startedAtMs });
+    const row = table.begin({ ...attemptId, startedAtMs, owner: { user: job.user, quotaGroup: job.quotaGroup } });
     let result: AttemptResult | undefined;
     let identity: RunningIdentity | undefined;
     try {

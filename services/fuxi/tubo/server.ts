@@ -2,6 +2,7 @@
  * Tubo, the agent of one node. It runs batches of attempts in containers, registers the node's resources in Nuwa, and answers requests for attempts
  * and their logs. infra/roles/tubo.ts connects it to Temporal.
  */
+
 import { chmod, mkdir } from 'node:fs/promises';
 import { availableParallelism, totalmem } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -38,6 +39,7 @@ import { Containers } from './containers.ts';
 import { openControlGroups } from './control-groups.ts';
 import { LeavingMarker } from './leaving.ts';
 import { removeLeftovers } from './leftovers.ts';
+import { createLogAccess } from './log-access.ts';
 import { recordLeaving, recordMembership } from './membership.ts';
 import { createAttempts } from './ops/attempts.ts';
 import { createLog } from './ops/log.ts';
@@ -92,7 +94,8 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
     const table = new AttemptTable();
     const metrics = reportAttempts(table);
     addCleanup(() => metrics.stop());
-    const handlers = { attempts: createAttempts(table, directories.logs), log: createLog(directories.logs) };
+    const mayRead = createLogAccess(table, config.cluster);
+    const handlers = { attempts: createAttempts(table, directories.logs, mayRead), log: createLog(directories.logs, mayRead) };
     return {
       implementations: [implement(tuboService, handlers)],
       registration: 'own', // Tubo registers itself in Nuwa below, unless the node is leaving
