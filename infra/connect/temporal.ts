@@ -1,22 +1,37 @@
 import { join } from 'node:path';
 import type { Client } from '@temporalio/client';
 import type { TemporalConfig } from '../../services/roles/config-contract.ts';
+import { isAdministrator } from '../../workflows/rights/needs.ts';
 import type { ClusterInfo } from '../cluster/cluster-file.ts';
+import type { Report } from '../temporal/workflow-access.ts';
 import { temporalFromEnvironment } from '../temporal-config.ts';
 import { answerOn } from '../terminal/answer.ts';
 import { withWaitNotice } from '../terminal/wait-notice.ts';
+import { reportCommand } from './audit.ts';
 import { readClusterFile } from './cluster.ts';
 
+/** Runs `use` with a client that is held to the rights of the key in use. Its changes and refusals go to the audit log. */
 export async function withTemporal<T>(dir: string, use: (client: Client, cluster: ClusterInfo) => Promise<T>): Promise<T> {
   const cluster = await readClusterFile(dir);
   const config = await temporalConfig(dir, cluster);
   const { connectClient } = await import('../temporal/connect.ts');
   const client = await withWaitNotice(`for Temporal at ${config.address}`, connectClient(config));
+  const reports: Promise<void>[] = [];
+  const report: Report = (each) => reports.push(reportCommand(cluster, each));
   try {
-    return await use(client, cluster);
+    return await use(await withRightsOfKey(client, cluster, report), cluster);
   } finally {
-    await client.connection.close();
+    await Promise.all([client.connection.close(), ...reports]);
   }
+}
+
+async function withRightsOfKey(client: Client, cluster: ClusterInfo, report: Report): Promise<Client> {
+  const { assertKeyIsValid, commandPrincipal } = await import('./principal.ts');
+  const principal = await commandPrincipal(cluster);
+  if (!principal) return client;
+  // The cluster's own administrator must be able to act while keys are broken.
+  if (process.env.FEITIAN_IDENTITY || !isAdministrator(principal)) await assertKeyIsValid(cluster, principal);
+  return (await import('../temporal/guard-client.ts')).guardClient(client, principal, report);
 }
 
 /** Address and namespace come from cluster.json. Keys and certificates are never stored there, so they come from the environment. */

@@ -37,8 +37,10 @@ export async function readHistory(
   name: string,
   { group, set }: JobChoice = {},
 ): Promise<JobHistory> {
-  const [found, { runs: all }] = await Promise.all([findSchedule(client, name), shennong.runsOfJob({ name, datePrefix: '' })]);
+  const found = await findSchedule(client, name);
   const scheduled = found && identityOf(found.document, { plannedMs: Date.now(), hasParent: false });
+  // Asking for one quota group needs only the right on that group.
+  const { runs: all } = await shennong.runsOfJob({ name, datePrefix: '', quotaGroup: group ?? scheduled?.quotaGroup });
   const defaults = [...(scheduled ? [scheduled] : []), ...all.toSorted((a, b) => b.atMs - a.atMs)].find(
     ({ quotaGroup }) => group === undefined || quotaGroup === group,
   );

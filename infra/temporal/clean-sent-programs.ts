@@ -3,13 +3,16 @@
  * when no job was submitted with it for 60 days, no running job is older than that, and no schedule refers to it. Temporal keeps histories for less
  * than 60 days, so a job that can still be reset finds its programs.
  */
+
 import { basename } from 'node:path/posix';
 import type { Client } from '@temporalio/client';
 import { systemClock } from '../../services/base/clock.ts';
+import { ignoreCodes } from '../../services/base/errors.ts';
 import type { Logger } from '../../services/base/log.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../services/fuxi/contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
+import { TEAMS_DIRECTORY } from '../security/teams.ts';
 import { oldEntries } from './old-entries.ts';
 import { OPEN_WORKFLOWS_QUERY } from './running-workflows.ts';
 
@@ -28,7 +31,11 @@ export function startCleaningSentPrograms({ pangu, client, log }: Services): Loo
 }
 
 export async function cleanSentPrograms({ pangu, client, log, before }: Services & { before: Date }): Promise<void> {
-  const old = await oldEntries(pangu, SENT_PROGRAMS_DIRECTORY, before.getTime());
+  const entries = async (directory: string, beforeMs: number) =>
+    (await oldEntries(pangu, directory, beforeMs).catch(ignoreCodes('ENOTDIR'))) ?? [];
+  let old: string[] = [];
+  for (const home of ['', ...(await entries(TEAMS_DIRECTORY, Infinity))])
+    old = old.concat(await entries(home + SENT_PROGRAMS_DIRECTORY, before.getTime()));
   if (old.length === 0) return;
   const { count } = await client.workflow.count(
     `WorkflowType IN ('fuxiJob', 'fuxiBackfill') AND ${OPEN_WORKFLOWS_QUERY} AND StartTime < '${before.toISOString()}'`,
@@ -36,7 +43,7 @@ export async function cleanSentPrograms({ pangu, client, log, before }: Services
   if (count > 0) return;
   const scheduled = await scheduledInputs(client);
   const unused = old.filter((path) => !scheduled.includes(basename(path)));
-  for (const path of unused) await pangu.rm(path, { force: true, skipTrash: true });
+  for (const path of unused) await pangu.rm(path, { recursive: true, force: true, skipTrash: true });
   if (unused.length > 0) log.info({ archives: unused.length }, 'job.programs-removed');
 }
 

@@ -1,4 +1,5 @@
 import { describeProblem } from '../../services/base/problems.ts';
+import { isWrappedRefusal } from '../terminal/action.ts';
 import { sanitizeText } from '../terminal/sanitize.ts';
 
 /**
@@ -26,7 +27,7 @@ const WRAPPERS = ['WorkflowFailedError', 'ChildWorkflowFailure', 'ActivityFailur
 export function explainFailure(error: unknown): JobFailure {
   const chain: Failure[] = [];
   for (let each = error; each instanceof Error && chain.length < 20; each = each.cause) chain.push(each);
-  const informative = chain.filter((each) => !WRAPPERS.includes(each.name));
+  const informative = chain.filter((each) => !WRAPPERS.includes(each.name) && !isWrappedRefusal(each));
   const [first, ...rest] = informative.length > 0 ? informative : chain;
   if (!first) return { type: 'Error', message: String(error), because: [] };
   const because = [...new Set(rest.map((each) => each.message))].filter((message) => !first.message.includes(message));

@@ -51,7 +51,12 @@ export function withNpxPrefix(text: string): string {
   return process.env.npm_command === 'exec' ? text.replace(/(?<!npx )\bfeitian (?=[a-z])/g, 'npx feitian ') : text;
 }
 
+/** Temporal's client wraps the refusals of guard-client.ts as unexpected errors. */
+export const isWrappedRefusal = (error: unknown): error is Error =>
+  error instanceof Error && error.name === 'ServiceError' && error.cause instanceof FeitianError;
+
 export function describeError(error: unknown): string {
+  if (isWrappedRefusal(error)) return describeError(error.cause);
   const hint = error instanceof FeitianError ? HINTS[error.code] : undefined;
   const message = `${messageOf(error)}${temporalCause(error)}`;
   return hint ? `${message} (${hint})` : message;

@@ -26,7 +26,7 @@ const rate = z.int().min(1).max(ITEMS_PER_SECOND_MAX);
 export const otsWorkSchema = z.strictObject({
   user: z.string().min(1).max(100).default('default'),
   itemsPerSecond: rate.optional(),
-  /** The table of an `addIndex` workflow, which backfills all its new indexes, or of an `expire` workflow. */
+  /** The table of an `addIndex` workflow, which backfills all its new indexes, or of an `expire` workflow. For tasks, it only decides who sees them. */
   table: z.string().min(1).optional(),
   /** For the other kinds: the id of the task that a call such as `ExportTableToPointInTime` has created. */
   task: z.string().min(1).optional(),

@@ -2,7 +2,9 @@
  * Shennong's records of jobs: their resource usage, their outcome, and who is notified if one fails or is late. A recurring job has a *date*, the
  * local time that a run is for, and each run covers a period of data, such as a day. Another job can wait for such a period with `after`.
  */
+
 import { z } from 'zod';
+import { quotaResource } from '../fuxi/master-contract.ts';
 import { idempotentMethod } from '../kuafu/contract.ts';
 import { rootResourceOf } from '../kuafu/resource-contract.ts';
 
@@ -122,11 +124,14 @@ export const JOB_METHODS = {
     response: z.object({ run: z.object({ workflowId: z.string(), runId: z.string() }).optional(), why: z.string().optional() }),
     access: READ,
   }),
-  /** The ended, running and queued runs of a job, in all quota groups, whose date begins with `datePrefix`. */
+  /** The ended, running and queued runs of a job, in one or all quota groups, whose date begins with `datePrefix`. */
   runsOfJob: idempotentMethod({
-    request: z.object({ name: z.string(), datePrefix: z.string() }),
+    request: z.object({ name: z.string(), datePrefix: z.string(), quotaGroup: z.string().optional() }),
     response: z.object({ runs: z.array(z.custom<LedgerRun>()) }),
-    access: READ,
+    access: {
+      operation: 'read',
+      on: ({ quotaGroup }, cluster) => (quotaGroup === undefined ? `fuxi://${cluster}/` : quotaResource(quotaGroup, cluster)),
+    },
   }),
   /** Resource usage of the jobs that ended in this time range. Days are in UTC. */
   usage: idempotentMethod({

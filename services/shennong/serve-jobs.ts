@@ -86,7 +86,10 @@ export function serveJobs(
         return {};
       },
       succeededJob: (request) => succeededJob({ db, jobRuns, recordEnds }, request),
-      runsOfJob: async (request) => ({ runs: await runsOfJob({ db, jobRuns, recordEnds }, request) }),
+      async runsOfJob({ quotaGroup, ...request }) {
+        const runs = await runsOfJob({ db, jobRuns, recordEnds }, request);
+        return { runs: runs.filter((run) => quotaGroup === undefined || run.quotaGroup === quotaGroup) };
+      },
       usage: async (request) => ({ rows: await usage(db, request) }),
       jobTroubles: (request) => failedOrLateJobs(db, request),
       setTeam: async (request) => ({ sent: await setTeam(db, secrets, request).finally(messageLoop.wake) }),

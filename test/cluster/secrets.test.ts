@@ -14,6 +14,7 @@ import { openCluster, type TestCluster } from '../helpers/cluster.ts';
 import { textsToSearch } from '../helpers/secrets.ts';
 import { COMMAND, feitian } from '../infra/feitian.ts';
 import { ask } from '../services/router/ask.ts';
+import { rightsSuite } from './rights.suite.ts';
 
 let cluster: TestCluster;
 
@@ -134,3 +135,5 @@ test('an app and its commands get its bindings and later values, and what they p
   const texts = (await textsToSearch(cluster)).filter(({ where }) => !where.includes('/services/shop/logs/'));
   expect(texts.filter(({ text }) => text.includes('hidden-')).map(({ where }) => where)).toEqual([]);
 });
+
+rightsSuite(() => cluster);

@@ -4,6 +4,7 @@ import type { Application } from '../../../services/dayu/contract.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
 import { withTemporal } from '../../connect/temporal.ts';
+import { isWrappedRefusal, say } from '../../terminal/action.ts';
 import type { VerbOptions } from '../shared/verb.ts';
 import { dayuVerb } from './dayu-verbs.ts';
 import { requireApp } from './existing-app.ts';
@@ -38,9 +39,13 @@ function assertNoSecret({ application, configuration }: Application, changes: re
   throw new Error(`${name} is a secret of ${application}, so nothing was changed. ${advice}`);
 }
 
-/** Restarts an app so that it gets its latest variables. Does nothing if the app was removed. */
+/** Restarts an app so that it gets its latest variables. Does nothing if the app was removed, or if the key may configure it but not run it. */
 export async function restartWithVariables(app: Application, { dir, user }: Options): Promise<void> {
-  if (!isRemoved(app)) await withTemporal(dir, (client) => rollOutApp(client, app.application, currentVersion(app), { user }));
+  if (isRemoved(app)) return;
+  await withTemporal(dir, (client) => rollOutApp(client, app.application, currentVersion(app), { user })).catch((error) => {
+    if (!isWrappedRefusal(error)) throw error;
+    say(`feitian: the change is stored, but ${app.application} gets it only with its next rollout. ${messageOf(error.cause)}`);
+  });
 }
 
 /** `desired` is the release that Dayu should keep running. `placements` are also empty after a failed first start, and when scaled to zero. */

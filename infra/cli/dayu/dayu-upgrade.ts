@@ -1,9 +1,11 @@
 import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { whileUpgrading } from '../../../services/dayu/client.ts';
+import { isAdministrator } from '../../../workflows/rights/needs.ts';
 import { attachCluster, type ClusterStatus, upgradeCluster } from '../../cluster/launch.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { instancesOf } from '../../connect/dayu.ts';
+import { commandPrincipal } from '../../connect/principal.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { describeError, print, printJson, UsageError } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
@@ -106,7 +108,12 @@ async function replayWorkflows(dir: string, say: (text: string) => void, signal:
   if (!(await areWorkflowsCompiled())) say(`compiling the workflows of ${VERSION}`);
   say(`checking whether ${VERSION} can continue the running workflows`);
   const { replayRunning } = await import('../../temporal/replay-running.ts');
-  const { workflows, failures } = await withTemporal(dir, (client) => replayRunning(client, signal));
+  const { workflows, failures } = await withTemporal(dir, async (client, cluster) => {
+    const principal = await commandPrincipal(cluster);
+    if (principal && !isAdministrator(principal))
+      throw new Error(`PermissionDenied: ${principal.name} may not see all workflows, so this check needs the administrator's key`);
+    return await replayRunning(client, signal);
+  });
   if (failures.length > 0) {
     const list = failures.slice(0, FAILURES_SHOWN).map(({ workflowId, runId, reason }) => `  ${workflowId} (${runId}): ${reason}`);
     const more = failures.length > list.length ? [`  and ${failures.length - list.length} more`] : [];

@@ -1,8 +1,10 @@
 /** Before a job is rerun: checks whether the programs that were uploaded with it still match the local files next to its document. */
+
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../../services/base/errors.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
+import { teamDirectory } from '../../security/teams.ts';
 import { readDocument } from '../shared/read-document.ts';
 import type { JsonObject } from './job-values.ts';
 import { type PackedPrograms, packPrograms, withCluster } from './local-programs.ts';
@@ -34,7 +36,12 @@ export async function comparePrograms({ document, source }: PreparedJob, cluster
   const others =
     requirements === undefined || (requirements === true && currentDocument?.requirements !== true) ? rest : { ...rest, requirements };
   try {
-    const packed = await packPrograms({ ...(hasUploadPath(programs) ? others : document), tasks }, source.directory, cluster);
+    const packed = await packPrograms(
+      { ...(hasUploadPath(programs) ? others : document), tasks },
+      source.directory,
+      cluster,
+      teamDirectoryOf(document),
+    );
     if (isDeepStrictEqual(asJson(packed.document), document)) return { isEdited, state: 'same' };
     if (packed.missing.length > 0) return unknown(`${source.directory} has no ${packed.missing.join(', ')}`);
     return { isEdited, state: 'changed', packed };
@@ -42,6 +49,10 @@ export async function comparePrograms({ document, source }: PreparedJob, cluster
     return unknown(messageOf(error));
   }
 }
+
+/** The team's directory, if a member has sent the programs. */
+const teamDirectoryOf = (document: JsonObject): string | undefined =>
+  new RegExp(`(${teamDirectory('[^/"]+')})${SENT_PROGRAMS_DIRECTORY}/`).exec(JSON.stringify(document))?.[1];
 
 const asJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 

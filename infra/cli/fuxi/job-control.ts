@@ -5,9 +5,8 @@ import { sendUpdate } from '../../temporal/follow-workflow.ts';
 import { pausedWorkflow, resumeWorkflow } from '../../temporal/paused-work.ts';
 import { wholeNumber } from '../shared/arguments.ts';
 import { verb } from '../shared/verb.ts';
-import { jobDocumentOf, requireJob } from './existing-job.ts';
+import { requireJob } from './existing-job.ts';
 import { progressLine } from './job-view.ts';
-import { assertMayControl } from './may-control.ts';
 
 /** The commands that change a running job. Each is a Temporal update of its workflow. A "backup" here is a speculative second attempt. */
 export function registerControlVerbs(job: Command): void {
@@ -47,11 +46,10 @@ function isOn(text: string): boolean {
 /** Returns a command handler that sends the named update to the job, with the arguments that follow the id. */
 const updateHandler = (name: string) =>
   onTemporal(
-    async ({ client, cluster }, ...passed: unknown[]) => {
+    async ({ client }, ...passed: unknown[]) => {
       const [id, ...args] = passed.slice(0, -2) as [string, ...unknown[]]; // the last two are the options and the command
       const run = await requireJob(client, id);
       const { runId } = run;
-      await assertMayControl(cluster, id, await jobDocumentOf(client, run));
       const handle = client.workflow.getHandle(id, runId);
       const given = args.filter((each) => each !== undefined);
       const pausedByRestore = name === 'resume' && given.length === 0 && run.status.name === 'PAUSED' && (await pausedWorkflow(client, id));

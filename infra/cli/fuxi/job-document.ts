@@ -8,6 +8,7 @@ import { linkQueries } from '../../../services/fuxi/sql/link-queries.ts';
 import type { NameTables } from '../../../services/fuxi/sql-contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { commandIdentity } from '../../connect/identity.ts';
+import { teamDirectory } from '../../security/teams.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { readDocument } from '../shared/read-document.ts';
 import type { JsonObject } from './job-values.ts';
@@ -23,12 +24,14 @@ export async function readJobDocument(
   file: string,
   cluster: string,
   transform?: DocumentTransform,
+  team?: string,
 ): Promise<PackedPrograms & { job: Job }> {
   const { name, document } = await readDocument(file);
   const packed = await packPrograms(
     transform && isObject(document) ? transform(document) : document,
     file === '-' ? '.' : dirname(file),
     cluster,
+    team && teamDirectory(team),
   );
   const parsed = parseJob(packed.document);
   const linked = parsed.ok ? await linkQueries(parsed.job, nameTables) : parsed;

@@ -6,6 +6,7 @@ import { withDate } from '../../../services/fuxi/core/job-dates.ts';
 import { predecessorsOf } from '../../../services/fuxi/core/task-graph.ts';
 import type { JobForecast, TaskForecast } from '../../../services/fuxi/forecast-contract.ts';
 import { readClusterFile } from '../../connect/cluster.ts';
+import { commandPrincipal } from '../../connect/principal.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
@@ -32,6 +33,7 @@ export function registerPlan(job: Command): void {
       file,
       cluster?.name ?? 'local',
       (document) => withDate(withParametersAndDate(document, options), Date.now()) as JsonObject,
+      cluster && (await commandPrincipal(cluster))?.team,
     );
     return expansionOf(packed.job, cluster && (await askForecast(packed, options.dir)));
   }, describeExpansion);

@@ -35,7 +35,7 @@ import { followJob } from './follow-job.ts';
 import { registerBackfill, startBackfill } from './job-backfill.ts';
 import type { DocumentTransform } from './job-document.ts';
 import { type JsonObject, type ValueOptions, withParametersAndDate, withSetOption, withUser } from './job-values.ts';
-import { assertMayControl, controllableSchedule } from './may-control.ts';
+import { controllableSchedule } from './may-control.ts';
 import { assertSchedulesAllowed, runnableSchedule } from './runnable-schedule.ts';
 import { backfillCommand, describeSchedule, type ScheduleView, scheduleTable, scheduleView } from './schedule-view.ts';
 import { type PreparedJob, prepareJob } from './send-job.ts';
@@ -154,7 +154,6 @@ export async function applyJob(sent: PreparedJob, options: VerbOptions): Promise
   const applied = await withTemporal(dir, async (client, cluster) => {
     const name = sent.document.name as string;
     const before = await findSchedule(client, name);
-    if (before) await assertMayControl(cluster, `the schedule of ${name}`, before.document);
     if (onChangeOf(sent.document)) await assertWatchable(client, dir, sent.document);
     const { leftOut = [], repeated, kept = [] } = before ? await planScheduleChange(client, before, sent.document) : {};
     // If the schedule is paused, report its skipped runs now, because Temporal cannot list the old schedule's times after the change.
@@ -168,7 +167,7 @@ export async function applyJob(sent: PreparedJob, options: VerbOptions): Promise
     if (leftOut.length > 0) await offerBackfill(client, schedule, leftOut, options);
     return schedule;
   });
-  await warnIfNoRecipients(dir, sent.document);
+  await warnIfNoRecipients(dir, applied.document);
   return scheduleView(applied);
 }
 

@@ -4,7 +4,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import type { JsonObject } from '../../../services/fuxi/core/job-dates.ts';
 import { userOfIdentity } from '../../../services/fuxi/core/job-user.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
-import { commandIdentity } from '../../connect/identity.ts';
+import { commandPrincipal } from '../../connect/principal.ts';
 import { say, UsageError } from '../../terminal/action.ts';
 import { userName } from '../shared/user-name.ts';
 
@@ -43,13 +43,15 @@ export function withParametersAndDate(document: JsonObject, { set, date, timezon
 
 /**
  * Sets `user` unless the document has one. All users of a local cluster share its admin identity, which therefore says little about who submits. So
- * the identity's name is used only if the job will be signed with its key, or if FEITIAN_IDENTITY selects an identity. A signed job always counts
- * for its signer.
+ * the identity's name is the default only if FEITIAN_IDENTITY selects it. A signed job always counts for its signer, and a member's job for the
+ * member, by default in the team's quota group.
  */
 export async function withUser(document: JsonObject, cluster: ClusterInfo, isSigned: boolean): Promise<JsonObject> {
-  const identity = isSigned || process.env.FEITIAN_IDENTITY ? await commandIdentity(cluster) : undefined;
-  const user = identity ? userOfIdentity(identity.name) : userName();
-  if (!identity || !isSigned) return { user, ...document };
+  const principal = await commandPrincipal(cluster);
+  if (!principal) return { user: userName(), ...document };
+  const { name, team } = principal;
+  const user = userOfIdentity(name);
+  if (!isSigned && !team) return { user: process.env.FEITIAN_IDENTITY ? user : userName(), ...document };
   if ((document.user ?? user) !== user) say(`feitian: the job counts for ${user}, whose key is in use, and not for ${document.user}`);
-  return { ...document, user };
+  return { ...(team ? { quotaGroup: team } : {}), ...document, user };
 }

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import type { Client } from '@temporalio/client';
 import type { Command } from 'commander';
-import { BACKFILL_TYPES, backfilledJobs } from '../../../services/fuxi/backfill-contract.ts';
+import { BACKFILL_TYPES } from '../../../services/fuxi/backfill-contract.ts';
 import type { Decision } from '../../../services/fuxi/contract.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { warnUnreachable } from '../../connect/dayu.ts';
@@ -14,7 +14,7 @@ import { action, printJson, withNpxPrefix } from '../../terminal/action.ts';
 import { wholeNumber } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { attemptLogs } from './attempt-logs.ts';
-import { jobDocumentOf, requireJob } from './existing-job.ts';
+import { requireJob } from './existing-job.ts';
 import { followJob, jobStatus } from './follow-job.ts';
 import { registerBackfill, untilBackfillEnds } from './job-backfill.ts';
 import { registerControlVerbs } from './job-control.ts';
@@ -27,7 +27,6 @@ import { registerSchedules } from './job-schedules.ts';
 import { registerSubmit } from './job-submit.ts';
 import { traceJob } from './job-trace.ts';
 import { describeStatus } from './job-view.ts';
-import { assertMayControl } from './may-control.ts';
 import { type Trace, tracePage } from './trace-page.ts';
 
 /** Exit codes of `status --check`. Code 1 is taken: it means that the command itself failed. */
@@ -85,12 +84,8 @@ export function register(program: Command): void {
     .option('--wait', 'until it has ended')
     .run(
       onTemporal,
-      async ({ client, cluster }, id: string, { wait }: VerbOptions & { wait?: boolean }) => {
-        const run = await requireJob(client, id, [JOB_WORKFLOW_TYPE, ...BACKFILL_TYPES]);
-        const { runId, status } = run;
-        const document = await jobDocumentOf(client, run);
-        const documents = run.type === JOB_WORKFLOW_TYPE ? [document] : backfilledJobs(document).map(({ job }) => job);
-        for (const each of documents) await assertMayControl(cluster, id, each);
+      async ({ client }, id: string, { wait }: VerbOptions & { wait?: boolean }) => {
+        const { runId, status } = await requireJob(client, id, [JOB_WORKFLOW_TYPE, ...BACKFILL_TYPES]);
         if (hasEnded(status.name)) throw new Error(`${id} has ended already (${status.name.toLowerCase()})`);
         const handle = client.workflow.getHandle(id);
         const paused = status.name === 'PAUSED' && (await pausedWorkflow(client, id));

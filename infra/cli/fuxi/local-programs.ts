@@ -64,14 +64,15 @@ const REUPLOAD_AFTER_MS = 86_400_000;
 type JsonObject = Record<string, unknown>;
 export const isObject = (value: unknown): value is JsonObject => typeof value === 'object' && value !== null && !Array.isArray(value);
 
-export async function packPrograms(given: unknown, directory: string, cluster: string): Promise<PackedPrograms> {
+/** @param home the directory in Pangu below which the programs go: that of a team, whose members may write nowhere else */
+export async function packPrograms(given: unknown, directory: string, cluster: string, home = ''): Promise<PackedPrograms> {
   const document = withCluster(withoutSchema(given), cluster);
   if (!isObject(document) || !isObject(document.tasks))
     return { document, archives: [], images: [], tooLarge: [], missing: [], warnings: [] };
   const archives: SentArchive[] = [];
   const images: SentImage[] = [];
   const add = ({ archive, digest }: Archive, names: string[]): string => {
-    const path = `pangu://${cluster}${SENT_PROGRAMS_DIRECTORY}/${digest}.tgz`;
+    const path = `pangu://${cluster}${home}${SENT_PROGRAMS_DIRECTORY}/${digest}.tgz`;
     archives.push({ path, archive, names });
     return path;
   };
@@ -89,7 +90,7 @@ export async function packPrograms(given: unknown, directory: string, cluster: s
     if (isLocal(image)) {
       const file = resolve(directory, image);
       const digest = await digestOf(createReadStream(file)).catch((error) => refuseLocal(`tasks.${name}.image`, file, error));
-      sent.image = `pangu://${cluster}${SENT_PROGRAMS_DIRECTORY}/${digest}.tar`;
+      sent.image = `pangu://${cluster}${home}${SENT_PROGRAMS_DIRECTORY}/${digest}.tar`;
       images.push({ path: sent.image as string, file });
     }
     tasks.push([name, sent]);

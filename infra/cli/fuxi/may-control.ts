@@ -1,21 +1,16 @@
-import { userOfIdentity } from '../../../services/fuxi/core/job-user.ts';
-import { quotaResource } from '../../../services/fuxi/master-contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
-import { commandIdentity } from '../../connect/identity.ts';
+import { commandPrincipal } from '../../connect/principal.ts';
 import type { Temporal } from '../../connect/temporal.ts';
-import { findSchedule, type JobSchedule } from '../../temporal/job-schedules.ts';
+import { findSchedule, JOB_WORKFLOW_TYPE, type JobSchedule } from '../../temporal/job-schedules.ts';
 import type { JsonObject } from './job-values.ts';
 
-/** Throws unless this command's identity is the job's user or may use its quota group. Only prevents mistakes: Temporal itself checks no keys. */
-export async function assertMayControl(cluster: ClusterInfo, what: string, { quotaGroup = 'default', user }: JsonObject): Promise<void> {
-  const identity = await commandIdentity(cluster);
-  if (!identity || userOfIdentity(identity.name) === user) return;
-  const { coveringCapability } = await import('../../../services/zhongkui/client.ts');
-  const resource = quotaResource(String(quotaGroup), cluster.name);
-  if (['run', 'write'].some((operation) => coveringCapability(identity.grant.capabilities, operation, resource))) return;
-  throw new Error(
-    `PermissionDenied: ${what} belongs to the quota group ${quotaGroup}, and ${identity.name} lacks the right ${resource}:run`,
-  );
+/** Throws unless the key in use may control a job. This is for commands that copy somebody's job: the Temporal client sees only a new one. */
+export async function assertMayControl(cluster: ClusterInfo, what: string, document: JsonObject): Promise<void> {
+  const principal = await commandPrincipal(cluster);
+  if (!principal) return;
+  const { refusalOf } = await import('../../../workflows/rights/decide.ts');
+  const refusal = refusalOf(principal, { kind: 'control' }, { type: JOB_WORKFLOW_TYPE, taskQueue: '', args: [document] });
+  if (refusal) throw new Error(`PermissionDenied: ${principal.name} may not control ${what}: ${refusal}`);
 }
 
 /** Finds a job's schedule. Throws if there is none, or if this command's identity may not control it. */

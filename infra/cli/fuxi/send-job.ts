@@ -1,7 +1,9 @@
 /** Prepares a job for submission: reads its document from a file and uploads its programs to Pangu. */
+
 import { basename, dirname, resolve } from 'node:path';
 import type { Client } from '@temporalio/client';
 import { readClusterFile, withPangu } from '../../connect/cluster.ts';
+import { commandPrincipal } from '../../connect/principal.ts';
 import { findSchedule } from '../../temporal/job-schedules.ts';
 import { withNpxPrefix } from '../../terminal/action.ts';
 import { type DocumentTransform, readJobDocument } from './job-document.ts';
@@ -21,8 +23,8 @@ export interface PreparedJob {
 }
 
 export async function prepareJob(file: string, dir: string, transform: DocumentTransform): Promise<PreparedJob> {
-  const { name } = await readClusterFile(dir);
-  const packed = await readJobDocument(file, name, transform);
+  const cluster = await readClusterFile(dir);
+  const packed = await readJobDocument(file, cluster.name, transform, (await commandPrincipal(cluster))?.team);
   const source = file === '-' ? { directory: resolve() } : { directory: resolve(dirname(file)), file: resolve(file) };
   return { document: await uploadPrograms(packed, dir), source };
 }

@@ -12,6 +12,7 @@ import {
   identityOf,
   issue,
   type KeyDirectory,
+  type KeyPair,
   keyDirectory,
   openIssuer,
   readKeyFile,
@@ -24,6 +25,7 @@ import {
 import type { Capability } from '../../../services/zhongkui/contract.ts';
 import { withKeysLock } from '../../security/keys-lock.ts';
 import { readCapability } from '../../security/read-capability.ts';
+import { memberRights } from '../../security/teams.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { type ResultWithText, resultWithText, textOf } from '../../terminal/answer.ts';
 import { readTextInput } from '../../terminal/read-input.ts';
@@ -38,6 +40,7 @@ import { FORCE_OPTION, isStdout, writeKeyOutput } from './key-out.ts';
 import { registerRoles } from './key-roles.ts';
 import { registerS3 } from './key-s3.ts';
 import { registerSql } from './key-sql.ts';
+import { createMember, teamName } from './key-team.ts';
 import { describeKey, describeToken, keyTable, keyViewOf, keyViews, publicViewOf, recordTable, tokenViewOf } from './key-view.ts';
 import { isPath, keyFileOf, putNewKey, qualifiedName, resolveHolder, resolveKeyOrToken, revocationTarget } from './keys.ts';
 import { lockoutWarning } from './own-key-guard.ts';
@@ -45,7 +48,7 @@ import { lockoutWarning } from './own-key-guard.ts';
 const DAY_MS = 86_400_000;
 const OVERLAP_MS = 3_600_000;
 
-/** `feitian key …`: manages the key files in `<dir>/keys`. Only revocations contact the cluster; `of` is the fingerprint or token id to revoke. */
+/** `feitian key …`: manages the key files in `<dir>/keys`. Revocations and teams contact the cluster; `of` is the fingerprint or token id to revoke. */
 export function register(program: Command): void {
   const key = program.command('key').description('keys of users and services, and their rights');
   registerJoin(key);
@@ -56,10 +59,16 @@ export function register(program: Command): void {
   verb(
     key,
     'create <name>',
-    'make a key for a user (alice) or a service (service/backup), without any rights yet. `issuer` makes the key that signs all rights',
+    'make a key for a user (alice) or a service (service/backup), without any rights yet, unless it is for a team. `issuer` makes the key that signs all rights',
     'feitian key create alice',
+    'feitian key create ann --team sales',
     'feitian key create service/backup --out /etc/feitian/backup.pem',
   )
+    .option(
+      '--team <team>',
+      "give it the team's quota group, directory, schema and bucket, and print the variables for psql and S3 clients",
+      teamName,
+    )
     .option('--out <file>', 'write the key to this file instead of <dir>/keys; - is standard output')
     .option(...FORCE_OPTION)
     .option('--cluster <name>', 'cluster name for a new issuer', 'local')
@@ -74,12 +83,13 @@ export function register(program: Command): void {
 
   verb(
     key,
-    'grant <who> <capabilities...>',
+    'grant <who> [capabilities...]',
     'give rights to a key: <resource>:<operation>,…[;callsPerSecond=<n>][;bytesPerCall=<n>] with operations read, write, run, admin, peer. <who> is a name, a key file, or the file of a public key. New rights replace the old ones',
     'feitian key grant alice pangu://local/books:read,write nuwa://local/services:read --ttl 30d',
     'feitian key grant bob.pub pangu://local/books/shared:read nuwa://local/services:read --as alice --out for-bob.token',
   )
     .addOption(durationOption('--ttl <time>', 'validity period, such as 12h', '30d'))
+    .option('--team <team>', 'also give the rights of a member of this team', teamName)
     .option('--as <who>', 'delegate some rights of this identity, without using the issuer')
     .option('--name <name>', 'name of the holder: user/<name>, or with --as the name of that identity plus a suffix')
     .option(
@@ -132,7 +142,13 @@ export function register(program: Command): void {
     .answer(show, describeShown);
 }
 
-async function create(who: string, options: VerbOptions & OutOptions & { cluster: string }): Promise<ResultWithText | undefined> {
+async function create(
+  who: string,
+  options: VerbOptions & OutOptions & { cluster: string; team?: string },
+): Promise<ResultWithText | undefined> {
+  const { team, out } = options;
+  if (team && who === 'issuer') throw new UsageError('the issuer cannot be a member of a team');
+  if (team && out === '-') throw new UsageError('--team prints variables that name the key file, so --out needs a file');
   const keys = keysOf(options);
   if (who === 'issuer') {
     const found = existsSync(keys.issuerFile);
@@ -144,9 +160,14 @@ async function create(who: string, options: VerbOptions & OutOptions & { cluster
   }
   const name = qualifiedName(who);
   const file = options.out ?? keys.fileOf(name);
+  const store = async (keyPair: KeyPair): Promise<string | undefined> => {
+    if (out === undefined) return await withKeysLock(keys.path, () => putNewKey(keys, file, keyPair));
+    await writeKeyOutput(file, formatKeyFile({ keyPair }), options.force);
+    return undefined;
+  };
+  if (team) return await createMember(options.dir, keys, { name, team, file, store });
   const keyPair = createKeyPair();
-  const replaced = options.out === undefined ? await withKeysLock(keys.path, () => putNewKey(keys, file, keyPair)) : undefined;
-  if (options.out !== undefined) await writeKeyOutput(file, formatKeyFile({ keyPair }), options.force);
+  const replaced = await store(keyPair);
   if (isStdout(file)) return undefined;
   const { fingerprint } = keyPair;
   const text = `${name}\n${fingerprint}\n${file}${replaced === undefined ? '' : `\nreplaces ${replaced}, which was revoked`}`;
@@ -167,12 +188,19 @@ interface OutOptions {
 interface GrantOptions extends VerbOptions, OutOptions {
   ttl: number;
   as?: string;
+  team?: string;
   name?: string;
 }
 
 async function grant(who: string, texts: string[], options: GrantOptions) {
   const keys = keysOf(options);
+  const { team, as: delegator } = options;
+  if (!team && texts.length === 0) throw new UsageError('name the rights to give, or a team with --team');
   const capabilities = texts.map(readCapability);
+  if (team) {
+    const { cluster } = delegator === undefined ? await openIssuer(keys) : identityOf(await readKeyAndToken(keyFileOf(keys, delegator)));
+    capabilities.unshift(...memberRights(team, cluster));
+  }
   return await withKeysLock(lockDirectoryOf(keys, who), () => grantLocked(keys, who, capabilities, options));
 }
 

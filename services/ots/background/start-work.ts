@@ -11,7 +11,7 @@ import type { OtsWorkDocument, OtsWorkKind, OtsWorkPort } from '../work-contract
 export async function startPendingWork({ store: { db }, nowMs }: Frontend, workflows: () => Promise<OtsWorkPort>): Promise<void> {
   const start = async (kind: OtsWorkKind, subject: OtsWorkDocument): Promise<void> =>
     (await workflows()).startOtsWork(kind, { user: 'ots', ...subject });
-  for (const { id, kind } of await listOpenTasks(db)) await start(kind, { task: id });
+  for (const { id, kind, table } of await listOpenTasks(db)) await start(kind, { task: id, table });
   for (const table of await listTables(db)) {
     if (table.isCreating) continue;
     if (table.indexes.some(({ isFilled }) => !isFilled)) await start('addIndex', { table: table.name });

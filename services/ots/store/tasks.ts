@@ -35,8 +35,13 @@ export async function listTasks<State>(db: Queryable, kind: TaskKind): Promise<T
   return (await db.select().from(tasks).where(eq(tasks.kind, kind)).orderBy(desc(tasks.createdAt), tasks.id)).map(toTask<State>);
 }
 
-export const listOpenTasks = (db: Queryable): Promise<Pick<Row, 'id' | 'kind'>[]> =>
-  db.select({ id: tasks.id, kind: tasks.kind }).from(tasks).where(isNull(tasks.endedAt));
+/** `table`: the name of the table that a task exports or fills. */
+export async function listOpenTasks(db: Queryable): Promise<(Pick<Row, 'id' | 'kind'> & { table: string | undefined })[]> {
+  const open = (await db.select().from(tasks).where(isNull(tasks.endedAt))).map(
+    toTask<Partial<Record<'table' | 'target', { name: string }>>>,
+  );
+  return open.map(({ id, kind, state }) => ({ id, kind, table: (kind === 'restore' ? state.target : state.table)?.name }));
+}
 
 /** @returns false if the task had ended before; then nothing is changed */
 export async function updateTask(

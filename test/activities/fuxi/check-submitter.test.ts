@@ -75,6 +75,11 @@ describe('a job that says who submits it', () => {
     expect(await outcome(await signed(ENOUGH))).toBe('OK');
   });
 
+  test('cannot count for another user', async () => {
+    expect(await outcome(await signed(ENOUGH, { job: jobOf({ user: 'alice' }) }))).toBe('OK');
+    expect(await outcome(await signed(ENOUGH, { job: jobOf({ user: 'bob' }) }))).toMatch(/^PermissionDenied: .* of the user bob/);
+  });
+
   test.each(ENOUGH)('is refused without %s', async (lacking) => {
     const [resource, operation] = [lacking.replace(/:\w+$/, ''), lacking.replace(/^.*:/, '')];
     expect(await outcome(await signed(ENOUGH.filter((each) => each !== lacking)))).toMatch(

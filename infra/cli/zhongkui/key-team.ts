@@ -1,0 +1,106 @@
+/** `feitian key create NAME --team TEAM`: sets up the team if it is new, and gives a key and an access key the team's rights. */
+import { resolve } from 'node:path';
+import { InvalidArgumentError } from 'commander';
+import type { AccessKey, KeyPair as AccessKeyPair } from '../../../services/access-keys/contract.ts';
+import { ignoreCodes, messageOf } from '../../../services/base/errors.ts';
+import { shellWords } from '../../../services/base/shell-words.ts';
+import { ODPS_SERVICE, odpsService } from '../../../services/odps/contract.ts';
+import { isDefaultSchema, isSystemSchema } from '../../../services/odps/core/table-name.ts';
+import {
+  createKeyPair,
+  formatCapability,
+  issue,
+  type KeyDirectory,
+  type KeyPair,
+  openIssuer,
+  writeKeyFile,
+} from '../../../services/zhongkui/client.ts';
+import type { ClusterInfo } from '../../cluster/cluster-file.ts';
+import { type ClusterConnection, usePangu, withClusterConnection } from '../../connect/cluster.ts';
+import { ossOf } from '../../connect/oss.ts';
+import { withKeysLock } from '../../security/keys-lock.ts';
+import { memberRights, teamDataRights, teamDirectory } from '../../security/teams.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { type ResultWithText, resultWithText } from '../../terminal/answer.ts';
+import { formatTime } from '../../terminal/units.ts';
+
+const TTL_MS = 30 * 86_400_000;
+
+/** Parses `--team`. The name must suit a bucket and a schema. */
+export function teamName(text: string): string {
+  if (!/^[a-z][a-z0-9-]{1,61}[a-z0-9]$/.test(text))
+    throw new InvalidArgumentError('Expected 3 to 63 lowercase letters, digits and dashes, such as sales.');
+  if (isDefaultSchema(text) || isSystemSchema(text) || text === 'ots')
+    throw new InvalidArgumentError('Everybody shares the schema of this name; choose another.');
+  return text;
+}
+
+interface NewMember {
+  name: string;
+  team: string;
+  file: string;
+  /** Writes the new key to `file`, or throws if that must not be replaced. */
+  store(keyPair: KeyPair): Promise<unknown>;
+}
+
+export async function createMember(dir: string, keys: KeyDirectory, { name, team, file, store }: NewMember): Promise<ResultWithText> {
+  const label = name.slice(name.indexOf('/') + 1);
+  if (!/^[\w.@-]{1,64}$/.test(label)) throw new UsageError(`the name of a member has 1 to 64 letters, digits and . _ @ -, unlike ${label}`);
+  const issuer = await openIssuer(keys);
+  return await withClusterConnection(dir, async (connection) => {
+    const { cluster } = connection;
+    await setUpTeam(connection, team);
+    const keyPair = createKeyPair();
+    const { fingerprint } = keyPair;
+    await store(keyPair);
+    const capabilities = memberRights(team, cluster.name);
+    try {
+      const { token, expiresAtMs } = await withKeysLock(keys.path, () =>
+        issue(issuer, { name, holder: keyPair, capabilities, ttlMs: TTL_MS }),
+      );
+      await writeKeyFile(file, { keyPair, token });
+      const request = {
+        name: label,
+        capabilities: teamDataRights(team, cluster.name) as AccessKey['capabilities'],
+        owner: { name, key: fingerprint },
+      };
+      const variables = {
+        FEITIAN_IDENTITY: resolve(file),
+        ...(cluster.oss && clientVariables(cluster, await ossOf(connection).createKey(request))),
+      };
+      const rights = capabilities.map(formatCapability);
+      const lines = [
+        `# ${name} is a member of ${team}, and may until ${formatTime(expiresAtMs)}:`,
+        ...rights.map((each) => `#   ${each}`),
+        cluster.oss
+          ? '# The secret is shown only this once.'
+          : '# cluster.json names no S3 endpoint, so there is no bucket and no access key.',
+        ...Object.entries(variables).map(([variable, value]) => `export ${variable}=${shellWords([value])}`),
+      ];
+      return resultWithText(lines.join('\n'), { name, fingerprint, file, team, rights, expiresAtMs, variables });
+    } catch (cause) {
+      const advice = `Make it again after: ${shellWords(['feitian', 'key', 'revoke', resolve(file)])}`;
+      throw new Error(`the key of ${name} is incomplete: ${messageOf(cause)}. ${advice}`, { cause });
+    }
+  });
+}
+
+/** Makes what is missing. A quota group needs no set-up. */
+async function setUpTeam(connection: ClusterConnection, team: string): Promise<void> {
+  const { cluster, kuafu } = connection;
+  await usePangu(connection, (pangu) => pangu.mkdir(teamDirectory(team), { recursive: true }));
+  if (cluster.oss) await ossOf(connection).createBucket({ bucket: team }).catch(ignoreCodes('BucketExists'));
+  if (!cluster.sql) return;
+  const odps = kuafu.service(odpsService, `nuwa://${cluster.name}/${ODPS_SERVICE}/`);
+  for await (const _ of odps.query({ sql: `create schema if not exists "${team}"` }));
+}
+
+function clientVariables({ oss, sql }: ClusterInfo, { accessKeyId, secretAccessKey }: AccessKeyPair): Record<string, string> {
+  const [, host = '', port = ''] = /^\[?(.*?)\]?:(\d+)$/.exec(sql?.address ?? '') ?? [];
+  return {
+    ...(oss && { AWS_ENDPOINT_URL: oss.endpoint, AWS_DEFAULT_REGION: oss.region }),
+    AWS_ACCESS_KEY_ID: accessKeyId,
+    AWS_SECRET_ACCESS_KEY: secretAccessKey,
+    ...(sql && { PGHOST: host, PGPORT: port, PGDATABASE: 'feitian', PGUSER: accessKeyId, PGPASSWORD: secretAccessKey }),
+  };
+}

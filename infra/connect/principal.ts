@@ -1,0 +1,60 @@
+/** Who a command is towards Temporal. Temporal checks nobody, so the command holds itself to the rights of its key. */
+import { resolve } from 'node:path';
+import { hasCode } from '../../services/base/errors.ts';
+import { ZhongkuiError } from '../../services/zhongkui/contract.ts';
+import { coveringCapability } from '../../services/zhongkui/core/capability.ts';
+import { timeRefusal } from '../../services/zhongkui/core/grant.ts';
+import { type HeldIdentity, openIdentity } from '../../services/zhongkui/keys/identity-file.ts';
+import type { Principal } from '../../workflows/rights/needs.ts';
+import type { ClusterInfo } from '../cluster/cluster-file.ts';
+import { teamOf } from '../security/teams.ts';
+import { useCommandTls } from './command-tls.ts';
+
+export interface CommandPrincipal extends Principal {
+  identity: HeldIdentity;
+  team: string | undefined;
+}
+
+/** Limits the delay of a command while Nuwa is down or behind a firewall. */
+const NUWA_TIMEOUT_MS = 3_000;
+
+/** Undefined if no key is in use: FEITIAN_IDENTITY is not set, and this user can't open a key that cluster.json names. */
+export async function commandPrincipal({ name: cluster, admin }: ClusterInfo): Promise<CommandPrincipal | undefined> {
+  const given = process.env.FEITIAN_IDENTITY;
+  const opening = openIdentity(resolve(given || admin.keyFile), { watch: false });
+  const identity = await (given ? opening : opening.catch(() => undefined));
+  if (!identity) return undefined;
+  const { name, capabilities } = identity.grant;
+  const team = teamOf(capabilities);
+  const may = (operation: string, resource: string): boolean => coveringCapability(capabilities, operation, resource) !== undefined;
+  return { name, cluster, may, areJobsChecked: team !== undefined, identity, team };
+}
+
+/** Throws if the key has expired, or if Nuwa rejects it, as it does a revoked one. Without an answer it passes, since a user may reach only Temporal. */
+export async function assertKeyIsValid(cluster: ClusterInfo, { identity }: CommandPrincipal): Promise<void> {
+  const expired = timeRefusal(identity.grant, Date.now());
+  if (expired) throw new ZhongkuiError(expired.code, `${expired.reason}; ask for a new one, from: feitian key grant`);
+  try {
+    await askNuwa(cluster, identity);
+  } catch (error) {
+    if (hasCode(error, 'Unauthenticated')) throw error;
+  }
+}
+
+async function askNuwa(cluster: ClusterInfo, identity: HeldIdentity): Promise<void> {
+  await useCommandTls(cluster);
+  const [{ createKuafuClient }, { nuwaService }] = await Promise.all([
+    import('../../services/kuafu/client.ts'),
+    import('../../services/nuwa/contract.ts'),
+  ]);
+  const kuafu = createKuafuClient({ identity });
+  const ask = (address: string) =>
+    kuafu.service(nuwaService, address.includes('://') ? address : `tcp://${address}`).status({}, { timeoutMs: NUWA_TIMEOUT_MS });
+  try {
+    await Promise.any(cluster.nuwa.kuafu.map(ask));
+  } catch (error) {
+    throw (error as AggregateError).errors?.find((each) => hasCode(each, 'Unauthenticated')) ?? error;
+  } finally {
+    await kuafu.close();
+  }
+}

@@ -1,0 +1,91 @@
+/** The rights that each workflow type needs, and the messages that it takes. docs/security.md has the same for users. */
+import { SIGNALS } from '../../services/fuxi/contract.ts';
+import { STEPS_SIGNAL } from '../../services/fuxi/core/pipelines.ts';
+import type * as workflows from '../index.ts';
+import { type Declaration, inputOf, type Messages } from './needs.ts';
+import {
+  administrator,
+  adminOf,
+  backupLocation,
+  backups,
+  bucket,
+  bucketRemoval,
+  database,
+  guest,
+  importSource,
+  internal,
+  keptService,
+  newGuests,
+  nodes,
+  ofJobs,
+  ownCluster,
+  push,
+  restoreSource,
+  service,
+  table,
+} from './rules.ts';
+
+const NONE: Messages = {};
+const PROGRESS: Messages = { query: ['progress'] };
+const LONG_WORK = { query: ['progress', 'plan'], update: ['pause', 'resume', 'setRate'], signal: ['follow', 'childProgress'] };
+const NODES: Messages = { ...LONG_WORK, update: [...LONG_WORK.update, 'abort'] };
+const ROLLOUT: Messages = { query: ['progress', 'plan'], update: ['pause', 'resume', 'approve', 'abort', 'rollback'] };
+const REMEDY: Messages = { ...PROGRESS, update: ['approve', 'abort'] };
+const TASK: Messages = { ...PROGRESS, signal: Object.values(SIGNALS) };
+const JOB: Messages = {
+  query: ['progress', 'plan', 'why'],
+  update: ['pause', 'resume', 'retryInstance', 'setBackup', 'setPriority'],
+  signal: [...Object.values(SIGNALS), STEPS_SIGNAL],
+};
+
+const job = ofJobs((document) => [document]);
+const innerJob = ofJobs((input) => [input.job]);
+const repairedJobs = ofJobs(({ jobs }) => (jobs as unknown[]).map((each) => inputOf(each).document));
+
+export const DECLARATIONS: Readonly<Record<keyof typeof workflows, Declaration>> = {
+  aceCron: { ...service('run', ownCluster), messages: NONE },
+  acePush: { ...push, messages: PROGRESS },
+  clusterBackup: { ...backups, messages: LONG_WORK },
+  dayuExpand: { ...nodes, messages: NODES },
+  dayuRemove: { ...service('run', keptService), messages: PROGRESS },
+  dayuRollout: { ...service('run'), messages: ROLLOUT },
+  dayuShrink: { ...nodes, messages: NODES },
+  ecsCare: { ...internal(guest(['write'])), messages: PROGRESS },
+  ecsCreate: { ...guest(['write'], newGuests), messages: PROGRESS },
+  ecsMigrate: { ...guest(['write']), messages: PROGRESS },
+  ecsRemove: { ...guest(['write']), messages: PROGRESS },
+  ecsResize: { ...guest(['write']), messages: PROGRESS },
+  ecsRestart: { ...guest(['run', 'write']), messages: PROGRESS },
+  ecsRule: { ...guest(['write']), messages: PROGRESS },
+  ecsSnapshot: { ...guest(['write']), messages: PROGRESS },
+  ecsStart: { ...guest(['run', 'write']), messages: PROGRESS },
+  ecsStop: { ...guest(['run', 'write']), messages: PROGRESS },
+  fuxiBackfill: { ...innerJob, messages: PROGRESS },
+  fuxiForecast: { ...job, messages: NONE },
+  fuxiJob: { ...job, messages: JOB },
+  fuxiRepair: { ...repairedJobs, messages: PROGRESS },
+  fuxiReport: { ...internal(job), messages: NONE },
+  fuxiTask: { ...internal(innerJob), messages: TASK },
+  fuxiTrigger: { ...internal(job), messages: NONE },
+  // Its SQL can read everything. Users ask ODPS, which checks their rights and then starts it.
+  odpsQuery: { see: job.see, control: job.control, start: administrator, messages: PROGRESS },
+  ossCompact: { ...adminOf('oss'), messages: LONG_WORK },
+  ossEmpty: { ...bucket('write', bucketRemoval), messages: LONG_WORK },
+  ossImport: { ...bucket('write', importSource), messages: LONG_WORK },
+  ossLifecycle: { ...bucket('admin'), messages: LONG_WORK },
+  otsAddIndex: { ...internal(table('admin')), messages: LONG_WORK },
+  otsExpire: { ...internal(table('admin')), messages: LONG_WORK },
+  otsExport: { ...internal(table('read', 'admin')), messages: LONG_WORK },
+  otsImport: { ...internal(table('admin')), messages: LONG_WORK },
+  otsRestore: { ...internal(table('admin')), messages: LONG_WORK },
+  panguBalance: { ...adminOf('pangu'), messages: LONG_WORK },
+  panguDrain: { ...adminOf('pangu'), messages: LONG_WORK },
+  panguRepair: { ...adminOf('pangu'), messages: LONG_WORK },
+  rdsChange: { ...database('write'), messages: PROGRESS },
+  rdsCreate: { ...database('write', backupLocation), messages: PROGRESS },
+  rdsRemove: { ...database('write'), messages: PROGRESS },
+  rdsRestore: { ...database('write', restoreSource), messages: PROGRESS },
+  rdsSwitchover: { ...database('write'), messages: PROGRESS },
+  rdsUpgrade: { ...database('write'), messages: PROGRESS },
+  shennongRemedy: { ...internal(adminOf('shennong')), messages: REMEDY },
+};
