@@ -18,5 +18,10 @@ CREATE TABLE "audit"."records" (
 	"budget" text NOT NULL
 );
 --> statement-breakpoint
+CREATE TABLE "audit"."settings" (
+	"name" text PRIMARY KEY NOT NULL,
+	"value" bigint NOT NULL
+);
+--> statement-breakpoint
 CREATE INDEX "records_at" ON "audit"."records" USING btree ("at","id");--> statement-breakpoint
 CREATE INDEX "records_budget" ON "audit"."records" USING btree ("budget");

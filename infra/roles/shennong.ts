@@ -1,7 +1,7 @@
 import { serveAudit } from '../../services/audit/server.ts';
 import { serveLineage } from '../../services/lineage/server.ts';
 import type { StartRole } from '../../services/roles/config-contract.ts';
-import { AUDIT_DAYS_DEFAULT, type ShennongSettings } from '../../services/shennong/role.ts';
+import type { ShennongSettings } from '../../services/shennong/role.ts';
 import { startShennong } from '../../services/shennong/server.ts';
 import { lineageStorage } from './lineage-storage.ts';
 
@@ -9,7 +9,7 @@ import { lineageStorage } from './lineage-storage.ts';
 export const start: StartRole = async (config) =>
   startShennong(config, {
     workflows: await config.workflows!(),
-    audit: (role, log) => serveAudit(role, config.cluster, Number(config.settings?.auditDays ?? AUDIT_DAYS_DEFAULT), log),
+    audit: (role, log) => serveAudit(role, config.cluster, log),
     lineage: (role, log) => serveLineage(role, lineageStorage, config.cluster, log),
     ...(config.settings as ShennongSettings | undefined),
   });

@@ -53,9 +53,12 @@ export async function openSecurity(options: ProcessSecurityOptions): Promise<Pro
     },
   });
   const guard = await openGuard({ cluster, trustFile: security.trustFile, trustStale: startsFirst, auditLog: audit, log });
+  let isFollowing = false;
   const followAt = async (addresses: readonly string[]): Promise<NuwaClient> => {
     nuwa ??= await connectNuwa({ addresses, cluster, creator, identity, log });
-    await guard.follow(nuwa);
+    // A second follower would start without a list, and the guard would refuse all callers until it has one.
+    if (!isFollowing) await guard.follow(nuwa);
+    isFollowing = true;
     return nuwa;
   };
   if (!startsFirst) await followAt(options.nuwa);

@@ -87,12 +87,23 @@ export type AuditQuery = z.output<typeof querySchema>;
 /** Every process of the cluster may read the revocations, and no ordinary user. So this right identifies processes, also with tokens of older versions. */
 export const processResource = (cluster: string): string => `zhongkui://${cluster}/revoked`;
 
+export const logResource = (cluster: string): string => `zhongkui://${cluster}/audit`;
+
+export const RETENTION_DAYS_MAX = 36_500;
+const retentionSchema = z.object({ days: z.int().min(1).max(RETENTION_DAYS_MAX) });
+
 export const auditService = defineService('audit', {
   errors: KuafuError,
   methods: {
     append: idempotentMethod({
       request: z.object({ records: z.array(recordSchema).min(1).max(RECORDS_PER_CALL_MAX) }),
       access: { operation: 'read', on: (_, cluster) => processResource(cluster) },
+    }),
+    retention: idempotentMethod({ response: retentionSchema, access: 'identified' }),
+    setRetention: idempotentMethod({
+      request: retentionSchema,
+      response: retentionSchema,
+      access: { operation: 'admin', on: (_, cluster) => logResource(cluster) },
     }),
     /** Lists records, newest first. Others' records need `read` on `zhongkui://<cluster>/audit`. Errors: PermissionDenied. */
     list: idempotentMethod({ request: querySchema, response: z.object({ records: z.array(storedSchema) }), access: 'identified' }),

@@ -3,11 +3,15 @@ import { type Database, rows } from '../base/database.ts';
 import { newId } from '../base/ids.ts';
 import { limitsOf, lossOf } from './core/budget.ts';
 import { append } from './ops/append.ts';
+import { retention } from './ops/retention.ts';
 import { auditRecords as records } from './tables.ts';
 
+const DAY_MS = 86_400_000;
+
 /** Deletes the records that are older than the retention. Of a budget with too many, it also deletes the oldest, and records that loss. */
-export async function forgetOld(db: Database, retentionMs: number, nowMs: number): Promise<void> {
-  await db.delete(records).where(lt(records.at, new Date(nowMs - retentionMs)));
+export async function forgetOld(db: Database, nowMs: number): Promise<void> {
+  const { days } = await retention(db);
+  await db.delete(records).where(lt(records.at, new Date(nowMs - days * DAY_MS)));
   for (const { budget, size } of await db.select({ budget: records.budget, size: count() }).from(records).groupBy(records.budget)) {
     const { stored } = limitsOf(budget);
     if (size <= stored) continue;

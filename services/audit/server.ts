@@ -9,11 +9,12 @@ import { auditService } from './contract.ts';
 import { forgetOld } from './forget-old.ts';
 import { append } from './ops/append.ts';
 import { list } from './ops/list.ts';
+import { retention, setRetention } from './ops/retention.ts';
 
 const HOUR_MS = 3_600_000;
 
 /** Serves the audit log as a part of another role. Readers have their own connections, so that they can't hold up the writers. */
-export async function serveAudit(role: RoleResources, cluster: string, retentionDays: number, log: Logger): Promise<Implementation> {
+export async function serveAudit(role: RoleResources, cluster: string, log: Logger): Promise<Implementation> {
   const [writing, reading] = [await role.openDatabase({ connectionsMax: 1 }), await role.openDatabase({ connectionsMax: 2 })];
   const loop = startLoop({
     name: 'audit.forget',
@@ -22,12 +23,14 @@ export async function serveAudit(role: RoleResources, cluster: string, retention
     isTransient: isDatabaseUnavailable,
     clock: systemClock,
     log,
-    round: () => forgetOld(reading, retentionDays * 24 * HOUR_MS, Date.now()),
+    round: () => forgetOld(reading, Date.now()),
   });
   role.addCleanup(loop.stop);
   const guarded = unavailableWhile(isDatabaseUnavailable, 'Postgres');
   return implement(auditService, {
     append: (request, { caller }) => guarded(() => append(writing, request.records, caller.name).then(() => ({})))(request),
+    retention: guarded(() => retention(reading)),
+    setRetention: guarded(({ days }: { days: number }) => setRetention(writing, days)),
     list: (request, { caller }) => guarded(async () => ({ records: await list(reading, cluster, request, caller) }))(request),
   });
 }

@@ -27,3 +27,6 @@ export const auditRecords = audit.table(
   },
   (row) => [index('records_at').on(row.at, row.id), index('records_budget').on(row.budget)],
 );
+
+/** Stored here, so that a process that starts with other options can't delete records early. */
+export const auditSettings = audit.table('settings', { name: text('name').primaryKey(), value: count('value').notNull() });

@@ -101,7 +101,7 @@ export function startOts(
         implement(otsService, otsHandlers(frontend, audit)),
         implement(otsWorkService, workHandlers(frontend)),
         implement(otsRowsService, rowsHandlers(frontend)),
-        implement(otsLocationService, locationHandlers(locationServices, location)),
+        implement(otsLocationService, locationHandlers(locationServices, location, audit)),
       ],
       begin: () => ({ ots: served.url }),
     };

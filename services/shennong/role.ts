@@ -1,8 +1,6 @@
 import { z } from 'zod';
 import { type Role, type SettingsOf, setting } from '../roles/contract.ts';
 
-export const AUDIT_DAYS_DEFAULT = 90;
-
 const settings = {
   scrape: setting(
     '--scrape <name=host:port,…>',
@@ -15,12 +13,6 @@ const settings = {
     'FEITIAN_PROMETHEUS',
     'for Shennong: address of Prometheus, to end the records of alerts whose end Alertmanager has missed',
     z.url({ protocol: /^https?$/, error: 'must be http://host:port' }).optional(),
-  ),
-  auditDays: setting(
-    '--audit-days <days>',
-    'FEITIAN_AUDIT_DAYS',
-    'for Shennong: how long the audit log keeps its records',
-    z.coerce.number('must be a number of days').int().min(1, 'must be at least 1').max(36_500).default(AUDIT_DAYS_DEFAULT),
   ),
 } as const;
 export type ShennongSettings = SettingsOf<typeof settings>;

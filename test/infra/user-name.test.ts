@@ -1,5 +1,8 @@
-import { userInfo } from 'node:os';
-import { afterEach, expect, test, vi } from 'vitest';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { createKeyPair, ensureIdentity, parseCapability } from '../../services/zhongkui/client.ts';
+import { tmpdir, userInfo } from 'node:os';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { userName } from '../../infra/cli/shared/user-name.ts';
 
 afterEach(() => vi.unstubAllEnvs());
@@ -9,4 +12,13 @@ test('without the variable USER, the system says who runs a command', () => {
   expect(userName()).toBe('alice');
   vi.stubEnv('USER', undefined);
   expect(userName()).toBe(userInfo().username);
+});
+
+test("with a key of one's own, the key says who runs a command", async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'feitian-test-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const wanted = { name: 'user/erin', capabilities: [parseCapability('dayu://local/web:run')], ttlMs: 60_000 };
+  const { file } = await ensureIdentity({ cluster: 'local', keyPair: createKeyPair() }, join(directory, 'key.pem'), wanted, Date.now());
+  vi.stubEnv('USER', 'root').stubEnv('FEITIAN_IDENTITY', file);
+  expect(userName()).toBe('erin');
 });

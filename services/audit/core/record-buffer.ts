@@ -11,6 +11,8 @@ export class RecordBuffer {
   /** The records of this window, by subject. */
   readonly #recent = new Map<string, AuditRecord>();
   readonly #spent = new Map<string, number>();
+  /** Most events repeat the one before, and comparing with it is cheaper than building a key. */
+  #last: AuditRecord | undefined;
   #window = -1;
   #sequence = 0;
 
@@ -29,8 +31,10 @@ export class RecordBuffer {
       this.#window = window;
       this.#recent.clear();
       this.#spent.clear();
+      this.#last = undefined;
     }
-    const record = this.#recent.get(keyOf(subject)) ?? this.#recordFor(subject, nowMs);
+    if (!this.#last || !isSame(this.#last, subject)) this.#last = this.#recent.get(keyOf(subject)) ?? this.#recordFor(subject, nowMs);
+    const record = this.#last;
     record.count++;
     record.lastAtMs = Math.max(record.lastAtMs, nowMs);
     if (this.#unsent.has(record.id)) return undefined;
@@ -69,9 +73,10 @@ export class RecordBuffer {
     const spent = this.#spent.get(budget) ?? 0;
     if (spent >= perWindow)
       return this.#recent.get(budget) ?? this.#ensure(budget, storable(overflowOf(subject, budget), characters), nowMs);
-    this.#spent.set(budget, spent + 1);
     const stored = storable(subject, characters);
-    return this.#ensure(keyOf(stored), stored, nowMs);
+    const key = keyOf(stored);
+    if (!this.#recent.has(key)) this.#spent.set(budget, spent + 1);
+    return this.#ensure(key, stored, nowMs);
   }
 
   #ensure(key: string, subject: Subject, nowMs: number): AuditRecord {
@@ -87,6 +92,8 @@ export class RecordBuffer {
 
 const keyOf = ({ entrance, user, owner, key, address, action, resource, outcome, reason }: Subject): string =>
   [entrance, user, owner, key, address, action, resource, outcome, reason].join('\0');
+
+const isSame = (a: Subject, b: Subject): boolean => a.resource === b.resource && a.action === b.action && a.key === b.key && a.address === b.address && a.outcome === b.outcome && a.reason === b.reason && a.entrance === b.entrance && a.user === b.user && a.owner === b.owner;
 
 function overflowOf(subject: Subject, budget: string): Subject {
   const loss = lossOf(`more than ${limitsOf(budget).perWindow} records in a minute for: ${budget}`);

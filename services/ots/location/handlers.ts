@@ -1,4 +1,5 @@
 import { isAllowed } from '../../access-keys/client.ts';
+import { type AuditLog, callerActor } from '../../audit/contract.ts';
 import { quantity } from '../../base/units.ts';
 import type { ServiceHandlers } from '../../kuafu/contract.ts';
 import { applicationOf } from '../../rds/contract.ts';
@@ -11,7 +12,11 @@ import { readLocationSetting } from './locate.ts';
 import { switchLocation } from './switch-location.ts';
 
 /** RPC handlers behind `feitian ots use`: they report and switch the database that stores the OTS tables, the cluster's (`own`) or one of RDS. */
-export function locationHandlers(services: LocationServices, follower: LocationFollower): ServiceHandlers<typeof otsLocationService> {
+export function locationHandlers(
+  services: LocationServices,
+  follower: LocationFollower,
+  audit?: AuditLog,
+): ServiceHandlers<typeof otsLocationService> {
   const { cluster, nuwa, own, log } = services;
   const status = async (): Promise<LocationStatus> => {
     const { location } = await readLocationSetting(nuwa);
@@ -36,10 +41,12 @@ export function locationHandlers(services: LocationServices, follower: LocationF
   };
   return {
     status,
-    async use({ place: location, force }, { caller }) {
+    async use({ place: location, force }, { caller, peer }) {
       const service = location && `dayu://${cluster}/${applicationOf(location.database)}`;
-      if (service && !isAllowed(caller, 'admin', service))
+      if (service && !isAllowed(caller, 'admin', service)) {
+        audit?.record('ots', callerActor(caller, peer), { action: 'use', resource: service, refusal: 'AccessDeniedException' });
         throw new OtsError('AccessDeniedException', `${caller.name} needs the right ${service}:admin`);
+      }
       await switchLocation(services, location, force).catch((error) => {
         throw toOtsError(error, { action: 'use', log });
       });

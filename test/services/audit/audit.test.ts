@@ -10,6 +10,7 @@ import { BUFFERED_MAX, RecordBuffer } from '../../../services/audit/core/record-
 import { forgetOld } from '../../../services/audit/forget-old.ts';
 import { append } from '../../../services/audit/ops/append.ts';
 import { list } from '../../../services/audit/ops/list.ts';
+import { setRetention } from '../../../services/audit/ops/retention.ts';
 import { openAuditWriter, type WriterOptions } from '../../../services/audit/writer.ts';
 import { ManualClock } from '../../../services/base/clock.ts';
 import { type OpenDatabase, openDatabase } from '../../../services/base/database.ts';
@@ -127,7 +128,8 @@ test('old records are deleted silently, and surplus ones with a notice', async (
   const record = (atMs: number): AuditRecord => ({ ...lossOf(''), outcome: 'allowed', id: `${atMs}`, atMs, lastAtMs: atMs, count: 2 });
   await store([99, 100].map((atMs) => ({ ...record(atMs), ...ALICE })));
   await store(Array.from({ length: ANONYMOUS_LIMITS.stored + 3 }, (_, i) => record(200 + i)));
-  await forgetOld(database.db, 50_000, 50_100);
+  await setRetention(database.db, 1);
+  await forgetOld(database.db, 86_400_100);
   expect(await read({ user: 'alice' })).toMatchObject([{ atMs: 100 }, { outcome: 'lost', count: 6 }]);
   expect(await read({ before: { atMs: 204, id: '' } })).toMatchObject([{ atMs: 100 }, { atMs: 203 }]);
 });
