@@ -1,5 +1,5 @@
 /** Gives `feitian` commands clients of Dayu's master and of its agents, one on each node. */
-import { ignoreCodes, messageOf } from '../../services/base/errors.ts';
+import { hasCode, ignoreCodes, messageOf } from '../../services/base/errors.ts';
 import { childrenOf } from '../../services/dayu/client.ts';
 import {
   DAYU_AGENT_SERVICE,
@@ -70,7 +70,11 @@ export async function askAgents<T>(
   connection: ClusterConnection,
   ask: (agent: ServiceClient<typeof dayuAgentService>, node: string) => Promise<T[]>,
 ): Promise<{ found: T[]; silent: string[] }> {
-  const { children } = await connection.nuwa.list(`${SERVICES_PATH}/${DAYU_AGENT_SERVICE}`).catch(() => ({ children: [] }));
+  const { children } = await connection.nuwa.list(`${SERVICES_PATH}/${DAYU_AGENT_SERVICE}`).catch((error) => {
+    // Otherwise a command that follows logs would wait in silence after its key is revoked.
+    if (hasCode(error, 'Unauthenticated')) throw error;
+    return { children: [] };
+  });
   const nodes = children.map((child) => child.path.slice(child.path.lastIndexOf('/') + 1)).sort(compareNames);
   const silent: string[] = [];
   const perNode = await Promise.all(

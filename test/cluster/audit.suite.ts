@@ -5,6 +5,7 @@ import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { S3 } from '@aws-sdk/client-s3';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { instancesOf } from '../../infra/connect/dayu.ts';
 import { ossOf } from '../../infra/connect/oss.ts';
 import type { KeyPair } from '../../services/access-keys/contract.ts';
 import { auditService, type StoredRecord } from '../../services/audit/contract.ts';
@@ -172,6 +173,7 @@ export const auditSuite = (cluster: () => TestCluster) =>
       await eventually(() => expect(ots().listTables()).rejects.toMatchObject({ name: 'UnrecognizedClientException' }));
       expect(performance.now() - revokedAtMs).toBeLessThan(REVOCATION_FRESH_MS);
       expect((await iceberg('namespaces', temporary)).status).toBe(401);
+      await expect(instancesOf({ ...erin, cluster: test.cluster.info })).rejects.toThrow(/revoked/);
       await expect(joinAsErin()).rejects.toThrow(/revoked/);
       await expectRecords('sql refused session', 'rpc refused login');
       await expect.poll(() => ossOf({ cluster: test.cluster.info, kuafu: test.kuafu }).checkKey(key)).toEqual({ works: false });

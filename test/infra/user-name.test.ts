@@ -1,9 +1,9 @@
 import { mkdtemp, rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { createKeyPair, ensureIdentity, parseCapability } from '../../services/zhongkui/client.ts';
 import { tmpdir, userInfo } from 'node:os';
+import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { userName } from '../../infra/cli/shared/user-name.ts';
+import { createKeyPair, ensureIdentity, parseCapability } from '../../services/zhongkui/client.ts';
 
 afterEach(() => vi.unstubAllEnvs());
 

@@ -93,7 +93,16 @@ export class RecordBuffer {
 const keyOf = ({ entrance, user, owner, key, address, action, resource, outcome, reason }: Subject): string =>
   [entrance, user, owner, key, address, action, resource, outcome, reason].join('\0');
 
-const isSame = (a: Subject, b: Subject): boolean => a.resource === b.resource && a.action === b.action && a.key === b.key && a.address === b.address && a.outcome === b.outcome && a.reason === b.reason && a.entrance === b.entrance && a.user === b.user && a.owner === b.owner;
+const isSame = (a: Subject, b: Subject): boolean =>
+  a.resource === b.resource &&
+  a.action === b.action &&
+  a.key === b.key &&
+  a.address === b.address &&
+  a.outcome === b.outcome &&
+  a.reason === b.reason &&
+  a.entrance === b.entrance &&
+  a.user === b.user &&
+  a.owner === b.owner;
 
 function overflowOf(subject: Subject, budget: string): Subject {
   const loss = lossOf(`more than ${limitsOf(budget).perWindow} records in a minute for: ${budget}`);
