@@ -19,7 +19,7 @@ export class Journal {
   #isFailing = false;
   #hasDirectory = false;
 
-  /** Each writer has its own file, because two processes share a directory during an upgrade. */
+  /** Each writer has its own file, because processes share a directory: the keepers of a node, or two versions during an upgrade. */
   constructor(directory: string, writerId: string, log: Logger) {
     this.#directory = directory;
     this.#path = join(directory, `audit-${writerId}.jsonl`);
