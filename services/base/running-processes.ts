@@ -1,5 +1,7 @@
 import { execFile } from 'node:child_process';
-import { readdir, readFile, stat } from 'node:fs/promises';
+import { closeSync, openSync, readSync, statSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { memoryOfProcess, statFields } from './process.ts';
 
@@ -22,23 +24,37 @@ export function runningProcesses(): Promise<RunningProcess[]> {
 /** Linux reports CPU time in clock ticks, which are 1/100 s on every platform that runs Node. */
 const TICKS_PER_SECOND = 100;
 
+/** The number of processes that are read before other work gets its turn: a few milliseconds. */
+const PROCESSES_PER_TURN = 100;
+/** A line of `/proc/<pid>/stat` has a short name and 51 numbers. */
+const statLine = Buffer.alloc(2_048);
+
+/** Reads synchronously, since no disk is involved. `readFile` would cost five trips to the thread pool and a buffer of 64 KiB for each process. */
 async function fromProc(): Promise<RunningProcess[]> {
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name)).map(Number);
-  const found = await Promise.all(
-    pids.map(async (pid): Promise<RunningProcess[]> => {
-      try {
-        const [{ uid }, text] = await Promise.all([stat(`/proc/${pid}`), readFile(`/proc/${pid}/stat`, 'utf8')]);
-        const fields = statFields(text);
-        // Fields 14 to 17: user and system time, of the process and of its children that have ended.
-        const ticks = fields.slice(11, 15).reduce((sum, field) => sum + Number(field), 0);
-        const memoryKiB = (): Promise<number> => memoryOfProcess(pid);
-        return [{ pid, group: Number(fields[2]), uid, processorSeconds: ticks / TICKS_PER_SECOND, memoryKiB }];
-      } catch {
-        return []; // The process has exited.
-      }
-    }),
-  );
-  return found.flat();
+  const found: RunningProcess[] = [];
+  for (const [index, pid] of pids.entries()) {
+    if (index % PROCESSES_PER_TURN === 0) await nextTurn();
+    try {
+      found.push(readProcess(pid));
+    } catch {
+      // The process has exited.
+    }
+  }
+  return found;
+}
+
+function readProcess(pid: number): RunningProcess {
+  const { uid } = statSync(`/proc/${pid}`);
+  const file = openSync(`/proc/${pid}/stat`, 'r');
+  try {
+    const fields = statFields(statLine.toString('latin1', 0, readSync(file, statLine)));
+    // Fields 14 to 17: user and system time, of the process and of its children that have ended.
+    const ticks = fields.slice(11, 15).reduce((sum, field) => sum + Number(field), 0);
+    return { pid, group: Number(fields[2]), uid, processorSeconds: ticks / TICKS_PER_SECOND, memoryKiB: () => memoryOfProcess(pid) };
+  } finally {
+    closeSync(file);
+  }
 }
 
 async function fromPs(): Promise<RunningProcess[]> {
