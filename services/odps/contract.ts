@@ -3,7 +3,7 @@ import { FeitianError } from '../base/errors.ts';
 import { DEFAULT_GROUP, groupNameSchema } from '../fuxi/groups-contract.ts';
 import { defineService, idempotentMethod, streamMethod } from '../kuafu/contract.ts';
 import { rootResourceOf } from '../kuafu/resource-contract.ts';
-import { plannedQuerySchema, planRequestSchema } from './query-contract.ts';
+import { plannedQuerySchema, planRequestSchema, sqlTextSchema } from './query-contract.ts';
 
 /** The error codes of ODPS, the service for SQL over the cluster's files and tables. */
 export const SQL_CODES = [
@@ -51,7 +51,7 @@ export const odpsService = defineService(ODPS_SERVICE, {
   methods: {
     /** Streams the columns first, then the rows, with backpressure. Ending the iteration early cancels the query. Errors: all of SqlError. */
     query: streamMethod({
-      request: z.object({ sql: z.string().max(1 << 20), quotaGroup: groupNameSchema.default(DEFAULT_GROUP) }),
+      request: z.object({ sql: sqlTextSchema, quotaGroup: groupNameSchema.default(DEFAULT_GROUP) }),
       down: z.object({
         columns: z.array(columnSchema).optional(),
         rows: z.array(z.array(valueSchema)),

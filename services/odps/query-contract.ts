@@ -9,11 +9,10 @@ export const ODPS_QUERY = 'odpsQuery';
 export const plannedQuerySchema = z.strictObject({ job: z.record(z.string(), z.json()), notes: z.array(z.string()) });
 export type PlannedQuery = z.output<typeof plannedQuerySchema>;
 
+export const sqlTextSchema = z.string().max(2 ** 20, 'a statement has at most 1048576 characters; put long lists of values into a file');
+
 export const queryDocumentSchema = z.strictObject({
-  sql: z
-    .string()
-    .regex(/\S/, 'must be a query')
-    .max(1 << 20),
+  sql: sqlTextSchema.regex(/\S/, 'must be a query'),
   /** For filtering in the Web UI. */
   user: z.string().min(1).max(100).default('default'),
   /** As in a job document. */

@@ -5,9 +5,14 @@ import { quoted } from '../../base/sql-quote.ts';
 export type Node = Readonly<Record<string, unknown>>;
 
 export function nodesIn(value: unknown): Node[] {
-  if (typeof value !== 'object' || value === null) return [];
-  const below = Object.values(value).flatMap(nodesIn);
-  return Array.isArray(value) ? below : [value as Node, ...below];
+  const nodes: Node[] = [];
+  const visit = (each: unknown): void => {
+    if (typeof each !== 'object' || each === null) return;
+    if (!Array.isArray(each)) nodes.push(each as Node);
+    for (const below of Object.values(each)) visit(below);
+  };
+  visit(value);
+  return nodes;
 }
 
 /** The result of DuckDB's parser: an error, or the statements. DuckDB can serialise only queries, except pivots with data-dependent columns. */

@@ -6,6 +6,7 @@ import type { Change } from './change.ts';
 import { readCopy } from './read-copy.ts';
 import { readAlter, readComment, readCreate, readDrop } from './read-definition.ts';
 import { readDelete, readInsert, readTruncate, readUpdate } from './read-row-change.ts';
+import { checkStatementSize } from './split-statements.ts';
 import { sqlTokens } from './sql-tokens.ts';
 import { is, refuseIn, TokenReader } from './token-reader.ts';
 
@@ -22,10 +23,11 @@ const STATEMENTS: Readonly<Record<string, (reader: TokenReader) => Change>> = {
   truncate: readTruncate,
 };
 
-/** @returns undefined if the statement is not DDL or DML. Errors: InvalidSql, with the position. */
+/** @returns undefined if the statement is not DDL or DML. Errors: InvalidSql, with the position; TooLarge. */
 export function readChange(sql: string): Change | undefined {
   const tokens = sqlTokens(sql);
   while (is(tokens.at(-1), ';')) tokens.pop();
+  checkStatementSize(tokens);
   const [first, ...rest] = tokens;
   if (first?.kind !== 'word' || !Object.hasOwn(STATEMENTS, first.value)) return undefined;
   const refuse = refuseIn(sql);

@@ -36,26 +36,26 @@ const ESCAPED = /'([^'\\]*(?:(?:''|\\[\s\S])[^'\\]*)*)'/y;
 const CONTINUED = /(?:[^\S\n\r]|--[^\n\r]*)*[\n\r](?:\s|--[^\n\r]*[\n\r])*(?=')/y;
 
 /** Tokenises SQL exactly as DuckDB does, so that the content of strings and comments is never mistaken for SQL. */
-export function sqlTokens(sql: string): Token[] {
-  const tokens: Token[] = [];
+export const sqlTokens = (sql: string): Token[] => [...eachToken(sql)];
+
+export function* eachToken(sql: string): Generator<Token> {
   for (let start = 0, end = 0; start < sql.length; start = end) {
     const { 0: all, groups = {} } = match(TOKEN, sql, start)!;
     end = start + all.length;
-    const add = (kind: Token['kind'], value: string): unknown => tokens.push({ kind, value, text: sql.slice(start, end), start, end });
-    if (groups.word) add('word', all.toLowerCase());
-    else if (groups.symbol) add('symbol', all);
-    else if (groups.number) add('number', all);
-    else if (groups.parameter) add('parameter', all.slice(1));
-    else if (groups.quoted) add('quoted', all.slice(1, -1).replaceAll('""', '"'));
+    const token = (kind: Token['kind'], value: string): Token => ({ kind, value, text: sql.slice(start, end), start, end });
+    if (groups.word) yield token('word', all.toLowerCase());
+    else if (groups.symbol) yield token('symbol', all);
+    else if (groups.number) yield token('number', all);
+    else if (groups.parameter) yield token('parameter', all.slice(1));
+    else if (groups.quoted) yield token('quoted', all.slice(1, -1).replaceAll('""', '"'));
     else if (!groups.space) {
       const read = groups.string ? readString : groups.dollar ? readDollarString : readComment;
       const found = groups.open ? undefined : read(sql, start, end);
       end = found?.end ?? sql.length;
-      if (!found) add('open', all);
-      else if (found.value !== undefined) add('string', found.value);
+      if (!found) yield token('open', all);
+      else if (found.value !== undefined) yield token('string', found.value);
     }
   }
-  return tokens;
 }
 
 interface Found {
@@ -109,13 +109,3 @@ const unescaped = (text: string): string =>
     if (char !== undefined) return ESCAPES[char] ?? char;
     return String.fromCodePoint(octal ? Number.parseInt(octal, 8) : Number.parseInt((x ?? u ?? long)!, 16));
   });
-
-/** The tokens of each statement, without the semicolons between them. Empty statements are left out. */
-export function splitStatements(tokens: readonly Token[]): Token[][] {
-  const statements: Token[][] = [[]];
-  for (const token of tokens) {
-    if (token.kind === 'symbol' && token.value === ';') statements.push([]);
-    else statements.at(-1)!.push(token);
-  }
-  return statements.filter((each) => each.length > 0);
-}

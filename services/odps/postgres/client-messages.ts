@@ -20,6 +20,8 @@ export type ClientMessage =
   | { readonly kind: 'describe' | 'close'; readonly what: TargetKind; readonly name: string }
   | { readonly kind: 'execute'; readonly portal: string; readonly rowsMax: number }
   | { readonly kind: 'password'; readonly body: Buffer }
+  /** Stands for a message that was too long to be read. */
+  | { readonly kind: 'oversized'; readonly bytes: number; readonly isQuery: boolean }
   | { readonly kind: 'flush' | 'sync' | 'terminate' | 'copy' };
 
 /** Decodes one message of a Postgres client. `type` is its type byte. */

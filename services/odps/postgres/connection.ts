@@ -1,5 +1,6 @@
 import type { DuckDBValue } from '@duckdb/node-api';
-import { splitStatements, sqlTokens, type Token } from '../core/sql-tokens.ts';
+import { splitStatements, TOO_LARGE_HINT } from '../core/split-statements.ts';
+import type { Token } from '../core/sql-tokens.ts';
 import type { MeasureQuery } from '../measure-queries.ts';
 import type { SqlEngine, SqlUser } from '../session-contract.ts';
 import type { Answer, Statement } from './answer.ts';
@@ -42,6 +43,8 @@ const IDLE = {
   outside: { setting: 'idle_session_timeout', state: 'idleSession' },
   inside: { setting: 'idle_in_transaction_session_timeout', state: 'idleInTransaction' },
 } as const;
+
+const isSimpleQuery = (message: ClientMessage): boolean => message.kind === 'query' || (message.kind === 'oversized' && message.isQuery);
 
 /** `inbox` reads the client's messages and `outbox` buffers the replies. `measure` records the metrics of a query. */
 export interface ConnectionOptions {
@@ -125,7 +128,7 @@ export class Connection {
       this.#isBusy = true;
       await this.#answer(message, readAhead?.kind === 'sync');
       // Between messages of the extended protocol, the client's request is still in progress.
-      this.#isBusy = message.kind !== 'sync' && message.kind !== 'query';
+      this.#isBusy = message.kind !== 'sync' && !isSimpleQuery(message);
     }
     writeError(outbox, new PostgresError('adminShutdown', 'terminating connection because the server stops'), 'FATAL');
     await outbox.flush();
@@ -143,8 +146,9 @@ export class Connection {
     let timer: NodeJS.Timeout | undefined;
     const frame = await new Promise<Frame | undefined>((resolve, reject) => {
       if (timeoutMs > 0) timer = setTimeout(() => reject(new PostgresError(state, `terminating connection due to ${setting}`)), timeoutMs);
-      inbox.next(true, messageBytesMax).then(resolve, reject);
+      inbox.next(true, messageBytesMax, 'skip').then(resolve, reject);
     }).finally(() => clearTimeout(timer));
+    if (frame?.skippedBytes) return { kind: 'oversized', bytes: frame.skippedBytes, isQuery: frame.type === 'Q' };
     return frame ? readClientMessage(frame.type, frame.body) : { kind: 'terminate' };
   }
 
@@ -162,13 +166,13 @@ export class Connection {
       if (reported.sqlState === '08P01') throw reported;
       await transaction.fail();
       writeError(outbox, reported);
-      this.#isSkipping = message.kind !== 'query';
+      this.#isSkipping = !isSimpleQuery(message);
       // A client may wait for the error before it sends Sync.
       await outbox.flush();
     } finally {
       if (this.#abort.signal.aborted) this.#abort = new AbortController();
     }
-    if (message.kind !== 'query' && message.kind !== 'sync') return message.kind === 'flush' ? outbox.flush() : outbox.flushIfLong();
+    if (!isSimpleQuery(message) && message.kind !== 'sync') return message.kind === 'flush' ? outbox.flush() : outbox.flushIfLong();
     this.#isSkipping = false;
     // Outside a transaction, portals don't outlive the request.
     if (transaction.status === 'I') await this.#closePortals();
@@ -209,6 +213,10 @@ export class Connection {
         if (message.what === 'portal') await this.#closePortal(message.name);
         else this.#deallocate(message.name);
         return writeCloseComplete(this.#options.outbox);
+      case 'oversized': {
+        const reason = `the statement or its parameters have ${message.bytes} bytes, and at most ${this.#options.messageBytesMax} are allowed`;
+        throw new PostgresError('limitExceeded', reason, { hint: TOO_LARGE_HINT });
+      }
       case 'password':
         throw new PostgresError('protocolViolation', 'the client has already proved its password');
       default:
@@ -218,9 +226,12 @@ export class Connection {
 
   /** Runs a simple query. Its statements form one implicit transaction, and the first error stops them. */
   async #query(sql: string): Promise<void> {
-    const statements = splitStatements(sqlTokens(sql));
-    if (statements.length === 0) writeEmptyQuery(this.#options.outbox);
-    for (const tokens of statements) await this.#timed(() => this.#runSimple(sql, tokens, tokens === statements.at(-1)));
+    let isEmpty = true;
+    for (const { tokens, isLast } of splitStatements(sql)) {
+      isEmpty = false;
+      await this.#timed(() => this.#runSimple(sql, tokens, isLast));
+    }
+    if (isEmpty) writeEmptyQuery(this.#options.outbox);
     await this.#session.transaction.commitImplicit();
   }
 
@@ -250,9 +261,9 @@ export class Connection {
     if (name !== '' && this.#statements.has(name)) {
       throw new PostgresError('duplicateStatement', `prepared statement "${name}" already exists`);
     }
-    const [tokens, ...others] = splitStatements(sqlTokens(sql));
-    if (others.length > 0) throw new PostgresError('syntaxError', 'cannot insert multiple commands into a prepared statement');
-    const statement = tokens && (await this.#session.prepare({ original: sql, tokens, types, signal: this.#abort.signal }));
+    const [first] = splitStatements(sql);
+    if (first && !first.isLast) throw new PostgresError('syntaxError', 'cannot insert multiple commands into a prepared statement');
+    const statement = first && (await this.#session.prepare({ original: sql, tokens: first.tokens, types, signal: this.#abort.signal }));
     this.#deallocate(name);
     this.#statements.set(name, statement);
     writeParseComplete(this.#options.outbox);

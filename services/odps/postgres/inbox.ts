@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { type Frame, MessageFrames } from './message-frames.ts';
+import { type Frame, MessageFrames, type Oversized } from './message-frames.ts';
 
 /** Maximum bytes buffered while a query runs. Reading continues up to this limit, because only reading detects a disconnect. */
 const WAITING_BYTES_MAX = 1024 * 1024;
@@ -18,9 +18,9 @@ export class Inbox {
   }
 
   /** Returns the next message, or undefined once the connection has closed. Only startup messages lack a type byte. */
-  async next(hasTypeByte: boolean, bytesMax: number): Promise<Frame | undefined> {
+  async next(hasTypeByte: boolean, bytesMax: number, oversized?: Oversized): Promise<Frame | undefined> {
     for (;;) {
-      const frame = this.#frames.next(hasTypeByte, bytesMax);
+      const frame = this.#frames.next(hasTypeByte, bytesMax, oversized);
       if (frame || !this.#isOpen) return frame;
       const more = new Promise<void>((resolve) => {
         this.#wake = resolve;

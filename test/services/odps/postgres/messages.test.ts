@@ -67,6 +67,22 @@ describe('messages of a client', () => {
     );
   });
 
+  test('are skipped if they are too long, and the others are read', () => {
+    fc.assert(
+      fc.property(fc.array(bind, { maxLength: 6 }), fc.integer({ min: 1, max: 300 }), fc.nat(200), (messages, chunk, bytesMax) => {
+        const bytes = Buffer.concat(messages.map(writeBind));
+        const frames = new MessageFrames();
+        const read: unknown[] = [];
+        for (let at = 0; at < bytes.length; at += chunk) {
+          frames.add(bytes.subarray(at, at + chunk));
+          for (let frame = frames.next(true, bytesMax, 'skip'); frame; frame = frames.next(true, bytesMax, 'skip'))
+            read.push(frame.skippedBytes ? 'skipped' : readClientMessage(frame.type, frame.body));
+        }
+        expect(read).toEqual(messages.map((message) => (writeBind(message).length - 1 > bytesMax ? 'skipped' : message)));
+      }),
+    );
+  });
+
   test('are refused by their length, before their bytes have come', () => {
     const frames = new MessageFrames();
     frames.add(Buffer.from([0x51, 0x7f, 0xff, 0xff, 0xff]));

@@ -109,9 +109,23 @@ describe('a query', () => {
     await client.end();
   });
 
-  test('that is longer than allowed ends the connection', async () => {
+  test('that has too many tokens is refused before all of it is read', async () => {
+    const unlimited = await openServer();
+    const client = await connected(unlimited);
+    const refusal = { code: '53400', message: expect.stringContaining('more than 500000 tokens') };
+    await expect(client.query(`select 1 in (${'1,'.repeat(30_000_000)}2)`)).rejects.toMatchObject(refusal);
+    await client.end();
+    await unlimited.close();
+  });
+
+  test('that is longer than allowed is refused, and the session goes on', async () => {
     const client = await connected(server);
-    await expect(client.query(`select '${'x'.repeat(100_000)}'`)).rejects.toMatchObject({ code: '08P01' });
+    const long = 'x'.repeat(20_000_000);
+    const refusal = { code: '53400', message: expect.stringContaining('at most 100000'), hint: expect.stringContaining('fewer values') };
+    await expect(client.query(`select '${long}'`)).rejects.toMatchObject(refusal);
+    await expect(client.query('select $1::text', [long])).rejects.toMatchObject(refusal);
+    expect((await client.query('select 1 as n')).rows).toEqual([{ n: 1 }]);
+    await client.end();
   });
 });
 

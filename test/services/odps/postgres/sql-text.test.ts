@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { EditedSql } from '../../../../services/odps/core/edited-sql.ts';
-import { splitStatements, sqlTokens } from '../../../../services/odps/core/sql-tokens.ts';
+import { splitStatements } from '../../../../services/odps/core/split-statements.ts';
+import { sqlTokens } from '../../../../services/odps/core/sql-tokens.ts';
 import { parseCommand } from '../../../../services/odps/postgres/parse-command.ts';
 
 const statements = (sql: string): string[] =>
-  splitStatements(sqlTokens(sql)).map((tokens) => sql.slice(tokens[0]!.start, tokens.at(-1)!.end));
+  [...splitStatements(sql)].map(({ tokens }) => sql.slice(tokens[0]!.start, tokens.at(-1)!.end));
 
 describe('a text is cut at semicolons, but not at those', () => {
   test.each([
