@@ -1,6 +1,20 @@
+/** Markdown that shows any text literally. In CommonMark, code ends only at a run of as many backticks as it began with. */
 import { wrapText } from './wrap.ts';
 
-/** Returns the lines of a Markdown code block that shows `text` literally. */
-export function codeBlock(text: string): string[] {
-  return ['```', wrapText(text).replaceAll('```', "'''"), '```'];
+const longestBackticks = (text: string): number => (text.match(/`+/g) ?? []).reduce((longest, run) => Math.max(longest, run.length), 0);
+
+/** Returns the lines of a code block with these lines, which are not wrapped: for tables. */
+export function fencedLines(lines: readonly string[]): string[] {
+  const fence = '`'.repeat(Math.max(3, longestBackticks(lines.join('\n')) + 1));
+  return [fence, ...lines, fence];
+}
+
+/** Returns the lines of a code block with the wrapped text. */
+export const codeBlock = (text: string): string[] => fencedLines([wrapText(text)]);
+
+/** Inline code. Line breaks become spaces, because a new line could end the paragraph. */
+export function codeSpan(text: string): string {
+  const delimiter = '`'.repeat(longestBackticks(text) + 1);
+  const padding = text.includes('`') ? ' ' : '';
+  return `${delimiter}${padding}${text.replace(/[\r\n]/g, ' ')}${padding}${delimiter}`;
 }

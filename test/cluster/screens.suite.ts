@@ -44,6 +44,12 @@ export const screensSuite = (cluster: () => TestCluster) =>
       );
     });
 
+    it('a path with Markdown in it stays text', async () => {
+      const output = '/out/a`**b**```[c](d)';
+      await resultOf(await test.submit({ name: 'marked', tasks: { one: { run: { command: ['echo'] }, output } } }, 'marked'));
+      await ui.shows('marked', 'User Metadata', `Output: pangu://local${output}`);
+    });
+
     it('a running job shows how far it is', async () => {
       const handle = await test.submit(job('running', ['sh', '-c', 'sleep 60'], ['cat']), 'running');
       await expect.poll(async () => (await progressOf(handle)).tasks.map?.running ?? 0).toBe(1);

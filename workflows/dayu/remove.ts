@@ -1,6 +1,7 @@
 /** Stops a service on all nodes, and has the activity `place` delete each node's assignment. Its releases and configuration stay for later. */
 import { ApplicationFailure, CancellationScope, proxyActivities, setCurrentDetails, setHandler, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
+import { fencedLines } from '../../services/base/code-block.ts';
 import {
   NO_VERSION,
   NOT_REMOVED,
@@ -35,7 +36,7 @@ async function remove(removal: Removal): Promise<RolloutResult> {
   const progress: RolloutProgress = { application, version: NO_VERSION, phase: 'planning', wave: 1, waves: 1, nodes: {}, startedAtMs };
   setHandler(progressQuery, () => progress, { description: DESCRIPTIONS.progress });
   const show = (): void =>
-    setCurrentDetails([`Removal of **${application}**: ${progress.phase}`, '', '```', ...nodeTable(progress), '```'].join('\n'));
+    setCurrentDetails([`Removal of **${application}**: ${progress.phase}`, '', ...fencedLines(nodeTable(progress))].join('\n'));
 
   const placements = await beginRemoval.executeWithOptions({ summary: `find the nodes of ${application}` }, [{ ...self, removal }]);
   for (const { node, version } of placements) progress.nodes[node] = { state: 'pending', from: version, to: NO_VERSION, wave: 1 };

@@ -1,3 +1,4 @@
+import { codeBlock, codeSpan, fencedLines } from '../../base/code-block.ts';
 import { alignColumns } from '../../base/columns.ts';
 import { formatBytes, quantity } from '../../base/units.ts';
 import type { BackupProgress } from '../contract.ts';
@@ -5,9 +6,9 @@ import type { BackupProgress } from '../contract.ts';
 /** Formats a backup's progress as Markdown, which Temporal's Web UI shows as the workflow's current details. `set` is the backup's id. */
 export function backupDetails(progress: BackupProgress, to: string): string {
   const { phase, set, message, chunksLeft } = progress;
-  const lines = [`**Backup of the cluster**: ${phase}`, '', `Set \`${set}\` in \`${to}\``, ''];
-  if (message) lines.push(message, '');
-  lines.push('```', ...partTable(progress), '```');
+  const lines = [`**Backup of the cluster**: ${phase}`, '', `Set \`${set}\` in ${codeSpan(to)}`, ''];
+  if (message) lines.push(...codeBlock(message), '');
+  lines.push(...fencedLines(partTable(progress)));
   if (chunksLeft > 0) lines.push('', `${quantity(chunksLeft, 'chunk')} left`);
   return lines.join('\n');
 }

@@ -1,4 +1,4 @@
-import { codeBlock } from '../../base/code-block.ts';
+import { codeBlock, fencedLines } from '../../base/code-block.ts';
 import { alignColumns } from '../../base/columns.ts';
 import { wrapText } from '../../base/wrap.ts';
 import type { RolloutDocument, RolloutPlan, RolloutProgress } from '../contract.ts';
@@ -10,7 +10,7 @@ export function rolloutDetails(progress: RolloutProgress, plan: RolloutPlan | un
   // In a code block, because the output of a failed program may contain any Markdown.
   if (progress.reason) lines.push(...codeBlock(progress.reason), '');
   if (!plan) return lines.join('\n');
-  if (plan.waves.length > 0) lines.push('```', ...waveLines(progress, plan), '', ...nodeTable(progress), '```', '');
+  if (plan.waves.length > 0) lines.push(...fencedLines([...waveLines(progress, plan), '', ...nodeTable(progress)]), '');
   if (plan.unchanged.length > 0) lines.push(`Already up to date: ${plan.unchanged.join(', ')}`);
   return lines.join('\n').trimEnd();
 }

@@ -1,3 +1,4 @@
+import { codeBlock, codeSpan, fencedLines } from '../../base/code-block.ts';
 import { alignColumns } from '../../base/columns.ts';
 import { formatBytes } from '../../base/units.ts';
 import type { NodesPlan, NodesProgress } from '../nodes-contract.ts';
@@ -6,9 +7,9 @@ import type { NodesPlan, NodesProgress } from '../nodes-contract.ts';
 export function nodesDetails(progress: NodesProgress, plan: NodesPlan | undefined): string {
   const title = progress.kind === 'expand' ? 'Nodes join' : 'Nodes leave';
   const lines = [`**${title}**: ${progress.phase}`, ''];
-  if (progress.reason) lines.push(progress.reason, '');
-  lines.push('```', ...nodesTable(progress), '```', '');
-  for (const [id, { message }] of Object.entries(progress.nodes)) if (message) lines.push(`- **${id}**: ${message}`);
+  if (progress.reason) lines.push(...codeBlock(progress.reason), '');
+  lines.push(...fencedLines(nodesTable(progress)), '');
+  for (const [id, { message }] of Object.entries(progress.nodes)) if (message) lines.push(`- **${id}**: ${codeSpan(message)}`);
   if (plan && progress.finishedAtMs === undefined) lines.push('', ...plan.steps.map((step, i) => `${i + 1}. ${step}`));
   return lines.join('\n').trimEnd();
 }

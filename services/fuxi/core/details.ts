@@ -1,4 +1,4 @@
-import { codeBlock } from '../../base/code-block.ts';
+import { codeBlock, codeSpan, fencedLines } from '../../base/code-block.ts';
 import { alignColumns } from '../../base/columns.ts';
 import { formatBytes } from '../../base/units.ts';
 import type { EarlierRun, JobPlan, JobProgress, TaskProgress } from '../contract.ts';
@@ -14,17 +14,17 @@ export function jobDetails(progress: JobProgress, plan: JobPlan | undefined, nam
   const tasks = Object.entries(progress.tasks);
   if (plan)
     lines.push(
-      '```',
-      ...dagLines(plan),
-      '',
-      ...taskTable(tasks),
-      ...withBlankLines(waitLines(progress.tasks)),
-      ...withBlankLines(progress.notes ?? []),
-      '```',
+      ...fencedLines([
+        ...dagLines(plan),
+        '',
+        ...taskTable(tasks),
+        ...withBlankLines(waitLines(progress.tasks)),
+        ...withBlankLines(progress.notes ?? []),
+      ]),
     );
   else if (progress.notes) lines.push(...codeBlock(progress.notes.join('\n')));
   const ended = (progress.phase === 'failed' || progress.phase === 'cancelled') && !progress.isPublished;
-  if (progress.outputs.length > 0 && !ended) lines.push('', `Output: ${progress.outputs.map((path) => `\`${path}\``).join(', ')}`);
+  if (progress.outputs.length > 0 && !ended) lines.push('', `Output: ${progress.outputs.map(codeSpan).join(', ')}`);
   if (progress.tables && !ended) lines.push('', 'Tables:', ...codeBlock(progress.tables.join('\n')));
   return lines.join('\n');
 }
@@ -35,7 +35,7 @@ function linkTo({ workflowId, runId }: EarlierRun, namespace: string): string {
 }
 
 export function taskDetails(task: string, progress: TaskProgress): string {
-  return ['```', ...taskTable([[task, progress]]), ...withBlankLines(waitLines({ [task]: progress })), '```'].join('\n');
+  return fencedLines([...taskTable([[task, progress]]), ...withBlankLines(waitLines({ [task]: progress }))]).join('\n');
 }
 
 /** One line for each task that needs more than any node has, or that installs libraries. */

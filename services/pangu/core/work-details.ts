@@ -1,3 +1,4 @@
+import { codeBlock, fencedLines } from '../../base/code-block.ts';
 import { alignColumns } from '../../base/columns.ts';
 import { formatBytes } from '../../base/units.ts';
 import type { WorkPlan, WorkProgress } from '../work-contract.ts';
@@ -8,13 +9,13 @@ const TITLES = { repair: 'Replicas are created again', balance: 'Nodes are balan
 export function workDetails(progress: WorkProgress, plan: WorkPlan | undefined): string {
   const { kind, phase, replicas, bytes, replicasLeft, bytesLeft, bytesPerSecond, message } = progress;
   const lines = [`**${TITLES[kind]}**: ${phase}`, ''];
-  if (message) lines.push(message, '');
+  if (message) lines.push(...codeBlock(message), '');
   lines.push(`${replicas} replicas, ${formatBytes(bytes)} done; ${replicasLeft} replicas, ${formatBytes(bytesLeft)} left`);
   if (bytesPerSecond !== null) lines.push(`at up to ${formatBytes(bytesPerSecond)} per second`);
   if (!plan) return lines.join('\n');
   lines.push('', `Planned: ${plan.replicas} replicas, ${formatBytes(plan.bytes)}`);
   for (const [copies, chunks] of Object.entries(plan.byCopies)) lines.push(`- ${chunks} chunks with ${copies} readable replicas`);
-  if (plan.nodes.length > 0) lines.push('', '```', ...planTable(plan), '```');
+  if (plan.nodes.length > 0) lines.push('', ...fencedLines(planTable(plan)));
   lines.push('', ...plan.steps.map((step, i) => `${i + 1}. ${step}`));
   return lines.join('\n').trimEnd();
 }
