@@ -227,7 +227,9 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
       await rds('remove', 'solo');
     });
 
-    test('keeps its backups in object storage or a directory, and says when one is damaged or the backup store is away', async () => {
+    test('keeps its backups in object storage or a directory, and says when one is damaged or the backup store is away', {
+      timeout: 600_000,
+    }, async () => {
       const {
         dir,
         cluster: { info },

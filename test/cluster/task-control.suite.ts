@@ -53,7 +53,7 @@ export const taskControlSuite = (cluster: () => TestCluster) =>
       const step = (name: string) => `echo + >> ${directory}/${name}; sleep 0.2; echo - >> ${directory}/${name}`;
       await run({
         last: { run: sh(`echo end >> ${directory}/at-once`), needs: 'many' },
-        many: { run: sh(step('at-once')), instances: 8, atOnce: 2 },
+        many: { run: sh(step('at-once')), instances: 8, atOnce: 2, backup: { enabled: false } },
       });
       const events = await lines('at-once');
       let running = 0;

@@ -16,7 +16,7 @@ const ARGUMENTS = [
   '--disable-component-update',
   '--disable-sync',
 ];
-const LOOK_MS_MAX = 20_000;
+const LOOK_MS_MAX = 90_000;
 /** Reload a page that lacks the text after this time: the UI follows a running workflow, but can miss one that has just ended. */
 const RELOAD_MS = 5_000;
 
@@ -37,7 +37,9 @@ export class WebUi {
 
   static async open(address: string): Promise<WebUi> {
     const browser = await chromium.launch({ executablePath: CHROMIUM, args: ARGUMENTS });
-    return new WebUi(browser, await browser.newPage({ viewport: { width: 1600, height: 1400 }, reducedMotion: 'reduce' }), address);
+    const page = await browser.newPage({ viewport: { width: 1600, height: 1400 }, reducedMotion: 'reduce' });
+    page.setDefaultTimeout(LOOK_MS_MAX);
+    return new WebUi(browser, page, address);
   }
 
   /** Opens a workflow's page on one of its tabs, and waits until all of these texts are visible; Markdown is drawn in a frame of its own. */

@@ -3,6 +3,9 @@ import { fileURLToPath } from 'node:url';
 
 export const COMMAND = fileURLToPath(new URL('../../infra/bin/feitian.mjs', import.meta.url));
 
+/** A command ends before V8's optimising compiler pays off, which takes a sixth of its CPU time. The processes of a cluster don't inherit this. */
+export const NODE_FLAG = '--no-opt';
+
 export interface Ended {
   code: number | null;
   signal: NodeJS.Signals | null;
@@ -15,7 +18,7 @@ export function startFeitian(
   args: readonly string[],
   env: Record<string, string | undefined> = {},
 ): { child: ChildProcess; ended: Promise<Ended>; said(pattern: RegExp): Promise<void> } {
-  const child = spawn(process.execPath, [COMMAND, ...args], {
+  const child = spawn(process.execPath, [...(args[0] === 'run' ? [] : [NODE_FLAG]), COMMAND, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, NO_COLOR: '1', ...env },
   });

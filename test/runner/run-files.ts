@@ -5,13 +5,16 @@ import { type CliOptions, MinimalReporter, type SerializedError, startVitest, ty
 import { isClusterTest, OUTPUT_LOG, ROOT } from './suites.ts';
 import type { FileResult } from './summary.ts';
 
-/** Small tests wait for disks and timers a third of their time, so there is one more worker than there are cores. */
+/** Tests wait for disks and timers a third of their time, so there is one more worker than there are cores. */
 const WORKERS = availableParallelism() + 1;
-/** Cluster tests mostly wait, but more than one cluster for each core starve each other. */
-const CLUSTER_WORKERS = Math.max(2, Math.ceil(availableParallelism() / 2));
+/** A cluster is a dozen processes, and takes 2 GB. */
+const CLUSTER_WORKERS = Math.max(3, Math.ceil(availableParallelism() / 2));
 const PROGRESS_LINES = 5;
 
-/** Runs test files with Vitest, which prints the failures. Cluster tests run beside the others, in a pool of their own. */
+/**
+ * Runs test files with Vitest, which prints the failures. Cluster tests run after the others, unless there is only one. Linux gives each session an
+ * equal share of the CPU, and each process of a cluster has a session of its own, so beside clusters the other tests take five times as long.
+ */
 export async function runFiles(files: readonly string[], filters: string[], options: CliOptions): Promise<FileResult[]> {
   const directory = mkdtempSync(join(tmpdir(), 'feitian-tests-'));
   const missingFile = join(directory, 'missing');
@@ -28,10 +31,9 @@ export async function runFiles(files: readonly string[], filters: string[], opti
     return resultsOf(include, state.getTestModules(), state.getUnhandledErrors() as SerializedError[]);
   };
   try {
-    const results = await Promise.all([
-      run(clusters, CLUSTER_WORKERS, 'cluster test files'),
-      run(others, clusters.length > 1 ? WORKERS - CLUSTER_WORKERS + 1 : WORKERS, 'files'),
-    ]);
+    const ofOthers = run(others, WORKERS, 'files');
+    if (clusters.length > 1) await ofOthers;
+    const results = await Promise.all([ofOthers, run(clusters, CLUSTER_WORKERS, 'cluster test files')]);
     const missing = readFileSync(missingFile, 'utf8')
       .split('\n')
       .filter(Boolean)
