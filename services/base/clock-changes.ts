@@ -36,10 +36,15 @@ export function clockChanges(timeZone: string, { year, years }: { year: number; 
   return changes;
 }
 
-/** Returns a function that gives the time zone's UTC offset at a timestamp, in ms. */
+/** Cached, because a format is slow to create, and a repair parses a job once for each period. Names of time zones ignore case. */
+const formats = new Map<string, Intl.DateTimeFormat>();
+
+/** Returns a function that gives the time zone's UTC offset at a timestamp, in ms. Throws if there is no such time zone. */
 export function utcOffsetOf(timeZone: string): (ms: number) => number {
   const fields = { year: 'numeric', month: 'numeric', day: 'numeric', hour: 'numeric', minute: 'numeric' } as const;
-  const format = new Intl.DateTimeFormat('en', { timeZone, hourCycle: 'h23', ...fields });
+  const key = timeZone.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
+  const format = formats.get(key) ?? new Intl.DateTimeFormat('en', { timeZone, hourCycle: 'h23', ...fields });
+  formats.set(key, format);
   return (ms) => {
     const parts = Object.fromEntries(format.formatToParts(ms).map(({ type, value }) => [type, Number(value)]));
     return Date.UTC(parts.year!, parts.month! - 1, parts.day, parts.hour, parts.minute) - ms;

@@ -1,5 +1,6 @@
 /** Parses cron expressions as cron(8) does: five fields or a form such as `@daily`, optionally after a prefix such as `CRON_TZ=Europe/Berlin`. */
 
+import { utcOffsetOf } from './clock-changes.ts';
 import { tryOr } from './errors.ts';
 import { quantity } from './units.ts';
 
@@ -94,7 +95,7 @@ export function runsOn({ days, months, weekdays, isEitherDay }: Cron, localMs: n
 }
 
 export function isTimeZone(name: string): boolean {
-  return tryOr(() => new Intl.DateTimeFormat('en', { timeZone: name }) !== undefined, false);
+  return tryOr(() => utcOffsetOf(name) !== undefined, false);
 }
 
 function fieldCountProblem(times: string, { length }: readonly string[]): string {
