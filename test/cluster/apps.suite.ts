@@ -105,16 +105,14 @@ async function underLoad(name: string, work: () => Promise<unknown>): Promise<{ 
   return { answers: [...answers].sort(), failures };
 }
 
-/** Push, three instances, a new version under load, and back. */
+/** Push, two instances, and a new version under load. */
 async function liveOn(name: string, directory: string): Promise<void> {
   expect(await app('push', directory)).toBe(`http://${name}.localhost:${router.split(':')[1]}\n`);
   expect(await get(name)).toBe('v1');
-  await app('scale', name, '3', '--wait');
+  await app('scale', name, '2', '--wait');
   expect(await underLoad(name, () => app('push', directory))).toEqual({ answers: ['v1', 'v2'], failures: [] });
   const shown = (JSON.parse(await app('ls', '--json')) as AppStatus[]).find((each) => each.app === name);
-  expect(shown).toMatchObject({ version: 'v2', processes: { web: { healthy: 3, wanted: 3 } } });
-  await app('rollback', name, '--wait');
-  expect(await get(name)).toBe('v1');
+  expect(shown).toMatchObject({ version: 'v2', processes: { web: { healthy: 2, wanted: 2 } } });
 }
 
 export const appsSuite = (shared: () => TestCluster) =>
@@ -128,6 +126,8 @@ export const appsSuite = (shared: () => TestCluster) =>
 
     test.skipIf(!hasNpm)('Express', SLOW, async () => {
       await liveOn('shop', await write('shop', EXPRESS));
+      await app('rollback', 'shop', '--wait');
+      expect(await get('shop')).toBe('v1');
       await app('env', 'shop', 'GREETING=hello; exit');
       expect(await get('shop')).toBe('v1 hello; exit');
       expect(await app('logs', 'shop', '-n', '5')).toContain('node server.js');

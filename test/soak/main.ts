@@ -8,6 +8,8 @@ const SOAKS: Record<
 > = {
   cgroups: () => import('./cgroups.ts'),
   connections: () => import('./connections.ts'),
+  'database-backups': testFile('database-backups'),
+  'database-faults': testFile('database-faults'),
   'database-moves': testFile('database-moves'),
   'database-standbys': testFile('database-standbys'),
   day: () => import('./day.ts'),
@@ -15,6 +17,7 @@ const SOAKS: Record<
   'for-each': testFile('for-each'),
   'kuafu-stall': () => import('./kuafu-stall.ts'),
   'like-postgres': () => import('./like-postgres.ts'),
+  'lost-site': testFile('lost-site'),
   machines: () => import('./machines.ts'),
   nuwa: () => import('./nuwa.ts'),
   pangu: () => import('./pangu.ts'),
