@@ -14,6 +14,7 @@ import { readJson } from '../backup/client.ts';
 import type { BackupStore } from '../backup/contract.ts';
 import { hasCode, messageOf } from '../base/errors.ts';
 import type { UserIds } from '../base/run-program.ts';
+import { LARGE_CHUNKS } from '../base/zlib-options.ts';
 import { type BaseManifest, baseManifestSchema, FILES, MANIFEST } from './base-backup.ts';
 import { ArchiveError } from './contract.ts';
 import type { Span } from './spans.ts';
@@ -31,7 +32,11 @@ export async function unpackBase(store: BackupStore, span: Span, dataDir: string
   await mkdir(dataDir, { recursive: true, mode: 0o700 });
   const owner = runAs ? { uid: runAs.uid, gid: runAs.gid } : {};
   try {
-    await pipeline(Readable.from(store.get(`${prefix}${FILES}`)), createGunzip(), extract({ cwd: dataDir, strict: true, ...owner }));
+    await pipeline(
+      Readable.from(store.get(`${prefix}${FILES}`)),
+      createGunzip(LARGE_CHUNKS),
+      extract({ cwd: dataDir, strict: true, ...owner }),
+    );
     for (const { path, bytes, sha256 } of files) {
       const hash = createHash('sha256');
       await pipeline(createReadStream(join(dataDir, path)), hash);

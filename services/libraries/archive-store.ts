@@ -9,6 +9,7 @@ import { Pack, type ReadEntry, Unpack } from 'tar';
 import { ignoreCodes, tryOr } from '../base/errors.ts';
 import { newId } from '../base/ids.ts';
 import { insidePath } from '../base/inside-path.ts';
+import { LARGE_CHUNKS } from '../base/zlib-options.ts';
 import type { FileStat, PanguClient } from '../pangu/contract.ts';
 import { LIBRARIES_DIRECTORY } from './contract.ts';
 
@@ -51,7 +52,9 @@ export class ArchiveStore {
     const temporary = `${pathOf(key)}.${newId()}`;
     try {
       const tar = new Pack({ cwd: directory, filter, portable: true, strict: true }).end(name);
-      await pipeline(tar, createGzip({ level: 1 }), this.#pangu.createWriteStream(temporary, { parents: true }), { signal });
+      await pipeline(tar, createGzip({ level: 1, ...LARGE_CHUNKS }), this.#pangu.createWriteStream(temporary, { parents: true }), {
+        signal,
+      });
       const stored = await this.#pangu.stat(temporary);
       await this.#pangu.rename(temporary, pathOf(key));
       return versionOf(stored);
@@ -79,7 +82,7 @@ export class ArchiveStore {
     };
     const closed = new Promise((resolve) => tar.on('close', resolve).on('error', resolve));
     try {
-      await pipeline(this.#pangu.createReadStream(pathOf(key)), createGunzip(), feed, { signal: stopped });
+      await pipeline(this.#pangu.createReadStream(pathOf(key)), createGunzip(LARGE_CHUNKS), feed, { signal: stopped });
     } catch (error) {
       throw stopped.aborted ? stopped.reason : error;
     } finally {

@@ -2,6 +2,7 @@
 import { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { Decompress } from 'fzstd';
+import { LARGE_CHUNKS } from '../../base/zlib-options.ts';
 import type { Compression } from '../core/compression.ts';
 import { unbzip } from './unbzip.ts';
 
@@ -21,7 +22,7 @@ export function decompress(compressed: Bytes, compression: Compression): Bytes {
 
 async function* gunzip(compressed: Bytes): Bytes {
   const source = Readable.from(compressed, { objectMode: false });
-  const gunzip = createGunzip({ chunkSize: 256 * 1024 });
+  const gunzip = createGunzip(LARGE_CHUNKS);
   source.on('error', (error) => gunzip.destroy(error));
   try {
     yield* source.pipe(gunzip);
