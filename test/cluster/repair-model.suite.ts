@@ -9,11 +9,13 @@ import { RUN_SEED } from '../helpers/seeds.ts';
 import { shortJobs } from '../helpers/short-jobs.ts';
 import { feitian } from '../infra/feitian.ts';
 
-const DAYS = ['2026-01-30', '2026-01-31', '2026-02-01'];
+/** Recent days, because a repair checks every period up to today. */
+const DAYS = [5, 4, 3].map((ago) => new Date(Date.now() - ago * 86_400_000).toISOString().slice(0, 10));
 /** The schedules must not start a run during the test. */
 const HOUR = String((new Date().getUTCHours() + 12) % 24).padStart(2, '0');
 
-export const repairModelSuite = (cluster: () => TestCluster) =>
+/** Makes `kinds` of the six kinds of changes, chosen by the seed. A node is killed during one of the repairs. */
+export const repairModelSuite = (cluster: () => TestCluster, kinds: number) =>
   it('after each repair of a random graph, the outputs are those of the model, and no unchanged task has run', {
     timeout: 900_000,
   }, async () => {
@@ -107,6 +109,7 @@ export const repairModelSuite = (cluster: () => TestCluster) =>
     await compare('the first runs');
     const left = Object.keys(changes);
     const withKill = pick(['a corrected file', 'an edited program', 'a failed day']);
+    while (left.length > kinds) left.splice(left.indexOf(pick(left.filter((change) => change !== withKill))), 1);
     while (left.length > 0) {
       const [change, job, day] = [left.splice(random.int(left.length), 1)[0]!, pick(model.jobs), pick(DAYS)];
       await changes[change]!(job, day);

@@ -10,4 +10,4 @@ beforeAll(async () => {
 afterAll(() => test?.stop());
 
 skippingSuite(() => test);
-repairModelSuite(() => test);
+repairModelSuite(() => test, 3);

@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
 import { failureOf, outputLines, progressOf, resultOf, type TestCluster } from '../helpers/cluster.ts';
 import { sh, shortJobs } from '../helpers/short-jobs.ts';
@@ -67,6 +68,8 @@ export const taskTablesSuite = (cluster: () => TestCluster) =>
       const names = ['id', 'day', 'price', 'share', 'nan', 'yes', 'nothing', 'moment', 'local', 'clock', 'nested', 'prices', 'word'];
       const isSame = names.map((name) => `$${name} is not distinct from "${name}" and typeof($${name}) = typeof("${name}")`).join(' and ');
       const files = {
+        // The project of `job init` has the same libraries, so the cluster installs them once.
+        'requirements.txt': await readFile(new URL('../../infra/cli/fuxi/job-templates/python/requirements.txt', import.meta.url), 'utf8'),
         'each.py': `def show(**values): return [{'text': ' '.join(f'{type(v).__name__}:{v}' for v in values.values())}]`,
         'each.ts': `import { inspect } from 'node:util';
           export const show = (values) => [{ text: inspect(Object.values(values), { breakLength: Infinity, compact: true }), empty: {} }];`,

@@ -27,6 +27,7 @@ const SOAKS: Record<
   queries: () => import('./queries.ts'),
   rds: () => import('./rds.ts'),
   'rds-moves': () => import('./rds-moves.ts'),
+  repairs: testFile('repairs'),
   'time-zones': () => import('./time-zones.ts'),
 };
 

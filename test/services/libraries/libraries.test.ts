@@ -277,14 +277,14 @@ describe.skipIf(lacks('pip with a registry', hasRegistry))('libraries', { timeou
     expect(await Promise.all(paths.map(async (path) => (await pangu.glob(path)).length))).toEqual([1, 0, 0]);
   });
 
-  test('from the registry: pandas is installed by a downloaded uv, and not again for a second job', {
+  test('from the registry: a compiled package is installed by a downloaded uv, and not again for a second job', {
     timeout: 300_000,
   }, async () => {
     const node = newNode(process.env);
-    const asked = { requirements: ['pandas==2.3'] };
-    expect((await node.prepare(asked)).log).toContain('+ pandas==2.3.0');
+    const asked = { requirements: ['ujson==5.10'] };
+    expect((await node.prepare(asked)).log).toContain('+ ujson==5.10.0');
     const second = await node.prepare(asked);
     expect(second.log).toBe('');
-    expect(await second.sh(`python3 -c 'import pandas; print(pandas.Series([1, 2]).sum())'`)).toBe('3');
+    expect(await second.sh(`python3 -c 'import ujson; print(ujson.dumps(3))'`)).toBe('3');
   });
 });
