@@ -113,7 +113,7 @@ describe('a query', () => {
     const unlimited = await openServer();
     const client = await connected(unlimited);
     const refusal = { code: '53400', message: expect.stringContaining('more than 500000 tokens') };
-    await expect(client.query(`select 1 in (${'1,'.repeat(30_000_000)}2)`)).rejects.toMatchObject(refusal);
+    await expect(client.query(`select 1 in (${'1,'.repeat(10_000_000)}2)`)).rejects.toMatchObject(refusal);
     await client.end();
     await unlimited.close();
   });
