@@ -242,6 +242,11 @@ test('keys are generated in one place, which avoids a deadlock of Node', () => {
   expect(generating).toEqual(['services/zhongkui/keys/generate-key.ts']);
 });
 
+test('commands that messages advise quote workflow ids and directories for the shell', () => {
+  const unquoted = /(feitian (job|work|restored) [a-z-]+|--dir) \$\{[\w.]*\b(id|workflowId|dir|directory)\}/;
+  expect(sources.filter((path) => !path.startsWith('test/') && unquoted.test(readSource(ROOT, path)))).toEqual([]);
+});
+
 test('nothing is left as a note to do later', () => {
   const note = new RegExp(`\\b(${['TO', 'DO'].join('')}|${['FIX', 'ME'].join('')})\\b`);
   const texts = files.filter((path) => /\.(m?ts|md|json|ya?ml|py|sh)$/.test(path) && !path.includes('/histories/'));

@@ -1,3 +1,4 @@
+import { shellWord } from '../../services/base/shell-words.ts';
 import type { PartMismatch, PartName } from './judge-parts.ts';
 import type { ClusterLayout } from './layout.ts';
 
@@ -35,10 +36,7 @@ export function mismatchMessage(mismatches: readonly PartMismatch[], layout: Clu
     ...mismatches.map(({ part, found }) => `- ${ADVICE[part].title}: ${found}. It is in ${ADVICE[part].where(layout)}.`),
     'Put the right data back and start again. If several parts are older copies, the database may be the wrong one: it may be newer than all of them.',
     'There may be a backup: feitian restore --help',
-    `To continue with the data as it is: feitian up --dir ${shellQuoted(layout.dir)} --accept ${parts.join(' ')}`,
+    `To continue with the data as it is: feitian up --dir ${shellWord(layout.dir)} --accept ${parts.join(' ')}`,
     ...parts.map((part) => `- ${part}: ${ADVICE[part].accepting}`),
   ].join('\n  ');
 }
-
-/** Quotes a path for a shell. */
-export const shellQuoted = (path: string): string => (/^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`);

@@ -7,11 +7,11 @@ import { backoffMs } from '../../services/base/backoff.ts';
 import { SHARED_MEMORY_SETTINGS } from '../../services/base/postgres-memory.ts';
 import { systemRandom } from '../../services/base/random.ts';
 import { runProgram } from '../../services/base/run-program.ts';
+import { shellWord } from '../../services/base/shell-words.ts';
 import { ClusterError } from '../errors.ts';
 import { exists } from '../exists.ts';
 import { type PostgresPrograms, postgresPrograms } from '../setup/postgres.ts';
 import { clearPostgresVariables } from './foreign-settings.ts';
-import { shellQuoted } from './mismatch-message.ts';
 import { ensurePasswordFile } from './password-file.ts';
 import { installData, resolveDataDirectory, stagingPathOf } from './postgres-data-directory.ts';
 
@@ -130,7 +130,7 @@ export async function awaitPostgres(home: PostgresHome, port: number, signal?: A
         const { code } = error as { code: string };
         if (code === WRONG_PASSWORD) {
           const why = `the database in ${home.dataDir} does not accept the password in keys/postgres-password, so it belongs to another cluster`;
-          const command = `feitian up --dir ${shellQuoted(home.directory)} --accept postgres`;
+          const command = `feitian up --dir ${shellWord(home.directory)} --accept postgres`;
           const advice = `Put the right database back; or, to use this one, also copy the password file of its cluster, and start with: ${command}`;
           throw new ClusterError('PartsDiffer', `${why}. ${advice}`, { cause: error });
         }

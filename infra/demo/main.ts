@@ -3,6 +3,7 @@ import { createRequire } from 'node:module';
 import { dirname, relative } from 'node:path';
 import { messageOf } from '../../services/base/errors.ts';
 import { lockHolder } from '../../services/base/file-lock.ts';
+import { shellWord } from '../../services/base/shell-words.ts';
 import { type ClusterHandle, deleteClusterData, type Step, startCluster } from '../cluster/launch.ts';
 import { clusterLayoutOf } from '../cluster/layout.ts';
 import { exists } from '../exists.ts';
@@ -87,7 +88,7 @@ function showNextSteps({ dir }: DemoOptions, screen: Screen, cluster: ClusterHan
   if (grafana) screen.fact('Grafana', grafana);
   if (prometheus) screen.fact('Prometheus', prometheus);
   const feitian = 'npx feitian';
-  const at = `--dir ${shortPath(dir)}`;
+  const at = `--dir ${shellWord(shortPath(dir))}`;
   screen.fact('jobs', `${feitian} job list ${at}`);
   screen.fact('files', `${feitian} fs ls -l /out/wordcount ${at}`);
   screen.fact('stop', `${feitian} down ${at}`);
@@ -102,7 +103,7 @@ async function removeEarlierDemo(dir: string): Promise<void> {
   if (found.length === 0) return;
   const layout = clusterLayoutOf(dir);
   if (await lockHolder(layout.lockFile))
-    throw new Error(`a cluster is running in ${shortPath(dir)}; stop it first: npx feitian down --dir ${shortPath(dir)}`);
+    throw new Error(`a cluster is running in ${shortPath(dir)}; stop it first: npx feitian down --dir ${shellWord(shortPath(dir))}`);
   if (!(await exists(layout.logs))) throw new Error(`${dir} has other files than those of a cluster; choose another directory with --dir`);
   await deleteClusterData(dir);
 }

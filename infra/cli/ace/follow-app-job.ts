@@ -1,5 +1,6 @@
 /** Shows the progress of a Fuxi job that `feitian app push` runs: the build, or the Procfile's release command. */
 import type { WorkflowHandle } from '@temporalio/client';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import type { ClusterConnection } from '../../connect/cluster.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { followWorkflow } from '../../temporal/follow-workflow.ts';
@@ -38,7 +39,7 @@ export async function followAppJob(job: AppJob, context: FollowContext): Promise
     const { type, message } = explainFailure(error);
     // The message of a failed program repeats the end of its log, which was just printed, so keep only its first line.
     const why = type === 'ProgramFailed' ? message.split('\n', 1)[0]! : describeFailure(explainFailure(error));
-    throw new Error(`the ${what} failed: ${why}. ${advice}; the whole log: feitian job logs ${handle.workflowId}`);
+    throw new Error(`the ${what} failed: ${why}. ${advice}; the whole log: feitian job logs ${shellWord(handle.workflowId)}`);
   });
 }
 

@@ -1,6 +1,7 @@
 /** Shows the steps of the workflow behind `feitian app push`: build, release command (from the Procfile), rollout. Ctrl-C stops only the display. */
 import type { Client, WorkflowHandle } from '@temporalio/client';
 import { type BuiltPackage, type Push, type PushProgress, type PushStep, releaseLogPath } from '../../../services/ace/contract.ts';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { explainFailure } from '../../temporal/failure.ts';
 import { followProgress, followWorkflow } from '../../temporal/follow-workflow.ts';
@@ -49,7 +50,7 @@ export async function followPush(handle: WorkflowHandle, push: Push, services: S
       throw new Error(explainFailure(error).message);
     });
   const goesOn = `the push of ${push.app} goes on`;
-  services.say(isJob(lastStep) ? `${goesOn}; to end it: feitian job cancel ${lastStep.workflowId}` : goesOn);
+  services.say(isJob(lastStep) ? `${goesOn}; to end it: feitian job cancel ${shellWord(lastStep.workflowId)}` : goesOn);
   return undefined;
 }
 

@@ -6,6 +6,7 @@ import { appDescriptor, healthOf } from '../../../services/ace/core/app-descript
 import { appNameOf } from '../../../services/ace/core/app-name.ts';
 import { currentVersion } from '../../../services/ace/core/current-version.ts';
 import { type AppPlan, detectApp } from '../../../services/ace/core/detect-app.ts';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import { type Application, applicationName, type Descriptor, healthPath } from '../../../services/dayu/contract.ts';
 import { DESCRIPTOR_NAME } from '../../../services/dayu/package/read-descriptor.ts';
 import { FEITIAN_QUEUE, SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
@@ -113,7 +114,7 @@ async function startPush(client: Client, push: Push, cluster: ClusterInfo): Prom
 function planOf(directory: string, sources: Sources): AppPlan {
   const descriptor = sources.paths.find((path) => DESCRIPTOR_NAME.test(path));
   if (descriptor)
-    throw new UsageError(`${directory} has a ${descriptor}, so it is a service; deploy it with: feitian dayu pack ${directory}`);
+    throw new UsageError(`${directory} has a ${descriptor}, so it is a service; deploy it with: feitian dayu pack ${shellWord(directory)}`);
   const detected = detectApp(sources);
   if (!detected.ok) throw new UsageError(`${directory}: ${detected.problem}`);
   return detected.plan;

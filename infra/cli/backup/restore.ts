@@ -2,6 +2,7 @@ import { basename, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { openStore, storeAddress } from '../../../services/backup/client.ts';
 import { isLeftOut } from '../../../services/backup/core/manifest.ts';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import { parseTargetTime, TARGET_TIME_EXAMPLES } from '../../backup/archive/parse-target-time.ts';
 import { describeRestored, restoreToPointInTime } from '../../backup/archive/restore.ts';
 import { loadTableBeside } from '../../backup/load-table.ts';
@@ -84,7 +85,10 @@ async function restore(location: string, flags: RestoreFlags): Promise<ResultWit
   const { set, cluster, endedAt, parts } = manifest;
   const asOf = restoreTime === undefined ? parts.postgres.takenAt : flags.to;
   const name = isLeftOut(parts.configuration) ? ` --name ${cluster}` : '';
-  const text = [`${resolve(dir)}: the cluster ${cluster} as it was at ${asOf}. To start it:`, `  feitian up --dir ${dir}${name}`];
+  const text = [
+    `${resolve(dir)}: the cluster ${cluster} as it was at ${asOf}. To start it:`,
+    `  feitian up --dir ${shellWord(dir)}${name}`,
+  ];
   if (isLeftOut(parts.files))
     text.push(`The bytes of files are not in this backup (${parts.files.leftOut}): the cluster only has their names.`);
   const unpausable = (paused?.unpausable ?? []).map(
@@ -126,7 +130,7 @@ async function restoreOneFile(from: string, path: string, { backup, to }: Restor
 
 async function restoreDatabase(from: string, { dir, backup }: RestoreFlags): Promise<ResultWithText> {
   const { set, parts } = await restoreLostDatabase({ from, set: backup, dir: resolve(dir) });
-  const text = `the database is restored as it was at ${parts.postgres.takenAt}. To start the cluster with it:\n  feitian up --accept postgres --dir ${dir}`;
+  const text = `the database is restored as it was at ${parts.postgres.takenAt}. To start the cluster with it:\n  feitian up --accept postgres --dir ${shellWord(dir)}`;
   return resultWithText(text, { dir: resolve(dir), set });
 }
 
@@ -140,7 +144,7 @@ function parseRestoreTime(text: string): number | 'latest' {
 async function restoreDatabaseToTime(from: string, restoreTime: number | 'latest', { dir }: RestoreFlags): Promise<ResultWithText> {
   const onStep = (step: string): void => void process.stderr.write(`${step}\n`);
   const restored = await restoreToPointInTime({ clusterDir: resolve(dir), store: openStore(from), targetTime: restoreTime, onStep });
-  const text = `the database is restored ${describeRestored(restored)}. To start the cluster with it:\n  feitian up --dir ${dir}`;
+  const text = `the database is restored ${describeRestored(restored)}. To start the cluster with it:\n  feitian up --dir ${shellWord(dir)}`;
   const moved = restored.before ? `\nThe previous database was moved to ${restored.before}` : '';
   return resultWithText(text + moved, { dir: resolve(dir), ...restored });
 }

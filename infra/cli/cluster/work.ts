@@ -1,5 +1,6 @@
 import type { Client, WorkflowHandle } from '@temporalio/client';
 import type { Command } from 'commander';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import { NODES_WORKFLOWS, type NodesProgress } from '../../../services/dayu/nodes-contract.ts';
 import { PANGU_WORKFLOWS } from '../../../services/pangu/work-contract.ts';
 import { onTemporal } from '../../connect/temporal.ts';
@@ -126,7 +127,7 @@ async function findRunning(client: Client, id: string): Promise<FoundWork> {
   const next =
     type === PANGU_WORKFLOWS.drain && ended === 'completed'
       ? 'to use the drained nodes again, run: feitian fs undrain <node…>'
-      : `see its result with: feitian work watch ${id}`;
+      : `see its result with: feitian work watch ${shellWord(id)}`;
   throw new Error(`${id} has already ended (${ended}); ${next}`);
 }
 

@@ -1,4 +1,5 @@
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import { quantity } from '../../../services/base/units.ts';
 import { diskPath, type Guest } from '../../../services/ecs/contract.ts';
 import { connectMasters } from '../../../services/pangu/client/masters.ts';
@@ -25,5 +26,5 @@ export async function diskProblems({ cluster, kuafu }: ClusterConnection, guest:
     return [`its disk could not be checked: ${messageOf(error)}`];
   }
   const lost = found.filter(({ kind }) => kind === 'unavailable').length;
-  return lost > 0 ? [`${quantity(lost, 'chunk')} of its disk cannot be read from any node; see: feitian fs fsck ${path}`] : [];
+  return lost > 0 ? [`${quantity(lost, 'chunk')} of its disk cannot be read from any node; see: feitian fs fsck ${shellWord(path)}`] : [];
 }

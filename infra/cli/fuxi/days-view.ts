@@ -1,4 +1,6 @@
 /** Formats the answer of `feitian job days`: a calendar, and a list of the periods that are not done. */
+
+import { shellWord } from '../../../services/base/shell-words.ts';
 import { describeParameters } from '../../../services/fuxi/core/run-fields.ts';
 import { PERIOD_STATES, type Period, type PeriodState } from '../../repair/periods.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
@@ -46,7 +48,7 @@ function problemRows(periods: DaysView['periods']): string[][] {
   const spans: { first: string; last: string; state: PeriodState; why: string }[] = [];
   for (const { period, state, reasons, id } of periods) {
     const more = reasons.length > REASONS_SHOWN_MAX ? [`and ${reasons.length - REASONS_SHOWN_MAX} more`] : [];
-    const why = [...reasons.slice(0, REASONS_SHOWN_MAX), ...more].join('; ') || (id ? `see: feitian job status ${id}` : '');
+    const why = [...reasons.slice(0, REASONS_SHOWN_MAX), ...more].join('; ') || (id ? `see: feitian job status ${shellWord(id)}` : '');
     const previous = spans.at(-1);
     if (previous?.state === state && previous.why === why) previous.last = period;
     else spans.push({ first: period, last: period, state, why });

@@ -1,4 +1,5 @@
 import type { Client, WorkflowExecutionDescription } from '@temporalio/client';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import { BACKFILL_TYPES } from '../../../services/fuxi/backfill-contract.ts';
 import { hasSchedule, JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
 import { workflowInputOf } from '../../temporal/running-workflows.ts';
@@ -13,7 +14,7 @@ export async function requireJob(client: Client, id: string, types = [JOB_WORKFL
       if (error.name !== 'WorkflowNotFoundError') throw error;
     });
   if (found && types.includes(found.type)) return found;
-  if (found && BACKFILL_TYPES.includes(found.type)) throw new Error(`${id} is a backfill; see it with: feitian job watch ${id}`);
+  if (found && BACKFILL_TYPES.includes(found.type)) throw new Error(`${id} is a backfill; see it with: feitian job watch ${shellWord(id)}`);
   if (await hasSchedule(client, id)) throw new Error(`${id} is a schedule; see its commands with: feitian job schedules --help`);
   throw new Error(`there is no job ${id}; see them with: feitian job list`);
 }

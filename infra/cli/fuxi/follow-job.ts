@@ -1,4 +1,5 @@
 import type { Client } from '@temporalio/client';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import type { JobProgress, JobResult } from '../../../services/fuxi/contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { workflowRunUrl } from '../../connect/temporal.ts';
@@ -23,7 +24,9 @@ const waitAndReport: WaitStrategy['waitAndReport'] = async (handle, { id }, { js
   });
   if (interrupted) {
     process.stderr.write(
-      withNpxPrefix(`feitian: ${id} goes on; see it with: feitian job watch ${id}, end it with: feitian job cancel ${id}\n`),
+      withNpxPrefix(
+        `feitian: ${id} goes on; see it with: feitian job watch ${shellWord(id)}, end it with: feitian job cancel ${shellWord(id)}\n`,
+      ),
     );
     return;
   }

@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { describeProblem, issueProblems, type Problem } from '../../../services/base/problems.ts';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import { CONTAINERS_MAX } from '../../../services/fuxi/core/container-wants.ts';
 import type { Task } from '../../../services/fuxi/core/job.ts';
 import { predecessorsOf } from '../../../services/fuxi/core/task-graph.ts';
@@ -73,7 +74,9 @@ export function register(program: Command): void {
     onFuxi,
     async (master, workflowId: string, { dir }: VerbOptions) => withExpectedWaits(dir, (await master.explain({ workflowId })).requests),
     (requests, workflowId) =>
-      requests.length > 0 ? describeRequests(requests) : `${workflowId} wants no containers now; see: feitian job status ${workflowId}`,
+      requests.length > 0
+        ? describeRequests(requests)
+        : `${workflowId} wants no containers now; see: feitian job status ${shellWord(workflowId)}`,
   );
 
   verb(

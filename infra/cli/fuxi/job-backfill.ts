@@ -1,6 +1,7 @@
 /** `feitian job backfill`: starts a workflow that runs a scheduled job for past dates: all of them, or those that need a repair. */
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { type Command, InvalidArgumentError } from 'commander';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import { timetableOf } from '../../../services/base/timetable.ts';
 import {
   BACKFILL_CONCURRENCY_MAX,
@@ -107,7 +108,7 @@ function startAlone(client: Client, type: string, name: string, input: object, m
   const id = `backfill-${name}`;
   return startWorkflow(client, type, id, input, { memo }).catch((error: Error) => {
     if (error.name !== 'WorkflowExecutionAlreadyStartedError') throw error;
-    throw new Error(`a backfill of ${name} is running; wait for it with: feitian job watch ${id}`, { cause: error });
+    throw new Error(`a backfill of ${name} is running; wait for it with: feitian job watch ${shellWord(id)}`, { cause: error });
   });
 }
 

@@ -1,5 +1,6 @@
 /** Prepares a repair, which is a backfill with `--only` or `--downstream`: its plan for the user, and the input of its workflow. */
 import { describeProblems } from '../../../services/base/problems.ts';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import type { Repair } from '../../../services/fuxi/backfill-contract.ts';
 import { repairProblems } from '../../../services/fuxi/core/repair-checks.ts';
 import { outputName } from '../../../services/lineage/core/locations.ts';
@@ -61,7 +62,10 @@ function notesOn({ nodes, unscheduled, withheld }: RepairGraph, runs: RepairPlan
   const { length: unknown } = nodes.filter((node) => node.job === name && node.isChosen && node.state === 'unknown' && !running.has(node));
   const readers = unscheduled
     .filter(({ output }) => renewed.has(outputKey(output)))
-    .map(({ reader }) => `no schedule renews ${outputName(reader.output)}; afterwards, use: feitian job run-again ${reader.workflowId}`);
+    .map(
+      ({ reader }) =>
+        `no schedule renews ${outputName(reader.output)}; afterwards, use: feitian job run-again ${shellWord(reader.workflowId)}`,
+    );
   return [
     ...(unknown > 0
       ? [`the state of ${quantity(unknown, 'period')} of ${name} is unknown; to run those too, add "unknown" to --only`]

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { type Command, Option } from 'commander';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import { timetableOf } from '../../../services/base/timetable.ts';
 import type { Job } from '../../../services/fuxi/core/job.ts';
 import { describeParameters, OVERLAPS } from '../../../services/fuxi/core/run-fields.ts';
@@ -226,7 +227,7 @@ async function runNow(temporal: Temporal, name: string): Promise<WorkflowHandleW
   const { info, policies } = (await runnableSchedule(temporal, name)).described;
   const [running] = info.runningActions;
   if (running && (policies.overlap === 'BUFFER_ALL' || policies.overlap === 'SKIP'))
-    throw new Error(`a run of ${name} has not ended; see it with: feitian job watch ${running.workflow.workflowId}`);
+    throw new Error(`a run of ${name} has not ended; see it with: feitian job watch ${shellWord(running.workflow.workflowId)}`);
   if (!hasEnded(await runStatus(temporal.client, triggerId(name))))
     throw new Error(`a run of ${name} has not ended; see: feitian job days ${name}`);
   const handle = scheduleHandle(temporal.client, name);

@@ -1,5 +1,6 @@
 import type { Client, WorkflowHandle, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { type Command, Option } from 'commander';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import { withDate } from '../../../services/fuxi/core/job-dates.ts';
 import { hasUnfilledDate } from '../../../services/fuxi/core/start-checks.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
@@ -102,7 +103,7 @@ async function submit({ document: given, source }: PreparedJob, options: SubmitO
     const startOptions = { staticSummary: document.name as string, ...(source ? { memo: { source } } : {}) };
     return await startWorkflow(client, JOB_WORKFLOW_TYPE, id, sent, startOptions).catch((error: Error) => {
       if (error.name !== 'WorkflowExecutionAlreadyStartedError') throw error;
-      throw new Error(`a job with the id ${id} is running; see it with: feitian job watch ${id}`, { cause: error });
+      throw new Error(`a job with the id ${id} is running; see it with: feitian job watch ${shellWord(id)}`, { cause: error });
     });
   };
   const waitForEarlyEnd = async (handle: WorkflowHandle): Promise<boolean> => {

@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import type { Client } from '@temporalio/client';
 import type { Command } from 'commander';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import { BACKFILL_TYPES } from '../../../services/fuxi/backfill-contract.ts';
 import type { Decision } from '../../../services/fuxi/contract.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
@@ -131,7 +132,7 @@ export function register(program: Command): void {
         if (logs.length === 0 && !json)
           process.stderr.write(
             withNpxPrefix(
-              `feitian: no node has a log of such an attempt; see what ran, or why nothing did, with: feitian job status ${id}\n`,
+              `feitian: no node has a log of such an attempt; see what ran, or why nothing did, with: feitian job status ${shellWord(id)}\n`,
             ),
           );
         return logs;

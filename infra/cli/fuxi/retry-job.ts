@@ -1,5 +1,6 @@
 /** Builds the document that reruns a job, for `job retry` and `job run-again`. `present` compares the job's local programs with the uploaded ones. */
 import type { WorkflowExecutionDescription } from '@temporalio/client';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import { FAILED_KEPT_MS } from '../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../services/fuxi/core/document.ts';
 import { withDate } from '../../../services/fuxi/core/job-dates.ts';
@@ -71,7 +72,7 @@ async function loadSubmittedJob(
   const { retryOf: _, submitter: __, fresh, ...given } = await jobDocumentOf(client, run);
   if (!parseJob(given).ok)
     throw new Error(
-      `the document of ${id} has mistakes; see them with: feitian job status ${id}, correct it, and use: feitian job submit FILE`,
+      `the document of ${id} has mistakes; see them with: feitian job status ${shellWord(id)}, correct it, and use: feitian job submit FILE`,
     );
   const refusal = whyNotRerun(id, given);
   if (refusal) throw new Error(refusal);
@@ -98,10 +99,10 @@ async function askNewOrOld(id: string): Promise<'new' | 'old'> {
 }
 
 const notEnded = (id: string): string =>
-  `${id} has not ended; see it with: feitian job watch ${id}, or end it with: feitian job cancel ${id}`;
+  `${id} has not ended; see it with: feitian job watch ${shellWord(id)}, or end it with: feitian job cancel ${shellWord(id)}`;
 
 function whyNoRetry(id: string, status: string, endedForMs = 0): string | undefined {
-  const fromStart = `to run all of it, use: feitian job run-again ${id}`;
+  const fromStart = `to run all of it, use: feitian job run-again ${shellWord(id)}`;
   if (status === 'COMPLETED') return `${id} has succeeded, so no task is left; ${fromStart}`;
   if (!hasEnded(status)) return notEnded(id);
   if (status !== 'FAILED') return `${id} did not fail, but was ended (${status.toLowerCase()}), and keeps nothing; ${fromStart}`;

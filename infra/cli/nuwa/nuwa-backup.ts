@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import type { KuafuClient } from '../../../services/kuafu/contract.ts';
 import { nuwaService } from '../../../services/nuwa/contract.ts';
 import { RECOVERY_ADVICE } from '../../../services/nuwa/log/damage.ts';
@@ -138,7 +139,7 @@ async function restore(file: string, { data, id, members, json }: RestoreFlags):
   if (json) return printJson({ data: restoreOptions.dir, id, ...restored });
   const { nodes, revision } = restored;
   print(`${restoreOptions.dir}: ${id} of a new group, with ${quantity(nodes, 'node')} up to revision ${formatCount(revision)}. When the files of all servers are made, start each with:
-  feitian run nuwa --nuwa-id ${id} --nuwa-members ${members} --data ${data} --identity <key file> --trust <file>`);
+  feitian run nuwa --nuwa-id ${id} --nuwa-members ${members} --data ${shellWord(data)} --identity <key file> --trust <file>`);
 }
 
 const FILE_COLUMNS = ['file', 'kind', right('size'), { title: 'holds', coloured: true }] as const;

@@ -1,5 +1,6 @@
 import type { Client, WorkflowHandle } from '@temporalio/client';
 import type { Command } from 'commander';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import { NODES_WORKFLOWS } from '../../../services/dayu/nodes-contract.ts';
 import { PANGU_WORKFLOWS } from '../../../services/pangu/work-contract.ts';
 import { onCluster } from '../../connect/cluster.ts';
@@ -50,7 +51,7 @@ async function cancelDrains(client: Client, nodes: readonly string[]): Promise<s
   for await (const { workflowId: id, runId, type } of client.workflow.list({ query })) {
     const handle = client.workflow.getHandle(id, runId);
     const drainedNodes = await nodesOf(handle);
-    const cancel = `feitian work cancel ${id}`;
+    const cancel = `feitian work cancel ${shellWord(id)}`;
     if (!drainedNodes) throw new Error(`${id} is running but does not answer which nodes it drains; try again, or end it with: ${cancel}`);
     const [node] = drainedNodes.filter((each) => nodes.includes(each));
     if (node === undefined) continue;

@@ -1,5 +1,6 @@
 /** `feitian pipeline deploy` and `remove`. Each step is idempotent, so a command that was interrupted can be repeated. */
 import type { Client, WorkflowHandle } from '@temporalio/client';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import { packDescriptor, uploadPackage } from '../../../services/dayu/client.ts';
 import { readClusterFile, withClusterConnection, withPangu } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
@@ -58,7 +59,7 @@ export async function removePipeline(
   await assertMayControl(cluster, name, (await requireDeployed(dir, name)).document);
   const query = `WorkflowType = '${JOB_WORKFLOW_TYPE}' AND FeitianJobName = '${name}' AND ${OPEN_WORKFLOWS_QUERY}`;
   for await (const { workflowId } of client.workflow.list({ query }))
-    throw new Error(`a run of ${name} has not ended; wait for it, or use: feitian job cancel ${workflowId}`);
+    throw new Error(`a run of ${name} has not ended; wait for it, or use: feitian job cancel ${shellWord(workflowId)}`);
   const [open] = (await readVersions(client, name)).open;
   if (open) throw new Error(`the workflow ${open} needs the worker of ${name}; wait for it, or cancel it in the Web UI`);
   await removeSchedule(client, name);

@@ -2,6 +2,7 @@
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import type { z } from 'zod';
 import { schemaProblems } from '../../../services/base/problems.ts';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import { withTemporal, workflowRunUrl } from '../../connect/temporal.ts';
 import { explainFailure } from '../../temporal/failure.ts';
 import { followProgress } from '../../temporal/follow-workflow.ts';
@@ -81,7 +82,9 @@ async function start(client: Client, change: ChangeRequest, document: object): P
     }
     const other = await client.workflow.getHandle(workflowId).describe();
     if (other.status.name === 'PAUSED')
-      throw new Error(`another change of ${name} is paused. If a restore has paused it, end it: feitian restored terminate ${workflowId}`);
+      throw new Error(
+        `another change of ${name} is paused. If a restore has paused it, end it: feitian restored terminate ${shellWord(workflowId)}`,
+      );
     if (!cancels && other.type !== waitsFor) throw new Error(`another change of ${name} is under way; wait until it has ended: ${status}`);
     const handle = client.workflow.getHandle(workflowId, other.runId);
     say(cancels ? `cancelling ${other.type}, which is changing ${name} …` : `waiting while the cluster changes ${name} by itself …`);

@@ -1,4 +1,6 @@
 /** Lists remedies for `feitian events`. A remedy is a workflow that responds to an alert automatically; its memo has its progress. */
+
+import { shellWord } from '../../../services/base/shell-words.ts';
 import { REMEDY_WORKFLOW_TYPE, type RemedyProgress } from '../../../services/shennong/remedy-contract.ts';
 import { readClusterFile } from '../../connect/cluster.ts';
 import { temporalConfig } from '../../connect/temporal.ts';
@@ -34,6 +36,8 @@ export async function listRemedies(dir: string, limit: number): Promise<Remedy[]
 export function remedyTable(remedies: readonly Remedy[]): string {
   const rows = remedies.map(({ startedAtMs, workflowId, phase, text }) => [formatTime(startedAtMs), workflowId, phase, text]);
   const waiting = remedies.find(({ phase }) => phase === 'waiting');
-  const hint = waiting ? `\nto approve one, send it the update in the Web UI, or: feitian events --approve ${waiting.workflowId}` : '';
+  const hint = waiting
+    ? `\nto approve one, send it the update in the Web UI, or: feitian events --approve ${shellWord(waiting.workflowId)}`
+    : '';
   return renderTable(['time', 'remedy', 'state', 'what'], rows) + hint;
 }

@@ -1,4 +1,6 @@
 /** The notification about a failed or late job, for its team: the recipients that are configured for the job's quota group. */
+
+import { shellWord } from '../../base/shell-words.ts';
 import type { JobRecord, Team } from '../jobs-contract.ts';
 import { type EventsMessage, OPEN_LINEAGE_PREFIX } from './open-lineage.ts';
 
@@ -22,7 +24,7 @@ export function jobMessage(record: JobRecord, { workflowsUrl }: Team): JobMessag
     `user   ${user}`,
     `group  ${quotaGroup}`,
     ...Object.entries(record.parameters).map(([name, value]) => `with   ${name}=${value}`),
-    `logs   feitian job logs ${workflowId}`,
+    `logs   feitian job logs ${shellWord(workflowId)}`,
     ...(link ? [`web    ${link}`] : []),
   ];
   return {

@@ -9,6 +9,7 @@ import { decodeText } from '../../base/decode-text.ts';
 import { ignoreErrno } from '../../base/errno.ts';
 import { messageOf } from '../../base/errors.ts';
 import { createFile, replaceFile } from '../../base/replace-file.ts';
+import { shellWord } from '../../base/shell-words.ts';
 import { ZhongkuiError } from '../contract.ts';
 
 const FILE_BYTES_MAX = 256 * 1024;
@@ -32,7 +33,7 @@ async function readChecked(path: string, forbidden: number, problem: string): Pr
     if ((mode & forbidden) !== 0)
       throw new ZhongkuiError(
         'KeyUnsafe',
-        `${path} has the mode ${(mode & 0o777).toString(8)}, ${problem}: chmod ${forbidden === 0o077 ? '600' : 'go-w'} ${path}`,
+        `${path} has the mode ${(mode & 0o777).toString(8)}, ${problem}: chmod ${forbidden === 0o077 ? '600' : 'go-w'} ${shellWord(path)}`,
       );
     await checkDirectory(dirname(path));
     if (size > FILE_BYTES_MAX) throw new ZhongkuiError('KeyMalformed', `${path} is longer than ${FILE_BYTES_MAX} bytes`);
@@ -72,7 +73,7 @@ async function checkDirectory(path: string): Promise<void> {
   const { mode, uid } = await stat(path === '' ? '.' : path);
   const sticky = (mode & 0o1000) !== 0;
   if (((mode & 0o022) !== 0 && !sticky) || !(isOwn(uid) || uid === 0))
-    throw new ZhongkuiError('KeyUnsafe', `other users can write the directory ${path}, which contains a key: chmod 700 ${path}`);
+    throw new ZhongkuiError('KeyUnsafe', `other users can write the directory ${path}, which contains a key: chmod 700 ${shellWord(path)}`);
 }
 
 const isOwn = (uid: number): boolean => process.geteuid === undefined || uid === process.geteuid();

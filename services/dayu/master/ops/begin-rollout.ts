@@ -1,5 +1,6 @@
 import { and, count, eq, gt, ne, sql } from 'drizzle-orm';
 import { inTransaction, type Queryable } from '../../../base/database.ts';
+import { shellWord } from '../../../base/shell-words.ts';
 import { KuafuError } from '../../../kuafu/contract.ts';
 import { DayuError, type Descriptor, type PlannerInput, type Rollout } from '../../contract.ts';
 import { isAutomatic, isStaleAutomaticRollout } from '../../core/automatic-rollouts.ts';
@@ -132,7 +133,7 @@ async function releaseDeadHolder(context: MasterContext, { application }: Rollou
   if (await endIfDead(context, application, holder)) return;
   const { workflowId, version } = holder;
   const paused =
-    context.restoredAtMs === undefined ? '' : `. If the restore has paused it, end it: feitian restored terminate ${workflowId}`;
+    context.restoredAtMs === undefined ? '' : `. If the restore has paused it, end it: feitian restored terminate ${shellWord(workflowId)}`;
   throw new DayuError(
     'RolloutInProgress',
     `${workflowId} is rolling out ${application} ${version}; to watch it, run: feitian dayu watch ${application}${paused}`,
