@@ -51,14 +51,23 @@ function pushDown(from: Node, conditions: readonly QualifiedCondition[], found: 
   const kind = String(from.join_type);
   const on = conditionsIn(from.condition);
   // An unqualified column of `using` is that of the left table only in some joins, and the right one may have another type.
-  const shared = ((from.using_columns ?? []) as string[]).map(lowercase);
-  const unshared = conditions.filter(
-    ({ qualifier, column }) => qualifier !== undefined || (from.ref_type !== 'NATURAL' && !shared.includes(lowercase(column))),
-  );
+  const unshared = withoutShared(conditions, [from]);
   const left = kind === 'RIGHT' || kind === 'FULL' ? unshared : conditions;
   const right = ['INNER', 'LEFT', 'RIGHT', 'FULL'].includes(kind) ? unshared : [];
-  pushDown(from.left as Node, [...left, ...(kind === 'INNER' || kind === 'RIGHT' ? on : [])], found);
-  pushDown(from.right as Node, [...right, ...(['INNER', 'LEFT', 'SEMI', 'ANTI'].includes(kind) ? on : [])], found);
+  const forLeft = [...left, ...(kind === 'INNER' || kind === 'RIGHT' ? on : [])];
+  const forRight = [...right, ...(['INNER', 'LEFT', 'SEMI', 'ANTI'].includes(kind) ? on : [])];
+  // In DuckDB, a column of `using` on one side hides a column of that name on the other side, where Postgres calls the name ambiguous.
+  pushDown(from.left as Node, withoutShared(forLeft, joinsIn(from.right as Node)), found);
+  pushDown(from.right as Node, withoutShared(forRight, joinsIn(from.left as Node)), found);
+}
+
+const joinsIn = (from: Node): Node[] => (from.type === 'JOIN' ? [from, ...joinsIn(from.left as Node), ...joinsIn(from.right as Node)] : []);
+
+/** Leaves out the conditions whose unqualified column may be one that these joins share by `using` or `natural`. */
+function withoutShared(conditions: readonly QualifiedCondition[], joins: readonly Node[]): QualifiedCondition[] {
+  const isNatural = joins.some((join) => join.ref_type === 'NATURAL');
+  const shared = joins.flatMap((join) => (join.using_columns ?? []) as string[]).map(lowercase);
+  return conditions.filter(({ qualifier, column }) => qualifier !== undefined || (!isNatural && !shared.includes(lowercase(column))));
 }
 
 function conditionsIn(expression: unknown): QualifiedCondition[] {
