@@ -149,8 +149,6 @@ test.each([
   ['nuwa', 'get', { path: '/a/..' }, 'BadPath'],
   ['nuwa', 'get', { path: 'a' }, 'BadPath'],
   ['nuwa', 'transact', { session: 's', request: 1, settled: 0, operations: [{ kind: 'delete', path: '/a/' }] }, 'BadPath'],
-  ['tubo', 'attempts', { runId: '../x' }, 'InvalidRequest'],
-  ['tubo', 'attempts', { runId: 'a/b' }, 'InvalidRequest'],
   ['fuxi-master', 'exchange', { quotaGroup: '..' }, 'InvalidRequest'],
 ])('%s.%s of %j, which is no name, is refused, never repaired', async (service, name, request, code) => {
   const contract = contracts.find((each) => each.name === service)!;

@@ -96,7 +96,7 @@ describe('how it stands', () => {
       bytesLeft: 1_024,
       message: step.waiting,
     });
-    expect(nodesDetails(shrinking.progress(), undefined)).toContain('- **node-5**: 1 replica: is being written to');
+    expect(nodesDetails(shrinking.progress(), undefined)).toContain('- **node-5**: `1 replica: is being written to`');
     shrinking.recordMove('node-5', { ...step, waiting: '' });
     expect(shrinking.progress().nodes['node-5']).not.toHaveProperty('message');
   });

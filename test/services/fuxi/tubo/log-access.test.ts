@@ -27,3 +27,7 @@ test.each([
   };
   expect(tryOr(() => createLogAccess(table, 'local')(caller, runId), 'denied')).toBe(expected);
 });
+
+test.each(['../x', 'a/b'])('the run id %s is refused, whoever asks', (runId) => {
+  expect(() => createLogAccess(new AttemptTable(), 'test')(NOBODY, runId)).toThrow(expect.objectContaining({ code: 'InvalidRequest' }));
+});
