@@ -47,7 +47,7 @@ export const screensSuite = (cluster: () => TestCluster) =>
     it('a path with Markdown in it stays text', async () => {
       const output = '/out/a`_b_```<i>c';
       await resultOf(await test.submit({ name: 'marked', tasks: { one: { run: { command: ['echo'] }, output } } }, 'marked'));
-      await ui.shows('marked', 'User Metadata', `Output: pangu://local${output}`);
+      await ui.shows('marked', 'User Metadata', `Output: ${output}`);
     });
 
     it('a running job shows how far it is', async () => {

@@ -47,16 +47,18 @@ export class WebUi {
     if (this.#opened !== workflowId) await this.#goto(workflowId);
     await this.#choose(tab);
     const startMs = performance.now();
-    for (let opened = 1; ; ) {
+    for (let opened = 1, openedAtMs = startMs; ; ) {
       const text = await this.#text();
       const missing = wanted.filter((each) => (typeof each === 'string' ? !text.includes(each) : !each.test(text)));
       if (missing.length === 0) return;
       const waitedMs = performance.now() - startMs;
       if (waitedMs > LOOK_MS_MAX) throw new Error(`the tab "${tab}" of ${workflowId} does not show ${missing.join(', ')}, but:\n${text}`);
-      if (waitedMs > opened * RELOAD_MS) {
+      // Each page gets more time than the one before, or a slow computer would reload for ever.
+      if (performance.now() - openedAtMs > opened * RELOAD_MS) {
         opened += 1;
         await this.#goto(workflowId);
         await this.#choose(tab);
+        openedAtMs = performance.now();
       }
       await this.#page.waitForTimeout(200);
     }
