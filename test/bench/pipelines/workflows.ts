@@ -1,5 +1,7 @@
 import { python, type Run } from 'feitian/pipeline';
 
+export const config = { parameters: { steps: '4' } };
+
 /** Each step is awaited, and so is a job of its own. */
 export async function chain({ parameters }: Run): Promise<number> {
   let table = await python('steps.py#first');
