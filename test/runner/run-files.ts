@@ -7,7 +7,7 @@ import type { FileResult } from './summary.ts';
 
 /** Tests wait for disks and timers a third of their time, so there is one more worker than there are cores. */
 const WORKERS = availableParallelism() + 1;
-/** A cluster is a dozen processes, and takes 2 GB. */
+/** Three clusters keep two cores busy. */
 const CLUSTER_WORKERS = Math.max(3, Math.ceil(availableParallelism() / 2));
 const PROGRESS_LINES = 5;
 
