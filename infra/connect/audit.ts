@@ -2,6 +2,7 @@ import { hasCode, messageOf } from '../../services/base/errors.ts';
 import type { ClusterInfo } from '../cluster/cluster-file.ts';
 import { say } from '../terminal/action.ts';
 import { commandIdentity } from './identity.ts';
+import { asAddress } from './nuwa-servers.ts';
 
 export interface CommandReport {
   readonly action: string;
@@ -21,7 +22,7 @@ export async function reportCommand(cluster: ClusterInfo, { action, resources, r
   try {
     const identity = await commandIdentity(cluster);
     if (!identity) return;
-    const servers = cluster.nuwa.kuafu.map((address) => (address.includes('://') ? address : `tcp://${address}`));
+    const servers = cluster.nuwa.kuafu.map((address) => asAddress(address));
     const kuafu = createKuafuClient({ identity, resolver: { resolve: async () => servers, suspect() {} } });
     const audit = kuafu.service(commandAuditService, `nuwa://${cluster.name}/nuwa/`, { tryTimeoutMs: REPORT_MS_MAX / 2 });
     const left = [...new Set(resources)];

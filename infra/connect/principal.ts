@@ -9,6 +9,7 @@ import type { Principal } from '../../workflows/rights/needs.ts';
 import type { ClusterInfo } from '../cluster/cluster-file.ts';
 import { teamOf } from '../security/teams.ts';
 import { useCommandTls } from './command-tls.ts';
+import { asAddress, withDirectRpc } from './nuwa-servers.ts';
 
 export interface CommandPrincipal extends Principal {
   identity: HeldIdentity;
@@ -43,18 +44,11 @@ export async function assertKeyIsValid(cluster: ClusterInfo, { identity }: Comma
 
 async function askNuwa(cluster: ClusterInfo, identity: HeldIdentity): Promise<void> {
   await useCommandTls(cluster);
-  const [{ createKuafuClient }, { nuwaService }] = await Promise.all([
-    import('../../services/kuafu/client.ts'),
-    import('../../services/nuwa/contract.ts'),
-  ]);
-  const kuafu = createKuafuClient({ identity });
-  const ask = (address: string) =>
-    kuafu.service(nuwaService, address.includes('://') ? address : `tcp://${address}`).status({}, { timeoutMs: NUWA_TIMEOUT_MS });
-  try {
-    await Promise.any(cluster.nuwa.kuafu.map(ask));
-  } catch (error) {
-    throw (error as AggregateError).errors?.find((each) => hasCode(each, 'Unauthenticated')) ?? error;
-  } finally {
-    await kuafu.close();
-  }
+  const { nuwaService } = await import('../../services/nuwa/contract.ts');
+  await withDirectRpc(identity, async (kuafu) => {
+    const ask = (address: string) => kuafu.service(nuwaService, asAddress(address)).status({}, { timeoutMs: NUWA_TIMEOUT_MS });
+    await Promise.any(cluster.nuwa.kuafu.map(ask)).catch((error: AggregateError) => {
+      throw error.errors.find((each) => hasCode(each, 'Unauthenticated')) ?? error;
+    });
+  });
 }

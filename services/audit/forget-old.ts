@@ -1,12 +1,11 @@
 import { count, lt, sql } from 'drizzle-orm';
 import { type Database, rows } from '../base/database.ts';
 import { newId } from '../base/ids.ts';
+import { DAY_MS } from '../base/units.ts';
 import { limitsOf, lossOf } from './core/budget.ts';
 import { append } from './ops/append.ts';
 import { retention } from './ops/retention.ts';
 import { auditRecords as records } from './tables.ts';
-
-const DAY_MS = 86_400_000;
 
 /** Deletes the records that are older than the retention. Of a budget with too many, it also deletes the oldest, and records that loss. */
 export async function forgetOld(db: Database, nowMs: number): Promise<void> {

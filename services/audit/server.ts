@@ -2,6 +2,7 @@ import { systemClock } from '../base/clock.ts';
 import { isDatabaseUnavailable } from '../base/database.ts';
 import type { Logger } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
+import { HOUR_MS } from '../base/units.ts';
 import type { Implementation } from '../kuafu/contract.ts';
 import { implement, unavailableWhile } from '../kuafu/server.ts';
 import type { RoleResources } from '../roles/client.ts';
@@ -10,8 +11,6 @@ import { forgetOld } from './forget-old.ts';
 import { append } from './ops/append.ts';
 import { list } from './ops/list.ts';
 import { retention, setRetention } from './ops/retention.ts';
-
-const HOUR_MS = 3_600_000;
 
 /** Serves the audit log as a part of another role. Readers have their own connections, so that they can't hold up the writers. */
 export async function serveAudit(role: RoleResources, cluster: string, log: Logger): Promise<Implementation> {

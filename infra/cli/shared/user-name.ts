@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { tryOr } from '../../../services/base/errors.ts';
+import { userOfIdentity } from '../../../services/fuxi/core/job-user.ts';
 import { parseKeyFile } from '../../../services/zhongkui/keys/identity-file.ts';
 import { decodeToken } from '../../../services/zhongkui/tokens/decode-token.ts';
 
@@ -9,7 +10,7 @@ export function userName(): string {
   const file = process.env.FEITIAN_IDENTITY;
   // An unusable key is reported when the command connects.
   const name = file && tryOr(() => decodeToken(parseKeyFile(readFileSync(file, 'utf8')).token).grant.name, '');
-  return name ? name.replace(/^user\//, '') : accountName();
+  return name ? userOfIdentity(name) : accountName();
 }
 
 /** Containers and cron jobs often lack the USER variable. */

@@ -3,7 +3,9 @@ import { resolve } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import type { AccessKey, KeyPair as AccessKeyPair } from '../../../services/access-keys/contract.ts';
 import { ignoreCodes, messageOf } from '../../../services/base/errors.ts';
-import { shellWords } from '../../../services/base/shell-words.ts';
+import { shellWord, shellWords } from '../../../services/base/shell-words.ts';
+import { quotedName } from '../../../services/base/sql-quote.ts';
+import { DAY_MS } from '../../../services/base/units.ts';
 import { ODPS_SERVICE, odpsService } from '../../../services/odps/contract.ts';
 import { isDefaultSchema, isSystemSchema } from '../../../services/odps/core/table-name.ts';
 import {
@@ -24,7 +26,7 @@ import { UsageError } from '../../terminal/action.ts';
 import { type ResultWithText, resultWithText } from '../../terminal/answer.ts';
 import { formatTime } from '../../terminal/units.ts';
 
-const TTL_MS = 30 * 86_400_000;
+const TTL_MS = 30 * DAY_MS;
 
 /** Parses `--team`. The name must suit a bucket and a schema. */
 export function teamName(text: string): string {
@@ -75,7 +77,7 @@ export async function createMember(dir: string, keys: KeyDirectory, { name, team
         cluster.oss
           ? '# The secret is shown only this once.'
           : '# cluster.json names no S3 endpoint, so there is no bucket and no access key.',
-        ...Object.entries(variables).map(([variable, value]) => `export ${variable}=${shellWords([value])}`),
+        ...Object.entries(variables).map(([variable, value]) => `export ${variable}=${shellWord(value)}`),
       ];
       return resultWithText(lines.join('\n'), { name, fingerprint, file, team, rights, expiresAtMs, variables });
     } catch (cause) {
@@ -92,7 +94,7 @@ async function setUpTeam(connection: ClusterConnection, team: string): Promise<v
   if (cluster.oss) await ossOf(connection).createBucket({ bucket: team }).catch(ignoreCodes('BucketExists'));
   if (!cluster.sql) return;
   const odps = kuafu.service(odpsService, `nuwa://${cluster.name}/${ODPS_SERVICE}/`);
-  for await (const _ of odps.query({ sql: `create schema if not exists "${team}"` }));
+  for await (const _ of odps.query({ sql: `create schema if not exists ${quotedName(team)}` }));
 }
 
 function clientVariables({ oss, sql }: ClusterInfo, { accessKeyId, secretAccessKey }: AccessKeyPair): Record<string, string> {

@@ -2,7 +2,7 @@ import { SqlError } from '../contract.ts';
 import { eachToken, type Token } from './sql-tokens.ts';
 
 /** The syntax trees of a statement take up to 3 KB for each token, in a process that all users share. */
-export const STATEMENT_TOKENS_MAX = 500_000;
+const STATEMENT_TOKENS_MAX = 500_000;
 
 export const TOO_LARGE_HINT = 'Send fewer values in each statement, or put them into a file and query that.';
 
