@@ -1,0 +1,26 @@
+import { z } from 'zod';
+import { type Role, type SettingsOf, setting } from '../../services/roles/contract.ts';
+
+const settings = {
+  uiListen: setting(
+    '--gate-ui <host:port>',
+    'FEITIAN_GATE_UI',
+    'for the gate: address to listen on for browsers',
+    z.string().regex(/^.+:\d+$/, 'must be host:port').optional(),
+  ),
+  temporalUi: setting('--temporal-ui <url>', 'FEITIAN_TEMPORAL_UI', "for the gate: Temporal's own Web UI, whose pages it serves", z.url().optional()),
+} as const;
+export type GateSettings = SettingsOf<typeof settings>;
+
+export const gateRole = {
+  name: 'gate',
+  about: 'checks the keys and rights of Temporal clients and of the Web UI',
+  needs: { nuwa: true, database: true, temporal: true },
+  shutdownTier: 'work',
+  isOptional: true,
+  // The key from which the secrets of access keys are derived.
+  rights: (uriOf) => [{ resource: uriOf('zhongkui', 's3-key'), operations: ['read', 'write'] }],
+  endpoint: { flag: 'gate', name: 'the gate', clients: 'Temporal clients', tls: true, port: 7243 },
+  settings,
+  load: async () => (await import('./server.ts')).start,
+} as const satisfies Role;

@@ -1,0 +1,18 @@
+/** The gate writes the proved caller into a header of each workflow that it lets start. A workflow without one was started by the cluster. */
+import type { Capability } from '../../services/zhongkui/contract.ts';
+
+export const STAMP_HEADER = 'feitian-caller';
+
+/** It holds no credential, because everybody who may see the workflow can read it. */
+export interface Stamp {
+  /** Such as `user/ann`. */
+  name: string;
+  /** For an access key, whose current rights are looked up at each check. */
+  accessKeyId?: string;
+  /** For a Zhongkui identity: its rights at the start, and the keys and tokens whose revocation ends them. */
+  grant?: { capabilities: readonly Capability[]; revocableBy: readonly string[] };
+  /** Only rights that this team has too count, because the team's code has written the input. */
+  withinTeam?: string;
+  /** The cluster has written the input, as for the build of an app, so it may name the cluster's own files. */
+  isComposed?: true;
+}
