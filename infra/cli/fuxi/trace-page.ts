@@ -1,4 +1,5 @@
 /** The HTML page that `feitian job trace` writes: one lane for each container, one bar for each attempt. It needs no network and runs no scripts. */
+import { escapeHtml } from '../../../services/base/escape-html.ts';
 import type { Decision } from '../../../services/fuxi/contract.ts';
 import { formatBytes, formatCount, formatMs, quantity } from '../../terminal/units.ts';
 import type { TracedAttempt } from './job-trace.ts';
@@ -78,10 +79,4 @@ function reasons(decisions: readonly Decision[] | undefined, startedAtMs: number
     return `<tr>${cells.join('')}<td class="because">${escapeHtml(because)}</td></tr>`;
   });
   return `<table><tr><th>after<th>task<th>what<th>why</tr>\n${rows.join('\n')}\n</table>`;
-}
-
-const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;', "'": '&#39;' };
-
-function escapeHtml(text: string): string {
-  return text.replaceAll(/[&<>"']/g, (character) => ENTITIES[character]!);
 }

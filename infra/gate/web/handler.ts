@@ -1,0 +1,88 @@
+/** Serves Temporal's Web UI behind a login. Its API calls go through `Gate.call`, so browsers and gRPC clients have the same rules. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';
+import type { Logger } from '../../../services/base/log.ts';
+import { type Gate, GateError, STATUS } from '../contract.ts';
+import { parseApiCall } from './api-routes.ts';
+import { assertSameOrigin, httpStatusOf, json, parseRequest, type Reply, redirect, type WebRequest } from './http.ts';
+import { createLoginRoutes, type LoginOptions } from './login.ts';
+import { errorPage } from './pages.ts';
+import { createSessions } from './sessions.ts';
+import { uiFile, uiSettings } from './ui-server.ts';
+
+export interface WebOptions extends LoginOptions {
+  /** The URL of Temporal's UI server. */
+  ui: string | undefined;
+  log: Logger;
+  /** @default Date.now */
+  now?: () => number;
+}
+
+export type WebHandler = (request: IncomingMessage | Http2ServerRequest, response: ServerResponse | Http2ServerResponse) => void;
+
+/** Holds Temporal's largest payload, 2 MiB, as base64. */
+const BODY_BYTES_MAX = 4 * 1_048_576;
+
+/** Pages of other origins can't frame, embed or control ours. */
+const DEFAULT_HEADERS = {
+  'cache-control': 'no-store',
+  'cross-origin-opener-policy': 'same-origin',
+  'cross-origin-resource-policy': 'same-origin',
+  'referrer-policy': 'same-origin',
+  'x-content-type-options': 'nosniff',
+  'x-frame-options': 'SAMEORIGIN',
+};
+
+/** Errors: BadConfig. */
+export function createWebHandler(gate: Gate, options: WebOptions): WebHandler {
+  const { ui, log, now = Date.now } = options;
+  const sessions = createSessions(gate.secret, now);
+  const loginRoutes = createLoginRoutes(gate, sessions, options, now);
+
+  async function route(request: WebRequest): Promise<Reply> {
+    const { pathname, search } = request.url;
+    const login = loginRoutes.get(`${request.method} ${pathname}`);
+    if (login) return await login(request);
+    if (pathname.startsWith('/api/')) return await callApi(request);
+    if (request.method !== 'GET' && request.method !== 'HEAD') return { status: 405, headers: { allow: 'GET, HEAD' } };
+    if (!sessions.hasCookie(request)) return redirect(`/login?returnUrl=${encodeURIComponent(pathname + search)}`);
+    return await uiFile(ui, request);
+  }
+
+  async function callApi(request: WebRequest): Promise<Reply> {
+    const { url, address, signal } = request;
+    assertSameOrigin(request);
+    const caller = await gate.callerOfKey(sessions.accessKeyIdOf(request), address);
+    if (url.pathname === '/api/v1/settings') return await uiSettings(ui, signal);
+    const { method, message, toJson } = parseApiCall(request.method, url, await request.text(BODY_BYTES_MAX));
+    return json(toJson(await gate.call(caller, method, message, signal)));
+  }
+
+  async function replyTo(message: IncomingMessage, signal: AbortSignal): Promise<Reply> {
+    try {
+      return await route(parseRequest(message, signal));
+    } catch (error) {
+      if (!(error instanceof GateError) && !signal.aborted) log.error({ error }, 'web.failed');
+      const known = error instanceof GateError ? error : new GateError(STATUS.Unavailable, 'The gate failed. Its log has the reason.');
+      const status = httpStatusOf(known);
+      return message.url?.startsWith('/api/')
+        ? json({ code: known.code, message: known.message }, status)
+        : errorPage(status, known.message);
+    }
+  }
+
+  async function serve(message: IncomingMessage, response: ServerResponse): Promise<void> {
+    const closed = new AbortController();
+    response.on('close', () => closed.abort());
+    const { status, headers, body = '' } = await replyTo(message, closed.signal);
+    if (!closed.signal.aborted) response.writeHead(status, { ...DEFAULT_HEADERS, ...headers }).end(body);
+  }
+
+  // The compatibility API of HTTP/2 has all members that are used here.
+  return (request, response) => {
+    serve(request as IncomingMessage, response as ServerResponse).catch((error: unknown) => {
+      log.warn({ error }, 'web.reply-failed');
+      response.destroy();
+    });
+  };
+}
