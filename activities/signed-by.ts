@@ -4,7 +4,7 @@ import type { SubmitterStatement } from '../services/fuxi/core/submission.ts';
 import type { Caller, Challenge, Guard } from '../services/kuafu/guard-contract.ts';
 import { refuse } from './fuxi/failures.ts';
 
-export type SignatureGuard = Pick<Guard, 'admit' | 'refused' | 'allowed'>;
+export type SignatureGuard = Pick<Guard, 'admit' | 'refused' | 'allowed' | 'owners'>;
 
 export interface RequiredPermission {
   operation: string;

@@ -1,5 +1,6 @@
 import type { Push } from '../../services/ace/contract.ts';
 import { buildId, buildJob } from '../../services/ace/core/build-job.ts';
+import { inGroupOf } from '../../services/ace/core/command-task.ts';
 import { hasCode } from '../../services/base/errors.ts';
 import { checkPusher } from './push-signature.ts';
 import type { AceServices } from './services.ts';
@@ -10,7 +11,8 @@ export function createPlanBuild(services: AceServices) {
   return async function planBuild(push: Push): Promise<object> {
     await checkPusher(services, push);
     const variables = await variablesOf(services, push.app);
-    return signedIfNeeded(services, push, buildId(push), buildJob({ ...push, variables }));
+    const team = services.pushers?.guard.owners?.teamOf(push.app);
+    return signedIfNeeded(services, push, buildId(push), inGroupOf(team, buildJob({ ...push, variables })));
   };
 }
 

@@ -1,4 +1,5 @@
 import type { Cron } from '../../services/ace/contract.ts';
+import { inGroupOf } from '../../services/ace/core/command-task.ts';
 import { cronJob } from '../../services/ace/core/cron-job.ts';
 import { currentVersion } from '../../services/ace/core/current-version.ts';
 import { packagePath } from '../../services/dayu/contract.ts';
@@ -12,7 +13,7 @@ export function createPlanCron({ dayuMaster }: DayuServices) {
     try {
       const found = await dayuMaster.application({ application: cron.application });
       const { digest, descriptor } = found.releases.find(({ version }) => version === currentVersion(found))!;
-      return cronJob(cron, { package: packagePath(digest), ...commandEnvironment(found, descriptor) });
+      return inGroupOf(found.team, cronJob(cron, { package: packagePath(digest), ...commandEnvironment(found, descriptor) }));
     } catch (error) {
       throw explainDayu(error);
     }

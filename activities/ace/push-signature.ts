@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
-import { type Push, pushId } from '../../services/ace/contract.ts';
+import { isPlainPush, type Push, pushId } from '../../services/ace/contract.ts';
 import { SIGNATURE_VALID_MS } from '../../services/fuxi/client.ts';
 import { quotaResource } from '../../services/fuxi/master-contract.ts';
 import type { Challenge, Identity } from '../../services/kuafu/guard-contract.ts';
-import { rootResourceOf } from '../../services/kuafu/resource-contract.ts';
+import { resourceOf } from '../../services/kuafu/resource-contract.ts';
 import { refuse } from '../fuxi/failures.ts';
 import { assertPermitted, type RequiredPermission, signerOf } from '../signed-by.ts';
 import type { AceServices } from './services.ts';
@@ -37,9 +37,10 @@ export async function checkPusher(
   const { pusher } = push;
   if (!pusher) throw refuse('SubmitterUnknown', 'this cluster has keys, so a push must be signed; "feitian app push" does that');
   const signer = await signerOf(guard, pusher, challengeOf(cluster, push, pusher.expires), { what: 'push', nowMs: Date.now() });
+  const team = isPlainPush(push) ? guard.owners?.teamOf(push.app) : undefined;
   assertPermitted(guard, signer, 'ace.push', [
-    { operation: 'write', resource: rootResourceOf('dayu')(undefined, cluster) },
-    ...(jobSigner ? [{ operation: 'run', resource: quotaResource('default', cluster) }] : []),
+    { operation: 'write', resource: resourceOf('dayu', cluster, ...(team ? [push.app] : [])) },
+    ...(jobSigner ? [{ operation: 'run', resource: quotaResource(team ?? 'default', cluster) }] : []),
     ...more,
   ]);
 }

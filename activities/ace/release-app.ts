@@ -4,6 +4,7 @@
 import { ApplicationFailure, Context } from '@temporalio/activity';
 import { type Push, releaseLogPath } from '../../services/ace/contract.ts';
 import { shellCommand } from '../../services/ace/core/app-descriptor.ts';
+import { inGroupOf } from '../../services/ace/core/command-task.ts';
 import { releaseId, releaseJob } from '../../services/ace/core/release-job.ts';
 import { packagePath } from '../../services/dayu/contract.ts';
 import { resourceOf } from '../../services/kuafu/resource-contract.ts';
@@ -37,7 +38,7 @@ export function createPlanRelease(services: AceServices) {
     const environment = commandEnvironment(current, descriptor);
     await checkPusher(services, push, ...secretPermissions(Object.values(environment.secrets), cluster));
     const job = releaseJob({ app, version, command, package: `pangu://${cluster}${packagePath(digest)}`, ...environment, user });
-    return { job: signedIfNeeded(services, push, releaseId(push), job) };
+    return { job: signedIfNeeded(services, push, releaseId(push), inGroupOf(current.team, job)) };
   };
 }
 

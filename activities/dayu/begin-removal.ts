@@ -17,7 +17,7 @@ export function createBeginRemoval({ dayuMaster }: Pick<DayuServices, 'dayuMaste
       if (version === undefined) return [];
       const parsed = parseRollout({ application, version, user });
       if (!parsed.ok) throw new Error(`a rollout of ${application} cannot be described`);
-      const facts = await dayuMaster.beginRollout({ ...self, rollout: parsed.rollout }, { timeoutMs: 8_000 });
+      const facts = await dayuMaster.beginRollout({ ...self, rollout: parsed.rollout, isRemoval: true }, { timeoutMs: 8_000 });
       // The application runs nowhere, but would be started again unless the removal is recorded.
       if (facts.placements.length === 0) await dayuMaster.endRollout({ ...self, state: 'removed', reason: '' }, { timeoutMs: 8_000 });
       return facts.placements;

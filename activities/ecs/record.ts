@@ -16,6 +16,7 @@ import { freeAddress } from '../../services/ecs/core/addresses.ts';
 import { hasNameOrGroup, withoutNames } from '../../services/ecs/core/rules.ts';
 import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
 import type { RecordChange } from '../../services/keepers/contract.ts';
+import { OWNERS_PATH } from '../../services/zhongkui/owners-contract.ts';
 import { assertNoOtherService } from '../keepers/dayu-service.ts';
 import { type Holder, releaseRunLock, takeRunLock } from '../run-lock.ts';
 import { RouterPorts } from './router-ports.ts';
@@ -47,7 +48,7 @@ export function createRecordActivities(services: EcsServices) {
     async addMachines({ drafts }: { drafts: Draft[] }): Promise<Guest[]> {
       const existsError = (why: string): EcsError => new EcsError('MachineExists', `the guest ${why}`);
       await Promise.all(drafts.map(({ name }) => assertNoOtherService(services, applicationOf(name), existsError)));
-      await assertQuotaGroup(services, drafts[0]!.quotaGroup);
+      await assertQuotaGroup(services, drafts[0]!);
       return await guests.admit(async (all) => {
         const alreadyAdded = all.filter(({ id }) => drafts.some((draft) => draft.id === id));
         if (alreadyAdded.length > 0) return drafts.map(({ id }) => alreadyAdded.find((each) => each.id === id)!);
@@ -98,8 +99,10 @@ export function createRecordActivities(services: EcsServices) {
 }
 
 /** Throws if the quota group does not exist, so that a mistyped name does not bypass the quotas. */
-async function assertQuotaGroup({ nuwa, fuxiMaster }: EcsServices, name: string): Promise<void> {
+async function assertQuotaGroup({ nuwa, fuxiMaster }: EcsServices, { name: guest, quotaGroup: name }: Draft): Promise<void> {
   if (name === DEFAULT_GROUP) return;
+  const owner = await nuwa.get(`${OWNERS_PATH}/${applicationOf(guest)}`).catch(ignoreCodes('NoNode'));
+  if (owner && Buffer.from(owner.value).toString() === name) return; // a team's group needs no set-up
   const known = [...Object.keys(await new Guests(nuwa).quotas()), ...(await fuxiMaster.groups({})).groups.map((group) => group.name)];
   if (!known.some((group) => name === group || name.startsWith(`${group}/`)))
     throw new EcsError('InvalidMachine', `there is no quota group ${name}; see: feitian ecs quota`);

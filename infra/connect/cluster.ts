@@ -3,6 +3,7 @@ import { silentLogger } from '../../services/base/log.ts';
 import type { KuafuClient } from '../../services/kuafu/contract.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
+import type { HeldIdentity } from '../../services/zhongkui/client.ts';
 import { type ClusterInfo, readClusterInfo } from '../cluster/cluster-file.ts';
 import { hasHandWrittenClusterFile } from '../cluster/written-by-hand.ts';
 import { ClusterError } from '../errors.ts';
@@ -25,7 +26,13 @@ export interface ClusterConnection {
   cluster: ClusterInfo;
   nuwa: NuwaClient;
   kuafu: KuafuClient;
+  /** The team of the key in use. */
+  team?: string | undefined;
 }
+
+/** Whether the key has a right on what some team owns. */
+export const hasTeamRights = ({ grant }: HeldIdentity): boolean =>
+  grant.capabilities.some(({ resource }) => /^dayu:\/\/[^/]+\/@/.test(resource));
 
 /** Connects to the cluster, runs `use`, and disconnects. */
 export async function withClusterConnection<T>(dir: string, use: (connection: ClusterConnection) => Promise<T>): Promise<T> {
@@ -40,7 +47,9 @@ export async function withClusterConnection<T>(dir: string, use: (connection: Cl
     log: silentLogger,
   });
   try {
-    return await use({ cluster, nuwa, kuafu });
+    if (!identity || !hasTeamRights(identity)) return await use({ cluster, nuwa, kuafu });
+    const [{ memberNuwa }, { teamOf }] = await Promise.all([import('./member-nuwa.ts'), import('../security/teams.ts')]);
+    return await use({ cluster, nuwa: memberNuwa(nuwa, kuafu, cluster.name, identity), kuafu, team: teamOf(identity.grant.capabilities) });
   } finally {
     await leave();
   }

@@ -6,7 +6,7 @@ import type { KuafuClient } from '../../services/kuafu/contract.ts';
 import { connectNuwa, nuwaResolver } from '../../services/nuwa/client.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import { SHENNONG_SERVICE } from '../../services/shennong/contract.ts';
-import { delegate, type OpenGuard, openGuard, openIdentity, reportToken } from '../../services/zhongkui/client.ts';
+import { delegate, type OpenGuard, OwnerCache, openGuard, openIdentity, reportToken } from '../../services/zhongkui/client.ts';
 import type { ProcessIdentity, SecurityConfig } from '../../services/zhongkui/contract.ts';
 
 /** The identity of a role's process, the guard that authenticates its callers, and the Nuwa client through which it learns of revoked keys. */
@@ -52,17 +52,19 @@ export async function openSecurity(options: ProcessSecurityOptions): Promise<Pro
       await kuafu.service(auditService, `nuwa://${cluster}/${SHENNONG_SERVICE}/`).append({ records }, { signal });
     },
   });
-  const guard = await openGuard({ cluster, trustFile: security.trustFile, trustStale: startsFirst, auditLog: audit, log });
+  const [owners, leaving] = [new OwnerCache(), new AbortController()];
+  const guard = await openGuard({ cluster, trustFile: security.trustFile, trustStale: startsFirst, owners, auditLog: audit, log });
   let isFollowing = false;
   const followAt = async (addresses: readonly string[]): Promise<NuwaClient> => {
     nuwa ??= await connectNuwa({ addresses, cluster, creator, identity, log });
     // A second follower would start without a list, and the guard would refuse all callers until it has one.
-    if (!isFollowing) await guard.follow(nuwa);
+    if (!isFollowing) await Promise.all([guard.follow(nuwa), owners.follow(nuwa, { signal: leaving.signal, log })]);
     isFollowing = true;
     return nuwa;
   };
   if (!startsFirst) await followAt(options.nuwa);
   const leave = async (): Promise<void> => {
+    leaving.abort();
     await audit.close();
     const session = nuwa;
     nuwa = undefined;

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { isKeeperName } from '../zhongkui/owners-contract.ts';
 
 /**
  * Types and constants of ACE (web apps), shared by the command line, the build job and app packages.
@@ -59,6 +60,12 @@ export const pushSchema = z.strictObject({
   pusher: z.strictObject({ token: z.string(), proof: z.string(), expires: z.int() }).optional(),
 });
 export type Push = z.output<typeof pushSchema>;
+
+/** Whether a push touches only its own app. The version is a part of paths and ids, where `a` with `b-v1` would be `a-b` with `v1`. */
+export function isPlainPush({ app, version, descriptor }: Readonly<Record<string, unknown>>): boolean {
+  if (typeof app !== 'string' || typeof version !== 'string' || isKeeperName(app)) return false;
+  return /^v\d+$/.test(version) && (descriptor as { name?: unknown } | undefined)?.name === app;
+}
 
 export const PUSH_PHASES = ['building', 'releasing', 'deploying', 'done', 'failed', 'cancelled'] as const;
 

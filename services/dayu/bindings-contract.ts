@@ -1,15 +1,11 @@
 import { z } from 'zod';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
-import { resourceOf } from '../kuafu/resource-contract.ts';
 import { bindingSchema, endpointsSchema, groupName, SecretsError, secretName } from '../secrets/contract.ts';
-import { applicationName } from './contract.ts';
+import { applicationName, ofProgram } from './contract.ts';
 import { variable } from './data-contract.ts';
 
 const change = z.object({ application: applicationName, user: z.string() });
-const access = {
-  operation: 'write',
-  on: ({ application }: { application: string }, cluster: string) => resourceOf('dayu', cluster, application),
-};
+const access = { operation: 'write', on: ofProgram };
 
 /** Calls of Dayu's master that give an application credentials from the secret store. The next rollout uses them. */
 export const dayuBindingsService = defineService('dayu-bindings', {

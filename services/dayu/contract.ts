@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 import { defineService, idempotentMethod, method, streamMethod } from '../kuafu/contract.ts';
 import { resourceOf, rootResourceOf } from '../kuafu/resource-contract.ts';
+import { internalsOf, isKeeperName, PIPELINE_PREFIX } from '../zhongkui/owners-contract.ts';
 import { sealedSecretsSchema, variable, volumesSchema } from './data-contract.ts';
 import { INSTANCES_MAX, scalingRuleSchema, scalingSchema } from './scaling-contract.ts';
 
@@ -32,6 +33,7 @@ export const DAYU_CODES = [
   'Unhealthy', // an instance is running, but its health check fails
   'StorageFailed', // Pangu or the node's disk could not read or write
   'DomainTaken', // another application has this host name
+  'NameTaken', // the name has another owner, or is reserved
   'Superseded', // the node received a newer request for the application
 ] as const;
 export type DayuCode = (typeof DAYU_CODES)[number];
@@ -248,6 +250,8 @@ export type Desired = z.output<typeof desiredSchema>;
 
 export const applicationSchema = z.object({
   application: applicationName,
+  /** The team that owns it. */
+  team: z.string().optional(),
   /** Newest first. */
   releases: z.array(releaseSchema),
   configuration: configurationSchema,
@@ -417,28 +421,37 @@ export type PlannerInput = z.output<typeof plannerInputSchema>;
 
 const rolloutKey = { workflowId: z.string(), runId: z.string() };
 
-const ofApplication = ({ application }: { application: string }, cluster: string): string => resourceOf('dayu', cluster, application);
+export const ofApplication = ({ application }: { application: string }, cluster: string): string =>
+  resourceOf('dayu', cluster, application);
+
+/** For calls that change how a program runs. Databases, guests and pipelines run Feitian's own, which an owner must not change. */
+export function ofProgram({ application }: { application: string }, cluster: string): string {
+  const isBuiltIn = isKeeperName(application) || application.startsWith(PIPELINE_PREFIX);
+  return isBuiltIn ? internalsOf(application, cluster) : ofApplication({ application }, cluster);
+}
 
 export const dayuMasterService = defineService(DAYU_MASTER_SERVICE, {
   errors: DayuError,
   methods: {
     /**
      * Idempotent: registering the same content again does nothing (`created: false`). Errors: InvalidDescriptor, VersionExists, BadPackage (not in Pangu).
+     * It needs `write` on all of Dayu, or else `from`: the package's path in Pangu, from which the master copies it for a team.
      */
     registerRelease: idempotentMethod({
-      request: z.object({ descriptor: z.unknown(), digest: digestSchema, bytes: z.int().min(1) }),
-      response: z.object({ release: releaseSchema, created: z.boolean() }),
-      access: { operation: 'write', on: rootResourceOf('dayu') },
+      request: z.object({ descriptor: z.unknown(), digest: digestSchema, bytes: z.int().min(1), from: z.string().optional() }),
+      response: z.object({ release: releaseSchema, created: z.boolean(), team: z.string().optional() }),
+      access: 'identified',
     }),
+    /** Those that the caller may read. */
     applications: idempotentMethod({
       response: z.object({ applications: z.array(applicationSchema) }),
-      access: { operation: 'read', on: rootResourceOf('dayu') },
+      access: 'identified',
     }),
-    /** Errors: UnknownApplication. */
+    /** Needs `read` on it. A member also learns that a name is free. Errors: UnknownApplication. */
     application: idempotentMethod({
       request: z.object({ application: applicationName }),
       response: applicationSchema,
-      access: { operation: 'read', on: ofApplication },
+      access: 'identified',
     }),
     /** Creates a new version of the configuration by changing the given values; null deletes a value. Errors: UnknownApplication. */
     configure: method({
@@ -450,19 +463,19 @@ export const dayuMasterService = defineService(DAYU_MASTER_SERVICE, {
         user: z.string(),
       }),
       response: configurationSchema,
-      access: { operation: 'write', on: ofApplication },
+      access: { operation: 'write', on: ofProgram },
     }),
     /** The configuration version for a rollback to `version`, and a readable list of other changes. Errors: UnknownApplication, UnknownVersion. */
     prepareRollback: method({
       request: z.object({ application: applicationName, version: versionName, user: z.string() }),
       response: z.object({ configuration: z.int(), changes: z.array(z.string()) }),
-      access: { operation: 'run', on: ofApplication },
+      access: { operation: 'run', on: ofProgram },
     }),
     /** Sets the autoscaling rules of these roles; null removes one. Errors: UnknownApplication, InvalidRollout. */
     setScaling: idempotentMethod({
       request: z.object({ application: applicationName, rules: z.record(z.string(), scalingRuleSchema.nullable()) }),
       response: z.object({ scaling: scalingSchema }),
-      access: { operation: 'run', on: ofApplication },
+      access: { operation: 'run', on: ofProgram },
     }),
     /** Newest first. Errors: UnknownApplication. */
     history: idempotentMethod({
@@ -475,9 +488,9 @@ export const dayuMasterService = defineService(DAYU_MASTER_SERVICE, {
      * Temporal, it loses the lock. Errors: UnknownApplication, UnknownVersion, UnknownNode, RolloutInProgress.
      */
     beginRollout: idempotentMethod({
-      request: z.object({ ...rolloutKey, rollout: rolloutSchema }),
+      request: z.object({ ...rolloutKey, rollout: rolloutSchema, isRemoval: z.boolean().optional() }),
       response: plannerInputSchema,
-      access: { operation: 'run', on: ({ rollout }, cluster) => ofApplication(rollout, cluster) },
+      access: { operation: 'run', on: ({ rollout }, cluster) => internalsOf(rollout.application, cluster) },
     }),
     /** Records which version the node should run from now on. Without a version: it should no longer run this application. */
     place: idempotentMethod({
@@ -492,7 +505,7 @@ export const dayuMasterService = defineService(DAYU_MASTER_SERVICE, {
         instances: instancesSchema.optional(),
         why: z.string().max(1_000),
       }),
-      access: { operation: 'run', on: ofApplication },
+      access: { operation: 'run', on: ({ application }, cluster) => internalsOf(application, cluster) },
     }),
     /**
      * Splits the requests between versions, regardless of their instance counts. Empty `shares` spreads requests evenly over all instances. A rollout
@@ -500,7 +513,7 @@ export const dayuMasterService = defineService(DAYU_MASTER_SERVICE, {
      */
     split: idempotentMethod({
       request: z.object({ application: applicationName, shares: sharesSchema }),
-      access: { operation: 'run', on: ofApplication },
+      access: { operation: 'run', on: ofProgram },
     }),
     /**
      * Removes old releases, except the `keep` newest, those that nodes run, and those of the last two successful rollouts. Errors:
@@ -515,7 +528,7 @@ export const dayuMasterService = defineService(DAYU_MASTER_SERVICE, {
     /** Sets an application's custom host names. Errors: UnknownApplication, DomainTaken. */
     setDomains: idempotentMethod({
       request: z.object({ application: applicationName, domains: z.array(domainSchema).max(100) }),
-      access: { operation: 'write', on: ofApplication },
+      access: { operation: 'write', on: ofProgram },
     }),
     endRollout: idempotentMethod({
       request: z.object({ ...rolloutKey, state: z.enum(ROLLOUT_STATES).exclude(['running']), reason: z.string().max(4_000) }),
@@ -559,10 +572,11 @@ export type LogMark = z.output<typeof logMarkSchema>;
 export const dayuAgentService = defineService(DAYU_AGENT_SERVICE, {
   errors: DayuError,
   methods: {
+    /** Those that the caller may read. */
     instances: idempotentMethod({
       /** `applications`: the applications that the agent is set to run. */
       response: z.object({ instances: z.array(instanceSchema), applications: z.array(z.string()).optional() }),
-      access: { operation: 'read', on: rootResourceOf('dayu') },
+      access: 'identified',
     }),
     /** Runs a command in the directory and with the environment of an instance. Errors: UnknownApplication, StartFailed. */
     exec: streamMethod({
@@ -573,7 +587,7 @@ export const dayuAgentService = defineService(DAYU_AGENT_SERVICE, {
       /** Output, as attachments. */
       down: z.object({ isError: z.boolean() }),
       response: z.object({ code: z.int() }),
-      access: { operation: 'run', on: ofApplication },
+      access: { operation: 'run', on: ofProgram },
     }),
     /** Names of the instances of an application that have written a log on this node, whether they still run or not. */
     logs: idempotentMethod({

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { defineService, idempotentMethod, streamMethod } from '../kuafu/contract.ts';
 import { resourceOf } from '../kuafu/resource-contract.ts';
+import { internalsOf } from '../zhongkui/owners-contract.ts';
 import { applicationOf, EcsError, ENGINES, portNumber } from './contract.ts';
 
 /** One boot of a guest, and its virtual hardware. A live migration preserves both. */
@@ -47,6 +48,8 @@ export const KEEPER_SERVICE = 'ecs-keeper';
 const named = z.object({ machine: z.string() });
 const access = (operation: 'read' | 'run' | 'peer') =>
   ({ operation, on: ({ machine }: { machine: string }, cluster: string) => resourceOf('dayu', cluster, applicationOf(machine)) }) as const;
+/** The steps of workflows are not for a guest's owner: `cloneDisk` writes to any path. */
+const STEP = { operation: 'run', on: ({ machine }: { machine: string }, cluster: string) => internalsOf(applicationOf(machine), cluster) };
 
 /** One message of a tunnelled connection; its bytes are the attachment. `isEnd`: this side has finished sending. */
 const tunnelMessage = z.object({ isEnd: z.boolean().optional() });
@@ -60,15 +63,15 @@ export const keeperService = defineService(KEEPER_SERVICE, {
   methods: {
     status: idempotentMethod({ request: named, response: keeperStatusSchema, access: access('read') }),
     /** Kills the guest at once, if the record says that it should be stopped. */
-    cutPower: idempotentMethod({ request: named, access: access('run') }),
+    cutPower: idempotentMethod({ request: named, access: STEP }),
     /** Shuts the guest down before its cluster stops. If the keeper is still running 90 s later, it boots the guest again. */
-    rest: idempotentMethod({ request: named, access: access('run') }),
+    rest: idempotentMethod({ request: named, access: STEP }),
     /** Syncs the guest, and clones the disk to this Pangu path unless the path exists. Errors: NotPossible, if the guest is not running. */
-    cloneDisk: idempotentMethod({ request: named.extend({ to: z.string() }), response: withProblem, access: access('run') }),
+    cloneDisk: idempotentMethod({ request: named.extend({ to: z.string() }), response: withProblem, access: STEP }),
     /** Grows the disk to the size in the record, then the root file system. Errors: NotPossible, if the guest is not running. */
-    growDisk: idempotentMethod({ request: named, response: withProblem, access: access('run') }),
+    growDisk: idempotentMethod({ request: named, response: withProblem, access: STEP }),
     /** Live-migrates the guest to the record's `moveTo` node. Errors: GuestFailed; the guest then keeps running here. */
-    move: idempotentMethod({ request: named, access: access('run') }),
+    move: idempotentMethod({ request: named, access: STEP }),
     /** Connects a user to the text console, or to the screen by VNC. */
     attach: streamMethod({ request: named.extend({ to: z.enum(['console', 'screen']) }), ...connection, access: access('run') }),
     /** Connects the guest with the id `from` to a port of this guest, if a rule allows it. */

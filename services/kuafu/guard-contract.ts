@@ -6,6 +6,8 @@
  * *credentials*: a token with its rights, and a proof, bound to this challenge, that it holds the token's key. From these, the guard creates a
  * *caller*, which the connection caches, so that each call needs only a lookup in memory.
  */
+import type { Owners } from '../zhongkui/owners-contract.ts';
+
 export interface Challenge {
   /** 32 random bytes, new for each connection. */
   readonly nonce: Uint8Array;
@@ -31,6 +33,7 @@ export interface Identity {
 
 /** The server's side of authentication: verifies credentials and audits calls. `peer` is the address of the client, if it has one. */
 export interface Guard {
+  readonly owners?: Owners | undefined;
   /** Throws FeitianError for refused credentials (forged, expired, revoked, wrong holder), with `details.undecided` if the guard can't tell now. */
   admit(credentials: Credentials, challenge: Challenge, peer?: string): Promise<Caller> | Caller;
   /** Called for each refusal, for the audit log; `caller` is NOBODY if none was authenticated. */
@@ -52,6 +55,10 @@ export interface Caller {
   /** The name of the identity that delegated the rights, if it differs. It is for the audit log. */
   readonly from?: string;
   readonly isDelegated?: boolean;
+  /** The cluster of its token. */
+  readonly cluster?: string;
+  /** The team of which the caller is a member. */
+  readonly team?: string | undefined;
   /** The token ids and keys of the caller's delegation chain. The issuer's key is left out, because it is revoked after a routine rotation. */
   readonly revocableBy?: readonly string[];
   /** Why the operation is not allowed now, or undefined if it is. Runs for each call, so it answers from memory, even about expiry and revocation. */
@@ -81,3 +88,7 @@ export const NOBODY: Caller = {
   refusal: () => 'no identity came with the call',
   ended: () => undefined,
 };
+
+/** For handlers that check a right themselves. Only a server without a guard lets NOBODY reach them. */
+export const callerMay = (caller: Caller, operation: string, resource: string): boolean =>
+  caller === NOBODY || caller.refusal(operation, resource) === undefined;

@@ -180,3 +180,5 @@ function methodsOf({ contract, handlers }: Implementation): ServedMethods {
     }),
   );
 }
+
+export { assertMay } from './server/assert-may.ts';

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { archiveStatusSchema } from '../archive/contract.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import { resourceOf } from '../kuafu/resource-contract.ts';
+import { internalsOf } from '../zhongkui/owners-contract.ts';
 import { applicationOf, majorVersion, RdsError } from './contract.ts';
 
 /** How full the disk is. `warning` changes nothing. At `readOnly` writes are refused, at `closed` also connections. */
@@ -76,7 +77,8 @@ const keeperRequest = z.object({ database: z.string() });
 const access = (operation: 'read' | 'run') =>
   ({
     operation,
-    on: ({ database }: { database: string }, cluster: string) => resourceOf('dayu', cluster, applicationOf(database)),
+    on: ({ database }: { database: string }, cluster: string) =>
+      operation === 'read' ? resourceOf('dayu', cluster, applicationOf(database)) : internalsOf(applicationOf(database), cluster),
   }) as const;
 
 export const keeperService = defineService(KEEPER_SERVICE, {

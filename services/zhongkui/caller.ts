@@ -11,11 +11,13 @@ import type { Caller } from '../kuafu/guard-contract.ts';
 import type { Grant } from './contract.ts';
 import { coveringCapability } from './core/capability.ts';
 import { acceptedUntilMs, type ChainLink, type Refusal, timeRefusal } from './core/grant.ts';
+import { ownerResourceOf, teamOf } from './core/ownership.ts';
 import { resourceProblem, truncate } from './core/resource.ts';
 import { earliestRevocation } from './core/revocation.ts';
 import { GenerationCache } from './generations.ts';
 import type { Trust } from './keys/trust-file.ts';
 import { type Allowance, allowancesForUnnamed, type Limiter, type LimitRefusal } from './limiter.ts';
+import type { Owners } from './owners-contract.ts';
 import type { RevocationView } from './revocations/view.ts';
 
 export interface VerifiedToken {
@@ -29,6 +31,7 @@ export interface GuardState {
   readonly clock: Pick<Clock, 'nowMs' | 'monotonicMs'>;
   readonly trust: Trust;
   readonly revocations: RevocationView;
+  readonly owners?: Owners | undefined;
   /** Whether to accept revocation data of any age. */
   readonly trustStale: boolean;
   /** Shared by all callers of the guard. */
@@ -59,6 +62,8 @@ export class GuardedCaller implements Caller {
   readonly token: string;
   readonly from?: string;
   readonly isDelegated: boolean;
+  readonly cluster: string;
+  readonly team: string | undefined;
   /** Whether this is a process of the cluster, or a program to which one has delegated rights. */
   readonly isInternal: boolean;
   readonly revocableBy: readonly string[];
@@ -88,6 +93,8 @@ export class GuardedCaller implements Caller {
     this.isDelegated = links.length > 1;
     this.isInternal =
       first!.name.startsWith('service/') && coveringCapability(first!.capabilities, 'read', processResource(cluster)) !== undefined;
+    this.cluster = cluster;
+    this.team = teamOf(grant.capabilities);
     this.grant = grant;
     this.#issuer = first!.signer;
     this.#state = sources;
@@ -164,7 +171,16 @@ export class GuardedCaller implements Caller {
     );
   }
 
+  /** Ownership is not cached, because a team may claim a name after a refusal. */
   #verdict(operation: string, resource: string): Verdict {
+    const direct = this.#directVerdict(operation, resource);
+    const ofOwner = direct.refusal === undefined ? undefined : ownerResourceOf(resource, this.#state.owners);
+    if (ofOwner === undefined) return direct;
+    const inherited = this.#lookUp(operation, ofOwner);
+    return inherited.refusal === undefined ? inherited : direct;
+  }
+
+  #directVerdict(operation: string, resource: string): Verdict {
     if (this.#last !== undefined && this.#last.operation === operation && this.#lastResource === resource) return this.#last;
     this.#last = this.#lookUp(operation, resource);
     this.#lastResource = resource;

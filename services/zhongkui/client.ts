@@ -11,6 +11,7 @@ import { checkDependencies } from './core/revocation.ts';
 import { createGuard } from './guard.ts';
 import { type IssueOptions, type Issuer, issue as issueAt } from './issuer.ts';
 import { openTrust } from './keys/trust-file.ts';
+import type { Owners } from './owners-contract.ts';
 import { countingAudit, reportRevocations } from './report-metrics.ts';
 import { followRevocations } from './revocations/follower.ts';
 import { revoke as revokeAt } from './revocations/revoke.ts';
@@ -22,6 +23,7 @@ export { authorityFiles } from './certificates/authority-files.ts';
 export type { HostFiles } from './certificates/host-files.ts';
 export { type CertificateManager, openCertificateManager } from './certificates/manager.ts';
 export { checkCapabilities, coveringCapability, formatCapability, isNarrower, parseCapability } from './core/capability.ts';
+export { allows, teamOf } from './core/ownership.ts';
 export { covers, parseResource } from './core/resource.ts';
 export { createGuard } from './guard.ts';
 export { type Issuer, TOKEN_TTL_MS_MAX } from './issuer.ts';
@@ -55,6 +57,7 @@ export {
 } from './keys/key-pair.ts';
 export { readPrivateFile, writePrivateFile } from './keys/private-file.ts';
 export { readTrustFile, type TrustedKey, trustOf, writeTrustFile } from './keys/trust-file.ts';
+export { OwnerCache } from './owners.ts';
 export { reportCertificate, reportToken } from './report-metrics.ts';
 export { NO_REVOCATIONS } from './revocations/view.ts';
 export { rotateKeyFile } from './rotate.ts';
@@ -107,6 +110,7 @@ export interface OpenGuardOptions {
   nuwa?: Pick<NuwaClient, 'follow' | 'get'>;
   /** Accept a revocation list of any age. Only for Nuwa's own servers, which are the source of that list. @default false */
   trustStale?: boolean;
+  owners?: Owners;
   auditLog?: AuditLog;
   log: Logger;
   clock?: Clock;
@@ -121,12 +125,12 @@ export interface OpenGuard extends Guard {
 
 /** Creates a guard with its data sources: trusted keys from a file, revocations from Nuwa, and the audit log. */
 export async function openGuard(options: OpenGuardOptions): Promise<OpenGuard> {
-  const { cluster, trustFile, nuwa, trustStale = false, auditLog, log, clock = systemClock } = options;
+  const { cluster, trustFile, nuwa, trustStale = false, owners, auditLog, log, clock = systemClock } = options;
   const closing = new AbortController();
   const trust = await openTrust(trustFile, { log });
   const audit = createAudit({ log: log.child({ log: 'audit' }), clock });
   const revocations = new DeferredRevocations();
-  const guard = createGuard({ cluster, trust, clock, revocations, audit: countingAudit(audit), auditLog, trustStale });
+  const guard = createGuard({ cluster, trust, clock, revocations, owners, audit: countingAudit(audit), auditLog, trustStale });
   const stopReporting = reportRevocations(revocations, clock);
   const follow = (from: Pick<NuwaClient, 'follow' | 'get'>): Promise<void> => {
     const follower = followRevocations({ nuwa: from, log, signal: closing.signal, clock });

@@ -9,6 +9,7 @@ import { GenerationCache } from './generations.ts';
 import { type PublicKey, publicKeyFromX } from './keys/key-pair.ts';
 import type { Trust } from './keys/trust-file.ts';
 import { Limiter } from './limiter.ts';
+import type { Owners } from './owners-contract.ts';
 import { recordAllowedCall } from './record-calls.ts';
 import type { RevocationView } from './revocations/view.ts';
 import { checkProof } from './tokens/proof.ts';
@@ -19,6 +20,7 @@ export interface GuardOptions {
   cluster: string;
   trust: Trust;
   revocations: RevocationView;
+  owners?: Owners | undefined;
   clock?: Clock;
   /** For the process's own log and metrics. */
   audit?: Audit;
@@ -40,10 +42,10 @@ interface Verified {
  * same token needs only one signature check, of its proof, and shares the caller object and its cache.
  */
 export function createGuard(options: GuardOptions): Guard {
-  const { cluster, trust, revocations, clock = systemClock, audit = NO_AUDIT, auditLog, trustStale = false } = options;
+  const { cluster, trust, revocations, owners, clock = systemClock, audit = NO_AUDIT, auditLog, trustStale = false } = options;
   // `perTurnClock` caches the time for all calls from one socket read. Test clocks are used directly, as they change only when a test says so.
   const callClock = clock === systemClock ? perTurnClock(clock) : clock;
-  const sources = { clock: callClock, trust, revocations, trustStale, limiter: new Limiter(callClock) };
+  const sources = { clock: callClock, trust, revocations, owners, trustStale, limiter: new Limiter(callClock) };
   const verifiedTokens = new GenerationCache<Verified>(VERIFIED_MAX);
   const inFlight = new Map<string, Promise<Verified>>();
 
@@ -88,6 +90,7 @@ export function createGuard(options: GuardOptions): Guard {
   };
 
   return {
+    owners,
     async admit(credentials, challenge, peer) {
       let claimed = NOBODY;
       try {

@@ -10,6 +10,9 @@ export interface Principal {
   may(operation: string, resource: string): boolean;
   /** Whether a job needs `run` on its quota group. Otherwise the principal may start any job, and control those that name it as their user. */
   areJobsChecked: boolean;
+  team?: string | undefined;
+  /** Claims names of applications for a team, or for none. Afterwards `may` knows of it. Errors: NameTaken. */
+  claim?(applications: string[], team: string | undefined): Promise<void>;
 }
 
 export interface Right {
@@ -44,6 +47,8 @@ export interface Declaration {
   messages: Messages;
   /** The job documents in its input. */
   jobs?(input: Input): Input[];
+  /** The applications that it creates. Their names are claimed before it starts. */
+  creates?(input: Input): string[];
 }
 
 /** Queries need `see`, and updates need `control`. Only the cluster sends signals. */

@@ -1,9 +1,15 @@
 /** The rules of each kind of workflow. Workers act with the cluster's rights, so a rule must cover every resource that an input can name. */
+
+import { isPlainPush } from '../../services/ace/contract.ts';
+import { TEAM_PORTS } from '../../services/dayu/teams-contract.ts';
+import { NODES, OUTSIDE } from '../../services/ecs/contract.ts';
 import { namesOf, createSchema as newGuestSchema } from '../../services/ecs/work-contract.ts';
 import { isUserOf } from '../../services/fuxi/core/job-user.ts';
 import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
 import { pathResource } from '../../services/pangu/core/resources.ts';
+import { databaseName } from '../../services/rds/contract.ts';
 import type { Operation } from '../../services/zhongkui/contract.ts';
+import { internalsOf, isKeeperName } from '../../services/zhongkui/owners-contract.ts';
 import { ADMINISTRATOR, anyOf, type Declaration, type Input, inputOf, type Need, type Rule, textOf } from './needs.ts';
 
 type Rules = Omit<Declaration, 'messages'>;
@@ -27,6 +33,13 @@ const databaseOf = (name: unknown): string => `rds-${textOf(name)}`;
 const guestOf = (name: unknown): string => `ecs-${textOf(name)}`;
 const inGroup = (operations: readonly Operation[], group: unknown = DEFAULT_GROUP): Need =>
   anyOf(operations, 'fuxi', 'quota', ...textOf(group).split('/'));
+
+/** A right that was granted on the application. Owning it is not enough. */
+const granted = (operation: Operation, application: unknown): Need => [
+  { operation, resource: (cluster) => internalsOf(textOf(application), cluster) },
+];
+const isTeamPort = (port: unknown): boolean =>
+  port === undefined || port === null || (typeof port === 'number' && port >= TEAM_PORTS.min && port <= TEAM_PORTS.max);
 
 export const internal = (rules: Rules): Rules => ({ ...rules, start: 'internal' });
 export const adminOf = (scheme: string): Rules => on(scheme, ['admin'], () => []);
@@ -79,24 +92,55 @@ export const push: Rules = on(
   ['run'],
   ({ app }) => [app],
   (input, principal) => [
-    anyOf(['write'], 'dayu'),
+    isPlainPush(input) && principal.team ? anyOf(['write'], 'dayu', input.app) : anyOf(['write'], 'dayu'),
     anyOf(['run'], 'dayu', inputOf(input.rollout).application),
     [{ operation: 'read', resource: (cluster) => pathResource(textOf(input.sources), cluster) }],
     ...ownCluster(input, principal),
+    ...rolloutOptions(inputOf(input.rollout), principal),
   ],
 );
 
+/** Only the workflows of a database or guest roll out its keepers. */
+export const rolloutOptions: Rule = ({ application, routerPorts = {} }) =>
+  isKeeperName(textOf(application)) || !Object.values(inputOf(routerPorts)).every(isTeamPort) ? [granted('run', application)] : [];
+
 /** Databases and guests are services too. `run` on one allows to use it, but not to remove it. */
-export const keptService: Rule = ({ application }) =>
-  /^(rds|ecs)-/.test(textOf(application)) ? [anyOf(['write'], 'dayu', application)] : [];
+export const keptService: Rule = ({ application }) => (isKeeperName(textOf(application)) ? [granted('write', application)] : []);
 
 /** `backups` is a directory of the nodes, or a bucket that they reach with their own credentials. */
-export const backupLocation: Rule = (input) => optional(input.backups).map(() => ADMINISTRATOR);
+const backupLocation: Rule = (input) => optional(input.backups).map(() => ADMINISTRATOR);
+
+/** A library's path would run code as the system user of all databases. A replication user can name one too, as an output plugin. */
+export const databaseOptions: Rule = (input, principal) => {
+  const { parameters = {}, users = {}, port } = input;
+  const namesLibraryPath = Object.entries(inputOf(parameters)).some(
+    ([name, value]) => /librar|^jit_provider$/.test(name) && !/^[\w, -]*$/.test(textOf(value ?? '')),
+  );
+  const isPrivileged = namesLibraryPath || Object.values(inputOf(users)).includes('replication') || !isTeamPort(port);
+  return [...backupLocation(input, principal), ...(isPrivileged ? [granted('write', databaseOf(input.database))] : [])];
+};
+
+/** A database that is restored under its own name keeps its owner. */
+export const newDatabaseNames = ({ database, from }: Input): string[] =>
+  database === from ? [] : [databaseOf(databaseName.parse(database))];
+
+export function newGuestNames(input: Input): string[] {
+  const create = newGuestSchema.parse(input);
+  return [...new Set([create.machine, ...namesOf(create)])].map(guestOf);
+}
+
+/** A rule with `to` opens private addresses, such as those of the cluster's hosts. One with `from` also changes the network of that guest. */
+export const ruleOptions: Rule = ({ machine, allow, from, to, routerPort }) => {
+  const privilege = granted('write', guestOf(machine));
+  if (allow === false) return [];
+  if (to !== undefined || !isTeamPort(routerPort)) return [privilege];
+  return from === undefined || from === OUTSIDE || from === NODES ? [] : [[...anyOf(ANY, 'dayu', guestOf(from)), ...privilege]];
+};
 
 /** A copy has all data of its source, while `read` shows only the source's status. */
 const toCopy = (source: string): Need => anyOf(['write'], 'dayu', source);
 
-export const restoreSource: Rule = (input, principal) => [toCopy(databaseOf(input.from)), ...backupLocation(input, principal)];
+export const restoreSource: Rule = (input, principal) => [toCopy(databaseOf(input.from)), ...databaseOptions(input, principal)];
 
 export const newGuests: Rule = (input) => {
   const create = newGuestSchema.parse(input);
@@ -104,7 +148,7 @@ export const newGuests: Rule = (input) => {
   return [
     ...namesOf(create).map((name) => anyOf(['write'], 'dayu', guestOf(name))),
     ...(from ? [toCopy(guestOf(from.machine))] : []),
-    ...(quotaGroup === DEFAULT_GROUP ? [] : [inGroup(['run'], quotaGroup)]),
+    [...inGroup(['run'], quotaGroup), ...(quotaGroup === DEFAULT_GROUP ? granted('write', guestOf(create.machine)) : [])],
   ];
 };
 

@@ -10,9 +10,11 @@ import { shellWord } from '../../../services/base/shell-words.ts';
 import { type Application, applicationName, type Descriptor, healthPath } from '../../../services/dayu/contract.ts';
 import { DESCRIPTOR_NAME } from '../../../services/dayu/package/read-descriptor.ts';
 import { FEITIAN_QUEUE, SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
+import { teamDirectory } from '../../../services/zhongkui/owners-contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { usePangu, withClusterConnection } from '../../connect/cluster.ts';
 import { commandIdentity } from '../../connect/identity.ts';
+import { claimName } from '../../connect/ownership.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { formatBytes, quantity } from '../../terminal/units.ts';
@@ -54,9 +56,11 @@ export async function pushApp({ directory, name, health, user, dir, say }: PushO
     );
 
   return await withClusterConnection(dir, async (connection) => {
-    const { cluster } = connection;
+    const { cluster, team } = connection;
     const address = appUrl(cluster, app);
     const existing = await findApp(connection, app);
+    if (!existing) await claimName(connection, app);
+    if (existing?.team && existing.team !== team) say(`${app} belongs to the team ${existing.team}`);
     const version = nextVersion(existing);
     say(`${app} ${version}: ${plan.title}, starts with: ${plan.start}`);
     for (const [role, command] of Object.entries(plan.others)) say(`  ${role}: ${command}`);
@@ -68,7 +72,7 @@ export async function pushApp({ directory, name, health, user, dir, say }: PushO
     if (health === undefined && currentHealth !== 'default') say(`keeps --health ${currentHealth}`);
     const descriptor = appDescriptor(app, version, plan, health ?? currentHealth);
     const { archive, digest } = await packSources(directory, sources, plan, descriptor);
-    const path = `pangu://${cluster.name}${SENT_PROGRAMS_DIRECTORY}/${digest}.tgz`;
+    const path = `pangu://${cluster.name}${team ? teamDirectory(team) : ''}${SENT_PROGRAMS_DIRECTORY}/${digest}.tgz`;
     // An app that does not run yet has no users, so it needs no canary.
     const isFirst = !existing || existing.placements.length === 0;
     const flags = isFirst ? { canary: 0, waveSize: '100%', maxUnavailable: '100%' } : {};

@@ -1,14 +1,16 @@
 import { Command } from 'commander';
 import { childrenOf, parseVolumeSet } from '../../../services/dayu/agent/volume-sets.ts';
-import { copiesDirectory, removedSet, type VolumeSet, volumeSetsPath } from '../../../services/dayu/core/volumes.ts';
+import { type VolumeSet, volumeSetsPath } from '../../../services/dayu/core/volumes.ts';
+import { removeVolumeSet } from '../../../services/dayu/remove-volume-set.ts';
 import type { NuwaClient } from '../../../services/nuwa/contract.ts';
-import { type ClusterConnection, onCluster, withPangu } from '../../connect/cluster.ts';
+import { type ClusterConnection, onCluster, usePangu } from '../../connect/cluster.ts';
 import { instancesOf } from '../../connect/dayu.ts';
+import { teamsOf } from '../../connect/ownership.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatTime } from '../../terminal/units.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { instanceName } from './instance-logs.ts';
 
 /** `feitian dayu volumes …`: persistent directories of service instances. A volume lives on one node; its `copies` are backups in Pangu. */
@@ -35,11 +37,8 @@ export function registerVolumeVerbs(dayu: Command): void {
     'feitian dayu volumes remove hello web/2',
   ).run(
     onCluster,
-    async (connection, application: string, ids: string[], { dir }: VerbOptions) => {
+    async (connection, application: string, ids: string[]) => {
       await removeVolumes(connection, application, ids);
-      await withPangu(dir, async (pangu) => {
-        for (const id of ids) await pangu.rm(copiesDirectory(application, id), { recursive: true, force: true, skipTrash: true });
-      });
       return ids;
     },
     (ids) => `removed ${ids.join(', ')}`,
@@ -55,8 +54,11 @@ async function removeVolumes(connection: ClusterConnection, application: string,
     if (isUsed) throw new Error(`${id} is used by ${instance} on ${node}; to stop the service: feitian dayu remove ${application}`);
     if (silent.some((each) => each.startsWith(`${node} `))) throw new Error(`${node} does not say whether it uses ${id}; try again`);
   }
-  for (const { path, version, ...set } of chosen)
-    await connection.nuwa.set(path, Buffer.from(JSON.stringify(removedSet(set))), { version });
+  for (const { id, version } of chosen) {
+    const request = { application, id, version };
+    if (connection.team) await teamsOf(connection).removeVolumeSet(request);
+    else await usePangu(connection, (pangu) => removeVolumeSet({ ...connection, pangu }, request));
+  }
 }
 
 function find(volumeSets: readonly StoredVolumeSet[], id: string, application: string): StoredVolumeSet {

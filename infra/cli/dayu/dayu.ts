@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
-import { packDirectory, uploadPackage } from '../../../services/dayu/client.ts';
+import { packDirectory } from '../../../services/dayu/client.ts';
 import { type Application, packagePath, type RolloutProgress } from '../../../services/dayu/contract.ts';
 import { withClusterConnection, withPangu } from '../../connect/cluster.ts';
 import { dayuMasterOf, instancesOf, onDayu, warnUnreachable } from '../../connect/dayu.ts';
@@ -26,6 +26,7 @@ import {
   type ListedApplication,
   variablesOf,
 } from './rollout-view.ts';
+import { sendRelease } from './send-release.ts';
 
 /** `feitian dayu …`: packages, configuration and status of services. The commands for rollouts are in dayu-rollouts.ts. */
 export function register(program: Command): void {
@@ -40,8 +41,8 @@ export function register(program: Command): void {
     .option('--out <file>', 'also write the package to this file')
     .answer(
       pack,
-      ({ application, version, created, digest, bytes }) =>
-        `${application} ${version}${created ? '' : ', already registered'}\n${digest}\n${formatBytes(bytes)}`,
+      ({ application, version, created, team, digest, bytes }) =>
+        `${application} ${version}${team ? `, of the team ${team}` : ''}${created ? '' : ', already registered'}\n${digest}\n${formatBytes(bytes)}`,
     );
 
   registerRolloutVerbs(dayu);
@@ -109,13 +110,10 @@ export function register(program: Command): void {
 async function pack(directory: string, options: VerbOptions & { out?: string }) {
   const packed = await packDirectory(directory);
   if (options.out) await writeFile(options.out, packed.archive);
-  await withPangu(options.dir, (pangu) => uploadPackage(pangu, packed));
-  const { digest, bytes, descriptor } = packed;
-  const { release, created } = await withClusterConnection(options.dir, (connection) =>
-    dayuMasterOf(connection).registerRelease({ descriptor, digest, bytes }),
-  );
+  const { digest, bytes } = packed;
+  const { release, created, team } = await withClusterConnection(options.dir, (connection) => sendRelease(connection, packed));
   const { application, version } = release;
-  return { application, version, digest, bytes, created, out: options.out };
+  return { application, version, digest, bytes, created, team, out: options.out };
 }
 
 /** Lists all services, or returns the full status of the named one. `silent`: the nodes that did not answer. */

@@ -11,7 +11,8 @@ import {
   snapshotSchema,
   stopSchema,
 } from '../../../services/ecs/work-contract.ts';
-import { type ClusterConnection, onCluster, withClusterConnection } from '../../connect/cluster.ts';
+import { type ClusterConnection, onCluster, readClusterFile, withClusterConnection } from '../../connect/cluster.ts';
+import { commandPrincipal } from '../../connect/principal.ts';
 import { say, UsageError } from '../../terminal/action.ts';
 import { formatBytes } from '../../terminal/units.ts';
 import { collect, parseCores, positiveSize, wholeNumber } from '../shared/arguments.ts';
@@ -60,7 +61,8 @@ async function create(
   source: Pick<Create, 'machine' | 'image' | 'from' | 'kind'>,
   options: CreateOptions,
 ): Promise<GuestStatus | GuestStatus[] | undefined> {
-  const { dir, key = [], count, quotaGroup } = options;
+  const { dir, key = [], count } = options;
+  const quotaGroup = options.quotaGroup ?? (await commandPrincipal(await readClusterFile(dir)))?.team;
   const document = { ...source, ...sizeOf(options), keys: await readPublicKeys(key), count, quotaGroup };
   const result = await runGuestWorkflow(dir, 'ecsCreate', createSchema, document);
   if (!result) return undefined;

@@ -5,7 +5,9 @@ import { dirname, resolve } from 'node:path';
 import { messageOf } from '../../../services/base/errors.ts';
 import { describeProblem } from '../../../services/base/problems.ts';
 import { parseJob } from '../../../services/fuxi/core/document.ts';
+import { teamDirectory } from '../../../services/zhongkui/owners-contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
+import { commandPrincipal } from '../../connect/principal.ts';
 import { type CompiledPipeline, compilePipeline, exportsOf } from '../../pipelines/compile.ts';
 import { UsageError } from '../../terminal/action.ts';
 import type { JsonObject } from '../fuxi/job-values.ts';
@@ -59,7 +61,8 @@ export async function readPipeline(entry: string, cluster: ClusterInfo): Promise
 
   const directory = dirname(resolve(file));
   const tasks = await mentionedPrograms(compiled.sources, directory);
-  const programs = await packPrograms({ tasks, requirements: config.requirements }, directory, cluster.name);
+  const team = (await commandPrincipal(cluster))?.team;
+  const programs = await packPrograms({ tasks, requirements: config.requirements }, directory, cluster.name, team && teamDirectory(team));
   // The programs go into the code, so that a run can't get those of another version.
   const packed = programs.document as JsonObject;
   const { code } = await compilePipeline(file, { programs: packed.programs, requirements: packed.requirements });

@@ -18,3 +18,6 @@ export function commandTask(command: readonly string[], archive: string, { varia
     backup: { enabled: false },
   };
 }
+
+/** The jobs of a team's app run in the team's quota group. */
+export const inGroupOf = (team: string | undefined, job: object): object => (team ? { ...job, quotaGroup: team } : job);

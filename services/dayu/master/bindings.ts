@@ -1,9 +1,9 @@
 /** Gives an application a quota group's secret, a bucket or a table. Each binding makes a new configuration, which the next rollout uses. */
 import type { z } from 'zod';
 import { inTransaction, isDatabaseUnavailable } from '../../base/database.ts';
-import { type Implementation, KuafuError } from '../../kuafu/contract.ts';
-import { type Caller, NOBODY } from '../../kuafu/guard-contract.ts';
-import { implement, unavailableWhile } from '../../kuafu/server.ts';
+import type { Implementation } from '../../kuafu/contract.ts';
+import type { Caller } from '../../kuafu/guard-contract.ts';
+import { assertMay, implement, unavailableWhile } from '../../kuafu/server.ts';
 import { bindAccessKey, findGroupSecret, type SecretsContext } from '../../secrets/client.ts';
 import { BUCKET_VARIABLE, bindingPermissions, groupResource, type Permission, TABLE_VARIABLE } from '../../secrets/contract.ts';
 import { dayuBindingsService } from '../bindings-contract.ts';
@@ -58,9 +58,5 @@ async function bindResources(
 }
 
 function assertPermitted(caller: Caller, permissions: readonly Permission[]): void {
-  if (caller === NOBODY) return;
-  for (const { operation, resource } of permissions) {
-    const reason = caller.refusal(operation, resource);
-    if (reason !== undefined) throw new KuafuError('PermissionDenied', reason, { details: { operation, resource } });
-  }
+  for (const { operation, resource } of permissions) assertMay(caller, operation, resource);
 }

@@ -1,8 +1,8 @@
 import type { z } from 'zod';
-import type { Database } from '../../base/database.ts';
+import type { Database, Queryable } from '../../base/database.ts';
 import type { Logger } from '../../base/log.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import type { dayuMasterService, Instance, PlannerInput, RolloutPort } from '../contract.ts';
+import type { dayuMasterService, Instance, PlannerInput, Rollout, RolloutPort } from '../contract.ts';
 import type { Routes } from './routes.ts';
 
 /** Dependencies of the operations of Dayu's master. */
@@ -15,6 +15,8 @@ export interface MasterContext {
   instancesOn(node: string): Promise<Instance[]>;
   /** Whether an instance of the application has left a log on the node. */
   hasLogs(node: string, application: string): Promise<boolean>;
+  /** Throws if a rollout must not begin. It runs in the transaction that locks the application. */
+  admitRollout?(tx: Queryable, rollout: Rollout, input: PlannerInput): Promise<void>;
   isUpgrading(): Promise<boolean>;
   /** When the cluster was restored from a backup, if it was. */
   readonly restoredAtMs?: number | undefined;

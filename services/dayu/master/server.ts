@@ -28,6 +28,9 @@ import type { MasterContext } from './context.ts';
 import { masterHandlers } from './handlers.ts';
 import { reportMetrics } from './report-metrics.ts';
 import { Routes } from './routes.ts';
+import { withTeamChecks } from './teams/handlers.ts';
+import { assertWithinQuota } from './teams/quota.ts';
+import { implementTeams } from './teams/service.ts';
 
 export interface DayuMasterPorts {
   workflows: RolloutPort;
@@ -47,13 +50,16 @@ export function startDayuMaster(config: RoleConfig, ports: DayuMasterPorts): Pro
     const db = await openDatabase({ connectionsMax: CONNECTIONS_MAX });
     const agentOf = (node: string) => kuafu.service(dayuAgentService, `nuwa://${config.cluster}/${DAYU_AGENT_SERVICE}/${node}`);
     const agentTimeout = { timeoutMs: AGENT_CALL_MS_MAX };
+    const pangu = await openPangu();
+    const teams = { cluster: config.cluster, db, nuwa, pangu, owners: config.guard?.owners };
     const context: MasterContext = {
       db,
       workflows,
-      pangu: await openPangu(),
+      pangu,
       nodes: () => listNodes(nuwa),
       instancesOn: async (node) => (await agentOf(node).instances({}, agentTimeout)).instances,
       hasLogs: async (node, application) => (await agentOf(node).logs({ application }, agentTimeout)).instances.length > 0,
+      admitRollout: (...args) => assertWithinQuota(teams, ...args),
       isUpgrading: () => isUpgrading(nuwa),
       restoredAtMs: config.restoredAtMs,
       secretKey: () => ensureSecretKey(nuwa),
@@ -77,7 +83,8 @@ export function startDayuMaster(config: RoleConfig, ports: DayuMasterPorts): Pro
     const scaleNow = (): void => scaling?.wake();
     return {
       implementations: [
-        implement(dayuMasterService, masterHandlers(context, { onRule: scaleNow, onChange: replaceNow })),
+        implement(dayuMasterService, withTeamChecks(teams, masterHandlers(context, { onRule: scaleNow, onChange: replaceNow }))),
+        implementTeams(teams),
         implementBindings(context, secrets),
         await implementSecrets(secrets),
       ],

@@ -87,6 +87,7 @@ async function tryLock(
     .from(rollouts)
     .where(and(eq(rollouts.application, application), eq(rollouts.state, 'running')));
   if (holder) return { holder };
+  if (!request.isRemoval) await context.admitRollout?.(tx, rollout, input);
   if (rollout.routerPorts) await setRouterPorts(context, tx, input.deployment.release.descriptor, rollout.routerPorts);
   await tx.insert(rollouts).values({ workflowId, runId, application, version, user, state: 'running', document: rollout, facts: input });
   return { input };

@@ -1,0 +1,12 @@
+import type { NuwaClient } from '../../../nuwa/contract.ts';
+import type { PanguClient } from '../../../pangu/contract.ts';
+import type { Owners } from '../../../zhongkui/owners-contract.ts';
+import type { MasterContext } from '../context.ts';
+
+export interface TeamsContext extends Pick<MasterContext, 'db'> {
+  readonly cluster: string;
+  readonly nuwa: NuwaClient;
+  readonly pangu: PanguClient;
+  /** The guard's copy. */
+  readonly owners: Owners | undefined;
+}
