@@ -8,8 +8,9 @@ import { isUserOf } from '../../services/fuxi/core/job-user.ts';
 import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
 import { pathResource } from '../../services/pangu/core/resources.ts';
 import { databaseName } from '../../services/rds/contract.ts';
+import { needsAdministrator } from '../../services/rds/core/privileged.ts';
 import type { Operation } from '../../services/zhongkui/contract.ts';
-import { internalsOf, isKeeperName } from '../../services/zhongkui/owners-contract.ts';
+import { internalsOf, isKeeperName, PIPELINE_PREFIX } from '../../services/zhongkui/owners-contract.ts';
 import { ADMINISTRATOR, anyOf, type Declaration, type Input, inputOf, type Need, type Rule, textOf } from './needs.ts';
 
 type Rules = Omit<Declaration, 'messages'>;
@@ -80,8 +81,14 @@ export function ofJobs(find: (input: Input) => unknown[]): Rules {
 /** The task queue of a pipeline has the name of the service that hosts it. */
 const toRunJob = ({ quotaGroup, pipeline }: Input): Need[] => [
   inGroup(['run'], quotaGroup),
-  ...optional(pipeline).map((each) => anyOf(['run'], 'dayu', inputOf(each).taskQueue)),
+  ...optional(pipeline).map((each) => onServiceQueue(['run'], inputOf(each).taskQueue)),
 ];
+
+/** A team can own any name, so owning a service gives rights on the task queue of its name only if that is a pipeline's. */
+export const onServiceQueue = (operations: readonly Operation[], taskQueue: unknown): Need =>
+  textOf(taskQueue).startsWith(PIPELINE_PREFIX)
+    ? anyOf(operations, 'dayu', taskQueue)
+    : operations.flatMap((each) => granted(each, taskQueue));
 
 /** The field `cluster` becomes a part of paths in Pangu. */
 export const ownCluster: Rule = (input, { cluster }) => (input.cluster === cluster ? [] : [ADMINISTRATOR]);
@@ -110,13 +117,8 @@ export const keptService: Rule = ({ application }) => (isKeeperName(textOf(appli
 /** `backups` is a directory of the nodes, or a bucket that they reach with their own credentials. */
 const backupLocation: Rule = (input) => optional(input.backups).map(() => ADMINISTRATOR);
 
-/** A library's path would run code as the system user of all databases. A replication user can name one too, as an output plugin. */
 export const databaseOptions: Rule = (input, principal) => {
-  const { parameters = {}, users = {}, port } = input;
-  const namesLibraryPath = Object.entries(inputOf(parameters)).some(
-    ([name, value]) => /librar|^jit_provider$/.test(name) && !/^[\w, -]*$/.test(textOf(value ?? '')),
-  );
-  const isPrivileged = namesLibraryPath || Object.values(inputOf(users)).includes('replication') || !isTeamPort(port);
+  const isPrivileged = needsAdministrator(input) || !isTeamPort(input.port);
   return [...backupLocation(input, principal), ...(isPrivileged ? [granted('write', databaseOf(input.database))] : [])];
 };
 
