@@ -58,10 +58,9 @@ export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, 
   // With --insecure, the schemes of the group's addresses do not matter, for example when a group is restored.
   const listenAddresses = [givenListen, insecure ? undefined : ownAddress(nuwaServer)].filter((each) => each !== undefined);
   problems.push(...schemeProblems({ answers: [...new Set(listenAddresses)], nuwa, certified: scheme === 'tls', insecure }));
-  if (common.requireSubmitter && insecure)
-    problems.push(
-      `${nameOf(COMMON_SETTINGS.requireSubmitter)} requires keys, so it cannot be combined with ${nameOf(COMMON_SETTINGS.insecure)}`,
-    );
+  for (const name of ['requireSubmitter', 'secure'] as const)
+    if (common[name] && insecure)
+      problems.push(`${nameOf(COMMON_SETTINGS[name])} requires keys, so it cannot be combined with ${nameOf(COMMON_SETTINGS.insecure)}`);
   if (problems.length > 0) throw badConfig(problems);
 
   const restored = roles.includes('dayu-master') && env.FEITIAN_DIR ? await readRestoreRecord(env.FEITIAN_DIR) : undefined;
@@ -82,6 +81,7 @@ export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, 
     ...(node ? { node: { id: node, rack, ...(machine ? { machine } : {}) } } : {}),
     ...(role === 'pangu-chunk' && common.disks.length > 0 ? { disks: paths(common.disks) } : {}),
     ...(security ? { security } : {}),
+    ...(common.secure ? { isSecure: true } : {}),
     ...(httpToken ? { httpTokenFile: resolve(httpToken) } : {}),
     ...(proxy ? { proxy } : {}),
     ...(role === 'worker' && common.requireSubmitter ? { requireSubmitter: true } : {}),

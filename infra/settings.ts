@@ -128,6 +128,7 @@ export const COMMON_SETTINGS = {
       .regex(/^unix:\/\/\/./, 'must be unix:///path')
       .optional(),
   ),
+  secure: setting('--secure', 'FEITIAN_SECURE', 'the cluster is secure: users reach Temporal only through the gate', flag),
   requireSubmitter: setting(
     '--require-submitter',
     'FEITIAN_REQUIRE_SUBMITTER',

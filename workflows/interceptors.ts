@@ -11,6 +11,7 @@ import {
   workflowInfo,
 } from '@temporalio/workflow';
 import { childTrace, traceIdOf, traceOfRun } from '../services/base/traceparent.ts';
+import { passStamp } from './rights/pass-stamp.ts';
 
 type Headers = Record<string, ReturnType<typeof defaultPayloadConverter.toPayload>>;
 
@@ -66,5 +67,6 @@ class Outbound implements WorkflowOutboundCallsInterceptor {
 
 export const interceptors: WorkflowInterceptorsFactory = (): WorkflowInterceptors => {
   const trace = { current: traceOfRun(workflowInfo().runId) };
-  return { inbound: [new Inbound(trace)], outbound: [new Outbound(trace)] };
+  const { inbound, outbound } = passStamp();
+  return { inbound: [new Inbound(trace), ...inbound], outbound: [new Outbound(trace), ...outbound] };
 };

@@ -4,7 +4,7 @@ import { describeProblems, type Problem } from '../../services/base/problems.ts'
 import type { Job } from '../../services/fuxi/core/job.ts';
 import { type JobLinks, linkTables } from '../../services/fuxi/core/link-tables.ts';
 import { waitsForInput } from '../../services/fuxi/core/task-graph.ts';
-import { checkSubmitter } from './check-submitter.ts';
+import { checkCaller, checkSubmitter } from './check-submitter.ts';
 import { refuse } from './failures.ts';
 import type { FuxiServices } from './services.ts';
 
@@ -30,6 +30,7 @@ export async function admitJob(
       Date.now(),
       linked.ok ? linked.job : wanted,
     );
+  checkCaller(linked.ok ? linked.job : wanted);
   if (!linked.ok) throw invalidJob(linked.problems);
   return linked;
 }

@@ -7,7 +7,7 @@ import type { FileFinder } from '../../services/datasets/files-contract.ts';
 import type { EarlierRun } from '../../services/fuxi/contract.ts';
 import type { Job } from '../../services/fuxi/core/job.ts';
 import { describeAwaitedJob } from '../../services/fuxi/core/run-fields.ts';
-import { checkSubmitter } from './check-submitter.ts';
+import { checkCaller, checkSubmitter } from './check-submitter.ts';
 import { refuse } from './failures.ts';
 import type { FuxiServices } from './services.ts';
 
@@ -20,6 +20,7 @@ export function createCheckAfter(services: FuxiServices) {
   return async function checkAfter(job: Job): Promise<EarlierRun[]> {
     const { jobs, files } = job.after!;
     if (services.submitters) await checkSubmitter(services.submitters, job, activityInfo().workflowExecution!.workflowId, Date.now());
+    checkCaller(job);
     const answers = await Promise.all(jobs.map((earlier) => services.shennong.succeededJob({ ...earlier, ownGroup: job.quotaGroup })));
     const found = await Promise.all(files.map((pattern) => hasMatchingFile(services, pattern)));
     const unmet = answers.flatMap(({ run, why }, i) => (run ? [] : `${describeAwaitedJob(jobs[i]!)}${why ? `, but ${why}` : ''}`));

@@ -11,6 +11,8 @@ import { resourceOf } from '../../services/kuafu/resource-contract.ts';
 import { keyResource } from '../../services/oss/files-contract.ts';
 import { pathResource } from '../../services/pangu/client.ts';
 import { bindingPermissions, secretPermissions } from '../../services/secrets/contract.ts';
+import type { Principal } from '../../workflows/rights/needs.ts';
+import { activityCaller } from '../caller.ts';
 import { assertPermitted, type RequiredPermission, type SignatureGuard, signerOf } from '../signed-by.ts';
 import { refuse } from './failures.ts';
 import { tablePermission } from './table-permission.ts';
@@ -52,8 +54,23 @@ export async function checkSubmitter(
   assertPermitted(guard, signer, METHOD, jobPermissions(signer, linked, cluster));
 }
 
+/** Checks a linked job against the rights of whoever started it through the gate. Failure: PermissionDenied. */
+export function checkCaller(linked: Job): void {
+  const caller = activityCaller.getStore();
+  const missing = caller && missingRight(caller, linked);
+  if (missing) throw refuse('PermissionDenied', `${caller.name} may not run this job: ${missing}`);
+}
+
+export function missingRight({ may, cluster }: Principal, linked: Job): string | undefined {
+  const refusal = (operation: string, resource: string): string | undefined =>
+    may(operation, resource) ? undefined : `that needs the right ${resource}:${operation}`;
+  return jobPermissions({ refusal }, linked, cluster)
+    .map(({ operation, resource }) => refusal(operation, resource))
+    .find(Boolean);
+}
+
 /** The rights that a linked job needs: on its quota group, files, tables, secrets and bindings. Failure: PermissionDenied, for an invalid path. */
-export function jobPermissions(signer: Pick<Caller, 'refusal'>, linked: Job, cluster: string): RequiredPermission[] {
+function jobPermissions(signer: Pick<Caller, 'refusal'>, linked: Job, cluster: string): RequiredPermission[] {
   const wanted: RequiredPermission[] = [{ operation: 'run', resource: quotaResource(linked.quotaGroup, cluster) }];
   for (const { operation, path } of fileAccessesOf(linked)) wanted.push({ operation, resource: resourceAt(path, cluster) });
   for (const { tables = {}, load, secrets = {}, bind = {} } of Object.values(linked.tasks)) {

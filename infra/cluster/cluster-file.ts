@@ -13,6 +13,8 @@ const knownSchema = z.object({
     namespace: z.string(),
     /** Address of the Web UI; absent if the cluster uses an external Temporal server and FEITIAN_TEMPORAL_UI is not set. */
     ui: z.string().optional(),
+    /** A PEM file with the authority of the gate's certificate. */
+    ca: z.string().optional(),
   }),
   postgres: z.object({ url: z.string() }),
   /** `kuafu`: `host:port`, or `tls://host:port` in a cluster with TLS. */
@@ -44,6 +46,8 @@ const knownSchema = z.object({
   admin: z.object({ keyFile: z.string() }),
   /** Client certificate for programs on this host, in a cluster with TLS. */
   tls: z.object({ certificateFile: z.string(), keyFile: z.string() }).optional(),
+  /** Whether `temporal` is the gate, and all ports have TLS. */
+  secure: z.boolean().optional(),
   /** Whether jobs must name their submitter; `feitian job submit` does so automatically. */
   requireSubmitter: z.boolean().optional(),
   /** Whether the programs of jobs run in a sandbox, as separate users. */

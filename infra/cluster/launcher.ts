@@ -185,7 +185,7 @@ class Launcher {
     }
     const nodes = await readNodes(layout.nodesFile);
     if (nodes) this.#shape = { ...this.#shape, nodes };
-    this.#shape = { ...this.#shape, tls: resolveTls(layout, this.#shape.tls) };
+    this.#shape = { ...this.#shape, tls: resolveTls(layout, this.#shape.secure || this.#shape.tls) };
     const reportNewKey = (name: string, revoked: string): void => this.#reportNewKey(name, revoked);
     const identities = await Identities.open(layout.keys, this.#shape.name, reportNewKey, { isUpgrade: upgrade !== undefined });
     this.#repeatUntilStopped('cluster.tokens_not_renewed', RENEW_MS, () => identities.renew());

@@ -25,6 +25,8 @@ export interface ClusterLayout {
   readonly homeFile: string;
   /** Certificate and key of this host, in a cluster with TLS. */
   readonly machine: { readonly certificateFile: string; readonly keyFile: string };
+  /** The root certificates of the cluster's authority, for clients. */
+  readonly caFile: string;
   readonly logs: string;
   readonly keys: string;
   readonly adminKey: string;
@@ -55,6 +57,7 @@ const OWN_ENTRIES: ReadonlySet<string> = new Set([
   'alertmanager',
   'archive-status.json',
   'archive.json',
+  'ca.pem',
   'cluster.json',
   'control.sock',
   'copies',
@@ -116,6 +119,7 @@ export function clusterLayoutOf(directory: string): ClusterLayout {
     acceptFile: join(dir, 'accept.json'),
     homeFile: join(dir, 'home.json'),
     machine: { certificateFile: join(dir, 'machine', 'machine.crt'), keyFile: join(dir, 'machine', 'machine.key') },
+    caFile: join(dir, 'ca.pem'),
     logs,
     keys,
     adminKey: join(keys, 'admin.pem'),

@@ -43,6 +43,8 @@ export const clusterOptionsSchema = z.object({
   monitoring: z.boolean().default(false),
   /** Use TLS between the processes. Cannot be changed later. @default the setting of the existing cluster, or false */
   tls: z.boolean().optional(),
+  /** Turn on the gate, TLS and the sandbox. Cannot be turned off later. @default the setting of the existing cluster, or false */
+  secure: z.boolean().optional(),
   /** Run all masters in one process, and all roles of a node in one, instead of one process per role. @default false */
   together: z.boolean().default(false),
   /** Run only Pangu and what it needs: nothing that runs jobs or services. @default false */
@@ -75,6 +77,7 @@ export interface ClusterShape {
   ports: Readonly<Record<string, number | undefined>>;
   monitoring: boolean;
   tls?: boolean;
+  secure?: boolean;
   together?: boolean;
   storageOnly?: boolean;
   requireSubmitter?: boolean;

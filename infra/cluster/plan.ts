@@ -26,6 +26,8 @@ export interface PlanInput {
   ports: ReadonlyMap<string, number>;
   /** Environment of roles that use Temporal. */
   temporalEnv: Readonly<Record<string, string | undefined>>;
+  /** The Web UI of Temporal's server. */
+  temporalUi?: string | undefined;
   /** Known when Postgres is ready. Only roles that use the database get it. */
   databaseUrl?: string;
   /** Additional targets that Shennong gives to Prometheus. */
@@ -36,6 +38,7 @@ export interface PlanInput {
 
 /** The key in `PlanInput.ports` of the port at which a role serves external clients. */
 export const endpointPortKey = (role: RoleName): string => `${role}-endpoint`;
+export const GATE_UI_PORT_KEY = 'gate-ui';
 
 /**
  * Stop order by a role's shutdown tier, lowest first: a process stops before those that it uses. `watching`: monitoring; `engines`: Postgres,
@@ -55,7 +58,7 @@ export interface PlannedProcess {
 export function planProcesses(shape: ClusterShape): PlannedProcess[] {
   const isEnabled = (role: RoleName): boolean =>
     role !== 'nuwa' &&
-    (!roleOf(role).isOptional || (role === 'ecs-bridge' && shape.ecsBridge === true)) &&
+    (!roleOf(role).isOptional || (role === 'ecs-bridge' && shape.ecsBridge === true) || (role === 'gate' && shape.secure === true)) &&
     (role !== 'zhongkui' || shape.tls === true) &&
     (!shape.storageOnly || roleOf(role).shutdownTier === 'storage');
   const roles = ROLE_NAMES.filter(isEnabled);
@@ -64,8 +67,9 @@ export function planProcesses(shape: ClusterShape): PlannedProcess[] {
       const planned = { name: role, roles: [role] };
       return roleOf(role).needs.node ? shape.nodes.map((node) => ({ ...planned, node })) : [planned];
     });
-  // These keep their own process: Zhongkui has the key of the certificate authority, and the ECS bridge may be unable to restart.
-  const isolated: RoleName[] = roles.filter((role) => role === 'zhongkui' || role === 'ecs-bridge');
+  // These keep their own process: Zhongkui has the key of the certificate authority, the gate must answer while the masters are busy, and the
+  // ECS bridge may be unable to restart.
+  const isolated: RoleName[] = roles.filter((role) => role === 'zhongkui' || role === 'gate' || role === 'ecs-bridge');
   const masters = roles.filter((role) => !roleOf(role).needs.node && !isolated.includes(role));
   const nodeRoles = roles.filter((role) => roleOf(role).needs.node);
   return [
@@ -105,6 +109,7 @@ export function plannedSpec(input: PlanInput, { name, roles, node }: PlannedProc
       ...(roles.includes('odps') ? { UV_THREADPOOL_SIZE: `${SQL_THREADS}` } : {}),
       ...(roles.includes('shennong') ? { FEITIAN_SCRAPE: input.scrape, FEITIAN_PROMETHEUS: input.prometheus } : {}),
       ...Object.fromEntries(roles.flatMap((each) => endpointVariable(each, ports))),
+      ...(roles.includes('gate') ? gateEnv(input) : {}),
       ...(node && roles.includes('pangu-chunk') ? disksEnv(input, node.id) : {}),
       ...(node
         ? {
@@ -142,6 +147,13 @@ function endpointVariable(role: RoleName, ports: PlanInput['ports']): [string, s
   return endpoint ? [[endpointSettings(endpoint).listen.variable, `127.0.0.1:${ports.get(endpointPortKey(role))}`]] : [];
 }
 
+const gateEnv = ({ ports, tls, temporalUi }: PlanInput): ProcessSpec['env'] => ({
+  FEITIAN_GATE_UI: `127.0.0.1:${ports.get(GATE_UI_PORT_KEY)}`,
+  FEITIAN_GATE_CERTIFICATE: tls!.certificateFile,
+  FEITIAN_GATE_KEY: tls!.keyFile,
+  FEITIAN_TEMPORAL_UI: temporalUi,
+});
+
 function commonSpec({ entry }: PlanInput, name: string, roles: readonly RoleName[]) {
   return {
     role: name,
@@ -173,6 +185,7 @@ function commonEnv({ env, layout, shape, security, tls }: PlanInput, name: strin
     FEITIAN_IDENTITY: identityFile,
     FEITIAN_HTTP_TOKEN_FILE: layout.httpTokenFile,
     FEITIAN_TRUST: trustFile,
+    ...(shape.secure ? { FEITIAN_SECURE: 'on' } : {}),
     ...(tls ? { FEITIAN_TLS_CERTIFICATE: tls.certificateFile, FEITIAN_TLS_KEY: tls.keyFile } : {}),
   };
 }

@@ -52,6 +52,7 @@ import { ensurePasswordFile } from './password-file.ts';
 import {
   anyRoleNeeds,
   endpointPortKey,
+  GATE_UI_PORT_KEY,
   nuwaSpec,
   type PlanInput,
   type PlannedProcess,
@@ -157,6 +158,7 @@ export async function startEverything(context: StartContext): Promise<StartedClu
       ...plan,
       ...(database ? { databaseUrl: await databaseReady } : {}),
       ...(anyRoleNeeds(roles, 'temporal') ? { temporalEnv: (await temporalReady).env, scrape: (await temporalReady).scrape } : {}),
+      ...(roles.includes('gate') ? { temporalUi: (await temporalReady).ui } : {}),
     };
   };
   const startAll = async (name: string): Promise<void> => {
@@ -178,12 +180,11 @@ export async function startEverything(context: StartContext): Promise<StartedClu
   };
   const portsOf = (node: string): number[] => [...ports].filter(([name]) => name.endsWith(`/${node}`)).map(([, port]) => port);
 
-  const { config, ui } = await temporalReady;
   const startArchiver = archiverStarter(context, env, await databaseReady);
   if (startArchiver && readArchiveSettings(layout.dir)) await step('archiver', startArchiver);
   const info = {
     name: shape.name,
-    temporal: { address: config.address, namespace: config.namespace, ...(ui ? { ui } : {}) },
+    temporal: temporalEntry(plan, await temporalReady),
     postgres: { url: await databaseReady },
     nuwa: {
       kuafu: nuwaAddresses(nuwaServers, tls !== undefined),
@@ -194,6 +195,7 @@ export async function startEverything(context: StartContext): Promise<StartedClu
     ...(await monitoringReady),
     admin: { keyFile: layout.adminKey },
     ...(tls ? { tls } : {}),
+    ...(shape.secure ? { secure: true } : {}),
     ...(shape.requireSubmitter ? { requireSubmitter: true } : {}),
     ...(shape.fence ? { fence: true } : {}),
     ...(shape.ecsBridge ? { ecsBridge: true } : {}),
@@ -204,6 +206,14 @@ export async function startEverything(context: StartContext): Promise<StartedClu
     if (writeMark) await copyMarkToTemporal(await databaseReady, writeMark);
   };
   return { info, startNode, portsOf, markTemporal, ...(startArchiver ? { startArchiver } : {}) };
+}
+
+/** Where users reach Temporal: at the gate, if there is one. */
+function temporalEntry({ ports, layout }: PlanInput, { config: { address, namespace }, ui }: StartedTemporal): ClusterInfo['temporal'] {
+  const gatePort = ports.get(endpointPortKey('gate'));
+  if (gatePort === undefined) return { address, namespace, ...(ui ? { ui } : {}) };
+  const gateUi = `https://127.0.0.1:${ports.get(GATE_UI_PORT_KEY)}`;
+  return { address: `localhost:${gatePort}`, namespace, ...(ui ? { ui: gateUi } : {}), ca: layout.caFile };
 }
 
 async function allAtOnce<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
@@ -249,12 +259,13 @@ async function ownNuwaServers({ layout, shape, ports, note }: StartContext): Pro
 
 async function startMonitoringIfEnabled(
   context: StartContext,
-  { ports, env, prometheus }: PlanInput,
+  plan: PlanInput,
   temporalReady: Promise<StartedTemporal>,
 ): Promise<MonitoringUrls> {
+  const { ports, env, prometheus } = plan;
   if (prometheus === undefined) return {};
-  const { config, ui } = await temporalReady;
-  const temporal = { namespace: config.namespace, ...(ui ? { ui } : {}) };
+  const { namespace, ui } = temporalEntry(plan, await temporalReady);
+  const temporal = { namespace, ...(ui ? { ui } : {}) };
   return await startMonitoring(context, { shennong: `127.0.0.1:${ports.get(endpointPortKey('shennong'))}`, prometheus, temporal, env });
 }
 
@@ -349,8 +360,8 @@ async function startTemporal(context: StartContext, env: Environment): Promise<S
   const namespace = pinNamespace(join(layout.dir, 'temporal', 'namespace'), wanted);
   if (wanted && wanted !== namespace) note('temporal', `this cluster keeps its namespace ${namespace}; TEMPORAL_NAMESPACE is ${wanted}`);
   const temporalPorts: TemporalPorts = {
-    grpc: await stablePort(layout.portsFile, shape.ports, 'temporal', 'Temporal'),
-    ui: await stablePort(layout.portsFile, shape.ports, 'temporalUi', "Temporal's Web UI"),
+    grpc: await stablePort(layout.portsFile, shape.ports, shape.secure ? 'temporalServer' : 'temporal', 'Temporal'),
+    ui: await stablePort(layout.portsFile, shape.ports, shape.secure ? 'temporalServerUi' : 'temporalUi', "Temporal's Web UI"),
     http: await stablePort(layout.portsFile, shape.ports, 'temporalHttp', "Temporal's HTTP API"),
     metrics: await stablePort(layout.portsFile, shape.ports, 'temporalMetrics', "Temporal's metrics"),
   };
@@ -370,7 +381,7 @@ async function startTemporal(context: StartContext, env: Environment): Promise<S
       stopTier: STOP_TIERS.engines,
     });
   };
-  await step('temporal', work, () => `${config.address}, Web UI ${ui}`);
+  await step('temporal', work, () => (shape.secure ? 'behind the gate' : `${config.address}, Web UI ${ui}`));
   // A file that does not exist, so that clients do not read a profile from the user's home directory.
   const noProfiles = join(layout.dir, 'temporal', 'profiles.toml');
   const clientEnv = { TEMPORAL_ADDRESS: config.address, TEMPORAL_NAMESPACE: namespace, TEMPORAL_CONFIG_FILE: noProfiles };
@@ -447,12 +458,16 @@ async function rolePorts(
     ports.add(port);
     byName.set(processName(name, node?.id), port);
   }
+  const choose = async (key: string, server: string, displayName: string): Promise<void> => {
+    const port = await stablePort(layout.portsFile, shape.ports, server, displayName);
+    ports.add(port);
+    byName.set(key, port);
+  };
   for (const role of rolesIn(plannedProcesses)) {
     const { endpoint } = roleOf(role);
-    if (!endpoint) continue;
-    const port = await stablePort(layout.portsFile, shape.ports, role, endpoint.name);
-    ports.add(port);
-    byName.set(endpointPortKey(role), port);
+    // The gate takes the ports that users know as Temporal's.
+    if (endpoint) await choose(endpointPortKey(role), role === 'gate' ? 'temporal' : role, endpoint.name);
+    if (role === 'gate') await choose(GATE_UI_PORT_KEY, 'temporalUi', "Temporal's Web UI");
   }
   return byName;
 }

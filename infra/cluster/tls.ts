@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { authorityFiles } from '../../services/zhongkui/client.ts';
 import { ClusterError } from '../errors.ts';
@@ -25,8 +26,15 @@ export function resolveTls(layout: ClusterLayout, wanted: boolean | undefined): 
 }
 
 /** Ensures that this host has a valid certificate. Call it regularly, for cases that the processes' own renewal misses, such as a suspended host. */
-export async function ensureHostCertificate({ dataOf, machine: files }: ClusterLayout, cluster: string): Promise<void> {
+export async function ensureHostCertificate({ dataOf, machine: files, caFile }: ClusterLayout, cluster: string): Promise<void> {
   // Imported lazily, because it is slow to load and most clusters have no TLS.
   const { ensureLocalCertificate } = await import('../security/local-certificate.ts');
-  await ensureLocalCertificate({ directory: dataOf('zhongkui'), cluster, machine: HOST_NAME, addresses: ADDRESSES, files });
+  const { roots } = await ensureLocalCertificate({
+    directory: dataOf('zhongkui'),
+    cluster,
+    machine: HOST_NAME,
+    addresses: ADDRESSES,
+    files,
+  });
+  await writeFile(caFile, roots.join('\n'));
 }

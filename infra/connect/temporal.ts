@@ -3,6 +3,7 @@ import type { Client } from '@temporalio/client';
 import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import { isAdministrator } from '../../workflows/rights/needs.ts';
 import type { ClusterInfo } from '../cluster/cluster-file.ts';
+import { apiKeyOf } from '../gate/api-key.ts';
 import type { Report } from '../temporal/workflow-access.ts';
 import { temporalFromEnvironment } from '../temporal-config.ts';
 import { answerOn } from '../terminal/answer.ts';
@@ -10,7 +11,7 @@ import { withWaitNotice } from '../terminal/wait-notice.ts';
 import { reportCommand } from './audit.ts';
 import { readClusterFile } from './cluster.ts';
 
-/** Runs `use` with a client that is held to the rights of the key in use. Its changes and refusals go to the audit log. */
+/** Runs `use` with a client that is held to the rights of the key in use, by the gate or else by itself. Its changes and refusals go to the audit log. */
 export async function withTemporal<T>(dir: string, use: (client: Client, cluster: ClusterInfo) => Promise<T>): Promise<T> {
   const cluster = await readClusterFile(dir);
   const config = await temporalConfig(dir, cluster);
@@ -19,7 +20,7 @@ export async function withTemporal<T>(dir: string, use: (client: Client, cluster
   const reports: Promise<void>[] = [];
   const report: Report = (each) => reports.push(reportCommand(cluster, each));
   try {
-    return await use(await withRightsOfKey(client, cluster, report), cluster);
+    return await use(cluster.secure ? client : await withRightsOfKey(client, cluster, report), cluster);
   } finally {
     await Promise.all([client.connection.close(), ...reports]);
   }
@@ -35,9 +36,16 @@ async function withRightsOfKey(client: Client, cluster: ClusterInfo, report: Rep
 }
 
 /** Address and namespace come from cluster.json. Keys and certificates are never stored there, so they come from the environment. */
-export async function temporalConfig(dir: string, { temporal: { address, namespace } }: ClusterInfo): Promise<TemporalConfig> {
+export async function temporalConfig(dir: string, cluster: ClusterInfo): Promise<TemporalConfig> {
+  const { address, namespace, ca } = cluster.temporal;
   const fromEnvironment = await temporalFromEnvironment(process.env, join(dir, 'tls'));
-  return fromEnvironment?.address === address ? { ...fromEnvironment, namespace } : { address, namespace };
+  const config: TemporalConfig = fromEnvironment?.address === address ? { ...fromEnvironment, namespace } : { address, namespace };
+  if (!cluster.secure) return config;
+  const tls = ca ? { caFile: ca } : config.tls || true;
+  // A command uses one key for all services, but a key that the user has named wins over the administrator's.
+  const isApiKeyUsed = config.apiKey !== undefined && !process.env.FEITIAN_IDENTITY;
+  const principal = isApiKeyUsed ? undefined : await (await import('./principal.ts')).commandPrincipal(cluster);
+  return principal ? { address, namespace, tls, renewApiKey: () => apiKeyOf(principal.identity, cluster.name) } : { ...config, tls };
 }
 
 /** URL of the workflow list in Temporal's Web UI; `undefined` if the Web UI's address is unknown. */

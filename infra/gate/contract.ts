@@ -10,6 +10,7 @@ export const STATUS = {
   PermissionDenied: 7,
   ResourceExhausted: 8,
   Unimplemented: 12,
+  Internal: 13,
   Unavailable: 14,
   Unauthenticated: 16,
 } as const;

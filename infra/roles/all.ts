@@ -11,6 +11,7 @@ import type { Role } from '../../services/roles/contract.ts';
 import { routerRole } from '../../services/router/role.ts';
 import { shennongRole } from '../../services/shennong/role.ts';
 import { zhongkuiRole } from '../../services/zhongkui/role.ts';
+import { gateRole } from '../gate/role.ts';
 import { tuboRole } from './tubo-role.ts';
 import { workerRole } from './worker-role.ts';
 
@@ -29,6 +30,7 @@ const ALL = [
   { ...ossRole, load: async () => (await import('./oss.ts')).start },
   { ...otsRole, load: async () => (await import('./ots.ts')).start },
   odpsRole,
+  gateRole,
   ecsBridgeRole,
   kuafuProxyRole,
 ] as const satisfies readonly Role[];

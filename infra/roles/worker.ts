@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { type NativeConnection, Worker } from '@temporalio/worker';
 import { createActivities } from '../../activities/index.ts';
+import { findRights } from '../../services/access-keys/client.ts';
 import { openDatabase } from '../../services/base/database.ts';
 import { createLogger } from '../../services/base/log.ts';
 import { connectObjects } from '../../services/datasets/files/object-files.ts';
@@ -29,6 +30,8 @@ import { withClonedDisks } from '../backup/guest-disks.ts';
 import { startReportingBackups } from '../backup/report-backups.ts';
 import { createBackupSources } from '../backup/sources.ts';
 import { launcherProcesses } from '../cluster/launcher-processes.ts';
+import type { KeySources } from '../gate/authors.ts';
+import { checkStamp } from '../gate/check-stamp.ts';
 import { startCleaningEndedJobs } from '../temporal/clean-ended-jobs.ts';
 import { startCleaningFailedJobs } from '../temporal/clean-failed-jobs.ts';
 import { startCleaningKeptOutputs } from '../temporal/clean-kept-outputs.ts';
@@ -85,7 +88,8 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     scratch: config.dataDir,
   });
   if (config.requireSubmitter && !config.guard) throw new Error('--require-submitter needs keys, so it cannot be combined with --insecure');
-  const submitters = config.requireSubmitter ? { guard: config.guard!, cluster } : undefined;
+  // In a secure cluster, the gate proves who submits.
+  const submitters = config.requireSubmitter && !config.isSecure ? { guard: config.guard!, cluster } : undefined;
   const ossWork = clusterConnection.kuafu.service(ossWorkService, `nuwa://${cluster}/${OSS_SERVICE}/`);
   const dayuMaster = clusterConnection.kuafu.service(dayuMasterService, `nuwa://${cluster}/${DAYU_MASTER_SERVICE}/`);
   const shennong = clusterConnection.kuafu.service(shennongService, `nuwa://${cluster}/${SHENNONG_SERVICE}/`);
@@ -123,7 +127,14 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     ...(config.guard ? { pushers: { guard: config.guard, cluster } } : {}),
     ...(submitters && config.identity ? { jobSigner: config.identity } : {}),
   };
-  const worker = await createWorker(connection, temporal.namespace, bundle, createActivities(services));
+  const keys: KeySources = {
+    ...config,
+    async findRights(accessKeyId) {
+      if (!database) throw new Error('this worker cannot check access keys: set FEITIAN_DATABASE_URL');
+      return await findRights(database.db, accessKeyId, config.revocations);
+    },
+  };
+  const worker = await createWorker(connection, temporal.namespace, bundle, createActivities(services), keys);
   const running = runUntilStopped(worker, log);
   const repairs = startWantedRepairs({ panguMaster: nodeServices.panguMaster, client, log });
   const backups = startReportingBackups({ nuwa: clusterConnection.nuwa, client, log });
@@ -161,6 +172,7 @@ function createWorker(
   namespace: string,
   workflowBundle: { code: string },
   activities: object,
+  keys: KeySources,
 ): Promise<Worker> {
   return Worker.create({
     connection,
@@ -168,7 +180,7 @@ function createWorker(
     taskQueue: FEITIAN_QUEUE,
     workflowBundle,
     activities,
-    interceptors: { activity: [traceActivities] },
+    interceptors: { activity: [traceActivities, checkStamp(keys)] },
     // Two of these pollers take new workflows, and the others poll the sticky queue of workflows that already run here, so in a burst the first jobs
     // end before the last ones begin. There must be more executions than pollers, because a waiting poll occupies a slot.
     maxConcurrentWorkflowTaskPolls: 10,

@@ -1,11 +1,12 @@
 /** Opens Temporal clients from a `TemporalConfig`, with its TLS files and API key. */
 import { readFile } from 'node:fs/promises';
-import { Client, Connection } from '@temporalio/client';
+import { Client, Connection, type ConnectionOptions } from '@temporalio/client';
 import { backoffMs } from '../../services/base/backoff.ts';
 import { systemClock } from '../../services/base/clock.ts';
 import { messageOf } from '../../services/base/errors.ts';
 import { systemRandom } from '../../services/base/random.ts';
 import type { TemporalConfig } from '../../services/roles/config-contract.ts';
+import { STATUS } from '../gate/contract.ts';
 
 /** How long to wait for a server that is starting. Once connected, clients and workers (connect-worker.ts) reconnect by themselves. */
 const WAIT_MS = 30_000;
@@ -15,16 +16,37 @@ const CLOUD = /\.(tmprl\.cloud|temporal\.io)(:\d+)?$/;
 /** gRPC would use an HTTP proxy from the environment, but workers never do. So only Temporal Cloud, which is always external, may use one. */
 const channelArgsOf = ({ address }: TemporalConfig): Record<string, number> => (CLOUD.test(address) ? {} : { 'grpc.enable_http_proxy': 0 });
 
+/** By default, gRPC waits up to two minutes before it tries a restarted server again. */
+const RECONNECT = { 'grpc.max_reconnect_backoff_ms': 2_000 };
+
+/** Well within the lifetime of an API key that expires. */
+export const RENEW_API_KEY_MS = 60_000;
+
+async function clientOptions(config: TemporalConfig): Promise<ConnectionOptions> {
+  const options = { ...(await connectionOptions(config)), channelArgs: { ...RECONNECT, ...channelArgsOf(config) } };
+  const { renewApiKey } = config;
+  if (!renewApiKey) return options;
+  let current = { apiKey: options.apiKey!, atMs: Date.now() };
+  const apiKey = (): string => {
+    if (Date.now() - current.atMs > RENEW_API_KEY_MS) current = { apiKey: renewApiKey(), atMs: Date.now() };
+    return current.apiKey;
+  };
+  return { ...options, apiKey };
+}
+
+/** The gate has answered, so waiting would not help. */
+const isKeyRefused = (error: unknown): boolean =>
+  ((error as Error).cause as { code?: number } | undefined)?.code === STATUS.Unauthenticated;
+
 /** A client that connects on first use and does not retry calls. */
 export async function lazyClient(config: TemporalConfig): Promise<Client> {
-  const connection = Connection.lazy({ ...(await connectionOptions(config)), channelArgs: channelArgsOf(config), interceptors: [] });
+  const connection = Connection.lazy({ ...(await clientOptions(config)), interceptors: [] });
   return new Client({ connection, namespace: config.namespace });
 }
 
 export async function connectClient(config: TemporalConfig): Promise<Client> {
-  const channelArgs = channelArgsOf(config);
   const connection = await connectWithRetry(config, async () =>
-    Connection.connect({ ...(await connectionOptions(config)), channelArgs, connectTimeout: '5 seconds' }),
+    Connection.connect({ ...(await clientOptions(config)), connectTimeout: '5 seconds' }),
   );
   return new Client({ connection, namespace: config.namespace });
 }
@@ -35,6 +57,7 @@ export async function connectWithRetry<T>({ address }: TemporalConfig, connect: 
     try {
       return await connect();
     } catch (error) {
+      if (isKeyRefused(error)) throw error;
       if (systemClock.monotonicMs() > untilMs)
         throw new Error(`no Temporal server answers at ${address}: ${messageOf(error)}`, { cause: error });
       await systemClock.sleep(backoffMs(attempt, systemRandom, { firstMs: 100, maxMs: 2_000 }));
@@ -42,7 +65,7 @@ export async function connectWithRetry<T>({ address }: TemporalConfig, connect: 
   }
 }
 
-export async function connectionOptions({ address, apiKey, tls }: TemporalConfig) {
+export async function connectionOptions({ address, renewApiKey, apiKey = renewApiKey?.(), tls }: TemporalConfig) {
   const base = { address, ...(apiKey === undefined ? {} : { apiKey }) };
   if (tls === undefined || typeof tls === 'boolean') return tls === undefined ? base : { ...base, tls };
   const { certFile, keyFile, caFile, serverName } = tls;

@@ -1,4 +1,4 @@
-import { jobPermissions } from '../../activities/fuxi/check-submitter.ts';
+import { missingRight } from '../../activities/fuxi/check-submitter.ts';
 import { describeProblems } from '../../services/base/problems.ts';
 import { parseJob } from '../../services/fuxi/core/document.ts';
 import { withDate } from '../../services/fuxi/core/job-dates.ts';
@@ -9,13 +9,9 @@ import type { Principal } from '../../workflows/rights/needs.ts';
 const nameTables: NameTables = async (...args) => (await import('../../services/odps/stages/name-job-tables.ts')).nameJobTables(...args);
 
 /** Why the principal may not use the files, tables, secrets or bindings of a job. A job without a date is checked for today. */
-export async function jobRefusal({ may, cluster }: Principal, document: unknown): Promise<string | undefined> {
+export async function jobRefusal(principal: Principal, document: unknown): Promise<string | undefined> {
   const parsed = parseJob(withDate(document, Date.now()));
   const linked = parsed.ok ? await linkQueries(parsed.job, nameTables) : parsed;
   if (!linked.ok) return `its document is not valid: ${describeProblems(linked.problems)}`;
-  const refusal = (operation: string, resource: string): string | undefined =>
-    may(operation, resource) ? undefined : `that needs the right ${resource}:${operation}`;
-  return jobPermissions({ refusal }, linked.job, cluster)
-    .map(({ operation, resource }) => refusal(operation, resource))
-    .find(Boolean);
+  return missingRight(principal, linked.job);
 }

@@ -20,7 +20,10 @@ const OVERLAP_POLICIES = { wait: 'BUFFER_ALL', skip: 'SKIP', cancel: 'CANCEL_OTH
 export const jobNameOfSchedule = ({ scheduleId, workflowType }: { scheduleId: string; workflowType: string }): string | undefined =>
   workflowType === JOB_WORKFLOW_TYPE && scheduleId.startsWith(PREFIX) ? scheduleId.slice(PREFIX.length) : undefined;
 
-export const scheduleHandle = (client: Pick<Client, 'schedule'>, name: string): ScheduleHandle => client.schedule.getHandle(PREFIX + name);
+export const scheduleIdOfJob = (name: string): string => PREFIX + name;
+
+export const scheduleHandle = (client: Pick<Client, 'schedule'>, name: string): ScheduleHandle =>
+  client.schedule.getHandle(scheduleIdOfJob(name));
 
 /** The cron expression of a job document, which must be valid and have one. */
 export const cronOf = ({ schedule, timezone = 'UTC' }: JsonObject): Cron => ({
@@ -38,7 +41,7 @@ export function scheduleOptions(document: JsonObject, memo: JsonObject = {}): Sc
   const name = document.name as string;
   const { cron, overlap, catchUp } = scheduleSchema.parse(document.schedule);
   return {
-    scheduleId: PREFIX + name,
+    scheduleId: scheduleIdOfJob(name),
     // Lists clock changes from last year on, so that a backfill in the Web UI has the right times too.
     spec: cron === undefined ? {} : periodCalendars(cronOf(document), new Date().getUTCFullYear() - 1),
     action: {

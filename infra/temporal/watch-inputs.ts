@@ -2,7 +2,7 @@
  * A loop of each worker: starts `fuxiTrigger` for the jobs whose watched inputs have changed. Such a job has a Temporal Schedule without times, so it
  * is listed, paused, removed and restored like any other. Polling here leaves no workflows behind while nothing changes.
  */
-import { ApplicationFailure, type Client } from '@temporalio/client';
+import { ApplicationFailure, type Client, WorkflowClient } from '@temporalio/client';
 import { findChange, type WatchServices, watchedJobs } from '../../activities/fuxi/input-changes.ts';
 import { systemClock } from '../../services/base/clock.ts';
 import { messageOf } from '../../services/base/errors.ts';
@@ -46,6 +46,12 @@ export function startWatchingInputs(watcher: Watcher): Loop {
 const isIdle = (schedule: JobSchedule | undefined): schedule is JobSchedule =>
   schedule !== undefined && !schedule.described.state.paused && schedule.described.info.runningActions.length === 0;
 
+/** The headers have the gate's stamp, without which the job would get the cluster's rights. */
+function withHeadersOf({ described }: JobSchedule, { connection, options: { namespace } }: Client): WorkflowClient {
+  const headers = described.raw.schedule?.action?.startWorkflow?.header?.fields ?? {};
+  return new WorkflowClient({ connection, namespace, interceptors: [{ startWithDetails: (input, next) => next({ ...input, headers }) }] });
+}
+
 async function checkJob({ services, lineage, client }: Watcher, name: string): Promise<void> {
   const schedule = await findSchedule(client, name);
   if (!isIdle(schedule) || !onChangeOf(schedule.document) || !hasEnded(await runStatus(client, triggerId(name)))) return;
@@ -63,7 +69,7 @@ async function checkJob({ services, lineage, client }: Watcher, name: string): P
     if (problem) return await pause(problem);
     // The schedule may have been paused while the inputs were listed.
     if (!isIdle(await findSchedule(client, name))) return;
-    await client.workflow.start(FUXI_TRIGGER, {
+    await withHeadersOf(schedule, client).start(FUXI_TRIGGER, {
       workflowId: triggerId(name),
       workflowIdConflictPolicy: 'USE_EXISTING',
       taskQueue: FEITIAN_QUEUE,

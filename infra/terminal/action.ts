@@ -1,5 +1,6 @@
 /** Output and errors of all commands: results go to stdout, errors to stderr with a hint. Exit code 0 is success, 1 failure, 2 wrong usage. */
 import { FeitianError, messageOf } from '../../services/base/errors.ts';
+import { STATUS } from '../gate/contract.ts';
 import { sanitizeText } from './sanitize.ts';
 
 export class UsageError extends Error {}
@@ -51,12 +52,22 @@ export function withNpxPrefix(text: string): string {
   return process.env.npm_command === 'exec' ? text.replace(/(?<!npx )\bfeitian (?=[a-z])/g, 'npx feitian ') : text;
 }
 
-/** Temporal's client wraps the refusals of guard-client.ts as unexpected errors. */
+/** Temporal's client wraps the refusals of guard-client.ts and of the gate as unexpected errors. */
 export const isWrappedRefusal = (error: unknown): error is Error =>
-  error instanceof Error && error.name === 'ServiceError' && error.cause instanceof FeitianError;
+  error instanceof Error &&
+  error.name === 'ServiceError' &&
+  (error.cause instanceof FeitianError || gateRefusal(error.cause) !== undefined);
+
+function gateRefusal(error: unknown): FeitianError | undefined {
+  const { code, details } = (error ?? {}) as { code?: unknown; details?: string };
+  const name = (['PermissionDenied', 'Unauthenticated'] as const).find((each) => STATUS[each] === code);
+  return name && typeof details === 'string' ? new FeitianError(name, details) : undefined;
+}
 
 export function describeError(error: unknown): string {
   if (isWrappedRefusal(error)) return describeError(error.cause);
+  const refusal = gateRefusal(error);
+  if (refusal) return describeError(refusal);
   const hint = error instanceof FeitianError ? HINTS[error.code] : undefined;
   const message = `${messageOf(error)}${temporalCause(error)}`;
   return hint ? `${message} (${hint})` : message;

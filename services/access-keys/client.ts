@@ -8,10 +8,11 @@ export { parseCredential, parseTimestamp, wrongRegion } from './core/credential.
 export { isPresigned } from './core/presigned-query.ts';
 export { SIGNATURE_S_MAX } from './core/signature.ts';
 export { SignatureError } from './core/signature-error.ts';
-export { createFindKey, type FindKey, type KeyHolder } from './find-key.ts';
+export { countRevokedKeys, createFindKey, type FindKey, type FindRights, findRights, type KeyHolder, keyOfOwner } from './find-key.ts';
 export { KeyWatch } from './key-watch.ts';
 export type { KeysContext } from './ops/context.ts';
 export { checkKey, createKey, keys, narrowKey, revokeKey } from './ops/keys.ts';
 export { isAllowed } from './permission.ts';
+export { isAccessKeyId } from './secret.ts';
 export { keepStoringRevocations } from './store-revocations.ts';
 export { temporaryKey } from './temporary-key.ts';

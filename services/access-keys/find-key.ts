@@ -1,4 +1,4 @@
-import { and, eq, isNull } from 'drizzle-orm';
+import { and, eq, isNotNull, isNull } from 'drizzle-orm';
 import { type Clock, systemClock } from '../base/clock.ts';
 import type { Queryable } from '../base/database.ts';
 import type { Capability } from '../zhongkui/contract.ts';
@@ -12,9 +12,12 @@ export interface KeyHolder {
   readonly accessKeyId: string;
   readonly name: string;
   readonly capabilities: readonly Capability[];
+  /** The identity that made the key, or for which it was made. */
+  readonly owner?: string | undefined;
 }
 type Found = (KeyHolder & { readonly secret: string }) | undefined;
 export type FindKey = (accessKeyId: string) => Promise<Found>;
+export type FindRights = (accessKeyId: string) => Promise<KeyHolder | undefined>;
 
 /** TTL of the key cache: new requests notice a revocation within this time. With the interval of key-watch.ts, it stays below the promised 5 s. */
 export const KEY_CACHE_TTL_MS = 3_000;
@@ -39,7 +42,7 @@ export function createFindKey(
     const cached = cache.get(accessKeyId);
     if (cached && nowMs < cached.untilMs) return cached.found;
     if (cache.size >= CACHE_ENTRIES_MAX) cache.clear();
-    const found = readKey(db, accessKeyId, clusterKey, revocations);
+    const found = findRights(db, accessKeyId, revocations).then((key) => key && { ...key, secret: secretOf(accessKeyId, clusterKey) });
     cache.set(accessKeyId, { found, untilMs: nowMs + KEY_CACHE_TTL_MS });
     found.catch(() => cache.delete(accessKeyId));
     return found;
@@ -51,13 +54,28 @@ export function createFindKey(
   };
 }
 
-async function readKey(db: Queryable, accessKeyId: string, clusterKey: Buffer, revocations: RevocationList | undefined): Promise<Found> {
-  const { id, name, capabilities, revokedAt, revocableBy } = accessKeys;
+/** Looks up a key that is not revoked, without a cache. */
+export async function findRights(
+  db: Queryable,
+  accessKeyId: string,
+  revocations: RevocationList | undefined,
+): Promise<KeyHolder | undefined> {
+  const { id, name, capabilities, owner, revokedAt, revocableBy } = accessKeys;
   const [row] = await db
-    .select({ name, capabilities, revocableBy })
+    .select({ name, capabilities, owner, revocableBy })
     .from(accessKeys)
     .where(and(eq(id, accessKeyId), isNull(revokedAt)));
   // The role `oss` copies revocations into the table, but it may be down.
   if (!row || revocations?.check(row.revocableBy ?? []).isRevoked) return undefined;
-  return { accessKeyId, name: row.name, capabilities: row.capabilities, secret: secretOf(accessKeyId, clusterKey) };
+  return { accessKeyId, name: row.name, capabilities: row.capabilities, owner: row.owner ?? undefined };
 }
+
+/** The access key that was made for a user together with their own key. Those that they made themselves are younger. */
+export async function keyOfOwner(db: Queryable, user: string): Promise<string | undefined> {
+  const { id, name, owner, revokedAt, createdAt } = accessKeys;
+  const isTheirs = and(eq(owner, `user/${user}`), eq(name, user), isNull(revokedAt));
+  const [row] = await db.select({ id }).from(accessKeys).where(isTheirs).orderBy(createdAt).limit(1);
+  return row?.id;
+}
+
+export const countRevokedKeys = async (db: Queryable): Promise<number> => await db.$count(accessKeys, isNotNull(accessKeys.revokedAt));

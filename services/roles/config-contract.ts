@@ -70,6 +70,8 @@ export interface RoleConfig {
   onPortTaken?: () => void;
   /** File with the token that HTTP clients must send, for `/metrics` and Shennong's `/sd`, `/alerts` and `/events`. @default none is required */
   httpTokenFile?: string;
+  /** Whether the cluster keeps teams apart that do not trust each other (docs/security.md). @default false */
+  isSecure?: boolean;
   /** Whether jobs must be signed by their submitter, and may only use files that the submitter may access. @default false */
   requireSubmitter?: boolean;
   /** Directories that all nodes see, and whose files jobs may use. Only for the worker and Tubo. @default none */
@@ -88,6 +90,8 @@ export interface TemporalConfig {
   address: string;
   namespace: string;
   apiKey?: string;
+  /** Makes a new API key, for one that expires. Connections call it regularly. */
+  renewApiKey?: () => string;
   /** `true`, or paths of PEM files. */
   tls?: boolean | { certFile?: string; keyFile?: string; caFile?: string; serverName?: string };
 }

@@ -8,6 +8,7 @@ import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { commandIdentity } from '../../infra/connect/identity.ts';
 import { askNuwaServers, groupViewOf } from '../../infra/connect/nuwa-group.ts';
 import { asAddress, withDirectRpc } from '../../infra/connect/nuwa-servers.ts';
+import { temporalConfig } from '../../infra/connect/temporal.ts';
 import { connectClient } from '../../infra/temporal/connect.ts';
 import { newId } from '../../services/base/ids.ts';
 import { DAYU_MASTER_SERVICE, dayuMasterService } from '../../services/dayu/contract.ts';
@@ -42,7 +43,7 @@ export async function openCluster(options: Partial<Parameters<typeof startCluste
   const env = process.env.NODE_OPTIONS === '--perf-basic-prof' ? { NODE_OPTIONS: process.env.NODE_OPTIONS } : {};
   const cluster = await startCluster({ nuwaServers: 1, together: true, env, ...options, dir, attached: true });
   const { info } = cluster;
-  const temporal = await connectClient(info.temporal);
+  const temporal = await connectClient(info.secure ? await temporalConfig(dir, info) : info.temporal);
   const member = await joinAsAdmin(info, 'test');
   const pangu = createPangu({ cluster: info.name, kuafu: member.kuafu, nuwa: member.nuwa });
   return {

@@ -1,8 +1,10 @@
 /** Decides whether a principal may act on a workflow. It is pure and never throws, whatever the workflow's type and arguments are. */
 import { tryOr } from '../../services/base/errors.ts';
+import type { Operation } from '../../services/zhongkui/contract.ts';
 import { DECLARATIONS } from './declarations.ts';
-import { anyOf, type Declaration, type Input, inputOf, isAdministrator, type Messages, type Principal, type Rule } from './needs.ts';
+import { type Input, inputOf, isAdministrator, type Messages, type Principal, type Rule } from './needs.ts';
 import { administrator } from './rules.ts';
+import { onTaskQueue } from './task-queues.ts';
 
 /** A workflow as a request starts it, as the first event of its history describes it, or as a schedule would start it. */
 export interface Workflow {
@@ -11,7 +13,8 @@ export interface Workflow {
   args: readonly unknown[];
 }
 
-export type Action = { kind: 'start' | 'see' | 'control' } | { kind: keyof Messages; name: string };
+/** `serve`: to be its worker. */
+export type Action = { kind: 'start' | 'see' | 'control' | 'serve' } | { kind: keyof Messages; name: string };
 
 export const ADMINISTRATOR_ONLY = "that needs the administrator's key";
 
@@ -27,7 +30,8 @@ export function refusalOf(principal: Principal, action: Action, workflow: Workfl
     );
     if (!unmet) return undefined;
     const [right] = unmet;
-    return right ? `that needs the right ${right.resource(cluster)}:${right.operation}` : ADMINISTRATOR_ONLY;
+    if (right) return `that needs the right ${right.resource(cluster)}:${right.operation}`;
+    return isDeclared(workflow.type) ? ADMINISTRATOR_ONLY : `${ADMINISTRATOR_ONLY}; the task queues of a team are named TEAM/NAME`;
   } catch {
     return `its input is not valid, so ${ADMINISTRATOR_ONLY}`;
   }
@@ -41,29 +45,35 @@ export function resourcesOf(principal: Principal, action: Action, workflow: Work
 }
 
 /** The job documents of a workflow that `refusalOf` lets a principal start. The tables that they use are known only after their SQL is linked. */
-export const jobsIn = (workflow: Workflow): Input[] => declarationOf(workflow).jobs?.(firstArgument(workflow)) ?? [];
+export const jobsIn = (workflow: Workflow): Input[] =>
+  (isDeclared(workflow.type) && DECLARATIONS[workflow.type].jobs?.(firstArgument(workflow))) || [];
 
-const isDeclared = (type: string): type is keyof typeof DECLARATIONS => Object.hasOwn(DECLARATIONS, type);
+export const isDeclared = (type: string): type is keyof typeof DECLARATIONS => Object.hasOwn(DECLARATIONS, type);
 
 const firstArgument = ({ type, args }: Workflow): Input => (args.length > 0 && isDeclared(type) ? inputOf(args[0]) : {});
 
+/** Whether one of Feitian's workflow types takes a signal of this name. */
+export const isClusterSignal = (name: string): boolean =>
+  Object.values(DECLARATIONS).some(({ messages }) => messages.signal?.includes(name));
+
+/** Temporal's SDK answers these for every workflow, and its Web UI asks them. */
+const BUILT_IN_QUERIES = ['__temporal_workflow_metadata', '__stack_trace'];
+
 function ruleOf(action: Action, workflow: Workflow): Rule | 'internal' {
-  const { start, see, control, messages } = declarationOf(workflow);
+  if (!isDeclared(workflow.type)) return () => [onTaskQueue(QUEUE_OPERATIONS[action.kind] ?? ['run'], workflow.taskQueue)];
+  const { start, see, control, messages } = DECLARATIONS[workflow.type];
+  if (action.kind === 'query' && BUILT_IN_QUERIES.includes(action.name)) return see;
   if ('name' in action && !messages[action.kind]?.includes(action.name)) return administrator;
   if (action.kind === 'start') return start !== 'internal' && carriesState(workflow) ? administrator : start;
-  return { see, query: see, control, update: control, signal: 'internal' as const }[action.kind];
+  return { see, query: see, control, update: control, signal: 'internal' as const, serve: administrator }[action.kind];
 }
 
 /** A workflow trusts the state that its previous run passes on (continue-as-new), so a user must not supply any. */
 const carriesState = ({ args }: Workflow): boolean => args.length > 1 || (args[0] as Input | null | undefined)?.carried !== undefined;
 
-/** A type that is not Feitian's belongs to the service that is named like its task queue, as that of a deployed pipeline is. */
-function declarationOf({ type, taskQueue }: Workflow): Declaration {
-  if (isDeclared(type)) return DECLARATIONS[type];
-  return {
-    start: administrator,
-    see: () => [anyOf(['read', 'run'], 'dayu', taskQueue)],
-    control: () => [anyOf(['run'], 'dayu', taskQueue)],
-    messages: {},
-  };
-}
+/** A type that is not Feitian's belongs to the owner of its task queue. `peer` is the right of a deployed pipeline's host. */
+const QUEUE_OPERATIONS: Partial<Record<Action['kind'], Operation[]>> = {
+  see: ['read', 'run', 'peer'],
+  query: ['read', 'run'],
+  serve: ['run', 'peer'],
+};

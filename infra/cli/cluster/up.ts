@@ -38,6 +38,7 @@ interface Flags extends VerbOptions, SystemdFlags, Record<`${string}Port`, numbe
   prometheusPort?: number;
   grafanaPort?: number;
   monitoring: boolean;
+  secure?: true;
   tls?: true;
   requireSubmitter?: true;
   fence?: true;
@@ -95,6 +96,7 @@ export function register(program: Command): void {
     .option('--prometheus-port <port>', 'port of Prometheus (default: a free one)', positiveNumber)
     .option('--grafana-port <port>', 'port of Grafana (default: a free one)', positiveNumber)
     .option('--no-monitoring', 'do not start Prometheus, Alertmanager and Grafana (default: start those that are on PATH)')
+    .option('--secure', 'keep teams apart: a gate before Temporal, TLS and the sandbox; cannot be turned off later')
     .option('--tls', 'use TLS between the processes; cannot be changed later')
     .option(
       '--require-submitter',
@@ -185,6 +187,7 @@ async function up(flags: Flags): Promise<void> {
       ...Object.fromEntries(SHOWN_ENDPOINTS.map(({ name }) => [name, flags[`${name}Port`]])),
     },
     monitoring: flags.monitoring,
+    secure: flags.secure,
     tls: flags.tls,
     requireSubmitter: flags.requireSubmitter,
     fence: flags.fence,

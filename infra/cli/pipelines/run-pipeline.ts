@@ -2,9 +2,11 @@
 import type { Client, WorkflowHandle, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { withDate } from '../../../services/fuxi/core/job-dates.ts';
 import { LOCAL_QUEUE_PREFIX } from '../../../services/fuxi/core/pipelines.ts';
+import { DEFAULT_GROUP } from '../../../services/fuxi/groups-contract.ts';
 import type { TemporalConfig } from '../../../services/roles/config-contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { readClusterFile } from '../../connect/cluster.ts';
+import { commandPrincipal } from '../../connect/principal.ts';
 import { temporalConfig, withTemporal } from '../../connect/temporal.ts';
 import { describeFailure } from '../../temporal/failure.ts';
 import { lastProgress } from '../../temporal/follow-workflow.ts';
@@ -33,11 +35,13 @@ export type RunOptions = StartOptions & ValueOptions & { fresh?: boolean };
 
 export async function runHere(entry: string, options: RunOptions): Promise<void> {
   const { dir, json } = options;
-  const { name, code, programs, source, documentFor } = await readPipeline(entry, await readClusterFile(dir));
-  const taskQueue = LOCAL_QUEUE_PREFIX + shortId(name);
+  const cluster = await readClusterFile(dir);
+  const { name, code, programs, source, documentFor } = await readPipeline(entry, cluster);
+  const quotaGroup = documentFor(name).quotaGroup ?? (await commandPrincipal(cluster))?.team ?? DEFAULT_GROUP;
+  const taskQueue = `${quotaGroup}/${LOCAL_QUEUE_PREFIX}${shortId(name)}`;
   const document = documentOfRun(documentFor(taskQueue), options);
   await uploadPrograms(programs, dir);
-  const status = await withTemporal(dir, async (client, cluster) =>
+  const status = await withTemporal(dir, async (client) =>
     withWorker(await temporalConfig(dir, cluster), code, taskQueue, async () => {
       const handle = await startRun(client, cluster, { document, source });
       if (!json) printStarted(startedWorkflowOf(cluster, handle), options);

@@ -8,7 +8,7 @@ export const STEPS_SIGNAL = 'stepsDone';
 /** The Pangu directory for the table of each step, at `<quota group>/<workflow id>/<step>`. */
 export const STEP_TABLES_DIRECTORY = '/.pipelines';
 
-/** The task queues of `feitian pipeline run` begin with this. Each has a worker only while its command runs. */
+/** The task queues of `feitian pipeline run` begin with this, after their quota group. Each has a worker only while its command runs. */
 export const LOCAL_QUEUE_PREFIX = 'pipeline-run:';
 
 /** What a pipeline's workflow reports when one of its jobs has succeeded. */
@@ -44,6 +44,6 @@ export function describeSteps({ jobId, ran, skipped }: StepsReport): string {
 /** Why `job retry` and `job run-again` can't start this document, if it belongs to a pipeline. */
 export function whyNotRerun(id: string, { partOf, pipeline }: JsonObject): string | undefined {
   if (partOf !== undefined) return `${id} is a part of the pipeline ${partOf}; run the pipeline again, which skips the unchanged steps`;
-  const isLocal = (pipeline as { taskQueue: string } | undefined)?.taskQueue.startsWith(LOCAL_QUEUE_PREFIX);
+  const isLocal = (pipeline as { taskQueue: string } | undefined)?.taskQueue.includes(LOCAL_QUEUE_PREFIX);
   return isLocal ? `the worker of ${id} has ended with its command; use: feitian pipeline run FILE` : undefined;
 }

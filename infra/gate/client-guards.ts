@@ -1,0 +1,141 @@
+/** The methods for clients that others than the administrator may call. They add to the guards that `feitian` applies where there is no gate. */
+import type { temporal } from '@temporalio/proto';
+import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
+import { isClusterSignal } from '../../workflows/rights/decide.ts';
+import { isAdministrator } from '../../workflows/rights/needs.ts';
+import { workflowOf } from '../temporal/find-runs.ts';
+import { createGuards, type Guards } from '../temporal/guards.ts';
+import { CONTROL, ignoreNotFound, SEE } from '../temporal/workflow-access.ts';
+import type { GateCall } from './call.ts';
+import { scheduleGuards } from './schedule-guards.ts';
+import { scopeQuery } from './scope-query.ts';
+import { authorOfStart, stampOrRefuse } from './starts.ts';
+
+type StartRequest = temporal.api.workflowservice.v1.IStartWorkflowExecutionRequest;
+type Namespace = temporal.api.workflowservice.v1.IDescribeNamespaceResponse;
+
+/** Features that SDKs and the Web UI use if the namespace has them, but that the gate has no rules for. */
+const FEATURES_OFF = {
+  eagerWorkflowStart: false,
+  workerHeartbeats: false,
+  workerCommands: false,
+  standaloneActivities: false,
+  standaloneNexusOperation: false,
+  workflowTaskCompletionPagination: false,
+};
+
+const open = <Response>(_: unknown, send: () => Promise<Response>): Promise<Response> => send();
+
+export function clientGuards(call: GateCall): Guards {
+  const { caller, access, runs, namespace } = call;
+  const shared = createGuards(access);
+
+  /** A callback would make Temporal send a request to any address. */
+  function refuseCallbacks(request: Pick<StartRequest, 'completionCallbacks'> | null | undefined): void {
+    if (request?.completionCallbacks?.length) access.assertAdministrator('add a callback');
+  }
+
+  async function admitStart(request: StartRequest): Promise<void> {
+    refuseCallbacks(request);
+    // The task would come with the answer, and so past the guards for workers.
+    request.requestEagerExecution = false;
+    const author = await authorOfStart(call, request);
+    stampOrRefuse(call, author, request);
+    await call.accessOf(author).assertMayUseId(request);
+    await call.accessOf(author).assertMayStart('start', request.workflowId!, request);
+  }
+
+  /** A message that comes with a start goes to the new workflow, or to the one that has its id. */
+  async function admitMessage(kind: 'signal' | 'update', name: string, start: StartRequest): Promise<void> {
+    access.assertOn(`${kind} ${start.workflowId}`, { kind, name }, workflowOf(start));
+    await access.assertOnRun(kind, { kind, name }, { workflowId: start.workflowId }).catch(ignoreNotFound);
+  }
+
+  const scoped = <Response>(request: { query?: string | null }, send: () => Promise<Response>): Promise<Response> => {
+    request.query = scopeQuery(caller, request.query ?? '');
+    return send();
+  };
+  /** The Web UI asks for these on its pages. */
+  const emptyForUsers = async <Response>(_: unknown, send: () => Promise<Response>): Promise<Partial<Response>> =>
+    isAdministrator(caller) ? send() : {};
+
+  return {
+    ...shared,
+    ...scheduleGuards(call, shared),
+    check: open,
+    getSystemInfo: open,
+    getClusterInfo: open,
+    getSearchAttributes: open,
+    listSearchAttributes: open,
+    describeNamespace: (request, send) => {
+      Object.assign(request, { namespace, id: '' });
+      return send().then(withoutFeatures);
+    },
+    async listNamespaces(_, send) {
+      const { namespaces, nextPageToken } = await send();
+      return {
+        namespaces: namespaces.filter(({ namespaceInfo }) => namespaceInfo?.name === namespace).map(withoutFeatures),
+        nextPageToken,
+      };
+    },
+    listWorkflowExecutions: scoped,
+    countWorkflowExecutions: scoped,
+    listWorkers: emptyForUsers,
+    countWorkers: emptyForUsers,
+    async describeTaskQueue({ taskQueue }, send) {
+      if (taskQueue?.name !== FEITIAN_QUEUE) await access.assertOnQueue('see', SEE, taskQueue?.name ?? '');
+      return await send();
+    },
+
+    async startWorkflowExecution(request, send) {
+      await admitStart(request);
+      const response = await send();
+      if (response.started) runs.remember({ workflowId: request.workflowId, runId: response.runId }, request);
+      return response;
+    },
+    async signalWithStartWorkflowExecution(request, send) {
+      await admitMessage('signal', request.signalName!, request);
+      if (isClusterSignal(request.signalName!))
+        access.refuse(`signal ${request.workflowId}`, "Feitian's workflows use this signal name; choose another");
+      return await admitStart(request).then(send);
+    },
+    async executeMultiOperation({ operations }, send) {
+      const [start, update] = [operations?.[0]?.startWorkflow, operations?.[1]?.updateWorkflow];
+      if (!start || !update || operations!.length > 2 || update.workflowExecution?.workflowId !== start.workflowId)
+        return access.refuse('combine these operations', 'the gate knows only Update-with-Start');
+      operations!.splice(
+        0,
+        2,
+        { startWorkflow: Object.assign(start, { namespace }) },
+        { updateWorkflow: Object.assign(update, { namespace }) },
+      );
+      refuseCallbacks(update.request);
+      await admitMessage('update', update.request?.input?.name ?? '', start);
+      return await admitStart(start).then(send);
+    },
+    updateWorkflowExecution(request, send) {
+      refuseCallbacks(request.request);
+      return shared.updateWorkflowExecution(request, send);
+    },
+    async signalWorkflowExecution(request, send) {
+      // Between the check and the call, the id could pass from a team's own workflow to one of Feitian's, which trusts its signals.
+      if (isClusterSignal(request.signalName!)) request.workflowExecution = await runs.pin(request.workflowExecution);
+      return await shared.signalWorkflowExecution(request, send);
+    },
+    getWorkflowExecutionHistoryReverse: ({ execution }, send) => access.assertOnRun('see', SEE, execution).then(send),
+    pauseWorkflowExecution: ({ workflowId, runId }, send) => access.assertOnRun('pause', CONTROL, { workflowId, runId }).then(send),
+    async resetWorkflowExecution({ workflowExecution, postResetOperations }, send) {
+      if (postResetOperations?.length) access.assertAdministrator('add operations to a reset');
+      // A reset ends the current run with this id, and does the work of the named one again.
+      await access.assertOnRun('reset', CONTROL, { workflowId: workflowExecution?.workflowId });
+      if (!isAdministrator(caller))
+        access.assertOn(`reset ${workflowExecution?.workflowId}`, { kind: 'start' }, await runs.find(workflowExecution));
+      return await send();
+    },
+  };
+}
+
+function withoutFeatures<Described extends Namespace>(described: Described): Described {
+  Object.assign(described.namespaceInfo?.capabilities ?? {}, FEATURES_OFF);
+  return described;
+}

@@ -1,0 +1,59 @@
+import { createHmac } from 'node:crypto';
+import { countRevokedKeys, createFindKey, ensureClusterKey, findRights, keyOfOwner } from '../../services/access-keys/client.ts';
+import { systemClock } from '../../services/base/clock.ts';
+import { createLogger } from '../../services/base/log.ts';
+import { type Endpoint, serveEndpoint } from '../../services/base/serve-endpoint.ts';
+import { runRole } from '../../services/roles/client.ts';
+import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
+import { lazyClient } from '../temporal/connect.ts';
+import type { KeySources } from './authors.ts';
+import { startEndingRevokedWork } from './end-revoked-work.ts';
+import { createGate } from './gate.ts';
+import type { GateSettings } from './role.ts';
+import { isGrpc, serveGrpc } from './serve-grpc.ts';
+
+/** The Web UI puts a workflow's whole details into a URL. */
+const HEADER_BYTES_MAX = 256 * 1024;
+
+/** Starts the role `gate`. It has no state of its own, so any number can run, and a client can change between them at any time. */
+export async function start(config: RoleConfig): Promise<RunningRole & { gate: string }> {
+  const { cluster, guard, revocations, audit, endpoint, onPortTaken } = config;
+  if (!guard) throw new Error('the gate needs keys, so it cannot be combined with --insecure');
+  const tls = endpoint?.tls;
+  if (!tls) throw new Error('the gate needs --gate-certificate and --gate-key, because its clients send their secrets');
+  const settings = config.settings as GateSettings;
+  const log = createLogger({ role: 'gate' });
+  return await runRole(config, { service: 'gate', log }, async ({ nuwa, openDatabase, addCleanup }) => {
+    const db = await openDatabase({ connectionsMax: 2 });
+    const clusterKey = await ensureClusterKey(nuwa);
+    const upstream = await lazyClient(config.temporal!);
+    addCleanup(() => upstream.connection.close());
+    const keys: KeySources = { cluster, revocations, findRights: (id) => findRights(db, id, revocations) };
+    const stopping = new AbortController();
+    const gate = createGate({
+      ...keys,
+      guard,
+      audit,
+      upstream,
+      stopping: stopping.signal,
+      findKey: createFindKey(db, clusterKey, systemClock, revocations),
+      keyOfUser: (name) => keyOfOwner(db, name),
+      secret: createHmac('sha256', clusterKey).update('the gate').digest(),
+    });
+    const endpoints: Endpoint[] = [];
+    addCleanup(() => Promise.all([...endpoints.map((each) => each.stop()), stopping.abort()]));
+    for (const listen of [endpoint.listen, settings.uiListen].filter((each) => each !== undefined))
+      endpoints.push(
+        await serveEndpoint({ listen, tls, http2: true, headerBytesMax: HEADER_BYTES_MAX, onPortTaken }, (server) =>
+          server.on('request', (request, response) =>
+            isGrpc(request) ? serveGrpc(gate, request, response) : response.writeHead(404).end(),
+          ),
+        ),
+      );
+    const ending = startEndingRevokedWork({ keys, client: upstream, countRevokedKeys: () => countRevokedKeys(db), log });
+    addCleanup(() => ending.stop());
+    const { address } = endpoints[0]!;
+    log.info({ address }, 'gate.listening');
+    return { implementations: [], begin: () => ({ gate: address }) };
+  });
+}

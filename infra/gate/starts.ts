@@ -1,0 +1,34 @@
+/** Admits the start of a workflow, by a client, a schedule or a worker. */
+import { tryOr } from '../../services/base/errors.ts';
+import { parseJob } from '../../services/fuxi/core/document.ts';
+import { jobChallenge } from '../../services/fuxi/sign-job.ts';
+import type { Input } from '../../workflows/rights/needs.ts';
+import { type Start, workflowOf } from '../temporal/find-runs.ts';
+import { JOB_WORKFLOW_TYPE } from '../temporal/job-schedules.ts';
+import type { GateCall } from './call.ts';
+import { type Author, STATUS } from './contract.ts';
+import { stampStart } from './stamp-start.ts';
+
+/** @param earlierAuthor whose work the author takes over, as by changing a schedule */
+export function stampOrRefuse({ caller, access }: GateCall, author: Author, start: Start, earlierAuthor?: string): void {
+  const refusal = start ? stampStart(author, start, [caller.actor.user, earlierAuthor]) : 'it names no workflow';
+  if (refusal !== undefined) access.refuse(`start ${start?.workflowType?.name} ${start?.workflowId}`, refusal);
+}
+
+/** A signed job is its signer's, whoever starts it. */
+export async function authorOfStart({ caller, callers, access }: GateCall, start: NonNullable<Start>): Promise<Author> {
+  const {
+    type,
+    args: [document],
+  } = workflowOf(start);
+  if (type !== JOB_WORKFLOW_TYPE || !(document as Input | undefined)?.submitter) return caller;
+  const parsed = tryOr(() => parseJob(document), undefined);
+  if (!parsed?.ok) return caller;
+  const { token, proof, expires } = parsed.job.submitter!;
+  if (Date.now() >= expires * 1000) access.refuse(`start ${type} ${start.workflowId}`, 'its signature has expired');
+  const challenge = jobChallenge(caller.cluster, parsed.job, start.workflowId!, expires);
+  return await callers.ofSignature({ token, proof: Buffer.from(proof, 'base64url') }, challenge, caller.actor).catch((error) => {
+    if (error.code !== STATUS.Unauthenticated) throw error;
+    return access.refuse(`start ${type} ${start.workflowId}`, `its signature is not valid for this job and id: ${error.message}`);
+  });
+}
