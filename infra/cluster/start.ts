@@ -213,7 +213,7 @@ function temporalEntry({ ports, layout }: PlanInput, { config: { address, namesp
   const gatePort = ports.get(endpointPortKey('gate'));
   if (gatePort === undefined) return { address, namespace, ...(ui ? { ui } : {}) };
   const gateUi = `https://127.0.0.1:${ports.get(GATE_UI_PORT_KEY)}`;
-  return { address: `localhost:${gatePort}`, namespace, ...(ui ? { ui: gateUi } : {}), ca: layout.caFile };
+  return { address: `127.0.0.1:${gatePort}`, namespace, ...(ui ? { ui: gateUi } : {}), ca: layout.caFile };
 }
 
 async function allAtOnce<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {

@@ -1,14 +1,24 @@
 import { z } from 'zod';
 import { type Role, type SettingsOf, setting } from '../../services/roles/contract.ts';
+import { WEB_SETTINGS } from './web/settings.ts';
 
 const settings = {
   uiListen: setting(
     '--gate-ui <host:port>',
     'FEITIAN_GATE_UI',
     'for the gate: address to listen on for browsers',
-    z.string().regex(/^.+:\d+$/, 'must be host:port').optional(),
+    z
+      .string()
+      .regex(/^.+:\d+$/, 'must be host:port')
+      .optional(),
   ),
-  temporalUi: setting('--temporal-ui <url>', 'FEITIAN_TEMPORAL_UI', "for the gate: Temporal's own Web UI, whose pages it serves", z.url().optional()),
+  temporalUi: setting(
+    '--temporal-ui <url>',
+    'FEITIAN_TEMPORAL_UI',
+    "for the gate: Temporal's own Web UI, whose pages it serves",
+    z.url().optional(),
+  ),
+  ...WEB_SETTINGS,
 } as const;
 export type GateSettings = SettingsOf<typeof settings>;
 

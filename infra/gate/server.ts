@@ -11,6 +11,7 @@ import { startEndingRevokedWork } from './end-revoked-work.ts';
 import { createGate } from './gate.ts';
 import type { GateSettings } from './role.ts';
 import { isGrpc, serveGrpc } from './serve-grpc.ts';
+import { createWebHandler } from './web/handler.ts';
 
 /** The Web UI puts a workflow's whole details into a URL. */
 const HEADER_BYTES_MAX = 256 * 1024;
@@ -40,14 +41,13 @@ export async function start(config: RoleConfig): Promise<RunningRole & { gate: s
       keyOfUser: (name) => keyOfOwner(db, name),
       secret: createHmac('sha256', clusterKey).update('the gate').digest(),
     });
+    const serveWeb = createWebHandler(gate, { ui: settings.temporalUi, cluster, settings, audit, log });
     const endpoints: Endpoint[] = [];
     addCleanup(() => Promise.all([...endpoints.map((each) => each.stop()), stopping.abort()]));
     for (const listen of [endpoint.listen, settings.uiListen].filter((each) => each !== undefined))
       endpoints.push(
         await serveEndpoint({ listen, tls, http2: true, headerBytesMax: HEADER_BYTES_MAX, onPortTaken }, (server) =>
-          server.on('request', (request, response) =>
-            isGrpc(request) ? serveGrpc(gate, request, response) : response.writeHead(404).end(),
-          ),
+          server.on('request', (request, response) => (isGrpc(request) ? serveGrpc(gate, request, response) : serveWeb(request, response))),
         ),
       );
     const ending = startEndingRevokedWork({ keys, client: upstream, countRevokedKeys: () => countRevokedKeys(db), log });

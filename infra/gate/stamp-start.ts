@@ -67,8 +67,8 @@ function signAs(
 ): string | undefined {
   const user = userOfIdentity(name);
   const accepted: unknown[] = [undefined, user, ...aliases.map((alias) => alias && userOfIdentity(alias))];
-  const input = isDeclared(type) ? tryOr(() => inputOf(args[0]), {}) : {};
-  const rollout = tryOr(() => inputOf(input.rollout), {});
+  const input: Input = isDeclared(type) ? tryOr(() => inputOf(args[0]), {}) : {};
+  const rollout: Input = tryOr(() => inputOf(input.rollout), {});
   for (const document of [input, rollout, ...jobs]) {
     if (!accepted.includes(document.user))
       return `its document names the user ${JSON.stringify(document.user)}; remove "user", or set it to ${user}`;

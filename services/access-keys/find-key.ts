@@ -1,4 +1,4 @@
-import { and, eq, isNotNull, isNull } from 'drizzle-orm';
+import { and, count, eq, isNotNull, isNull } from 'drizzle-orm';
 import { type Clock, systemClock } from '../base/clock.ts';
 import type { Queryable } from '../base/database.ts';
 import type { Capability } from '../zhongkui/contract.ts';
@@ -78,4 +78,7 @@ export async function keyOfOwner(db: Queryable, user: string): Promise<string | 
   return row?.id;
 }
 
-export const countRevokedKeys = async (db: Queryable): Promise<number> => await db.$count(accessKeys, isNotNull(accessKeys.revokedAt));
+export async function countRevokedKeys(db: Queryable): Promise<number> {
+  const [row] = await db.select({ count: count() }).from(accessKeys).where(isNotNull(accessKeys.revokedAt));
+  return row!.count;
+}
