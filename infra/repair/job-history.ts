@@ -7,7 +7,7 @@ import { type JsonObject, mentionsDate } from '../../services/fuxi/core/job-date
 import { identityOf } from '../../services/fuxi/core/run-identity.ts';
 import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
 import type { Shennong } from '../connect/shennong.ts';
-import { findSchedule } from '../temporal/job-schedules.ts';
+import { findVisibleSchedule } from '../temporal/visible-schedule.ts';
 import { UsageError } from '../terminal/action.ts';
 import { addDays, type DateRange, dailyUnlessTimed, PERIODS_MAX, type Period, periodsOf } from './periods.ts';
 
@@ -33,14 +33,14 @@ export interface JobChoice {
 
 /** The quota group and the parameters default to those of the schedule, or else of the latest run. */
 export async function readHistory(
-  { client, shennong }: { client: Client; shennong: Shennong },
+  { client, shennong, team }: { client: Client; shennong: Shennong; team?: string | undefined },
   name: string,
   { group, set }: JobChoice = {},
 ): Promise<JobHistory> {
-  const found = await findSchedule(client, name);
+  const found = await findVisibleSchedule(client, name);
   const scheduled = found && identityOf(found.document, { plannedMs: Date.now(), hasParent: false });
   // Asking for one quota group needs only the right on that group.
-  const { runs: all } = await shennong.runsOfJob({ name, datePrefix: '', quotaGroup: group ?? scheduled?.quotaGroup });
+  const { runs: all } = await shennong.runsOfJob({ name, datePrefix: '', quotaGroup: group ?? scheduled?.quotaGroup ?? team });
   const defaults = [...(scheduled ? [scheduled] : []), ...all.toSorted((a, b) => b.atMs - a.atMs)].find(
     ({ quotaGroup }) => group === undefined || quotaGroup === group,
   );

@@ -11,6 +11,7 @@ import { type Shennong, shennongOf } from '../connect/shennong.ts';
 
 export interface Sources {
   client: Client;
+  team?: string | undefined;
   shennong: Shennong;
   lineage: LineageClient;
   /** Parses a document for a date, and links its queries. */
@@ -43,6 +44,7 @@ export async function withSources<T>(client: Client, dir: string, use: (sources:
     usePangu(connection, (pangu) =>
       use({
         client,
+        team: connection.team,
         shennong: shennongOf(connection),
         lineage: lineageClient(connection.kuafu, connection.cluster.name),
         jobAt,

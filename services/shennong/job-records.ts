@@ -71,6 +71,7 @@ const KEYS: Readonly<Record<UsageKey, string>> = {
 export function usage(
   db: Database,
   { by, fromMs, untilMs }: { by: readonly UsageKey[]; fromMs: number; untilMs: number },
+  rootGroup?: string,
 ): Promise<UsageRow[]> {
   const keys = sql.raw(by.map((key) => `${KEYS[key]} as "${key}"`).join(', '));
   const positions = sql.raw(by.map((_, i) => i + 1).join(', '));
@@ -80,6 +81,7 @@ export function usage(
         sum(cpu_seconds) as "cpuSeconds", sum(memory_gib_seconds) as "memoryGiBSeconds",
         sum(bytes_read)::float8 as "bytesRead", sum(bytes_stored)::float8 as "bytesStored"
       from shennong.jobs where outcome <> 'late' and at >= to_timestamp(${fromMs / 1_000}) and at < to_timestamp(${untilMs / 1_000})
+        ${rootGroup === undefined ? sql`` : sql`and split_part(quota_group, '/', 1) = ${rootGroup}`}
       group by ${positions} order by ${positions}`,
   );
 }

@@ -113,6 +113,8 @@ const deliverySchema = z.object({ to: z.string(), error: z.string().optional() }
 export type Delivery = z.output<typeof deliverySchema>;
 
 const READ = { operation: 'read', on: rootResourceOf('fuxi') } as const;
+/** The handler requires `READ`, or else answers for the caller's team. */
+const READ_OR_OWN_TEAM = 'identified';
 const ADMIN = { operation: 'admin', on: rootResourceOf('fuxi') } as const;
 
 export const JOB_METHODS = {
@@ -137,7 +139,7 @@ export const JOB_METHODS = {
   usage: idempotentMethod({
     request: z.object({ by: z.array(z.enum(USAGE_KEYS)).min(1), fromMs: z.number(), untilMs: z.number() }),
     response: z.object({ rows: z.array(usageRowSchema) }),
-    access: READ,
+    access: READ_OR_OWN_TEAM,
   }),
   /** Jobs that failed or were late, newest first, and messages about them that could not be sent. */
   jobTroubles: idempotentMethod({
@@ -153,6 +155,6 @@ export const JOB_METHODS = {
   }),
   teams: idempotentMethod({
     response: z.object({ teams: z.array(z.object({ group: z.string(), to: z.array(z.string()) })) }),
-    access: READ,
+    access: READ_OR_OWN_TEAM,
   }),
 };

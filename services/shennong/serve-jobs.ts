@@ -3,15 +3,18 @@ import { type Database, isDatabaseUnavailable } from '../base/database.ts';
 import type { Logger } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
 import { collectOnScrape, type Metrics } from '../base/metrics.ts';
+import { quotaResource } from '../fuxi/master-contract.ts';
 import type { ServiceHandlers } from '../kuafu/contract.ts';
+import { type Caller, callerMay } from '../kuafu/guard-contract.ts';
+import { assertMay } from '../kuafu/server.ts';
 import type { SecretStore } from '../secrets/client.ts';
 import { sendMessages } from './background/send-messages.ts';
 import type { shennongService } from './contract.ts';
 import { failedOrLateJobs, forgetJobs, recordJob, usage } from './job-records.ts';
-import type { JOB_METHODS, JobRecord, JobRunsPort, UsageRow } from './jobs-contract.ts';
+import type { JOB_METHODS, JobRecord, UsageRow } from './jobs-contract.ts';
 import type { SHENNONG_METRICS } from './metrics.ts';
 import { createEndRecorder } from './record-ends.ts';
-import { runsOfJob, succeededJob } from './succeeded-job.ts';
+import { type Ledger, runsOfJob, succeededJob } from './succeeded-job.ts';
 import { listTeams, setTeam } from './teams.ts';
 
 const DAY_MS = 86_400_000;
@@ -27,7 +30,7 @@ export function serveJobs(
   db: Database,
   cluster: string,
   secrets: SecretStore,
-  jobRuns: JobRunsPort,
+  { jobRuns, teamOfGroup }: Required<Pick<Ledger, 'jobRuns' | 'teamOfGroup'>>,
   metrics: Metrics<typeof SHENNONG_METRICS>,
   timing: { clock: Clock; log: Logger; signal: AbortSignal },
 ): { handlers: Handlers; ended: Promise<unknown> } {
@@ -85,16 +88,27 @@ export function serveJobs(
         await record(job);
         return {};
       },
-      succeededJob: (request) => succeededJob({ db, jobRuns, recordEnds }, request),
+      succeededJob: (request) => succeededJob({ db, jobRuns, recordEnds, teamOfGroup }, request),
       async runsOfJob({ quotaGroup, ...request }) {
         const runs = await runsOfJob({ db, jobRuns, recordEnds }, request);
         return { runs: runs.filter((run) => quotaGroup === undefined || run.quotaGroup === quotaGroup) };
       },
-      usage: async (request) => ({ rows: await usage(db, request) }),
+      usage: async (request, { caller }) => ({ rows: await usage(db, request, groupShownTo(caller, cluster)) }),
       jobTroubles: (request) => failedOrLateJobs(db, request),
       setTeam: async (request) => ({ sent: await setTeam(db, secrets, request).finally(messageLoop.wake) }),
-      teams: async () => ({ teams: await listTeams(db) }),
+      async teams(_, { caller }) {
+        const shown = groupShownTo(caller, cluster);
+        return { teams: (await listTeams(db)).filter(({ group }) => shown === undefined || group.split('/')[0] === shown) };
+      },
     },
     ended: Promise.all([messageLoop.ended, jobEndLoop.ended, usageLoop.ended]).then(() => stops.map((stop) => stop())),
   };
+}
+
+/** A member sees the team's quota group. Undefined for a caller who sees all. Errors: PermissionDenied. */
+function groupShownTo(caller: Caller, cluster: string): string | undefined {
+  const all = `fuxi://${cluster}/`;
+  const group = callerMay(caller, 'read', all) ? undefined : caller.team;
+  assertMay(caller, 'read', group === undefined ? all : quotaResource(group, cluster));
+  return group;
 }

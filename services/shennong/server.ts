@@ -1,4 +1,5 @@
 import { systemClock } from '../base/clock.ts';
+import { ignoreCodes } from '../base/errors.ts';
 import { createLogger, type Logger } from '../base/log.ts';
 import { collectOnScrape, createMetrics, type Sample } from '../base/metrics.ts';
 import { NODES_PATH, TUBO_SERVICE } from '../fuxi/contract.ts';
@@ -8,6 +9,7 @@ import { SERVICES_PATH, serviceInfoSchema } from '../nuwa/contract.ts';
 import { type RoleResources, runRole } from '../roles/client.ts';
 import type { RoleConfig, RunningRole } from '../roles/config-contract.ts';
 import { openSecretStore } from '../secrets/client.ts';
+import { teamDirectory } from '../zhongkui/owners-contract.ts';
 import { countWorkflows } from './background/count-workflows.ts';
 import { resolveEndedAlerts } from './background/end-records.ts';
 import { deleteOldAlerts } from './background/forget-old.ts';
@@ -61,7 +63,12 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
     const timing = { clock: systemClock, ...following };
     const counted = countWorkflows({ workflows: ports.workflows, ...timing, ...(ports.countMs ? { intervalMs: ports.countMs } : {}) });
     const metrics = createMetrics(SHENNONG_METRICS);
-    const jobs = serveJobs(db, config.cluster, await openSecretStore(nuwa), ports.workflows, metrics, timing);
+    const pangu = await role.openPangu();
+    const teamOfGroup = (group: string): Promise<string | undefined> => {
+      const team = group.split('/')[0]!;
+      return pangu.stat(teamDirectory(team)).then(() => team, ignoreCodes('ENOENT', 'ENOTDIR'));
+    };
+    const jobs = serveJobs(db, config.cluster, await openSecretStore(nuwa), { jobRuns: ports.workflows, teamOfGroup }, metrics, timing);
     const { prometheus } = ports;
     const loops = Promise.all([
       counted.ended,

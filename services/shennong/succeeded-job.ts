@@ -13,9 +13,14 @@ export interface Ledger {
   jobRuns: JobRunsPort;
   /** Asks Temporal for runs that ended without writing their record, such as terminated ones, and records them in Postgres. */
   recordEnds(): Promise<void>;
+  /** The team to which a quota group belongs, if any. */
+  teamOfGroup?(group: string): Promise<string | undefined>;
 }
 
-export async function succeededJob({ db, jobRuns, recordEnds }: Ledger, request: z.output<typeof earlierJobSchema>): Promise<SpanVerdict> {
+export async function succeededJob(
+  { db, jobRuns, recordEnds, teamOfGroup }: Ledger,
+  request: z.output<typeof earlierJobSchema>,
+): Promise<SpanVerdict> {
   const { name, date: span, parameters, ownGroup } = request;
   const days = span.slice(0, 'yyyy-MM-dd'.length);
   // Most requests come before the first run has ended, and need no call to Temporal.
@@ -29,10 +34,13 @@ export async function succeededJob({ db, jobRuns, recordEnds }: Ledger, request:
   // A cluster has one schedule per job name. If the caller's quota group (`ownGroup`) has no job of this name, the scheduled one is meant.
   const isOwn = async (group: string): Promise<boolean> =>
     unrecorded.some(({ quotaGroup }) => quotaGroup === group) || (await hasRunIn(db, name, group));
-  const group = request.group ?? (ownGroup === undefined || !scheduled || (await isOwn(ownGroup)) ? ownGroup : scheduled.quotaGroup);
+  // The job of another team is meant, or mentioned, only if the document names its group.
+  const isForeign = async (group: string): Promise<boolean> => (await teamOfGroup?.(group)) !== (await teamOfGroup?.(ownGroup ?? group));
+  const meansOwn = ownGroup === undefined || !scheduled || (await isOwn(ownGroup)) || (await isForeign(scheduled.quotaGroup));
+  const group = request.group ?? (meansOwn ? ownGroup : scheduled.quotaGroup);
   const runs = all.filter(({ quotaGroup }) => group === undefined || quotaGroup === group);
   const other = all[0]?.quotaGroup;
-  if (runs.length === 0 && other !== undefined)
+  if (runs.length === 0 && other !== undefined && !(await isForeign(other)))
     return { why: `it has no run in the group ${group}; if the job of the group ${other} is meant, write ${other}/${name}` };
   const own = group === undefined || scheduled?.quotaGroup === group ? scheduled : undefined;
   return evaluateSpan(runs, { span, parameters, schedule: own?.schedule, scheduled: own?.parameters });

@@ -19,6 +19,7 @@ const SOAKS: Record<
   'like-postgres': () => import('./like-postgres.ts'),
   'lost-site': testFile('lost-site'),
   machines: () => import('./machines.ts'),
+  'member-tutorials': testFile('member-tutorials'),
   nuwa: () => import('./nuwa.ts'),
   pangu: () => import('./pangu.ts'),
   'pangu-breaks': () => import('./pangu-breaks.ts'),

@@ -4,7 +4,9 @@ import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { shellWords } from '../../../services/base/shell-words.ts';
+import { teamDirectory } from '../../../services/zhongkui/owners-contract.ts';
 import { UsageError, withNpxPrefix } from '../../terminal/action.ts';
+import { teamOfKey } from '../shared/team-of-key.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 
 const TEST_COMMANDS = {
@@ -21,6 +23,8 @@ interface Project {
   language: Language;
   directory: string;
   files: string[];
+  /** For a member: the team's directory, below which the output goes. */
+  home?: string;
 }
 
 export function registerInit(job: Command): void {
@@ -41,14 +45,16 @@ export function registerInit(job: Command): void {
 /** Writes nothing if one of the project's files exists. */
 export async function writeProject(directory: string, language: Language): Promise<Project> {
   const name = jobNameOf(directory);
-  const texts = await projectTexts(name, language);
+  const team = await teamOfKey();
+  const home = team ? teamDirectory(team) : '';
+  const texts = await projectTexts(name, language, home);
   const files = [...texts.keys()].sort();
   const existing = files.filter((file) => lstatSync(join(directory, file), { throwIfNoEntry: false }));
   if (existing.length > 0)
     throw new UsageError(`${resolve(directory)} already has ${existing.join(', ')}, so nothing was written; name another directory`);
   await mkdir(directory, { recursive: true });
   for (const [file, text] of texts) await writeFile(join(directory, file), text, { flag: 'wx' });
-  return { name, language, directory, files };
+  return { name, language, directory, files, ...(home && { home }) };
 }
 
 /** The name of the directory, without the characters that a job's name can't have. */
@@ -57,20 +63,24 @@ function jobNameOf(directory: string): string {
   return words?.join('-').slice(0, 100) ?? TEMPLATE_NAME;
 }
 
-async function projectTexts(name: string, language: Language): Promise<Map<string, string>> {
+async function projectTexts(name: string, language: Language, home: string): Promise<Map<string, string>> {
   const template = new URL(`job-templates/${language}/`, import.meta.url);
   const { jobJsonSchema } = await import('./job-schema.ts');
   const texts = new Map([['job.schema.json', `${JSON.stringify(jobJsonSchema(), null, 2)}\n`]]);
   for (const file of await readdir(template, { withFileTypes: true }))
-    if (file.isFile()) texts.set(file.name, (await readFile(new URL(file.name, template), 'utf8')).replaceAll(TEMPLATE_NAME, name));
+    if (file.isFile())
+      texts.set(
+        file.name,
+        (await readFile(new URL(file.name, template), 'utf8')).replaceAll(TEMPLATE_NAME, name).replace('/out/', `${home}/out/`),
+      );
   return texts;
 }
 
-function describeNextSteps({ name, language, directory, files }: Project): string {
+function describeNextSteps({ name, language, directory, files, home = '' }: Project): string {
   const commands = [
     'feitian up',
     `feitian job submit ${shellWords([join(directory, 'job.yaml')])} --watch`,
-    `feitian fs cat '/out/${name}/*'`,
+    `feitian fs cat '${home}/out/${name}/*'`,
   ];
   const enter = directory === '.' ? '' : `cd ${shellWords([directory])} && `;
   return [

@@ -4,7 +4,7 @@ import { basename, dirname, resolve } from 'node:path';
 import type { Client } from '@temporalio/client';
 import { readClusterFile, withPangu } from '../../connect/cluster.ts';
 import { commandPrincipal } from '../../connect/principal.ts';
-import { findSchedule } from '../../temporal/job-schedules.ts';
+import { findVisibleSchedule } from '../../temporal/visible-schedule.ts';
 import { withNpxPrefix } from '../../terminal/action.ts';
 import { type DocumentTransform, readJobDocument } from './job-document.ts';
 import type { JsonObject } from './job-values.ts';
@@ -34,7 +34,7 @@ export const APPLY_AGAIN = 'to change that, use `feitian job apply` or `feitian 
 /** Warns if the job's schedule still has the old programs or tasks. Updating it is easy to forget after fixing a job by hand. */
 export async function warnOfOldSchedule(client: Client, document: JsonObject): Promise<void> {
   const workOf = ({ tasks, pipes, programs }: JsonObject): string => JSON.stringify([tasks, pipes, programs]);
-  const schedule = await findSchedule(client, document.name as string);
+  const schedule = await findVisibleSchedule(client, document.name as string);
   if (!schedule || workOf(schedule.document) === workOf(document)) return;
   process.stderr.write(withNpxPrefix(`feitian: the schedule of ${schedule.name} still has other programs or tasks; ${APPLY_AGAIN}\n`));
 }

@@ -8,6 +8,7 @@ import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { formatTime } from '../../terminal/units.ts';
 import { describeChange, describeSecrets, removeSecret, secretsOf, setSecret } from '../dayu/dayu-secrets.ts';
+import { teamOfKey } from '../shared/team-of-key.ts';
 import { userName } from '../shared/user-name.ts';
 import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
 import { readSecret } from './read-secret.ts';
@@ -68,8 +69,11 @@ export function register(program: Command): void {
 
 const withOwner = (command: Verb): Verb =>
   command
-    .option('--group <group>', 'the quota group; the groups below it see its secrets too', 'default')
-    .addOption(new Option('--app <name>', 'an app or a service, instead of a quota group').conflicts('group'));
+    .option('--group <group>', "the quota group, for a member the team's; the groups below it see its secrets too", 'default')
+    .addOption(new Option('--app <name>', 'an app or a service, instead of a quota group').conflicts('group'))
+    .hook('preAction', async () => {
+      if (command.getOptionValueSource('group') === 'default') command.setOptionValue('group', (await teamOfKey()) ?? 'default');
+    });
 
 const withStore = <T>({ dir }: VerbOptions, use: (store: ReturnType<typeof secretsClient>) => Promise<T>): Promise<T> =>
   withClusterConnection(dir, ({ kuafu, cluster }) => use(secretsClient(kuafu, cluster.name)));

@@ -116,6 +116,17 @@ describe('the ledger', () => {
     await eventually(async () => expect(await asked('fill', '2025-03-03')).toBe('fill-2025-03-03T02:15'));
   });
 
+  it("neither uses nor mentions another team's job, unless its group is named", async () => {
+    const theirs = job('shared-name', 'old', { ...daily, quotaGroup: 'ads' });
+    await ran('theirs', { ...theirs, date: '2025-03-02' });
+    await client.schedule.create({ ...scheduleOptions(theirs), state: { paused: true } });
+    const request = { name: 'shared-name', date: '2025-03-02', parameters: {}, ownGroup: 'sales' };
+    const withTeams = { ...ledger, teamOfGroup: async (group: string) => group };
+    expect(await succeededJob(ledger, request)).toHaveProperty('run');
+    expect(await succeededJob(withTeams, request)).toEqual({});
+    expect(await succeededJob(withTeams, { ...request, group: 'ads' })).toHaveProperty('run');
+  });
+
   it('has the runs that wait in a schedule', async () => {
     await ran('once', job('queue', 'old', { ...daily, date: '2025-03-02' }));
     held.add('queue');
