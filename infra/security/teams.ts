@@ -1,4 +1,6 @@
 /** A team is a name that a quota group, a directory, a schema and a bucket share. Its members are the keys with its rights. */
+
+import { STEP_TABLES_DIRECTORY } from '../../services/fuxi/core/pipelines.ts';
 import type { Capability, Operation } from '../../services/zhongkui/contract.ts';
 import { teamDirectory, teamResource } from '../../services/zhongkui/owners-contract.ts';
 
@@ -11,6 +13,7 @@ const right = (resource: string, ...operations: Operation[]) => ({ resource, ope
 export const memberRights = (team: string, cluster: string): Capability[] => [
   right(`fuxi://${cluster}/teams/${team}`, 'read'),
   right(`pangu://${cluster}${teamDirectory(team)}`, 'read', 'write'),
+  right(`pangu://${cluster}${STEP_TABLES_DIRECTORY}/${team}`, 'read', 'write'),
   right(`odps://${cluster}/schemas/${team}`, 'read', 'write'),
   right(`oss://${cluster}/${team}`, 'read', 'write'),
   right(`fuxi://${cluster}/quota/${team}`, 'read', 'write', 'run'),

@@ -9,7 +9,7 @@ import { SERVICES_PATH, serviceInfoSchema } from '../nuwa/contract.ts';
 import { type RoleResources, runRole } from '../roles/client.ts';
 import type { RoleConfig, RunningRole } from '../roles/config-contract.ts';
 import { openSecretStore } from '../secrets/client.ts';
-import { teamDirectory } from '../zhongkui/owners-contract.ts';
+import { teamPath } from '../zhongkui/owners-contract.ts';
 import { countWorkflows } from './background/count-workflows.ts';
 import { resolveEndedAlerts } from './background/end-records.ts';
 import { deleteOldAlerts } from './background/forget-old.ts';
@@ -63,10 +63,9 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
     const timing = { clock: systemClock, ...following };
     const counted = countWorkflows({ workflows: ports.workflows, ...timing, ...(ports.countMs ? { intervalMs: ports.countMs } : {}) });
     const metrics = createMetrics(SHENNONG_METRICS);
-    const pangu = await role.openPangu();
     const teamOfGroup = (group: string): Promise<string | undefined> => {
       const team = group.split('/')[0]!;
-      return pangu.stat(teamDirectory(team)).then(() => team, ignoreCodes('ENOENT', 'ENOTDIR'));
+      return nuwa.get(teamPath(team)).then(() => team, ignoreCodes('NoNode'));
     };
     const jobs = serveJobs(db, config.cluster, await openSecretStore(nuwa), { jobRuns: ports.workflows, teamOfGroup }, metrics, timing);
     const { prometheus } = ports;

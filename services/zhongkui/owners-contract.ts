@@ -7,6 +7,9 @@ import { resourceOf } from '../kuafu/resource-contract.ts';
 /** Nuwa has one node for each claimed name. Its value is the team, or empty for none. It outlives the application, as volumes and backups do. */
 export const OWNERS_PATH = '/dayu/owners';
 
+/** This Nuwa node tells a team from an ordinary quota group. */
+export const teamPath = (team: string): string => `/fuxi/teams/${team}`;
+
 export const TEAMS_DIRECTORY = '/teams';
 
 export const teamDirectory = (team: string): string => `${TEAMS_DIRECTORY}/${team}`;
