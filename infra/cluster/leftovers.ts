@@ -22,6 +22,7 @@ import { ClusterError } from '../errors.ts';
 import type { LauncherRecord } from './launcher-record.ts';
 import type { ClusterLayout } from './layout.ts';
 import { awaitPortsFree } from './ports.ts';
+import { removeFirewall } from './sandbox.ts';
 
 export const GRACE_MS = 10_000;
 
@@ -70,11 +71,12 @@ async function containers(layout: ClusterLayout, onlyNode?: string): Promise<Pro
   return found;
 }
 
-/** Throws Leftovers, naming each process and port, if any of the cluster's is still in use. */
+/** Throws Leftovers, naming each process and port, if any of the cluster's is still in use. Once no process is left, removes the firewall. */
 export async function verifyNothingLeft(layout: ClusterLayout, record: LauncherRecord): Promise<void> {
   const known: ProcessIdentity[] = [...record.processes, ...(await containers(layout))];
   const left = await waitForExit(known, EXIT_MS_MAX);
   left.push(...(await killProcessesWithEnv(`${LAUNCH_ID_VARIABLE}=${record.launchId}\0`)));
+  if (left.length === 0) await removeFirewall(layout);
   const ports = await awaitPortsFree(record.ports);
   if (left.length === 0 && ports.length === 0) return;
   const what = [...left.map(({ pid }) => `process ${pid}`), ...ports.map((port) => `port ${port}`)].join(', ');

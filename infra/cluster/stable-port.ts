@@ -21,6 +21,6 @@ export async function stablePort(file: string, ports: ClusterShape['ports'], ser
   return port;
 }
 
-function readPorts(file: string): Record<string, number | undefined> {
+export function readPorts(file: string): Record<string, number | undefined> {
   return tryOr(() => portsSchema.parse(JSON.parse(readFileSync(file, 'utf8'))), {}); // at the first start, or after an edit, any port will do
 }

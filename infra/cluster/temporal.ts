@@ -11,7 +11,11 @@ import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import { ClusterError } from '../errors.ts';
 import { writePrivateFile } from './private-file.ts';
 
+const LOOPBACK = '127.0.0.1';
+
 export interface TemporalPorts {
+  /** Another address than LOOPBACK works only with the firewall of sandbox.ts. */
+  host?: string;
   grpc: number;
   ui: number;
   http: number;
@@ -53,7 +57,18 @@ export async function temporalCommand(
   dynamicConfig: Record<string, number | boolean> = DYNAMIC_CONFIG,
 ): Promise<{ command: string; args: string[] }> {
   const { stdout: help } = await runProgram(cli, ['server', 'start-dev', '--help'], { timeoutMs: 20_000 });
-  const args = ['server', 'start-dev', '--ip', '127.0.0.1', '--db-filename', databaseFile, '--log-level', 'warn', '--log-format', 'json'];
+  const args = [
+    'server',
+    'start-dev',
+    '--ip',
+    ports.host ?? LOOPBACK,
+    '--db-filename',
+    databaseFile,
+    '--log-level',
+    'warn',
+    '--log-format',
+    'json',
+  ];
   args.push('--port', `${ports.grpc}`, '--ui-port', `${ports.ui}`, '--http-port', `${ports.http}`, '--metrics-port', `${ports.metrics}`);
   if (namespace !== 'default') args.push('--namespace', namespace);
   for (const [key, value] of Object.entries(dynamicConfig)) args.push('--dynamic-config-value', `${key}=${value}`);
@@ -74,8 +89,8 @@ export function pinNamespace(file: string, wanted: string | undefined): string {
 }
 
 /** Waits until the server answers and knows the namespace and our search attributes. Uses its HTTP API, which needs no gRPC client. */
-export async function awaitTemporal({ http }: TemporalPorts, namespace: string, signal: AbortSignal): Promise<void> {
-  const url = `http://127.0.0.1:${http}/cluster/namespaces/${encodeURIComponent(namespace)}/search-attributes`;
+export async function awaitTemporal({ host = LOOPBACK, http }: TemporalPorts, namespace: string, signal: AbortSignal): Promise<void> {
+  const url = `http://${host}:${http}/cluster/namespaces/${encodeURIComponent(namespace)}/search-attributes`;
   for (;;) {
     signal.throwIfAborted();
     const known = await fetch(url, { signal }).then(
@@ -93,23 +108,30 @@ const MARK_KEY = 'feitian-storage';
 /** Retention of the histories of closed workflows. The development server's default is one day. */
 const RETENTION = `${30 * 86_400}s`;
 
-export async function readTemporalMark({ http }: Pick<TemporalPorts, 'http'>, namespace: string): Promise<StorageMark | undefined> {
-  const reply = await fetch(`http://127.0.0.1:${http}/cluster/namespaces/${encodeURIComponent(namespace)}`);
+export async function readTemporalMark(
+  { host = LOOPBACK, http }: Pick<TemporalPorts, 'host' | 'http'>,
+  namespace: string,
+): Promise<StorageMark | undefined> {
+  const reply = await fetch(`http://${host}:${http}/cluster/namespaces/${encodeURIComponent(namespace)}`);
   const { namespaceInfo } = (await reply.json()) as { namespaceInfo: { data?: Record<string, string> } };
   const text = namespaceInfo.data?.[MARK_KEY];
   return text === undefined ? undefined : storageMarkSchema.parse(JSON.parse(text));
 }
 
 /** Finds the namespace that has a storage mark, which is the cluster's. */
-export async function markedNamespace({ http }: Pick<TemporalPorts, 'http'>): Promise<string> {
-  const reply = await fetch(`http://127.0.0.1:${http}/cluster/namespaces?pageSize=1000`);
+export async function markedNamespace({ host = LOOPBACK, http }: Pick<TemporalPorts, 'host' | 'http'>): Promise<string> {
+  const reply = await fetch(`http://${host}:${http}/cluster/namespaces?pageSize=1000`);
   const { namespaces } = (await reply.json()) as { namespaces: { namespaceInfo: { name: string; data?: Record<string, string> } }[] };
   return namespaces.find(({ namespaceInfo }) => namespaceInfo.data?.[MARK_KEY])?.namespaceInfo.name ?? 'default';
 }
 
 /** Writes the storage mark, and sets the retention of histories. */
-export async function writeTemporalMark({ http }: Pick<TemporalPorts, 'http'>, namespace: string, mark: StorageMark): Promise<void> {
-  const url = `http://127.0.0.1:${http}/cluster/namespaces/${encodeURIComponent(namespace)}/update`;
+export async function writeTemporalMark(
+  { host = LOOPBACK, http }: Pick<TemporalPorts, 'host' | 'http'>,
+  namespace: string,
+  mark: StorageMark,
+): Promise<void> {
+  const url = `http://${host}:${http}/cluster/namespaces/${encodeURIComponent(namespace)}/update`;
   const body = JSON.stringify({
     updateInfo: { data: { [MARK_KEY]: JSON.stringify(mark) } },
     config: { workflowExecutionRetentionTtl: RETENTION },

@@ -14,10 +14,10 @@ import { createPangu } from '../../services/pangu/client.ts';
 import type { RoleConfig, RunningRole, TemporalConfig } from '../../services/roles/config-contract.ts';
 import { connectClient } from '../temporal/connect.ts';
 import { connectWorker } from '../temporal/connect-worker.ts';
-import { runUntilStopped } from '../temporal/run-worker.ts';
 import { prepareRuntime } from '../temporal/runtime.ts';
-import { deploymentOf, isRegistered, readVersions, type StoredVersion, versionPath } from './versions.ts';
-import { createPipelineWorker } from './worker.ts';
+import { startIsolatedWorker } from './isolated-worker.ts';
+import { startVersionWorker } from './version-worker.ts';
+import { deploymentOf, isRegistered, isUploadedArchive, readVersions, type StoredVersion, versionPath } from './versions.ts';
 
 const POLL_MS = 5_000;
 const REGISTER_POLL_MS = 200;
@@ -27,42 +27,39 @@ interface RunningVersion {
 }
 
 export async function startHost(
-  { cluster, nuwa, identity }: RoleConfig,
+  { cluster, nuwa, identity, isSecure }: RoleConfig,
   { name, id: deployedVersion, env, log }: KeeperStart,
 ): Promise<RunningRole> {
   const temporal: TemporalConfig = JSON.parse(env[BUILT_IN_TEMPORAL]!);
   const deploymentName = deploymentOf(name);
-  await prepareRuntime(log);
+  const home = env.PIPELINE_HOME ?? '';
   const [member, connection, client] = await Promise.all([
     joinCluster({ cluster, nuwa, creator: deploymentName, identity, log }),
-    connectWorker(temporal),
+    isSecure ? undefined : prepareRuntime(log).then(() => connectWorker(temporal)),
     connectClient(temporal),
   ]);
   const pangu = createPangu({ cluster, kuafu: member.kuafu, nuwa: member.nuwa, log });
   const running = new Map<string, RunningVersion>();
 
   async function startVersion(version: string): Promise<void> {
-    const { code, programs }: StoredVersion = JSON.parse(String(await pangu.readFile(versionPath(version))));
-    const worker = await createPipelineWorker(code, {
-      connection,
-      namespace: temporal.namespace,
-      taskQueue: deploymentName,
-      workerDeploymentOptions: {
-        useWorkerVersioning: true,
-        version: { deploymentName, buildId: version },
-        defaultVersioningBehavior: 'PINNED',
-      },
-    });
-    const ended = runUntilStopped(worker, log);
+    // The owner of a pipeline can register any text as a version, and this process may read all files.
+    if (!/^\w+$/.test(version)) throw new Error(`"${version}" is no version of a pipeline`);
+    const file = home + versionPath(version);
+    const { code, programs }: StoredVersion = JSON.parse(String(await pangu.readFile(file)));
+    const loaded = { deploymentName, buildId: version, code };
+    const worker = connection
+      ? await startVersionWorker(loaded, { connection, namespace: temporal.namespace }, log)
+      : await startIsolatedWorker(loaded, { cluster, identity: identity!, env, log });
     // Uploaded programs expire by their modification time, so touch them while this version runs.
     const markUsed = async (): Promise<void> => {
-      for (const path of [versionPath(version), programs ?? []].flat()) await pangu.utimes(path, { modifiedAtMs: Date.now() });
+      for (const path of isUploadedArchive(programs) ? [file, programs] : [file]) await pangu.utimes(path, { modifiedAtMs: Date.now() });
     };
     const marking = startLoop({ name: 'pipeline.mark-used', intervalMs: DAY_MS, clock: systemClock, log, round: markUsed });
+    // If the worker crashes, the next reconciliation starts another.
+    const ended = worker.ended.then(() => marking.stop()).then(() => running.delete(version));
     const stop = async (): Promise<void> => {
-      if (worker.getState() === 'RUNNING') worker.shutdown();
-      await Promise.all([ended, marking.stop()]);
-      running.delete(version);
+      worker.shutDown();
+      await ended;
     };
     running.set(version, { stop });
     log.info({ version }, 'pipeline.version-started');

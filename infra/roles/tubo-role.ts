@@ -1,4 +1,27 @@
-import type { Role } from '../../services/roles/contract.ts';
+import { z } from 'zod';
+import { type Role, type SettingsOf, setting } from '../../services/roles/contract.ts';
+
+const settings = {
+  closedAddresses: setting(
+    '--closed-addresses <host:port,…>',
+    'FEITIAN_CLOSED_ADDRESSES',
+    'for a secure Tubo: what sandboxed programs must not reach, besides Temporal; "none" turns the firewall off',
+    z
+      .string()
+      .default('')
+      .transform((text) => text.split(/[ ,]+/).filter(Boolean)),
+  ),
+  gateAddress: setting(
+    '--gate-address <host:port>',
+    'FEITIAN_GATE_ADDRESS',
+    'for a secure Tubo: the gate, through which deployed pipelines reach Temporal',
+    z
+      .string()
+      .regex(/^.+:\d+$/, 'must be host:port')
+      .optional(),
+  ),
+} as const;
+export type TuboSettings = SettingsOf<typeof settings>;
 
 /** Declares the role `tubo`. */
 export const tuboRole = {
@@ -14,5 +37,6 @@ export const tuboRole = {
     { resource: uriOf('dayu'), operations: ['read', 'peer'] },
     { resource: uriOf('zhongkui', 'revoked'), operations: ['write'] },
   ],
+  settings,
   load: async () => (await import('./tubo.ts')).start,
 } as const satisfies Role;

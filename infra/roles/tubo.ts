@@ -22,6 +22,8 @@ import { runUntilStopped } from '../temporal/run-worker.ts';
 import { prepareRuntime } from '../temporal/runtime.ts';
 import { traceActivities } from '../temporal/trace.ts';
 import { createWorkflowPort } from '../temporal/workflow-port.ts';
+import { closedAddressesOf } from './closed-addresses.ts';
+import type { TuboSettings } from './tubo-role.ts';
 
 /** Limit of concurrent activities, each a batch of attempts. Set above any node's number of containers, since FuxiMaster limits what runs here. */
 const BATCHES_MAX = 2_000;
@@ -31,9 +33,12 @@ const BATCHES_MAX = 2_000;
  * the services running for the next Tubo; `end` stops them too.
  */
 export async function start(config: RoleConfig): Promise<RunningRole> {
-  const { temporal, node } = config;
+  const { temporal, node, caFile } = config;
   if (!temporal || !node) throw new Error('role tubo needs a node and the address of Temporal');
   const log = createLogger({ role: 'tubo', node: node.id });
+  const { closedAddresses = [], gateAddress } = (config.settings ?? {}) as Partial<TuboSettings>;
+  const closed = closedAddressesOf(config, closedAddresses, gateAddress);
+  const gate = gateAddress ? { address: gateAddress, namespace: temporal.namespace, tls: caFile ? { caFile } : true } : undefined;
   await prepareRuntime(log);
   const [connection, workflows] = await Promise.all([connectWorker(temporal), createWorkflowPort(temporal)]);
   // Start the Dayu agent first: it adopts the running services, and reclaims the previous Tubo's entry in Nuwa, which the new Tubo then replaces.
@@ -43,8 +48,8 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     used = use;
     tubo?.leaveToServices(use);
   };
-  const agent = await startDayuAgent(config, { onUse });
-  tubo = await startTubo(config, { workflows });
+  const agent = await startDayuAgent(config, { onUse, closed, gate });
+  tubo = await startTubo(config, { workflows, closed });
   if (used) tubo.leaveToServices(used);
   const activities: NodeActivities = {
     runBatch: createRunBatch(tubo),

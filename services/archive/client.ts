@@ -10,6 +10,7 @@ export {
   reindexChangedCollations,
 } from './collations.ts';
 export { disableTimeouts } from './connect.ts';
+export { countRows } from './count-rows.ts';
 export { isSegment, segmentPosition } from './log-names.ts';
 export { replayLog } from './replay-log.ts';
 export { answerRequests, archiveCommand, REQUESTS_DIRECTORY } from './requests.ts';

@@ -10,6 +10,7 @@ import { messageOf } from '../base/errors.ts';
 import { quantity } from '../base/units.ts';
 import { disableTimeouts } from './connect.ts';
 import { ArchiveError } from './contract.ts';
+import { countRows } from './count-rows.ts';
 
 type Sql = postgres.Sql;
 /** Runs `use` as a superuser in a database, with `pg_catalog` as the search path. */
@@ -143,23 +144,17 @@ async function rebuild(sql: Sql, affected: postgres.Fragment, messagePrefix: str
 /** Throws if the new collation order puts a row in another partition. Queries would miss that row, and no index rebuild moves it. */
 async function assertNoMisplacedRows(sql: Sql, oids: string, messagePrefix: string): Promise<void> {
   const partitions = await sql`
-    select c.oid::regclass::text as name, pg_get_partition_constraintdef(c.oid) as bounds, relowner::regrole::text as owner,
-      bool_or(partexprs is not null) as "hasExpressions"
+    select c.oid::regclass::text as name, pg_get_partition_constraintdef(c.oid) as bounds, relowner::regrole::text as owner
     from pg_class c, pg_partition_ancestors(c.oid) a join pg_partitioned_table on partrelid = a.relid
     where relispartition and relkind = 'r' and relpersistence <> 't'
     group by c.oid, relowner having bool_or(partcollation::oid[] && ${oids}::text::oid[] or partexprs is not null)`;
-  for (const { name, bounds, owner, hasExpressions } of partitions) {
+  for (const { name, bounds, owner } of partitions) {
     if (bounds === null) continue;
-    await sql.unsafe(`create function pg_temp.misplaced() returns bigint security definer set row_security = off
-      return (select count(*) from only ${name} where not (${bounds}))`);
-    // Partition expressions are user code, which must not run as a superuser.
-    if (hasExpressions) await sql.unsafe(`alter function pg_temp.misplaced owner to ${owner}`);
-    const [row] = await sql.unsafe('select pg_temp.misplaced() as count');
-    await sql.unsafe('drop function pg_temp.misplaced');
-    if (Number(row!.count) > 0)
+    const misplaced = await countRows(sql, `${name} where not (${bounds})`, owner);
+    if (misplaced > 0)
       throw new ArchiveError(
         'NotPossible',
-        `${messagePrefix} ${name} has ${quantity(Number(row!.count), 'row that belongs', 'rows that belong')} in another partition with it. Take them out, and insert them again afterwards`,
+        `${messagePrefix} ${name} has ${quantity(misplaced, 'row that belongs', 'rows that belong')} in another partition with it. Take them out, and insert them again afterwards`,
       );
   }
 }

@@ -1,9 +1,12 @@
 /** `feitian pipeline deploy` and `remove`. Each step is idempotent, so a command that was interrupted can be repeated. */
 import type { Client, WorkflowHandle } from '@temporalio/client';
 import { shellWord } from '../../../services/base/shell-words.ts';
-import { packDescriptor, uploadPackage } from '../../../services/dayu/client.ts';
+import { packDescriptor } from '../../../services/dayu/client.ts';
+import type { Application } from '../../../services/dayu/contract.ts';
+import { teamDirectory } from '../../../services/zhongkui/owners-contract.ts';
 import { readClusterFile, withClusterConnection, withPangu } from '../../connect/cluster.ts';
-import { dayuMasterOf } from '../../connect/dayu.ts';
+import { claimName } from '../../connect/ownership.ts';
+import { commandPrincipal } from '../../connect/principal.ts';
 import { type Temporal, withTemporal } from '../../connect/temporal.ts';
 import { deploymentOf, readVersions, type StoredVersion, setCurrentVersion, versionPath } from '../../pipelines/versions.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
@@ -12,6 +15,7 @@ import { OPEN_WORKFLOWS_QUERY } from '../../temporal/running-workflows.ts';
 import { startRollout } from '../../temporal/start-rollout.ts';
 import { shortId, startWorkflow } from '../../temporal/start-workflow.ts';
 import { say, UsageError } from '../../terminal/action.ts';
+import { sendRelease } from '../dayu/send-release.ts';
 import { applyJob } from '../fuxi/job-schedules.ts';
 import { type JsonObject, type ValueOptions, withParametersAndDate, withUser } from '../fuxi/job-values.ts';
 import { sendArchives } from '../fuxi/local-programs.ts';
@@ -20,7 +24,7 @@ import type { ScheduleView } from '../fuxi/schedule-view.ts';
 import { type PreparedJob, uploadPrograms } from '../fuxi/send-job.ts';
 import { userName } from '../shared/user-name.ts';
 import type { VerbOptions } from '../shared/verb.ts';
-import { deployedJobOf, descriptorOf, findService, requireDeployed } from './pipeline-service.ts';
+import { deployedHomeOf, deployedJobOf, descriptorOf, findService, requireDeployed } from './pipeline-service.ts';
 import { assertValid, type Pipeline, readPipeline } from './read-pipeline.ts';
 
 /** The rollout's health check. A worker is healthy once Temporal has registered its version, so no bake time is needed. */
@@ -40,9 +44,12 @@ export async function deployPipeline(entry: string, options: VerbOptions & Value
   const application = deploymentOf(name);
   const document = await withUser(withParametersAndDate(pipeline.documentFor(application), options), cluster, false);
   assertValid(document.schedule ? document : withPlaceholderParameters(document));
+  const service = await findService(dir, name);
+  if (!service) await withClusterConnection(dir, (connection) => claimName(connection, application));
   await withTemporal(dir, async (client) => {
-    await assertMayReplace({ client, cluster }, dir, name);
-    const release = await registerRelease(dir, pipeline, { document, source });
+    await assertMayReplace({ client, cluster }, service, name);
+    const home = await chooseHome({ client, cluster }, service, name);
+    const release = await registerRelease(dir, pipeline, { document, source }, home);
     say(`feitian: starting the worker of ${name}`);
     await waitForSuccess(await startRollout(client, shortId(application), { application, version: release, user: userName(), gate: GATE }));
     await setCurrentVersion(client, name, version);
@@ -74,8 +81,8 @@ const withPlaceholderParameters = (document: JsonObject): JsonObject => ({
   parameters: Object.fromEntries(Object.entries(document.parameters ?? {}).map(([name, value]) => [name, value ?? name])),
 });
 
-async function assertMayReplace({ client, cluster }: Temporal, dir: string, name: string): Promise<void> {
-  const [service, schedule] = await Promise.all([findService(dir, name), findSchedule(client, name)]);
+async function assertMayReplace({ client, cluster }: Temporal, service: Application | undefined, name: string): Promise<void> {
+  const schedule = await findSchedule(client, name);
   const deployed = service && deployedJobOf(service);
   const advice = 'remove it, or set another "config.name"';
   if (service?.desired && !deployed) throw new UsageError(`the service ${service.application} is no pipeline; ${advice}`);
@@ -83,20 +90,29 @@ async function assertMayReplace({ client, cluster }: Temporal, dir: string, name
   if (deployed) await assertMayControl(cluster, name, deployed.document);
 }
 
+/** A pipeline's host reads all versions from one directory. A member can write only to that of the team. */
+async function chooseHome({ client, cluster }: Temporal, service: Application | undefined, name: string): Promise<string> {
+  const team = (await commandPrincipal(cluster))?.team;
+  if (service?.team && service.team !== team)
+    throw new UsageError(`the pipeline ${name} belongs to the team ${service.team}; deploy it with the key of a member`);
+  const before = service ? deployedHomeOf(service) : '';
+  const home = team ? teamDirectory(team) : before;
+  if (service?.desired && home !== before && (await readVersions(client, name)).open.length > 0)
+    throw new Error(`runs of ${name} need a version from outside the team ${team}; deploy it when they have ended`);
+  return home;
+}
+
 const isDeployedPipeline = ({ name, pipeline }: JsonObject): boolean =>
   (pipeline as JsonObject | undefined)?.taskQueue === deploymentOf(String(name));
 
 /** @returns the version of the release */
-async function registerRelease(dir: string, { name, version, code, programs }: Pipeline, job: PreparedJob): Promise<string> {
+async function registerRelease(dir: string, { name, version, code, programs }: Pipeline, job: PreparedJob, home: string): Promise<string> {
   const stored: StoredVersion = { code, programs: (await uploadPrograms(programs, dir)).programs as string | undefined };
-  const descriptor = descriptorOf(name, version, job);
+  const descriptor = descriptorOf(name, version, job, home);
   const packed = await packDescriptor(descriptor);
-  await withPangu(dir, async (pangu) => {
-    await sendArchives(pangu, [{ path: versionPath(version), archive: Buffer.from(JSON.stringify(stored)), names: [] }]);
-    await uploadPackage(pangu, packed);
-  });
-  const { digest, bytes } = packed;
-  await withClusterConnection(dir, (connection) => dayuMasterOf(connection).registerRelease({ descriptor, digest, bytes }));
+  const archive = Buffer.from(JSON.stringify(stored));
+  await withPangu(dir, (pangu) => sendArchives(pangu, [{ path: home + versionPath(version), archive, names: [] }]));
+  await withClusterConnection(dir, (connection) => sendRelease(connection, { ...packed, descriptor }));
   return descriptor.version;
 }
 

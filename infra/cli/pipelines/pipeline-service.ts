@@ -9,11 +9,12 @@ import { assertName, shortHash } from './read-pipeline.ts';
 
 export const STOP_MS_MAX = 10_000;
 
-export function descriptorOf(name: string, version: string, job: PreparedJob) {
+/** `home`: the directory of the team that has the versions, or empty. */
+export function descriptorOf(name: string, version: string, job: PreparedJob, home: string) {
   const worker = {
     builtIn: true,
     command: ['pipeline', 'keep', name, version],
-    environment: { PIPELINE_JOB: JSON.stringify(job) },
+    environment: { PIPELINE_JOB: JSON.stringify(job), ...(home ? { PIPELINE_HOME: home } : {}) },
     instances: 1,
     ports: { health: 0 },
     resources: { cpu: 0.1, memoryMiB: 384 },
@@ -30,6 +31,9 @@ export function deployedJobOf({ releases, desired }: Application): PreparedJob |
   const worker = releases.find(({ version }) => version === desired?.version)?.descriptor.roles.worker;
   return worker && isPipelineRole(worker) ? JSON.parse(worker.environment.PIPELINE_JOB!) : undefined;
 }
+
+export const deployedHomeOf = ({ releases, desired }: Application): string =>
+  releases.find(({ version }) => version === desired?.version)?.descriptor.roles.worker?.environment.PIPELINE_HOME ?? '';
 
 export const findService = (dir: string, name: string): Promise<Application | undefined> =>
   withClusterConnection(dir, (connection) =>

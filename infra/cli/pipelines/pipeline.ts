@@ -4,6 +4,7 @@ import { dayuMasterOf } from '../../connect/dayu.ts';
 import { onTemporal, type Temporal } from '../../connect/temporal.ts';
 import { readVersions, type Versions } from '../../pipelines/versions.ts';
 import { withWaitOptions } from '../../temporal/start-workflow.ts';
+import { action } from '../../terminal/action.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { withSetOption } from '../fuxi/job-values.ts';
 import { describeSchedule } from '../fuxi/schedule-view.ts';
@@ -66,6 +67,9 @@ export function register(program: Command): void {
   ).run(onTemporal, removePipeline, ({ name }) => `${name} is removed`);
 
   registerKeep(pipeline, 'pipeline', STOP_MS_MAX, async () => (await import('../../pipelines/host.ts')).startHost);
+  pipeline
+    .command('work', { hidden: true })
+    .action(action(async () => (await import('../../pipelines/isolated-worker.ts')).runIsolatedWorker()));
 }
 
 async function list({ client }: Temporal, { dir }: VerbOptions): Promise<ListedPipeline[]> {

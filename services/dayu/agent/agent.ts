@@ -23,9 +23,11 @@ import { numberIn, roleIn } from '../core/instances.ts';
 import { DAYU_AGENT_METRICS } from '../metrics.ts';
 import { Application } from './application.ts';
 import { Changes } from './changes.ts';
-import { type ExecContext, type InstanceServices, RoleInstance } from './instance.ts';
+import { type InstanceServices, RoleInstance } from './instance.ts';
 import { applicationPaths } from './paths.ts';
+import type { ExecContext } from './process-run.ts';
 import { reportResourceUse } from './report-use.ts';
+import type { ServiceSandbox } from './sandbox.ts';
 import { ServiceEntry } from './service-entry.ts';
 import { readState } from './state-file.ts';
 
@@ -35,6 +37,7 @@ export interface AgentOptions {
   nodeInfo: ConstructorParameters<typeof RoleInstance>[2]['nodeInfo'];
   nuwa: NuwaClient;
   pangu: PanguClient;
+  sandbox?: ServiceSandbox | undefined;
   /** Called when the resources that the instances reserve change. */
   onUse?(use: ReservedResources): void;
   log: Logger;
@@ -121,11 +124,11 @@ export class Agent implements DayuAgent {
     return [...this.#applications.values()].flatMap(({ desired }) => (desired ? [desired] : []));
   }
 
-  /** Returns the working directory and environment of an instance. Errors: UnknownApplication. */
-  async execContext(application: string, instance: string): Promise<ExecContext> {
+  /** Prepares a command to run like an instance's own. Errors: UnknownApplication, StartFailed. */
+  async execContext(application: string, instance: string, command: readonly string[]): Promise<ExecContext> {
     const found = this.#applications.get(application)?.instance(instance);
     if (!found) throw new DayuError('UnknownApplication', `${instance} of ${application} does not run on ${this.node}`);
-    return await found.execContext();
+    return await found.execContext(command);
   }
 
   /** Returns the marks of an instance's log: when, and by which version, each range of bytes was written. Errors: UnknownApplication. */
@@ -160,7 +163,7 @@ export class Agent implements DayuAgent {
     if (found) return found;
     // Check the name, because it becomes the name of a directory.
     if (!applicationName.safeParse(name).success) throw new DayuError('UnknownApplication', `"${name}" is not a valid application name`);
-    const { directory, nodeInfo, nuwa, pangu } = this.#options;
+    const { directory, nodeInfo, nuwa, pangu, sandbox } = this.#options;
     const paths = applicationPaths(directory, name);
     const log = this.#options.log.child({ application: name });
     const onChange = (): void => this.#changes.notify();
@@ -171,7 +174,7 @@ export class Agent implements DayuAgent {
       // Without a first value of 0, Prometheus would not see the first restart as an increase.
       this.#metrics.restarts.inc(named, Math.min(inherited.restarts, 1));
       const onRestart = (): void => this.#metrics.restarts.inc(named);
-      const services: InstanceServices = { nodeInfo, paths, nuwa, pangu, record, onChange, onRestart, log: roleLog };
+      const services: InstanceServices = { nodeInfo, paths, sandbox, nuwa, pangu, record, onChange, onRestart, log: roleLog };
       if (Object.keys(deployment.release.descriptor.roles[role]!.ports).length === 0)
         return new RoleInstance(instance, deployment, services, inherited);
       const entry = new ServiceEntry({
@@ -190,6 +193,7 @@ export class Agent implements DayuAgent {
       node,
       paths,
       pangu,
+      sandbox,
       nuwa,
       createInstance,
       removeEntry: async (instance) => {

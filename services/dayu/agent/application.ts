@@ -2,7 +2,7 @@
  * One application in a node's agent. A request first writes the desired deployment (release and configuration) to disk, then waits until `#converge`
  * has made the node match it. So the node reaches the last saved deployment even if the agent dies or the request is cancelled.
  */
-import { rm } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from '../../base/log.ts';
 import { killProcessGroup } from '../../base/process.ts';
@@ -18,6 +18,7 @@ import {
   type ObserveOptions,
   type RoleDescriptor,
 } from '../contract.ts';
+import { builtInProblem } from '../core/built-in-roles.ts';
 import { instanceNames, roleIn } from '../core/instances.ts';
 import { storageFailure } from '../storage-failure.ts';
 import type { Changes } from './changes.ts';
@@ -30,6 +31,8 @@ import { probePages } from './probe-page.ts';
 import { findProcessRun } from './process-run.ts';
 import { ensureRelease, removeReleasesExcept } from './releases.ts';
 import { RequestQueue } from './request-queue.ts';
+import type { ServiceSandbox } from './sandbox.ts';
+import { removeServiceFiles } from './service-files.ts';
 import { type ApplicationState, type InstanceRecord, StateFile } from './state-file.ts';
 import { watchResponses } from './watch-answers.ts';
 
@@ -38,6 +41,7 @@ export interface ApplicationOptions {
   node: string;
   paths: ApplicationPaths;
   pangu: PanguClient;
+  sandbox: ServiceSandbox | undefined;
   /** Creates an instance. The callback `record` saves the instance's state, which the agent needs after a restart. */
   createInstance(
     name: InstanceName,
@@ -127,8 +131,12 @@ export class Application {
     { signal, heartbeat, healthyWithinMs, startedBeforeMs = 0, page }: DayuControl & DeployOptions,
   ): Promise<Instance[]> {
     const { application, version } = deployment.release;
+    const { sandbox } = this.#options;
+    const problem = sandbox && builtInProblem(deployment);
+    if (problem) throw new DayuError('InvalidDescriptor', `${application} ${version} is refused: ${problem}`);
     return this.#requests.run(AbortSignal.any([signal, this.#stopping.signal]), async (callSignal) => {
       heartbeat(`fetching ${application} ${version}`);
+      if (sandbox) await mkdir(this.paths.root, { recursive: true, mode: 0o710 });
       await ensureRelease(this.#options.pangu, this.paths, deployment.release, callSignal);
       const { desired, previous } = this.#state;
       if (!isDeepStrictEqual(desired, deployment)) {
@@ -153,9 +161,10 @@ export class Application {
       if (this.#state.desired) await this.#saveDesired({ desired: undefined, previous: undefined });
       await orAborted(this.#converge({ repair: false }), callSignal);
       await orAborted(this.#untilDrained(), callSignal);
+      await this.#options.sandbox?.kill(this.#options.application);
       // Keep the logs for later investigation.
       const { releases, run, temporary } = this.paths;
-      for (const path of [releases, run, temporary]) await rm(path, { recursive: true, force: true });
+      for (const path of [releases, run, temporary]) await removeServiceFiles(path);
     });
   }
 
@@ -195,6 +204,7 @@ export class Application {
     await this.#refuseRequests();
     await Promise.all([...this.#instances.values()].map((instance) => instance.stop(this.#options.hurry)));
     await this.#untilDrained();
+    if (this.#state.desired) await this.#options.sandbox?.kill(this.#options.application);
   }
 
   /** Leaves the instances running for the next agent. */
@@ -249,6 +259,7 @@ export class Application {
         (instance) =>
           !names.includes(instance.name) ||
           !isDeepStrictEqual(instance.deployment, deployment) ||
+          instance.lacksSandbox ||
           (how.repair && instance.isTroubled) ||
           instance.startedAtMs < (how.startedBeforeMs ?? 0),
       );

@@ -3,7 +3,7 @@
  * file with the blocks that no earlier copy has. Nothing reads either until the caller records the copy's name, so a copy appears atomically.
  */
 import { createHash } from 'node:crypto';
-import { open } from 'node:fs/promises';
+import { open, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
 import {
@@ -19,6 +19,7 @@ import {
   reusableBlocks,
 } from '../core/volume-copy.ts';
 import { ignoreIfMissing, scanVolume } from './scan-volume.ts';
+import { withPinned } from './service-files.ts';
 
 /** Writes are batched up to this size, so that small files are sent together. */
 const SEND_BYTES = 4 * 1024 * 1024;
@@ -37,7 +38,8 @@ export interface CopyOptions {
 
 /** `isNew`: a new copy was written and must be recorded. Errors: those of the disk and of Pangu, StorageFailed, the signal's reason. */
 export async function copyVolume(options: CopyOptions): Promise<{ manifest: Manifest; isNew: boolean }> {
-  const { pangu, directory, to, previous, name, signal } = options;
+  const { pangu, to, previous, name, signal } = options;
+  const directory = await realpath(options.directory);
   const beganAtMs = Date.now();
   const known = reusableBlocks(previous);
   const pack = new PackWriter(pangu, `${to}/${name}.pack`, name);
@@ -66,7 +68,7 @@ async function copyEntry(found: FoundEntry, { directory, known, pack, signal }: 
   if (found.kind !== 'file') return found;
   const unchanged = known.blocksOf(found);
   if (unchanged) return { ...found, blocks: [...unchanged] };
-  const file = await ignoreIfMissing(open(join(directory, found.path), 'r'));
+  const file = await ignoreIfMissing(withPinned(join(directory, found.path), 'file', (path) => open(path, 'r')));
   if (!file) return undefined;
   const blocks: Block[] = [];
   try {

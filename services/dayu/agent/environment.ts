@@ -6,6 +6,7 @@ export interface NodeInfo {
   node: string;
   cluster: string;
   nuwa: readonly string[];
+  caFile?: string | undefined;
   /** The agent's own environment. Only a few of its variables are passed on. */
   own: NodeJS.ProcessEnv;
   /** How built-in roles (parts of Feitian, such as database keepers) are started. */
@@ -25,6 +26,7 @@ export interface InstanceInfo {
   deployment: Deployment;
   ports: Readonly<Record<string, number>>;
   tmp: string;
+  hasSandbox?: boolean;
   /** The secrets in plain text. */
   secrets: Readonly<Record<string, string>>;
   /** Volume paths by environment variable. */
@@ -43,6 +45,7 @@ export function instanceEnvironment(instance: InstanceInfo, nodeInfo: NodeInfo):
     ...pick(nodeInfo.own, INHERITED_VARIABLES),
     ...(builtIn ? nodeInfo.builtIn?.environment : {}),
     ...(temporal ? { [BUILT_IN_TEMPORAL]: temporal } : {}),
+    ...(instance.hasSandbox && !builtIn ? { HOME: instance.tmp } : {}),
     TMPDIR: instance.tmp,
     ...environment,
     ...configuration.values,

@@ -6,12 +6,11 @@ import { connect } from 'node:net';
 import { messageOf } from '../../base/errors.ts';
 import { sendSignal } from '../../base/process.ts';
 import { KILL_AFTER_HEADER, type RoleDescriptor } from '../contract.ts';
+import type { ExecContext } from './process-run.ts';
 
 export interface HealthContext {
   ports: Readonly<Record<string, number>>;
-  cwd: string;
-  /** The environment of the instance. Only checks by command need it. */
-  env(): Promise<Record<string, string>>;
+  execContext(command: readonly string[]): Promise<ExecContext>;
   /** Set by an HTTP check, from KILL_AFTER_HEADER: how long the instance asks to be left unhealthy before it is killed; 0 without the header. */
   killAfterMs?: number;
 }
@@ -71,8 +70,9 @@ async function checkTcp(port: number, signal: AbortSignal): Promise<undefined> {
   }
 }
 
-async function checkCommand([program, ...args]: string[], { cwd, env }: HealthContext, signal: AbortSignal): Promise<string | undefined> {
-  const child = spawn(program!, args, { cwd, env: await env(), detached: true, stdio: 'ignore' });
+async function checkCommand(given: string[], context: HealthContext, signal: AbortSignal): Promise<string | undefined> {
+  const { command, cwd, env } = await context.execContext(given);
+  const child = spawn(command[0]!, command.slice(1), { cwd, env, detached: true, stdio: 'ignore' });
   try {
     const [code, killedBy] = (await once(child, 'exit', { signal })) as [number | null, string | null];
     return code === 0 ? undefined : `its health check ended with ${killedBy ?? `exit code ${code}`}`;

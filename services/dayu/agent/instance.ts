@@ -3,7 +3,8 @@
  * registered in Nuwa only while healthy. Only `#step` changes its state (core/instance-state.ts); the events `well` and `ill` are check results.
  */
 
-import { mkdir, rm } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
 import { backoffMs } from '../../base/backoff.ts';
 import { messageOf } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
@@ -12,7 +13,10 @@ import { pause } from '../../base/pause.ts';
 import { systemRandom } from '../../base/random.ts';
 import type { NuwaClient, ServiceInfo } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import { type DayuCode, DayuError, type Deployment, type Instance, type RoleDescriptor } from '../contract.ts';
+import { asUser } from '../../sandbox/client.ts';
+import { FIREWALL_GROUP, SANDBOX_USER } from '../../sandbox/contract.ts';
+import { type DayuCode, DayuError, type Deployment, type Instance, isPipelineRole, type RoleDescriptor } from '../contract.ts';
+import { builtInProblem } from '../core/built-in-roles.ts';
 import { type InstanceEvent, type InstanceHealth, STARTING, stepInstance } from '../core/instance-state.ts';
 import { numberIn } from '../core/instances.ts';
 import { decryptSecrets } from '../secrets/secret-key.ts';
@@ -26,8 +30,10 @@ import { memoryOfGroups } from './memory-use.ts';
 import { untilRequestsDrained } from './open-requests.ts';
 import type { ApplicationPaths } from './paths.ts';
 import { choosePorts } from './ports.ts';
-import { type ProcessRun, startProcessRun } from './process-run.ts';
+import { type ExecContext, type ProcessRun, startProcessRun } from './process-run.ts';
+import type { ServiceSandbox } from './sandbox.ts';
 import type { ServiceEntry } from './service-entry.ts';
+import { removeServiceFiles } from './service-files.ts';
 import type { InstanceRecord } from './state-file.ts';
 import { waitFor } from './wait-for.ts';
 
@@ -48,6 +54,7 @@ const HURRIED = { leaveMs: 1_000, drainMs: 500, graceMs: 4_000 };
 export interface InstanceServices {
   nodeInfo: NodeInfo & { rack: string /** Host name or address of the node's instances. */; host: string };
   paths: ApplicationPaths;
+  sandbox: ServiceSandbox | undefined;
   nuwa: NuwaClient;
   pangu: PanguClient;
   /** The instance's entry in Nuwa's service registry. Absent for roles without ports, because nothing can call them. */
@@ -78,11 +85,6 @@ export interface InheritedState {
   adopted?: Adopted | undefined;
   /** If the process has ended: the restart count, including this restart. */
   restarts: number;
-}
-
-export interface ExecContext {
-  cwd: string;
-  env: Record<string, string>;
 }
 
 export class RoleInstance {
@@ -176,6 +178,11 @@ export class RoleInstance {
     return this.state === 'failed' || this.state === 'unhealthy' || (this.state === 'starting' && this.#record.restarts > 0);
   }
 
+  /** Whether the process dates from before the node's sandbox was turned on. */
+  get lacksSandbox(): boolean {
+    return this.#services.sandbox !== undefined && this.#run !== undefined && !this.#record.hasSandbox;
+  }
+
   /** Resolves when the current state is saved, so that it survives a restart of the agent. */
   get saved(): Promise<void> {
     return this.#lastWrite;
@@ -200,9 +207,14 @@ export class RoleInstance {
     };
   }
 
-  /** The working directory and environment of the process, for running other commands beside it. Errors: those of `decryptSecrets`. */
-  async execContext(): Promise<ExecContext> {
-    return { cwd: this.#services.paths.release(this.deployment.release.digest), env: await this.#environment() };
+  /** Prepares a command to run like the instance's own. Errors: StartFailed, those of `decryptSecrets`. */
+  async execContext(command: readonly string[]): Promise<ExecContext> {
+    const { paths, sandbox } = this.#services;
+    const { application, digest } = this.deployment.release;
+    if (sandbox && this.descriptor.builtIn)
+      throw new DayuError('StartFailed', `${application} is a part of Feitian with the node's key, so no command may run in it`);
+    const launch = { command, env: await this.#environment() };
+    return { cwd: paths.release(digest), ...(sandbox ? asUser(launch, await sandbox.userOf(application), paths.tmp(this.tmp)) : launch) };
   }
 
   /** Creates an error such as `Unhealthy: web of hello 1.2.0 on node-1: GET /healthz answered 503`, followed by the end of the log. */
@@ -314,28 +326,29 @@ export class RoleInstance {
   }
 
   async #start(): Promise<ProcessRun | string> {
-    const { paths, log } = this.#services;
+    const { paths, sandbox, log } = this.#services;
     const { name, deployment } = this;
+    const problem = sandbox && builtInProblem(deployment);
+    if (problem) return `is refused: ${problem}`;
     const [tmp, file, pidFile] = [paths.tmp(this.tmp), paths.log(name), paths.pidFile(name)];
     const volume = await this.#volumes?.open(this.#stopping.signal);
-    const ports = await choosePorts(this.descriptor.ports);
+    const ports = await choosePorts(this.descriptor.ports, this.descriptor.builtIn);
     const { restarts } = this.#record;
     const logFrom = await fileBytes(file);
     const nodeInfo = { id: newId(), deployment, ports, startedAtMs: Date.now(), restarts, healthy: false, logFrom, tmp: this.tmp };
-    this.#record = { ...nodeInfo, ...(volume === undefined ? {} : { volume }) };
+    this.#record = { ...nodeInfo, ...(sandbox ? { hasSandbox: true } : {}), ...(volume === undefined ? {} : { volume }) };
     await this.#services.record(this.#record).catch((error) => {
       throw storageFailure(error, 'save the record of the new process');
     });
-    await rm(tmp, { recursive: true, force: true });
+    await removeServiceFiles(tmp);
     await mkdir(tmp, { recursive: true });
-    const env = await this.#environment();
+    const context = this.descriptor.builtIn ? await this.#prepareBuiltIn() : await this.#prepareProgram();
     await rememberSecrets(paths, deployment).catch((error) => {
       throw storageFailure(error, 'save which secrets to mask in the log');
     });
     if (this.#stopping.signal.aborted) return 'was stopped';
-    const command = [...((this.descriptor.builtIn && this.#services.nodeInfo.builtIn?.command) || []), ...this.descriptor.command];
     this.#isPrimary = false;
-    const run = await startProcessRun({ command, cwd: paths.release(deployment.release.digest), env, log: file, pidFile });
+    const run = await startProcessRun({ ...context, log: file, pidFile });
     this.#run = run;
     this.#killIfVolumesLost();
     this.#record = { ...this.#record, pid: run.pid, startTime: run.startTime };
@@ -343,6 +356,28 @@ export class RoleInstance {
     await this.#write(this.#record);
     this.#services.onChange();
     return run;
+  }
+
+  async #prepareProgram(): Promise<ExecContext> {
+    const { paths, sandbox } = this.#services;
+    const { application, digest } = this.deployment.release;
+    const directories = [paths.release(digest), paths.tmp(this.tmp), ...Object.values(this.#volumeVariables())];
+    await sandbox?.prepare(application, { directories, log: paths.log(this.name) });
+    return await this.execContext(this.descriptor.command);
+  }
+
+  /** A built-in role stays root, so it must not work in a directory that a user has filled. It sandboxes users' code itself. */
+  async #prepareBuiltIn(): Promise<ExecContext> {
+    const { paths, sandbox, nodeInfo } = this.#services;
+    const { application, digest } = this.deployment.release;
+    const command = [...(nodeInfo.builtIn?.command ?? []), ...this.descriptor.command];
+    const env = await this.#environment();
+    if (!sandbox) return { command, cwd: paths.release(digest), env };
+    if (!isPipelineRole(this.descriptor)) return { command, cwd: '/', env: { ...env, [FIREWALL_GROUP]: `${sandbox.firewallGroup}` } };
+    const tmp = join(paths.tmp(this.tmp), 'workers');
+    await mkdir(tmp);
+    await sandbox.prepare(application, { directories: [tmp], log: paths.log(this.name) });
+    return { command, cwd: '/', env: { ...env, [SANDBOX_USER]: JSON.stringify({ ...(await sandbox.userOf(application)), tmp }) } };
   }
 
   /** Checks the process until it ends. @returns how it ended. */
@@ -396,8 +431,7 @@ export class RoleInstance {
   /** Runs the health checks. @returns the reason, if the process was killed because of `health.killAfterMs` */
   async #check(run: ProcessRun, stopSignal: AbortSignal): Promise<string | undefined> {
     const { health, primary } = this.descriptor;
-    const cwd = this.#services.paths.release(this.deployment.release.digest);
-    const context = { ports: this.#record.ports, cwd, env: () => this.#environment(), killAfterMs: 0 };
+    const context = { ports: this.#record.ports, execContext: (command: readonly string[]) => this.execContext(command), killAfterMs: 0 };
     const hasCheck = health.http ?? health.tcp ?? health.command;
     let healthyAtMs = this.state === 'healthy' ? performance.now() : undefined;
     for (let first = true; !stopSignal.aborted; first = false) {
@@ -471,13 +505,21 @@ export class RoleInstance {
     };
   }
 
+  #volumeVariables(): Record<string, string> {
+    const { volume } = this.#record;
+    return volume === undefined ? {} : (this.#volumes?.variables(volume) ?? {});
+  }
+
   async #environment(): Promise<Record<string, string>> {
-    const { paths, nodeInfo, nuwa } = this.#services;
+    const { paths, nodeInfo, nuwa, sandbox } = this.#services;
     const { role, deployment } = this;
-    const { id, ports, volume } = this.#record;
-    const volumes = volume === undefined ? {} : (this.#volumes?.variables(volume) ?? {});
+    const { id, ports } = this.#record;
+    const volumes = this.#volumeVariables();
     const secrets = await decryptSecrets(deployment, { nuwa, keyFile: paths.secretKeyFile });
-    return instanceEnvironment({ id, role, deployment, ports, tmp: paths.tmp(this.tmp), secrets, volumes }, nodeInfo);
+    return instanceEnvironment(
+      { id, role, deployment, ports, tmp: paths.tmp(this.tmp), secrets, volumes, hasSandbox: sandbox !== undefined },
+      nodeInfo,
+    );
   }
 
   /** Empty if the secrets to mask cannot be read. */

@@ -1,30 +1,31 @@
 import { isPortFree } from '../../base/listen-at.ts';
 import { systemRandom } from '../../base/random.ts';
+import { type IdRange, PATRONI_PORTS } from '../../sandbox/contract.ts';
 import { DayuError } from '../contract.ts';
 
 /**
  * Range for ports that the agent chooses. It is below the ephemeral range (from 32768 on Linux, 49152 elsewhere), where an outgoing connection could
- * take a port between the check and the instance's start. The processes of a local cluster use the ports above this range.
+ * take a port between the check and the instance's start. The processes of a local cluster use the ports above those of Patroni.
  */
-const FIRST_PORT = 20_000;
-const PORT_COUNT = 4_000;
+const SERVICE_PORTS: IdRange = { first: 20_000, count: PATRONI_PORTS.first - 20_000 };
 const TRIES_MAX = 100;
 
 /** Chooses the ports of a new service instance, by name; 0 in `wanted` means any free port. Errors: StartFailed if a fixed port is in use. */
-export async function choosePorts(wanted: Readonly<Record<string, number>>): Promise<Record<string, number>> {
+export async function choosePorts(wanted: Readonly<Record<string, number>>, isBuiltIn = false): Promise<Record<string, number>> {
   const chosen: Record<string, number> = {};
   for (const [name, port] of Object.entries(wanted)) {
     if (port !== 0 && !(await isPortFree(port)))
       throw new DayuError('StartFailed', `port ${port} (${name}) is used by another process on this host`, { details: { port } });
-    chosen[name] = port === 0 ? await anyFree(Object.values(chosen)) : port;
+    chosen[name] =
+      port === 0 ? await anyFree(isBuiltIn && name === 'patroni' ? PATRONI_PORTS : SERVICE_PORTS, Object.values(chosen)) : port;
   }
   return chosen;
 }
 
-async function anyFree(taken: readonly number[]): Promise<number> {
+async function anyFree({ first, count }: IdRange, taken: readonly number[]): Promise<number> {
   for (let i = 0; i < TRIES_MAX; i++) {
-    const port = FIRST_PORT + systemRandom.int(PORT_COUNT);
+    const port = first + systemRandom.int(count);
     if (!taken.includes(port) && (await isPortFree(port))) return port;
   }
-  throw new DayuError('StartFailed', `no free port was found between ${FIRST_PORT} and ${FIRST_PORT + PORT_COUNT - 1}`);
+  throw new DayuError('StartFailed', `no free port was found between ${first} and ${first + count - 1}`);
 }

@@ -24,10 +24,14 @@ export interface ProcessRun extends ProcessIdentity {
   signal(signal: NodeJS.Signals): Promise<void>;
 }
 
-export interface ProcessRunSpec {
+/** How to start a command in the directory, environment and sandbox of an instance. */
+export interface ExecContext {
   command: readonly string[];
   cwd: string;
   env: Record<string, string>;
+}
+
+export interface ProcessRunSpec extends ExecContext {
   log: string;
   pidFile: string;
 }

@@ -16,6 +16,7 @@ import { parseDescriptor } from '../core/descriptor.ts';
 import { unpackPackage } from '../package/unpack.ts';
 import { storageFailure } from '../storage-failure.ts';
 import type { ApplicationPaths } from './paths.ts';
+import { removeServiceFiles } from './service-files.ts';
 
 /** About 20 s in total, which is longer than a master or chunk server of Pangu needs to restart. */
 const FETCH_TRIES_MAX = 8;
@@ -74,7 +75,7 @@ async function checkDescriptor(directory: string, { application, version, digest
   const parsed = parseDescriptor(tryOr(() => JSON.parse(decodeText(bytes)), undefined));
   const found = parsed.ok ? `${parsed.descriptor.name} ${parsed.descriptor.version}` : `a package without a valid ${DESCRIPTOR_FILE}`;
   if (found === `${application} ${version}`) return;
-  await rm(directory, { recursive: true, force: true });
+  await removeServiceFiles(directory);
   throw new DayuError('BadPackage', `package ${digest} is ${found}, not ${application} ${version}`);
 }
 
@@ -82,5 +83,5 @@ async function checkDescriptor(directory: string, { application, version, digest
 export async function removeReleasesExcept(paths: ApplicationPaths, digests: readonly string[]): Promise<void> {
   const names = await readdir(paths.releases).catch(() => []);
   const old = names.filter((name) => !digests.includes(name));
-  await Promise.all(old.map((name) => rm(join(paths.releases, name), { recursive: true, force: true, maxRetries: 3 })));
+  await Promise.all(old.map((name) => removeServiceFiles(join(paths.releases, name))));
 }

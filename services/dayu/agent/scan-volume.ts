@@ -1,9 +1,10 @@
-import { lstat, readdir, readlink } from 'node:fs/promises';
+import { lstat, readdir, readlink, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ignoreErrno } from '../../base/errno.ts';
 import { formatBytes } from '../../base/units.ts';
 import { DayuError } from '../contract.ts';
 import type { FoundEntry } from '../core/volume-copy.ts';
+import { withPinned } from './service-files.ts';
 
 /** Size limits that let an instance on another node restore the volume within minutes. */
 export const VOLUME_BYTES_MAX = 8 * 1024 ** 3;
@@ -11,23 +12,25 @@ export const VOLUME_ENTRIES_MAX = 50_000;
 
 /** Lists the files, directories and links in a volume (an instance's persistent directory), to copy it. Errors: StorageFailed if too large. */
 export async function scanVolume(directory: string): Promise<FoundEntry[]> {
+  const root = await realpath(directory);
   const entries: FoundEntry[] = [];
   let bytes = 0;
-  const scan = async (below: string, names: readonly string[]): Promise<void> => {
+  const scan = async (below: string, pinned: string, names: readonly string[]): Promise<void> => {
     for (const name of names) {
       const path = below === '' ? name : `${below}/${name}`;
-      const entry = await ignoreIfMissing(describe(join(directory, path), path));
+      const entry = await ignoreIfMissing(describe(join(pinned, name), path));
       if (!entry) continue;
       if (name.includes('\ufffd')) throw refusal(`${path} has a name that is not UTF-8`);
       entries.push(entry);
       if (entries.length > VOLUME_ENTRIES_MAX) throw refusal(`it has more than ${VOLUME_ENTRIES_MAX} files and directories`);
       if (entry.kind === 'file') bytes += entry.bytes;
       if (bytes > VOLUME_BYTES_MAX) throw refusal(`it has more than ${formatBytes(VOLUME_BYTES_MAX)}`);
-      if (entry.kind === 'directory') await scan(path, (await ignoreIfMissing(readdir(join(directory, path)))) ?? []);
+      if (entry.kind === 'directory')
+        await withPinned(join(root, path), 'directory', async (inner) => scan(path, inner, (await ignoreIfMissing(readdir(inner))) ?? []));
     }
   };
   // A missing volume directory may mean a lost disk. It must fail, or an empty copy would replace the last good one.
-  await scan('', await readdir(directory));
+  await scan('', root, await readdir(root));
   return entries;
 }
 

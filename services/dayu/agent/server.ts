@@ -10,7 +10,8 @@ import { TUBO_SERVICE } from '../../fuxi/contract.ts';
 import { implement } from '../../kuafu/server.ts';
 import { SERVICES_PATH } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
-import type { RoleConfig } from '../../roles/config-contract.ts';
+import type { RoleConfig, TemporalConfig } from '../../roles/config-contract.ts';
+import type { ClosedAddress } from '../../sandbox/client.ts';
 import { DAYU_AGENT_SERVICE, DAYU_MASTER_SERVICE, type DayuAgent, dayuAgentService, dayuMasterService } from '../contract.ts';
 import { Agent, type AgentOptions } from './agent.ts';
 import { builtInLaunchOf } from './built-in.ts';
@@ -21,6 +22,7 @@ import { createInstances } from './ops/instances.ts';
 import { createLog, createLogs } from './ops/logs.ts';
 import { servicesDirectory } from './paths.ts';
 import { deleteRemovedVolumes } from './removed-volumes.ts';
+import { openServiceSandbox } from './sandbox.ts';
 
 export interface RunningAgent extends DayuAgent {
   /** Address for Kuafu calls. */
@@ -31,10 +33,15 @@ export interface RunningAgent extends DayuAgent {
   detach(): Promise<void>;
 }
 
-export async function startDayuAgent(
-  config: RoleConfig,
-  options: { log?: Logger; onUse?: AgentOptions['onUse'] } = {},
-): Promise<RunningAgent> {
+export interface AgentStartOptions extends Pick<AgentOptions, 'onUse'> {
+  log?: Logger;
+  /** The addresses that sandboxed services must not reach. */
+  closed?: readonly ClosedAddress[];
+  /** How the workers of pipelines reach Temporal in a secure cluster. */
+  gate?: TemporalConfig | undefined;
+}
+
+export async function startDayuAgent(config: RoleConfig, options: AgentStartOptions = {}): Promise<RunningAgent> {
   const { cluster, node, nuwa: servers } = config;
   if (!node) throw new Error('an agent needs a node');
   const log = options.log ?? createLogger({ role: DAYU_AGENT_SERVICE, node: node.id });
@@ -52,18 +59,21 @@ export async function startDayuAgent(
         cluster,
         nuwa: servers,
         host,
+        caFile: config.caFile,
         own: process.env,
-        builtIn: builtInLaunchOf(ownConfig, process.env),
+        builtIn: builtInLaunchOf(ownConfig, process.env, options.gate),
       };
       const { onUse } = options;
       const tuboEntry = `${SERVICES_PATH}/${TUBO_SERVICE}/${node.id}`;
       await reclaimEntry(nuwa, tuboEntry);
-      const agent = new Agent({ directory, nodeInfo, nuwa, pangu: await openPangu(), ...(onUse ? { onUse } : {}), log });
+      const sandbox =
+        config.isSecure && config.useSandbox ? await openServiceSandbox(config.dataDir, options.closed ?? [], log) : undefined;
+      const agent = new Agent({ directory, sandbox, nodeInfo, nuwa, pangu: await openPangu(), ...(onUse ? { onUse } : {}), log });
       await agent.start();
-      let end = (): Promise<unknown> => agent.stop();
+      let end = (): Promise<unknown> => agent.stop().then(() => sandbox?.firewall?.remove());
       const leaveInstances = (): void => {
         const detachTuboEntry = () => detachNodeEntry(nuwa, tuboEntry).catch((error) => log.warn({ error }, 'node.entry_not_left'));
-        end = () => Promise.all([agent.detach(), detachTuboEntry()]);
+        end = () => Promise.all([agent.detach(), detachTuboEntry(), sandbox?.firewall?.detach()]);
       };
       const handlers = {
         instances: createInstances(agent),

@@ -25,6 +25,8 @@ export const instanceRecordSchema = z.object({
   logFrom: z.int(),
   /** Name of the instance's temporary directory. @default the name of the instance */
   tmp: z.string().optional(),
+  /** Whether the node had a sandbox when the process was started. */
+  hasSandbox: z.boolean().optional(),
 });
 export type InstanceRecord = z.output<typeof instanceRecordSchema>;
 

@@ -2,11 +2,12 @@
  * The directories of a role's volume sets on this node, by number. A set has the volumes (persistent directories) of one instance. A marker file in
  * each records the set's generation, which increases whenever the set starts on another disk.
  */
-import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { replaceFile, syncDirectory } from '../../base/replace-file.ts';
 import { syncTree } from '../package/sync.ts';
+import { removeServiceFiles } from './service-files.ts';
 
 const markerSchema = z.object({
   generation: z.int(),
@@ -48,12 +49,12 @@ export class VolumeDirectories {
   /** Creates a set's directory atomically, even across a power failure. `fill` writes the volumes into a staging directory. */
   async make(number: number, mark: Marker, fill: (directory: string) => Promise<void>): Promise<void> {
     const aside = `${this.#dirOf(number)}.new`;
-    await rm(aside, { recursive: true, force: true });
+    await removeServiceFiles(aside);
     await mkdir(aside, { recursive: true });
     await fill(aside);
     await replaceFile(join(aside, MARKER_FILE), JSON.stringify(mark));
     await syncTree(aside);
-    await rm(this.#dirOf(number), { recursive: true, force: true });
+    await removeServiceFiles(this.#dirOf(number));
     await rename(aside, this.#dirOf(number));
     await syncDirectory(this.#root);
   }
@@ -61,7 +62,7 @@ export class VolumeDirectories {
   /** Renames an outdated directory to `<number>.old` for manual recovery, replacing the previous one. */
   async setAside(number: number, { generation }: Marker): Promise<void> {
     const aside = `${this.#dirOf(number)}.old`;
-    await rm(aside, { recursive: true, force: true });
+    await removeServiceFiles(aside);
     // Check the generation, because another instance of the role may have just created a new directory.
     if ((await readMarker(this.#dirOf(number)))?.generation === generation) await rename(this.#dirOf(number), aside);
   }
@@ -74,14 +75,14 @@ export class VolumeDirectories {
       if (!mark || mark.generation >= generation) continue;
       // Rename before deleting, because an instance may create a new directory at this path meanwhile.
       await rename(path, `${path}.removed`);
-      await rm(`${path}.removed`, { recursive: true, force: true });
+      await removeServiceFiles(`${path}.removed`);
       removedAny = true;
     }
     return removedAny;
   }
 
   async remove(number: number): Promise<void> {
-    await rm(this.#dirOf(number), { recursive: true, force: true });
+    await removeServiceFiles(this.#dirOf(number));
   }
 
   #dirOf(number: number): string {

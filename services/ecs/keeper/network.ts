@@ -7,6 +7,7 @@ import { readFile } from 'node:fs/promises';
 import { connect, createServer, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { listenAt } from '../../base/listen-at.ts';
+import { FIREWALL_GROUP } from '../../sandbox/contract.ts';
 import { ip, SWITCH } from '../bridge/bridge.ts';
 import { EcsError } from '../contract.ts';
 import { BRIDGE_MTU, BRIDGE_NETWORK, GATEWAY_MAC, gatewayOf, macOf, PREFIX_LENGTH, SLIRP } from '../core/addresses.ts';
@@ -31,7 +32,9 @@ export class Network {
 
   static async open(sandbox: Sandbox, firewall: FirewallInput): Promise<Network> {
     const options = ['--configure', '--enable-seccomp', '--ready-fd=1', '--exit-fd=0', `--api-socket=${sandbox.at('slirp')}`];
-    const slirp = startProgram(['slirp4netns', ...options, String(sandbox.pid), 'world']);
+    // slirp4netns makes the guest's connections. With this group, no rule of the guest opens an address that the node's firewall closes.
+    const gid = Number(process.env[FIREWALL_GROUP]) || undefined;
+    const slirp = startProgram(['slirp4netns', ...options, String(sandbox.pid), 'world'], gid);
     sandbox.addCleanup(() => slirp.process.stdin.destroy());
     const network = new Network(sandbox, slirp);
     const bridge = `link add ${BRIDGE} address ${GATEWAY_MAC} up type bridge\naddress add ${gatewayOf(firewall.address)}/${PREFIX_LENGTH} dev ${BRIDGE}\n`;

@@ -37,9 +37,9 @@ export interface Program {
 }
 
 /** Starts a program in its own process group, so that it gets no signals meant for the keeper, and without the keeper's environment. */
-export function startProgram([command, ...args]: readonly string[]): Program {
+export function startProgram([command, ...args]: readonly string[], gid?: number): Program {
   const env = { PATH: TOOLS_PATH, LC_ALL: 'C', FEITIAN_LAUNCH_ID: process.env.FEITIAN_LAUNCH_ID };
-  const child = spawn(command!, args, { env, cwd: '/', detached: true });
+  const child = spawn(command!, args, { env, gid, cwd: '/', detached: true });
   let stderr = '';
   child.stdin.on('error', () => {}); // the program has exited
   child.stderr.on('data', (chunk) => (stderr = (stderr + chunk).slice(-2_000)));

@@ -9,8 +9,8 @@
  * Opening a FIFO blocks until the other end is opened, so one FIFO synchronizes both shells.
  */
 import { join } from 'node:path';
+import { UNWRAP_AND_EXEC } from '../../base/wrapped-variables.ts';
 import type { ImageOfTask } from './messages.ts';
-import { UNWRAP_AND_EXEC } from './wrapped-variables.ts';
 
 /** The working directory in an image. */
 export const WORK_IN_IMAGE = '/feitian/work';

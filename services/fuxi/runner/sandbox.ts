@@ -1,8 +1,8 @@
 /** Starts a task's program inside the sandbox: as a separate user and, where the node allows it, in its own Linux namespaces. */
 import type { SpawnOptions } from 'node:child_process';
+import { UNWRAP_AND_EXEC } from '../../base/wrapped-variables.ts';
 import { enterImage } from './enter-image.ts';
 import type { ImageOfTask, RunnerSandbox } from './messages.ts';
-import { UNWRAP_AND_EXEC } from './wrapped-variables.ts';
 
 /** Command prefix that starts a command in new namespaces, which end when it exits. */
 export const NAMESPACES = ['unshare', '--mount', '--pid', '--ipc', '--fork', '--kill-child', '--mount-proc'];

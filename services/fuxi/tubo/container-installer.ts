@@ -9,11 +9,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { tryOr } from '../../base/errors.ts';
 import { sendSignal } from '../../base/process.ts';
 import type { Installation, Installer } from '../../libraries/contract.ts';
+import { killUser } from '../../sandbox/client.ts';
 import { AttemptLog } from '../runner/attempt-log.ts';
 import { passedEnvironment } from '../runner/environment.ts';
 import type { RunnerSandbox } from '../runner/messages.ts';
 import { sandboxed } from '../runner/sandbox.ts';
-import { chownTree, killUser } from './sandbox.ts';
+import { chownTree } from './sandbox.ts';
 import type { MonitoredContainer } from './watch-use.ts';
 
 /** An installer's memory limit, enough to compile native code. If the task's own limit is higher, that applies. */

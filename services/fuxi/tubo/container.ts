@@ -19,6 +19,7 @@ import { hasCode } from '../../base/errors.ts';
 import { killProcessesWithEnv } from '../../base/process.ts';
 import type { Libraries } from '../../libraries/client.ts';
 import type { ProvidedLibraries } from '../../libraries/contract.ts';
+import { killUser } from '../../sandbox/client.ts';
 import { containerEnvEntry } from '../attempt-contract.ts';
 import type { BatchRequest } from '../contract.ts';
 import { attemptFailure } from '../runner/failures.ts';
@@ -30,7 +31,7 @@ import { copyPrograms } from './copy-programs.ts';
 import type { Packages } from './packages.ts';
 import { provideLibraries } from './provide-libraries.ts';
 import { RunnerProcess } from './runner-process.ts';
-import { assertCanIsolate, chownTree, killUser, makeOpenDirectory } from './sandbox.ts';
+import { assertCanIsolate, chownTree, makeOpenDirectory } from './sandbox.ts';
 import type { MonitoredContainer } from './watch-use.ts';
 
 /** The next batch usually arrives within a few round trips to Temporal. A runner that is idle for longer is stopped. */

@@ -8,11 +8,7 @@ import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
-
-export interface IdRange {
-  first: number;
-  count: number;
-}
+import type { IdRange } from '../../sandbox/contract.ts';
 
 /** Above the 16-bit ids, and below 100,000, where `useradd` starts to assign subordinate id ranges. */
 const FREE: IdRange = { first: 65_536, count: 34_304 };

@@ -4,10 +4,12 @@
  */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { chmod, chown, lstat, mkdir, readdir, rm, stat } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { chmod, chown, lstat, mkdir, readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { acquireLock } from '../../base/file-lock.ts';
+import { inaccessibleAncestor } from '../../sandbox/client.ts';
+import type { IdRange } from '../../sandbox/contract.ts';
 import { type BatchRequest, FuxiError } from '../contract.ts';
 import type { RunnerSandbox } from '../runner/messages.ts';
 import { NAMESPACES } from '../runner/sandbox.ts';
@@ -16,6 +18,7 @@ import { areUsed, possibleUsers } from './free-users.ts';
 export interface Sandbox {
   /** Whether commands can run in an image, and without network. */
   readonly hasNamespaces: boolean;
+  readonly users: IdRange;
   /** Allocates the sandbox of a new container. `taken`: the uids of the other containers. */
   next(taken: ReadonlySet<number>): RunnerSandbox;
   /** Call when no container is left. */
@@ -42,6 +45,7 @@ export async function openSandbox(dataDir: string, paths: readonly string[] = []
   let last = 0;
   return {
     hasNamespaces,
+    users: { first: users.first, count: UIDS_PER_NODE },
     next(taken) {
       for (let tried = 0; tried < UIDS_PER_NODE; tried++) {
         last = (last + 1) % UIDS_PER_NODE;
@@ -52,21 +56,6 @@ export async function openSandbox(dataDir: string, paths: readonly string[] = []
     },
     close: () => users.release(),
   };
-}
-
-/** Kills all processes of a user at once, so that none can fork meanwhile. */
-export async function killUser(uid: number): Promise<void> {
-  // `kill -9 -1` hits every process that the caller may signal, so first check that the shell has this uid, not root's. It fails if none exist.
-  await promisify(execFile)('sh', ['-c', '[ "$(id -u)" = "$1" ] && kill -9 -1', 'sh', `${uid}`], { uid, gid: uid }).catch(() => {});
-}
-
-/** Returns the first directory along the path that other users can't enter. */
-async function inaccessibleAncestor(path: string): Promise<string | undefined> {
-  const above = dirname(path);
-  const closed = above === path ? undefined : await inaccessibleAncestor(above);
-  if (closed !== undefined) return closed;
-  const { mode } = await stat(path);
-  return mode & 0o001 ? undefined : path;
 }
 
 /** Throws if the task needs an image or network isolation, and this node's sandbox can't provide it. */

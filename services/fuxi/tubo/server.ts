@@ -14,6 +14,7 @@ import { Libraries } from '../../libraries/client.ts';
 import type { Registration } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
 import type { RoleConfig } from '../../roles/config-contract.ts';
+import { type ClosedAddress, openUserFirewall } from '../../sandbox/client.ts';
 import { connectSecrets } from '../../secrets/client.ts';
 import {
   type BatchRequest,
@@ -78,7 +79,11 @@ export interface LeaveControl {
 /** The default program directory, used if `FEITIAN_PROGRAMS` is not set. */
 const EXAMPLES = fileURLToPath(new URL('../../../infra/examples', import.meta.url));
 
-export async function startTubo(config: RoleConfig, ports: { workflows: WorkflowPort; log?: Logger }): Promise<Tubo> {
+/** `closed`: the addresses that sandboxed programs must not reach. */
+export async function startTubo(
+  config: RoleConfig,
+  ports: { workflows: WorkflowPort; closed?: readonly ClosedAddress[]; log?: Logger },
+): Promise<Tubo> {
   const { cluster, node } = config;
   const dataDir = resolve(config.dataDir);
   if (!node) throw new Error('role tubo needs a node');
@@ -110,7 +115,7 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
           pangu,
           workflows: ports.workflows,
           table,
-          assignments: new Assignments({ pangu, secrets: connectSecrets(kuafu, cluster), host: hostOf(address) }),
+          assignments: new Assignments({ pangu, secrets: connectSecrets(kuafu, cluster), host: hostOf(address), caFile: config.caFile }),
           metrics,
           health,
           identities,
@@ -121,6 +126,7 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
         const sandbox = config.useSandbox
           ? await openSandbox(dataDir, process.env.FEITIAN_BUILD ? [process.env.FEITIAN_BUILD] : [])
           : undefined;
+        const firewall = sandbox && (await openUserFirewall({ directory: dataDir, users: sandbox.users, closed: ports.closed ?? [], log }));
         const groups = sandbox && (await openControlGroups());
         if (sandbox) {
           log.info({ controlGroups: groups !== undefined }, 'fence.open');
@@ -212,6 +218,7 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
         addCleanup(async () => {
           await unregister().catch((error) => log.warn({ error }, 'unregister.failed'));
           await containers.stop('its Tubo is stopping');
+          await firewall?.remove();
           await sandbox?.close();
           stopTidying();
           await Promise.all(watches.map((watch) => watch.stop()));

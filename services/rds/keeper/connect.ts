@@ -42,6 +42,8 @@ export async function withSql<T>(
     connect_timeout: 60,
     backoff: false,
     fetch_types: false,
+    // A user's function, such as that of an index, could replace a prepared statement of this session.
+    prepare: false,
     onnotice: () => {},
     connection: SESSION as never,
   });

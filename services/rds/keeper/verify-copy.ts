@@ -1,5 +1,5 @@
 /** Verifies the data of a test restore, with which a keeper proves that a database's backups work. */
-import { collationsInUse, disableTimeouts, hasChanged } from '../../archive/client.ts';
+import { collationsInUse, countRows, disableTimeouts, hasChanged } from '../../archive/client.ts';
 import { messageOf } from '../../base/errors.ts';
 import { RdsError } from '../contract.ts';
 import { inEachDatabase, type PostgresSocket, type Sql, withSql } from './connect.ts';
@@ -22,9 +22,9 @@ export async function verifyCopy(socket: PostgresSocket): Promise<void> {
 /** Reads every table, which makes Postgres verify the page checksums. */
 async function readAllTables(sql: Sql): Promise<void> {
   await sql.unsafe('set enable_indexonlyscan = off; set enable_indexscan = off; set enable_bitmapscan = off');
-  const tables =
-    await sql`select oid::regclass::text as name from pg_class where relkind in ('r', 'm', 't') and relispopulated and relpersistence = 'p'`;
-  for (const { name } of tables) await sql.unsafe(`select count(*) from only ${name}`);
+  const tables = await sql`select oid::regclass::text as name, relowner::regrole::text as owner
+    from pg_class where relkind in ('r', 'm', 't') and relispopulated and relpersistence = 'p'`;
+  for (const { name, owner } of tables) await countRows(sql, name, owner);
 }
 
 /** Finds indexes that were sorted by another collation version than the catalog records, as after a manual pg_upgrade. */

@@ -5,17 +5,18 @@ import type { Readable } from 'node:stream';
 import { sendSignal } from '../../../base/process.ts';
 import type { ServiceHandlers } from '../../../kuafu/contract.ts';
 import { DayuError, type dayuAgentService } from '../../contract.ts';
-import type { ExecContext } from '../instance.ts';
+import type { ExecContext } from '../process-run.ts';
 
 /** A command killed by a signal reports 128 plus the signal number, as in shells. */
 const SIGNALLED = 128;
 
 /** Runs a command in the directory and environment of an instance. The command is killed when the call ends. */
 export function createExec(
-  execContextOf: (application: string, instance: string) => Promise<ExecContext>,
+  execContextOf: (application: string, instance: string, command: readonly string[]) => Promise<ExecContext>,
 ): ServiceHandlers<typeof dayuAgentService>['exec'] {
   return async ({ application, instance, command }, { signal, incoming, send }) => {
-    const child = spawn(command[0]!, command.slice(1), { ...(await execContextOf(application, instance)), detached: true });
+    const { command: wrapped, cwd, env } = await execContextOf(application, instance, command);
+    const child = spawn(wrapped[0]!, wrapped.slice(1), { cwd, env, detached: true });
     const stop = (): void => void (child.pid && sendSignal(-child.pid, 'SIGKILL'));
     signal.addEventListener('abort', stop, { once: true });
     const started = once(child, 'spawn').catch((error: Error) => {

@@ -5,8 +5,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { FuxiError } from '../../../../services/fuxi/contract.ts';
 import { LOG_BEGINNING_BYTES, LOG_PART_BYTES } from '../../../../services/fuxi/runner/attempt-log.ts';
-import { killUser } from '../../../../services/fuxi/tubo/sandbox.ts';
 import { enforceLimits } from '../../../../services/fuxi/tubo/watch-use.ts';
+import { killUser } from '../../../../services/sandbox/client.ts';
 import { lacksRoot } from '../../../helpers/requirements.ts';
 import { failureOf, type NodeUnderTest, okay, startNodeUnderTest } from '../runner/node-under-test.ts';
 

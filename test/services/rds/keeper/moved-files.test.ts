@@ -131,6 +131,19 @@ describe('a trial restore fails', () => {
   });
 });
 
+test("a trial restore does not run an owner's function as a superuser", async () => {
+  await run(
+    `create function probe() returns int immutable language plpgsql
+      as 'begin assert not (select rolsuper from pg_roles where rolname = current_user), ''ran as a superuser''; return 1; end';
+    create table probed (id int); create index on probed ((id + probe()))`,
+    'shop',
+    'shop',
+  );
+  await expect(run('select count(*) from probed')).rejects.toThrow('ran as a superuser');
+  await verifyCopy(socket);
+  await run('drop table probed; drop function probe');
+});
+
 test('only the subscriptions that were paused are resumed', async () => {
   for (const name of ['"On"', 'off'])
     await run(`create subscription ${name} connection 'host=${home.real}' publication p with (connect = false)`);

@@ -1,0 +1,98 @@
+/** The launcher's part of a secure cluster's sandbox: it finds out what the host allows, and hides Temporal. Each Tubo closes the other ports. */
+import { createHash } from 'node:crypto';
+import { readdir, realpath } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { systemClock } from '../../services/base/clock.ts';
+import { createLogger } from '../../services/base/log.ts';
+import { type Loop, startLoop } from '../../services/base/loop.ts';
+import type { UserIds } from '../../services/base/run-program.ts';
+import {
+  firewallProblem,
+  installationPaths,
+  REFRESH_MS,
+  removeTables,
+  sandboxProblem,
+  THIS_HOST,
+  temporalChains,
+  writeTable,
+} from '../../services/sandbox/client.ts';
+import { NO_FIREWALL } from '../../services/sandbox/contract.ts';
+import { serversIn } from '../roles/closed-addresses.ts';
+import { bypassProxyFor } from './foreign-settings.ts';
+import type { ClusterLayout } from './layout.ts';
+import { readPorts } from './stable-port.ts';
+
+/** Temporal's group ids lie between those of ECS guests and those of services. */
+const FIRST_TEMPORAL_GROUP = 0x7100_0000;
+
+/** Why each protection is off. Neither is set if the host allows both. */
+export interface Isolation {
+  noSandbox?: string | undefined;
+  noFirewall?: string | undefined;
+}
+
+export async function probeIsolation({ dir }: ClusterLayout): Promise<Isolation> {
+  // The launcher opens the cluster's own directory later.
+  const noSandbox = await sandboxProblem([dirname(dir), dirname(await realpath(dir)), ...installationPaths()]);
+  const isRefused = process.env.FEITIAN_CLOSED_ADDRESSES === NO_FIREWALL;
+  return { noSandbox, noFirewall: isRefused ? `FEITIAN_CLOSED_ADDRESSES is ${NO_FIREWALL}` : await firewallProblem() };
+}
+
+export function describeIsolation({ noSandbox, noFirewall }: Isolation): string[] {
+  return [
+    noSandbox && `the sandbox is off, because ${noSandbox}: the programs of every team can read all keys and data`,
+    noFirewall && `the firewall is off, because ${noFirewall}: every program and account on this host can use Temporal around the gate`,
+  ].filter((line): line is string => Boolean(line));
+}
+
+/** The loopback address of the cluster's Temporal, and the ids that the server needs there. Both stay the same, so that an upgrade keeps the server. */
+export function hiddenTemporal({ dir }: Pick<ClusterLayout, 'dir'>): { host: string; runAs: UserIds } {
+  const bytes = createHash('sha256')
+    .update(dir)
+    .digest()
+    .subarray(0, 3)
+    .map((byte) => 1 + (byte % 254));
+  return { host: `127.${bytes.join('.')}`, runAs: { uid: 0, gid: FIRST_TEMPORAL_GROUP + Buffer.from(bytes).readUIntBE(0, 3) } };
+}
+
+const refreshing = new Map<string, Loop>();
+
+/** Reserves the address of `hiddenTemporal` for root, until `removeFirewall`. Call it before the server starts. */
+export async function hideTemporal(layout: ClusterLayout): Promise<void> {
+  const { host, runAs } = hiddenTemporal(layout);
+  const round = (): Promise<void> => writeTable(layout.dir, 'temporal', temporalChains(host, runAs.gid));
+  await round();
+  bypassProxyFor([host]);
+  const log = createLogger({ role: 'launcher' });
+  refreshing.set(layout.dir, startLoop({ name: 'firewall.refresh', intervalMs: REFRESH_MS, clock: systemClock, log, round }));
+}
+
+/** Also removes the tables of Tubos that were killed. */
+export async function removeFirewall({ dir, dataOf }: ClusterLayout): Promise<void> {
+  await refreshing.get(dir)?.stop();
+  const nodes = await readdir(join(dir, 'nodes')).catch(() => []);
+  await removeTables({ directories: [dir, ...nodes.map((node) => dataOf('tubo', node))] });
+}
+
+interface Servers {
+  layout: ClusterLayout;
+  shape: { monitoring: boolean; isolation?: Isolation };
+  nuwaServers: readonly { zookeeperPort: number }[];
+}
+
+/** The value of FEITIAN_CLOSED_ADDRESSES for the cluster's Tubos. The monitoring programs must have their ports. */
+export function closedAddresses({ layout, shape, nuwaServers }: Servers, databaseUrl: string): string {
+  if (shape.isolation?.noSandbox || shape.isolation?.noFirewall) return NO_FIREWALL;
+  const { prometheus, alertmanager, grafana } = readPorts(layout.portsFile);
+  const ports = [
+    ...nuwaServers.map(({ zookeeperPort }) => zookeeperPort),
+    ...(shape.monitoring ? [prometheus, alertmanager, grafana] : []),
+  ];
+  const { FEITIAN_TEMPORAL_UI: ui = '', FEITIAN_CLOSED_ADDRESSES: listed } = process.env;
+  return [
+    ...ports.flatMap((port) => (port ? `${THIS_HOST}:${port}` : [])),
+    ...serversIn(databaseUrl, 5432),
+    ...serversIn(ui, ui.startsWith('https:') ? 443 : 80),
+    ...(listed ? [listed] : []),
+  ].join(',');
+}

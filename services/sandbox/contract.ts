@@ -1,0 +1,29 @@
+export interface IdRange {
+  first: number;
+  count: number;
+}
+
+/** The user of a sandboxed service. Its group has the same id. */
+export interface SandboxUser {
+  uid: number;
+  /** Set if the host allows mount namespaces. */
+  mounts?: {
+    /** Replaces /etc/passwd, because many programs fail if their user has no name. */
+    passwdFile: string;
+    /** False if a private /tmp would hide the service's files or Feitian's. */
+    hasOwnTmp: boolean;
+  };
+}
+
+/** The variable for the host of a pipeline: the `SandboxUser` of its workers and their directory `tmp`, as JSON. */
+export const SANDBOX_USER = 'FEITIAN_SANDBOX_USER';
+/** The variable with a group id whose connections the firewall treats like those of sandboxed programs. */
+export const FIREWALL_GROUP = 'FEITIAN_FIREWALL_GROUP';
+/** The variable with the gate's `TemporalConfig`, as JSON, for the workers of pipelines. */
+export const PIPELINE_GATE = 'FEITIAN_PIPELINE_GATE';
+
+/** The ports of Patroni's API. It answers GET requests without a password, so the firewall closes them. */
+export const PATRONI_PORTS: IdRange = { first: 23_700, count: 300 };
+
+/** The value of `--closed-addresses` that turns the firewall off. */
+export const NO_FIREWALL = 'none';

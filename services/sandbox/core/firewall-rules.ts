@@ -1,0 +1,54 @@
+/** The nftables chains that keep users' programs away from servers that check nobody. They match the owner of the sending socket. */
+import type { IdRange } from '../contract.ts';
+
+export interface ClosedAddress {
+  /** A name, an IP address or a network. `localhost` means all addresses of this host. */
+  host: string;
+  /** One port, or a range such as `7233-7243`. */
+  ports: string;
+}
+
+export const THIS_HOST = 'localhost';
+
+export const rangeText = ({ first, count }: IdRange): string => `${first}-${first + count - 1}`;
+
+/** Parses `HOST:PORT` or `HOST:FIRST-LAST`. An IPv6 address is in brackets. */
+export function parseClosedAddress(text: string): ClosedAddress | undefined {
+  const [, name, ipv6, first, last = first] = /^(?:([\w.-]+|[\d.]+\/\d+)|\[([\da-f:.]+(?:\/\d+)?)\]):(\d+)(?:-(\d+))?$/i.exec(text) ?? [];
+  const [from, to] = [Number(first), Number(last)];
+  if (!(1 <= from && from <= to && to <= 65_535)) return undefined;
+  return { host: name ?? ipv6!, ports: from === to ? `${from}` : `${from}-${to}` };
+}
+
+/** @param closed with names resolved. The users can't answer at a closed port either, where they could pose as a server that is restarting. */
+export function userChains(users: IdRange, closed: readonly ClosedAddress[]): string {
+  const rules = closed.flatMap(({ host, ports }) =>
+    host === THIS_HOST
+      ? [`tcp dport ${ports} fib daddr type local reject with tcp reset`, `tcp sport ${ports} tcp flags & ack == ack drop`]
+      : [`${host.includes(':') ? 'ip6' : 'ip'} daddr ${host} tcp dport ${ports} reject with tcp reset`],
+  );
+  return `chain closed {
+    ${[...new Set(rules)].join('\n')}
+  }
+  chain output {
+    type filter hook output priority 0;
+    meta skuid ${rangeText(users)} goto closed
+    meta skgid ${rangeText(users)} goto closed
+  }`;
+}
+
+/**
+ * Reserves a loopback address for root, with all its ports. The parts of Temporal's development server listen there, but call each other at
+ * 127.0.0.1. So the server runs with the group `gid`, whose connections are redirected.
+ */
+export function temporalChains(host: string, gid: number): string {
+  return `chain own_calls {
+    type nat hook output priority -100;
+    meta skgid ${gid} ip daddr 127.0.0.1 dnat ip to ${host}
+  }
+  chain output {
+    type filter hook output priority 0;
+    ip daddr ${host} meta skuid != 0 meta l4proto tcp reject with tcp reset
+    ip saddr ${host} meta skuid != 0 drop
+  }`;
+}
