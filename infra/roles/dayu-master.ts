@@ -7,15 +7,17 @@ import type { Endpoints } from '../../services/secrets/contract.ts';
 import { registeredProcesses } from '../cluster/registered-processes.ts';
 
 /** Starts the role `dayu-master`, whose secret store tells jobs where databases, buckets and tables are. */
-export const start: StartRole = async (config) => startDayuMaster(config, { workflows: await config.workflows!(), findEndpoints });
+export const start: StartRole = async (config) =>
+  startDayuMaster(config, { workflows: await config.workflows!(), findEndpoints: (nuwa) => findEndpoints(nuwa, config.isSecure) });
 
-async function findEndpoints(nuwa: NuwaClient): Promise<Endpoints> {
+async function findEndpoints(nuwa: NuwaClient, databasesHaveTls = false): Promise<Endpoints> {
   const processes = await registeredProcesses(nuwa);
   const [router, oss, ots] = ['router', 'oss', 'ots'].map((role) => processes.find(({ addresses }) => addresses[role])?.addresses[role]);
   const urlOf = ({ address, hasTls }: { address: string; hasTls: boolean }): string => `${hasTls ? 'https' : 'http'}://${address}`;
   const { schema, variable } = ossRole.settings.region;
   return {
     routerHost: router?.address.replace(/:\d+$/, ''),
+    databasesHaveTls,
     oss: oss && { endpoint: urlOf(oss), region: schema.parse(process.env[variable] || undefined) },
     ots: ots && { endpoint: urlOf(ots), region: REGION },
   };

@@ -1,11 +1,12 @@
 /** Postgres connections for backups. They also work through a connection pooler such as PgBouncer. */
 import postgres from 'postgres';
+import { followRootCertificates } from '../base/trust.ts';
 
 type Sql = postgres.ISql;
 
 /** Opens one connection with no maximum lifetime. By default the driver replaces it after 30 to 60 minutes, which would abort a base backup. */
 export function connectForBackup(url: string): postgres.Sql {
-  return postgres(url, {
+  const client = postgres(url, {
     max: 1,
     max_lifetime: null,
     connect_timeout: 10,
@@ -14,6 +15,7 @@ export function connectForBackup(url: string): postgres.Sql {
     // A pooler may send the next transaction to another connection of the server, which does not know the prepared statement.
     prepare: false,
   });
+  return followRootCertificates(client, url);
 }
 
 /** Disables the timeouts of the server or the role, which would abort a long backup. */

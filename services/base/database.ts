@@ -10,6 +10,7 @@ import postgres from 'postgres';
 import { backoffMs } from './backoff.ts';
 import { FeitianError } from './errors.ts';
 import { type Random, systemRandom } from './random.ts';
+import { followRootCertificates } from './trust.ts';
 
 export type Queryable = Pick<PgDatabase<PostgresJsQueryResultHKT>, 'execute' | 'select' | 'insert' | 'update' | 'delete'>;
 export type Database = PgDatabase<PostgresJsQueryResultHKT>;
@@ -35,6 +36,7 @@ export function openDatabase(url: string, options: { connectionsMax?: number; se
     types: { bigint: { to: 20, from: [20], parse: Number, serialize: String } },
     onnotice: () => {},
   });
+  followRootCertificates(client, url);
   return { db: drizzle({ client: withPreparedStatements(client) }), close: () => client.end({ timeout: 5 }) };
 }
 

@@ -52,7 +52,7 @@ export const ossRole = {
     advertised: {
       label: 'S3',
       clusterFileKey: 'oss',
-      toEntry: (address) => ({ endpoint: `http://${address}`, region: REGION_DEFAULT }),
+      toEntry: (address, hasTls) => ({ endpoint: `${hasTls ? 'https' : 'http'}://${address}`, region: REGION_DEFAULT }),
       formatEntry: ({ endpoint, region }: { endpoint: string; region: string }) => `${endpoint} (region ${region})`,
     },
   },

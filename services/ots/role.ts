@@ -23,7 +23,7 @@ export const otsRole = {
     advertised: {
       label: 'DynamoDB',
       clusterFileKey: 'ots',
-      toEntry: (address) => ({ endpoint: `http://${address}`, region: REGION }),
+      toEntry: (address, hasTls) => ({ endpoint: `${hasTls ? 'https' : 'http'}://${address}`, region: REGION }),
       formatEntry: ({ endpoint }: { endpoint: string }) => endpoint,
     },
   },

@@ -46,7 +46,16 @@ export function startOts(
     const wakeWork = (): void => {
       for (const loop of loops) loop.wake();
     };
-    const locationServices: LocationServices = { cluster, nuwa, host, own: { db: database.db, url: config.databaseUrl! }, log, pangu };
+    const rdsTls = config.isSecure ? { caFile: config.caFile } : undefined;
+    const locationServices: LocationServices = {
+      cluster,
+      nuwa,
+      host,
+      own: { db: database.db, url: config.databaseUrl! },
+      rdsTls,
+      log,
+      pangu,
+    };
     const location = await followLocation(locationServices, {
       countThrottled: (limit) => metrics.countThrottled(limit),
       onConnected: wakeWork,

@@ -77,7 +77,7 @@ export interface Endpoint {
     label: string;
     clusterFileKey: string;
     /** Builds the value for `cluster.json`. */
-    toEntry(address: string): object;
+    toEntry(address: string, hasTls: boolean): object;
     /** Formats that value for display. */
     formatEntry(entry: never): string;
   };

@@ -1,4 +1,7 @@
-import type { Pool } from 'undici';
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import { connect, type TLSSocket } from 'node:tls';
+import type { buildConnector, Pool } from 'undici';
 import type { Instance } from './core/services.ts';
 
 /**
@@ -33,10 +36,10 @@ export class Pools {
     let pool = this.#pools.get(instance);
     if (!pool) {
       const host = instance.host.includes(':') ? `[${instance.host}]` : instance.host;
-      pool = new this.#Pool!(`http://${host}:${instance.port}`, {
+      pool = new this.#Pool!(`${instance.caFile ? 'https' : 'http'}://${host}:${instance.port}`, {
         pipelining: 1,
         keepAliveTimeout: IDLE_MS_MAX,
-        connect: { timeout: CONNECT_MS_MAX },
+        connect: instance.caFile ? tlsConnector(instance, instance.caFile) : { timeout: CONNECT_MS_MAX },
         // Long polls and streams may be silent for hours. Clients decide how long they wait.
         headersTimeout: 0,
         bodyTimeout: 0,
@@ -61,4 +64,21 @@ export class Pools {
   async destroy(): Promise<void> {
     await Promise.all([...this.#pools.values()].map((pool) => pool.destroy()));
   }
+}
+
+/** Verifies the instance's address, whereas undici would verify the request's `Host`. Reads `caFile` anew, because authorities rotate. */
+function tlsConnector({ host, port }: Instance, caFile: string): buildConnector.connector {
+  const open = async (): Promise<TLSSocket> => {
+    const socket = connect({ host, port, ca: await readFile(caFile) }).setNoDelay();
+    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(CONNECT_MS_MAX) }).catch((error) => {
+      socket.destroy();
+      throw error;
+    });
+    return socket;
+  };
+  return (_, done) =>
+    void open().then(
+      (socket) => done(null, socket),
+      (error) => done(error, null),
+    );
 }

@@ -15,9 +15,10 @@ export const routerRole = {
     advertised: {
       label: 'Services',
       clusterFileKey: 'router',
-      toEntry: (address) => ({ http: address }),
+      toEntry: (address, tls) => ({ http: address, ...(tls && { tls }) }),
       // Browsers resolve every name below `localhost` to loopback.
-      formatEntry: ({ http }: { http: string }) => `http://<name>.localhost:${http.slice(http.lastIndexOf(':') + 1)}`,
+      formatEntry: ({ http, tls }: { http: string; tls?: boolean }) =>
+        `${tls ? 'https' : 'http'}://<name>.localhost:${http.slice(http.lastIndexOf(':') + 1)}`,
     },
   },
   load: async () => (await import('./server.ts')).start,

@@ -20,9 +20,9 @@ export const start: StartRole = (config) => startRouter(config);
 
 /** Starts the role `router`: one address for the services of all nodes. */
 export async function startRouter(config: RoleConfig, log: Logger = createLogger({ role: ROLE })): Promise<RunningRole & { http: string }> {
-  const { cluster, nuwa: addresses, identity, endpoint, onPortTaken } = config;
+  const { cluster, nuwa: addresses, identity, endpoint, onPortTaken, caFile } = config;
   const nuwa = await connectNuwa({ addresses, cluster, creator: ROLE, ...(identity ? { identity } : {}), log });
-  const running = await routeServices(nuwa, { ...endpoint, onPortTaken, log }).catch(async (error) => {
+  const running = await routeServices(nuwa, { ...endpoint, onPortTaken, caFile, log }).catch(async (error) => {
     await nuwa.close();
     throw error;
   });
@@ -33,6 +33,8 @@ export async function startRouter(config: RoleConfig, log: Logger = createLogger
 
 export interface RouteOptions extends EndpointOptions {
   log: Logger;
+  /** Verifies OTS frontends that have TLS. */
+  caFile?: string | undefined;
   /** How long a request waits for an instance. @default 10_000 */
   waitMs?: number;
 }
@@ -44,7 +46,7 @@ export interface RouteOptions extends EndpointOptions {
  */
 export async function routeServices(
   nuwa: Pick<NuwaClient, 'follow' | 'set' | 'create' | 'present'>,
-  { log, waitMs, ...options }: RouteOptions,
+  { log, waitMs, caFile, ...options }: RouteOptions,
 ): Promise<{ http: string; stop(): Promise<void> }> {
   const services = new Services();
   const onWait = (service: Service): void => reporter?.onRequestWaiting(service);
@@ -62,7 +64,7 @@ export async function routeServices(
     reporter?.onServicesChanged();
   };
   const following = await Promise.all([
-    followServices(nuwa, { services, onChange: () => router.changed(), signal, log }),
+    followServices(nuwa, { services, caFile, onChange: () => router.changed(), signal, log }),
     reportResponses(nuwa, { responses: router.responses, signal, log }),
     followRoutes(nuwa, { services, onChange: onRoutes, signal, log }),
   ]);

@@ -79,6 +79,7 @@ export const TABLE_VARIABLE = 'DYNAMODB_TABLE';
 /** Where clients reach the services. A service that the cluster does not run is absent. */
 export const endpointsSchema = z.object({
   routerHost: z.string().optional(),
+  databasesHaveTls: z.boolean().optional(),
   oss: z.object({ endpoint: z.string(), region: z.string() }).optional(),
   ots: z.object({ endpoint: z.string(), region: z.string() }).optional(),
 });

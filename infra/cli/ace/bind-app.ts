@@ -49,7 +49,8 @@ async function serviceAddress(
 function bindDatabase(app: string, name: string, options: Options): Promise<void> {
   const { user, variable = DATABASE_VARIABLE } = options;
   return bindAndRestart(app, `the database ${name}`, options, async (connection, { configuration }) => {
-    const secrets = { [variable]: connectionUrl(await databaseLogin(connection, name)) };
+    const login = await databaseLogin(connection, name);
+    const secrets = { [variable]: connectionUrl({ ...login, tls: login.tls && {} }) };
     await dayuMasterOf(connection).configure({ application: app, values: {}, secrets, user });
     const hadValue = variable in configuration.values || variable in (configuration.secrets ?? {});
     return {

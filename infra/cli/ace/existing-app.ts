@@ -9,7 +9,7 @@ import { dayuMasterOf } from '../../connect/dayu.ts';
 /** The app's URL at the router, for users and for other apps. */
 export function appUrl({ router }: ClusterInfo, app: string): string {
   if (!router) throw new Error('this cluster has no router, so apps have no address; start one with: feitian run router');
-  return `http://${app}.localhost:${router.http.slice(router.http.lastIndexOf(':') + 1)}`;
+  return `${router.tls ? 'https' : 'http'}://${app}.localhost:${router.http.slice(router.http.lastIndexOf(':') + 1)}`;
 }
 
 /** The app's runtime; undefined for a service that is not an app. */

@@ -19,7 +19,8 @@ export async function databaseLogin({ cluster, nuwa }: ClusterConnection, name: 
   const database = await new DatabaseRecords(nuwa).get(name);
   if (user !== ADMIN && !Object.hasOwn(database.users, user))
     throw new Error(`${name} has no user ${user}; its users are ${[...Object.keys(database.users), ADMIN].join(', ')}`);
-  return { database, host: routerHost(cluster), user, password: passwordOf(await readKey(nuwa, database.id), database, user) };
+  const tls = cluster.secure ? { caFile: cluster.temporal.ca } : undefined;
+  return { database, host: routerHost(cluster), tls, user, password: passwordOf(await readKey(nuwa, database.id), database, user) };
 }
 
 export interface Address {

@@ -7,7 +7,7 @@ import { onPath } from '../../setup/on-path.ts';
 import { say } from '../../terminal/action.ts';
 
 /** Runs psql with the password in its environment, which unlike the command line only this user can read. @returns psql's exit code */
-export async function runPsql({ database, host, user, password }: Login, port: number, args: readonly string[]): Promise<number> {
+export async function runPsql({ database, host, user, password, tls }: Login, port: number, args: readonly string[]): Promise<number> {
   const { PGHOSTADDR: _address, PGSERVICE: _service, PGSSLMODE: _mode, ...inherited } = process.env;
   const env = {
     ...inherited,
@@ -16,6 +16,7 @@ export async function runPsql({ database, host, user, password }: Login, port: n
     PGUSER: user,
     PGPASSWORD: password,
     PGDATABASE: database.name,
+    ...(tls && { PGSSLMODE: 'verify-full', PGSSLROOTCERT: tls.caFile ?? 'system' }),
   };
   const psql = spawn(await findPsql(), args, { env, stdio: 'inherit' });
   // Ignore Ctrl-C here: psql handles it by cancelling its query.

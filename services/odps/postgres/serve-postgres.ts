@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import { createServer, type Socket } from 'node:net';
-import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
+import { TLSSocket } from 'node:tls';
 import { accessKeyActor, KeyWatch } from '../../access-keys/client.ts';
 import { type AuditLog, LOGIN, type RecordAccess } from '../../audit/contract.ts';
 import { listenAt } from '../../base/listen-at.ts';
 import type { Logger } from '../../base/log.ts';
+import { ServerCertificate } from '../../base/server-certificate.ts';
 import type { RoleConfig } from '../../roles/config-contract.ts';
 import type { MeasureQuery } from '../measure-queries.ts';
 import type { SqlEngine, SqlSession } from '../session-contract.ts';
@@ -53,7 +53,7 @@ export interface PostgresServer {
 /** Serves the Postgres protocol to clients outside the cluster. Rejects if the port is in use. */
 export async function servePostgres(options: PostgresServerOptions): Promise<PostgresServer> {
   const { listen = '127.0.0.1:0', tls, onPortTaken, connectionsMax = 200, log } = options;
-  const secure = tls && createSecureContext({ cert: await readFile(tls.certificateFile), key: await readFile(tls.keyFile) });
+  const secure = tls && (await ServerCertificate.open(tls));
   const clients = new Set<Client>();
   const byKey = new Map<string, Connection>();
   const keys = new KeyWatch(options.findUser);
@@ -72,6 +72,7 @@ export async function servePostgres(options: PostgresServerOptions): Promise<Pos
       return { connected: clients.size, max: connectionsMax };
     },
     async stop() {
+      secure?.close();
       const closed = new Promise((resolve) => server.close(resolve));
       for (const client of clients) client.stop();
       const deadline = setTimeout(() => {
@@ -84,7 +85,7 @@ export async function servePostgres(options: PostgresServerOptions): Promise<Pos
 }
 
 interface ClientOptions extends PostgresServerOptions {
-  readonly secure: SecureContext | undefined;
+  readonly secure: ServerCertificate | undefined;
   readonly byKey: Map<string, Connection>;
   readonly keys: KeyWatch;
   readonly isFull: boolean;
@@ -157,10 +158,10 @@ class Client {
     }
   }
 
-  #encrypt(secureContext: SecureContext): void {
+  #encrypt({ context: secureContext, SNICallback }: ServerCertificate): void {
     // Plaintext received before the handshake could have been injected by a third party.
     if (!this.#inbox.release()) throw new PostgresError('protocolViolation', 'the client has sent more before encryption began');
-    this.#socket = new TLSSocket(this.#socket, { isServer: true, secureContext });
+    this.#socket = new TLSSocket(this.#socket, { isServer: true, secureContext, SNICallback });
     this.#socket.on('error', () => {});
     this.#inbox = new Inbox(this.#socket);
     this.#outbox = new Outbox(this.#socket);

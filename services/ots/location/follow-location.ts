@@ -7,6 +7,7 @@ import { type Loop, startLoop } from '../../base/loop.ts';
 import { keepFollowing } from '../../nuwa/client.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
+import type { Login } from '../../rds/client.ts';
 import { type Limit, OtsError } from '../contract.ts';
 import type { OtsHost } from '../host.ts';
 import { describeTablesLocation, type RdsLocation, TABLES_LOCATION_PATH } from '../location-contract.ts';
@@ -27,6 +28,7 @@ export interface LocationServices {
   readonly host: Pick<OtsHost, 'ownArchive' | 'migrate'>;
   /** The cluster's own database. */
   readonly own: { readonly db: Database; readonly url: string };
+  readonly rdsTls?: Login['tls'];
   readonly log: Logger;
   pangu(): Promise<PanguClient>;
 }
@@ -49,7 +51,7 @@ export const isTransientFailure = (error: unknown): boolean => isDatabaseUnavail
 
 /** Does not wait for an RDS database, which may start later than the frontend. While it is down, calls get ServiceUnavailable. */
 export async function followLocation(
-  { cluster, nuwa, host, own, log, pangu }: LocationServices,
+  { cluster, nuwa, host, own, rdsTls, log, pangu }: LocationServices,
   { countThrottled, onConnected }: { countThrottled(limit: Limit): void; onConnected(): void },
 ): Promise<LocationFollower> {
   const bindingFor = (db: Database, archive: DatabaseBinding['archive']): DatabaseBinding => ({
@@ -67,7 +69,7 @@ export async function followLocation(
   };
 
   const connect = async (location: RdsLocation): Promise<boolean> => {
-    const url = (await locateDatabase(nuwa, location)).urlOf(location.database);
+    const url = (await locateDatabase(nuwa, location, rdsTls)).urlOf(location.database);
     if (url === rdsConnection?.url) return false;
     if (rdsConnection || current === ownDatabase)
       await switchTo(unavailableBinding(`the frontend is connecting to ${describeTablesLocation(location)}`));
@@ -76,7 +78,7 @@ export async function followLocation(
       throw new OtsError('ServiceUnavailable', `${describeTablesLocation(location)} is not the one that had them; see: feitian ots use`);
     const { db, close } = await openItemsDatabase(url);
     await switchTo(
-      bindingFor(db, async () => archiveOf(await locateDatabase(nuwa, location), await pangu())),
+      bindingFor(db, async () => archiveOf(await locateDatabase(nuwa, location, rdsTls), await pangu())),
       { url, close },
     );
     return true;

@@ -5,7 +5,7 @@
 import { ignoreCodes } from '../../base/errors.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import { backupStoreOf, DatabaseRecords, passwordOf, readKey } from '../../rds/client.ts';
+import { backupStoreOf, connectionUrl, DatabaseRecords, type Login, passwordOf, readKey } from '../../rds/client.ts';
 import { ADMIN, type Database } from '../../rds/contract.ts';
 import { OtsError } from '../contract.ts';
 import { parseTablesLocation, type RdsLocation, TABLES_LOCATION_PATH, type TablesLocation } from '../location-contract.ts';
@@ -36,13 +36,17 @@ export interface LocatedDatabase {
 }
 
 /** Finds the record and credentials of the RDS database that stores the tables. Errors: ResourceNotFoundException, ServiceUnavailable. */
-export async function locateDatabase(nuwa: NuwaClient, { database: name, router }: RdsLocation): Promise<LocatedDatabase> {
+export async function locateDatabase(
+  nuwa: NuwaClient,
+  { database: name, router }: RdsLocation,
+  tls: Login['tls'],
+): Promise<LocatedDatabase> {
   const record = await new DatabaseRecords(nuwa).find(name);
   if (!record) throw new OtsError('ResourceNotFoundException', `there is no database ${name}; see: feitian rds ls`);
   if (record.state !== 'open')
     throw new OtsError('ServiceUnavailable', `the database ${name} is being made, upgraded or removed; see: feitian rds status ${name}`);
   const key = await readKey(nuwa, record.id);
-  return { record, urlOf: (user) => `postgres://${user}:${passwordOf(key, record, user)}@${router}:${record.port}/${name}` };
+  return { record, urlOf: (user) => connectionUrl({ database: record, host: router, user, password: passwordOf(key, record, user), tls }) };
 }
 
 export const archiveOf = ({ record, urlOf }: LocatedDatabase, pangu: PanguClient): TableArchive => ({

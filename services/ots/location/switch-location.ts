@@ -52,13 +52,13 @@ export async function switchLocation(services: LocationServices, wanted: TablesL
 
 /** Opens and migrates a location's database. @returns undefined if it never held the tables. Errors: those of `locateDatabase`, ValidationException. */
 async function openLocation(
-  { nuwa, host, own }: LocationServices,
+  { nuwa, host, own, rdsTls }: LocationServices,
   location: TablesLocation,
   closers: Closers,
   options: { mayCreate: boolean },
 ): Promise<Database | undefined> {
   if (!location) return own.db;
-  const url = (await locateDatabase(nuwa, location)).urlOf(location.database);
+  const url = (await locateDatabase(nuwa, location, rdsTls)).urlOf(location.database);
   const isReady = await host.migrate(url, options).catch((cause) => {
     const why = `${describeTablesLocation(location)}, at the router on ${location.router}`;
     if (isDatabaseUnavailable(cause)) throw new OtsError('ServiceUnavailable', `${why}, does not answer: ${messageOf(cause)}`, { cause });

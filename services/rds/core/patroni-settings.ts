@@ -49,10 +49,12 @@ export interface PatroniInstance {
   files: { settings: string; rules: string; sockets: string; passwords: string };
   passwords: { admin: string; replicator: string; patroni: string };
   hasData: boolean;
+  tls?: { certificateFile: string; caFile: string } | undefined;
 }
 
 export function patroniFile(database: Database, instance: PatroniInstance): object {
-  const { node, files, passwords } = instance;
+  const { node, files, passwords, tls } = instance;
+  const verified = tls && { sslmode: 'verify-full', sslrootcert: tls.caFile };
   // The keeper initializes the data directory. Patroni must never bootstrap an empty database to replace a lost one.
   const bootstrap = { dcs: sharedSettings(database), method: 'never', never: { command: 'false' } };
   return {
@@ -64,7 +66,12 @@ export function patroniFile(database: Database, instance: PatroniInstance): obje
       format: '%(asctime)s patroni %(levelname)s: %(message)s',
       loggers: { 'patroni.postgresql.connection': 'WARNING' },
     },
-    restapi: { ...instance.api, authentication: { username: 'patroni', password: passwords.patroni } },
+    restapi: {
+      ...instance.api,
+      authentication: { username: 'patroni', password: passwords.patroni },
+      ...(tls && { certfile: tls.certificateFile }),
+    },
+    ...(tls && { ctl: { cacert: tls.caFile } }),
     zookeeper: { hosts: instance.zookeeper.hosts, auth_data: { digest: instance.zookeeper.login }, set_acls: { own: ['ALL'] } },
     ...(instance.hasData ? { bootstrap } : {}),
     postgresql: {
@@ -77,8 +84,8 @@ export function patroniFile(database: Database, instance: PatroniInstance): obje
       use_unix_socket_repl: true,
       parameters: { unix_socket_directories: files.sockets, hba_file: files.rules },
       authentication: {
-        superuser: { username: ADMIN, password: passwords.admin },
-        replication: { username: REPLICATOR, password: passwords.replicator },
+        superuser: { username: ADMIN, password: passwords.admin, ...verified },
+        replication: { username: REPLICATOR, password: passwords.replicator, ...verified },
       },
       basebackup: [{ checkpoint: 'fast' }],
     },

@@ -50,6 +50,11 @@ export function settingsOf({ memoryMiB, diskBytes, parameters }: Pick<Database, 
   };
 }
 
+/** Files in an instance's directory. The first has the key too, so that both change together. */
+export const CERTIFICATE_FILE = 'server.pem';
+export const CA_FILE = 'ca.pem';
+export const TLS_SETTINGS: Settings = { ssl: 'on', ssl_cert_file: `../${CERTIFICATE_FILE}`, ssl_key_file: `../${CERTIFICATE_FILE}` };
+
 export const refusesWrites = (level: DiskLevel): boolean => level === 'readOnly' || level === 'closed';
 
 export function settingsText(settings: Settings): string {
@@ -60,15 +65,16 @@ export function settingsText(settings: Settings): string {
 }
 
 /** The `pg_hba` rules; `isClosed` rejects clients. Only Postgres's own user can reach the unix socket; PgBouncer forwards clients through it. */
-export function accessRules(isClosed: boolean): string {
+export function accessRules(isClosed: boolean, requiresTls = false): string {
+  const host = requiresTls ? 'hostssl' : 'host';
   const clients = isClosed ? 'reject' : 'scram-sha-256';
   return [
     `local all ${ADMIN} trust`,
     `local replication ${REPLICATOR} trust`,
-    `host all ${ADMIN} all scram-sha-256`,
-    `host replication ${REPLICATOR} all scram-sha-256`,
+    `${host} all ${ADMIN} all scram-sha-256`,
+    `${host} replication ${REPLICATOR} all scram-sha-256`,
     `local all all ${clients}`,
-    `host all all all ${clients}`,
+    `${host} all all all ${clients}`,
     '',
   ].join('\n');
 }

@@ -1,5 +1,6 @@
 /** An engine is how an RDS keeper runs Postgres: directly for a single instance (single-instance.ts), or through Patroni for several (patroni.ts). */
 import type { Logger } from '../../base/log.ts';
+import type { CertificateFiles } from '../../base/server-certificate.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { Database } from '../contract.ts';
 import type { DatabasePrograms } from '../programs-contract.ts';
@@ -14,6 +15,8 @@ export interface KeeperContext extends ChildContext {
   host: { listen: string; reachable: string };
   ports: { postgres: number; patroni: number; pool: number };
   key: string;
+  /** Set if clients and standbys must use TLS. */
+  tls?: { files: CertificateFiles | undefined; caFile: string | undefined } | undefined;
   programs: DatabasePrograms;
   nuwa: NuwaClient;
   /** Addresses of Nuwa for ZooKeeper clients. */
@@ -38,6 +41,8 @@ export interface Engine {
   poll(): Promise<EngineStatus>;
   /** Applies a new revision of the database's record (its desired state). */
   apply(database: Database, isPrimary: boolean): Promise<void>;
+  /** Reloads the certificate of the engine's own port, if it has one. */
+  reloadCertificate?(): Promise<void>;
   restart(): Promise<void>;
   switchover(to: string): Promise<void>;
   /** Standby only: drops the data directory, and copies it from the primary again. */

@@ -3,15 +3,18 @@
  * REST API. Patroni keeps its state in Nuwa, as a ZooKeeper client (a "guest" of Nuwa) below GUESTS_PATH.
  */
 
+import { readFile } from 'node:fs/promises';
 import { request } from 'node:http';
+import { request as requestWithTls } from 'node:https';
 import { text } from 'node:stream/consumers';
+import { createSecureContext } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import { hasCode } from '../../base/errors.ts';
 import { createGuestSubtree, keepFollowing } from '../../nuwa/client.ts';
 import { GUESTS_PATH } from '../../nuwa/contract.ts';
 import { ADMIN, type Database, RdsError } from '../contract.ts';
 import { type PatroniInstance, patroniFile, patroniScopeOf, sharedSettings } from '../core/patroni-settings.ts';
-import { REPLICATOR } from '../core/postgres-settings.ts';
+import { CA_FILE, CERTIFICATE_FILE, REPLICATOR } from '../core/postgres-settings.ts';
 import { passwordOf } from '../passwords.ts';
 import { startChild } from './child.ts';
 import { type Engine, type EngineStatus, type KeeperContext, SETTINGS_FILE } from './engine.ts';
@@ -52,7 +55,7 @@ export async function startPatroni(context: KeeperContext, database: Database, b
     PYTHONUTF8: '1',
     PGOPTIONS: REPLICATION_OPTIONS,
   });
-  const call = createApiClient(instance);
+  let call = await createApiClient(instance);
   const stopWatching = new AbortController();
   let successor: string | undefined;
   void keepFollowing(nuwa, `${GUESTS_PATH}/${patroniScopeOf(database)}/sync`, {
@@ -96,6 +99,10 @@ export async function startPatroni(context: KeeperContext, database: Database, b
       if (status !== 200 || !isDeepStrictEqual(JSON.parse(answer), sharedSettings(now)))
         await command('PUT', '/config', sharedSettings(now));
     },
+    async reloadCertificate() {
+      child.signal('SIGHUP');
+      call = await createApiClient(instance);
+    },
     restart: () => command('POST', '/restart', {}),
     switchover: (to) => command('POST', '/switchover', { leader: node, candidate: to }),
     copyAgain: () => command('POST', '/reinitialize', { force: true }),
@@ -121,7 +128,7 @@ export async function startPatroni(context: KeeperContext, database: Database, b
 }
 
 async function patroniInstanceOf(
-  { home, node, host, ports, key, zookeeper }: KeeperContext,
+  { home, node, host, ports, key, zookeeper, tls }: KeeperContext,
   database: Database,
   bin: string,
 ): Promise<PatroniInstance> {
@@ -138,14 +145,17 @@ async function patroniInstanceOf(
     files: { settings: `../${SETTINGS_FILE}`, rules: home.at(HBA_FILE), sockets: home.sockets, passwords: home.at('pgpass') },
     passwords: { admin: password(ADMIN), replicator: password(REPLICATOR), patroni: password(PATRONI_USER) },
     hasData: await hasData(home, database.version),
+    tls: tls && { certificateFile: home.at(CERTIFICATE_FILE), caFile: home.at(CA_FILE) },
   };
 }
 
-function createApiClient({ api, passwords }: PatroniInstance) {
+async function createApiClient({ api, passwords, tls }: PatroniInstance) {
+  const secureContext = tls && createSecureContext({ ca: await readFile(tls.caFile) });
+  const [send, scheme] = tls ? [requestWithTls, 'https'] : [request, 'http'];
   return (method: string, path: string, body?: object): Promise<{ status: number; answer: string }> =>
     new Promise((resolve, reject) => {
-      const options = { method, agent: false, auth: `patroni:${passwords.patroni}` };
-      request(`http://${api.connect_address}${path}`, options, (response) => {
+      const options = { method, agent: false, auth: `patroni:${passwords.patroni}`, secureContext };
+      send(`${scheme}://${api.connect_address}${path}`, options, (response) => {
         text(response).then((answer) => resolve({ status: response.statusCode!, answer }), reject);
       })
         .on('error', reject)

@@ -1,5 +1,5 @@
 import { ADMIN, type Database } from '../contract.ts';
-import { settingsOf } from '../core/postgres-settings.ts';
+import { CERTIFICATE_FILE, settingsOf } from '../core/postgres-settings.ts';
 import { passwordOf } from '../passwords.ts';
 import { type Child, startChild } from './child.ts';
 import type { KeeperContext } from './engine.ts';
@@ -11,7 +11,8 @@ const RESERVED_CONNECTIONS = 10;
 
 /** Starts PgBouncer for this instance. A client holds a server connection only during a transaction. */
 export async function startPooler(context: KeeperContext, database: Database): Promise<Child> {
-  const { home, host, ports, key, programs } = context;
+  const { home, host, ports, key, programs, tls } = context;
+  const certificate = home.at(CERTIFICATE_FILE);
   const connections = Math.max(2, Number(settingsOf(database).max_connections) - RESERVED_CONNECTIONS);
   const settings = {
     listen_addr: host.listen,
@@ -32,6 +33,7 @@ export async function startPooler(context: KeeperContext, database: Database): P
     log_connections: 0,
     log_disconnections: 0,
     log_stats: 0,
+    ...(tls && { client_tls_sslmode: 'require', client_tls_cert_file: certificate, client_tls_key_file: certificate }),
   };
   const lines = Object.entries(settings).map(([name, value]) => `${name} = ${value}`);
   await writePrivateFile(home, 'pool-users', `"${ADMIN}" "${passwordOf(key, database, ADMIN)}"\n`);

@@ -16,7 +16,7 @@ import { ADMIN, type Database } from '../contract.ts';
 import { servesReads } from '../core/build-mismatch.ts';
 import { LAG_BYTES_MAX } from '../core/goals.ts';
 import { isIsolated, type Replies, trackReplies } from '../core/isolation.ts';
-import { accessRules, REPLICATOR, refusesWrites, settingsOf, settingsText } from '../core/postgres-settings.ts';
+import { accessRules, REPLICATOR, refusesWrites, settingsOf, settingsText, TLS_SETTINGS } from '../core/postgres-settings.ts';
 import { ROUTES, STOP_MS_MAX } from '../core/service.ts';
 import type { DatabaseInstance, Inventory } from '../keeper-contract.ts';
 import type { PostgresBuild } from '../programs-contract.ts';
@@ -38,6 +38,7 @@ import { keepReadersGranted } from './readers.ts';
 import type { InstanceRoutes } from './routes.ts';
 import { type PostgresSample, samplePostgres } from './sample.ts';
 import { startPlain } from './single-instance.ts';
+import { installCertificate } from './tls.ts';
 import { Watchdog } from './watchdog.ts';
 
 /** Polls are more frequent while there is no primary, because clients are waiting. */
@@ -46,6 +47,7 @@ const POLL_MS = { running: 1_000, waiting: 250 };
 const READS_WITHOUT_PRIMARY_MS = 30_000;
 
 const CHECKPOINT_EVERY_MS = 10_000;
+const CERTIFICATE_POLL_MS = 3_000;
 const ASK_STANDBYS_EVERY_MS = 3_000;
 
 /** The error for an instance that its keeper has killed, so that another instance can take over. */
@@ -85,6 +87,7 @@ export class RunningInstance {
   /** The settings and `pg_hba` rules that were last written, and those that Postgres last reloaded. */
   #writtenConfig = '';
   #loadedConfig = '';
+  #certificate = '';
   #checkpointAtMs = Number.NEGATIVE_INFINITY;
   #applied = { revision: 0, isPrimary: false };
   #streamedAtMs = Number.NEGATIVE_INFINITY;
@@ -193,10 +196,11 @@ export class RunningInstance {
     let pooler: Child | undefined;
     try {
       await this.#disk.measure(context.home, database().version, database().diskBytes);
+      this.#certificate = await installCertificate(context, '');
       await this.#writeSettings(database());
       const engine = (this.engine = await (database().isReplicated ? startPatroni : startPlain)(context, database(), build.bin));
       pooler = pool ? await startPooler(context, database()) : undefined;
-      this.#startLoops(engine, stopLoops.signal);
+      this.#startLoops(engine, pooler, stopLoops.signal);
       const unhealthy = this.#watchdog.untilFailed(AbortSignal.any([signal, stopLoops.signal]));
       const failure = await Promise.race([
         engine.ended,
@@ -227,7 +231,7 @@ export class RunningInstance {
     await this.backups.stop();
   }
 
-  #startLoops(engine: Engine, signal: AbortSignal): void {
+  #startLoops(engine: Engine, pooler: Child | undefined, signal: AbortSignal): void {
     const { context, database } = this.#options;
     const { home, log } = context;
     const every = (name: string, intervalMs: number, round: LoopOptions['round']): Loop =>
@@ -255,6 +259,7 @@ export class RunningInstance {
       if (this.#isPrimary && this.#applied.revision === database().revision) await grant(database(), this.sample!.databases);
     });
     every('disk', POLL_MS.running, () => this.#disk.measure(home, database().version, database().diskBytes));
+    if (context.tls) every('certificate', CERTIFICATE_POLL_MS, () => this.#renewCertificate(engine, pooler));
     // The remaining checks only trigger failovers, which need standbys.
     if (!database().isReplicated) return;
     every('isolation', POLL_MS.running, () => this.#checkIsolation());
@@ -267,6 +272,16 @@ export class RunningInstance {
       await probeDisk(home);
       this.#watchdog.heartbeat('the disk');
     });
+  }
+
+  async #renewCertificate(engine: Engine, pooler: Child | undefined): Promise<void> {
+    const certificate = await installCertificate(this.#options.context, this.#certificate);
+    // SIGHUP would end a program that is still starting.
+    if (certificate === this.#certificate || !this.sample) return;
+    await withSql(this.socket, (sql) => sql`select pg_reload_conf()`);
+    await engine.reloadCertificate?.();
+    pooler?.signal('SIGHUP');
+    this.#certificate = certificate;
   }
 
   async #checkIsolation(): Promise<void> {
@@ -301,7 +316,8 @@ export class RunningInstance {
     if (database.revision === this.#applied.revision && isPrimary === this.#applied.isPrimary) return;
     try {
       if (isPrimary) await applyRoles(this.socket, database, context.key);
-      if (sample.isStreaming && database.nextPrimary === context.node) await this.guard.copySettings();
+      // Only a primary of a release without TLS needs this.
+      if (sample.isStreaming && database.nextPrimary === context.node && !context.tls) await this.guard.copySettings();
       await engine.apply(database, isPrimary);
       await removeOtherVersions(context.home, [database.version, database.oldVersion, database.upgrade?.to]);
       this.#problem = undefined;
@@ -313,13 +329,17 @@ export class RunningInstance {
   }
 
   async #writeSettings(database: Database): Promise<void> {
-    const { home } = this.#options.context;
+    const { home, tls } = this.#options.context;
     const level = this.#disk.now?.level ?? 'ok';
     const keeperSettings = {
       archive_command: archiveCommand(ARCHIVE_REQUESTS_DIRECTORY),
       default_transaction_read_only: refusesWrites(level) ? 'on' : 'off',
+      ...(tls && TLS_SETTINGS),
     };
-    const [settings, rules] = [settingsText({ ...settingsOf(database), ...keeperSettings }), accessRules(this.#isClosed(database))];
+    const [settings, rules] = [
+      settingsText({ ...settingsOf(database), ...keeperSettings }),
+      accessRules(this.#isClosed(database), tls !== undefined),
+    ];
     if (settings + rules === this.#writtenConfig) return;
     await writePrivateFile(home, SETTINGS_FILE, settings);
     await writePrivateFile(home, HBA_FILE, rules);

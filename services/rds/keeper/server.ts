@@ -51,6 +51,7 @@ export async function startKeeper(config: RoleConfig, start: KeeperStart & { pro
         host: { listen, reachable: reachableHost(listen) },
         ports: { postgres: Number(env.PORT_POSTGRES), patroni: Number(env.PORT_PATRONI), pool: Number(env.PORT_POOL) },
         key: await readKey(nuwa, id),
+        tls: config.isSecure ? { files: config.rdsTls, caFile: config.caFile } : undefined,
         async zookeeper() {
           const found = await zookeeperAddresses(
             kuafu,

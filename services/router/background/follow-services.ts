@@ -11,6 +11,7 @@ const WEB_DIRECTORY = /^(.+)-(web)$/;
 
 export interface FollowOptions {
   services: Services;
+  caFile?: string | undefined;
   /** Called after a change that matters to requests and connections. */
   onChange(): void;
   signal: AbortSignal;
@@ -22,29 +23,30 @@ export interface FollowOptions {
  * @returns after the first snapshot; `ended` resolves when the watch has ended
  */
 export async function followServices(nuwa: Pick<NuwaClient, 'follow'>, following: FollowOptions): Promise<{ ended: Promise<void> }> {
-  const { services, onChange, signal, log } = following;
+  const { onChange, signal, log } = following;
   return keepFollowing(nuwa, SERVICES_PATH, {
     recursive: true,
     signal,
     log,
-    onUpdate: (update) => void (applyUpdate(services, update) && onChange()),
+    onUpdate: (update) => void (applyUpdate(following, update) && onChange()),
   });
 }
 
 /** @returns whether anything has changed for requests */
-function applyUpdate(services: Services, update: FollowUpdate): boolean {
-  if (update.kind === 'event') return applyEntry(services, update.event.path, update.event.value);
+function applyUpdate(following: FollowOptions, update: FollowUpdate): boolean {
+  const { services } = following;
+  if (update.kind === 'event') return applyEntry(following, update.event.path, update.event.value);
   const present = new Set(update.nodes.map(({ path }) => path));
   const removed = services.paths().filter((path) => !present.has(path));
   return [
     ...removed.map((path) => services.set(path, undefined)),
-    ...update.nodes.map(({ path, value }) => applyEntry(services, path, value)),
+    ...update.nodes.map(({ path, value }) => applyEntry(following, path, value)),
   ].some(Boolean);
 }
 
-function applyEntry(services: Services, path: string, value?: Uint8Array): boolean {
+function applyEntry({ services, caFile }: FollowOptions, path: string, value?: Uint8Array): boolean {
   const [directory = '', instance] = path.slice(SERVICES_PATH.length + 1).split('/');
-  if (instance !== undefined) return services.set(path, value && registeredIn(value));
+  if (instance !== undefined) return services.set(path, value && registeredIn(value, caFile));
   // The directory outlives its instances, so a service that is down can be told from one that does not exist.
   const [, application, role] = WEB_DIRECTORY.exec(directory) ?? [];
   if (application !== undefined) services.add(application, role!);
@@ -52,11 +54,11 @@ function applyEntry(services: Services, path: string, value?: Uint8Array): boole
 }
 
 /** Parses a registration: a Dayu instance, which names its application, or a process that announces an OTS server (`frontendIn`). */
-function registeredIn(value: Uint8Array): InstanceRegistration | undefined {
+function registeredIn(value: Uint8Array, caFile: string | undefined): InstanceRegistration | undefined {
   try {
     const { address, pid, attributes } = parseServiceInfo(value);
     const { application, role, version = '' } = attributes;
-    if (typeof application !== 'string' || typeof role !== 'string') return frontendIn(attributes, pid, hostname());
+    if (typeof application !== 'string' || typeof role !== 'string') return frontendIn(attributes, pid, hostname(), caFile);
     const parsed = parseAddress(address);
     if (parsed.scheme !== 'tcp') return undefined;
     const { host, port } = parsed;

@@ -8,6 +8,8 @@ export interface InstanceRegistration {
   readonly version: string;
   readonly host: string;
   readonly port: number;
+  /** Set for an instance with TLS: the file with the authorities that may have issued its certificate. */
+  readonly caFile?: string | undefined;
   /** A process that was restarted is another instance, even at the same address. */
   readonly pid?: number | undefined;
   /** The instance is about to stop and drains its requests. */

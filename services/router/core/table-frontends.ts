@@ -12,16 +12,24 @@ export const isLoopback = (host: string): boolean => /^(127\.|localhost$|::1$)/.
 
 /**
  * Finds the OTS frontend of a process. Each process registers in Nuwa for metrics scraping, and that entry's attribute `at.ots` has the address of
- * its frontend. Undefined for a frontend without a fixed port (it announces no address), with its own certificate (the router speaks plain HTTP to
- * instances), or on another host's loopback.
+ * its frontend. Undefined for a frontend without a fixed port (it announces no address), with a certificate if there is no `caFile`
+ * to verify it, or on another host's loopback.
  */
 export function frontendIn(
   attributes: Readonly<Record<string, unknown>>,
   pid: number | undefined,
   ownHost: string,
+  caFile?: string,
 ): InstanceRegistration | undefined {
-  const [, host, port] = /^tcp:\/\/(.+):(\d+)$/.exec(String(attributes[`at.${TABLE_FRONTENDS.role}`])) ?? [];
-  if (host === undefined) return undefined;
+  const [, scheme, host, port] = /^(tcp|tls):\/\/(.+):(\d+)$/.exec(String(attributes[`at.${TABLE_FRONTENDS.role}`])) ?? [];
+  if (host === undefined || (scheme === 'tls' && caFile === undefined)) return undefined;
   if (isLoopback(host) && attributes.host !== ownHost) return undefined;
-  return { ...TABLE_FRONTENDS, version: String(attributes.version ?? ''), host, port: Number(port), pid };
+  return {
+    ...TABLE_FRONTENDS,
+    version: String(attributes.version ?? ''),
+    host,
+    port: Number(port),
+    pid,
+    ...(scheme === 'tls' && { caFile }),
+  };
 }

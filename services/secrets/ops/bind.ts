@@ -31,10 +31,11 @@ export async function bind(
 }
 
 /** The URL for the database's owner, who exists in no other database. */
-async function databaseUrl({ nuwa }: SecretsContext, name: string, { routerHost: host }: Endpoints): Promise<string> {
+async function databaseUrl({ nuwa }: SecretsContext, name: string, { routerHost: host, databasesHaveTls }: Endpoints): Promise<string> {
   const database = await new DatabaseRecords(nuwa).find(name);
   if (!database) throw new SecretsError('UnknownResource', `there is no database ${name}; see: feitian rds ls`);
   if (host === undefined)
     throw new SecretsError('CannotBind', `clients reach the database ${name} through a router, and none runs at a fixed port`);
-  return connectionUrl({ database, host, user: name, password: passwordOf(await readKey(nuwa, database.id), database, name) });
+  const password = passwordOf(await readKey(nuwa, database.id), database, name);
+  return connectionUrl({ database, host, user: name, password, tls: databasesHaveTls ? {} : undefined });
 }
