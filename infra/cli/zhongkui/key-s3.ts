@@ -2,10 +2,12 @@ import type { Command } from 'commander';
 import type { AccessKey } from '../../../services/oss/contract.ts';
 import { isBucketName } from '../../../services/oss/core/bucket-name.ts';
 import { formatCapability, parseCapability } from '../../../services/zhongkui/client.ts';
-import { withOss } from '../../connect/oss.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
+import { ossOf, withOss } from '../../connect/oss.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { resultWithText, textOf } from '../../terminal/answer.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { awsTlsVariables, exportLines } from './client-variables.ts';
 import { isForAwsClients, registerList, registerRevoke } from './key-access.ts';
 
 type Rights = AccessKey['capabilities'];
@@ -23,15 +25,17 @@ export function registerS3(key: Command): void {
     'feitian key s3 create shop ots://local/carts:read,write ots://local/prices:read',
   ).answer(async (name: string, texts: string[], { dir }: VerbOptions) => {
     const given = rightsOf(texts);
-    const { capabilities, pair, buckets } = await withOss(dir, async (oss, cluster) => {
-      const capabilities = given.length > 0 ? given : [ownBucketRight(name, cluster)];
-      return { capabilities, pair: await oss.createKey({ name, capabilities }), ...(await oss.buckets({})) };
+    const { capabilities, pair, buckets, cluster } = await withClusterConnection(dir, async (connection) => {
+      const [oss, cluster] = [ossOf(connection), connection.cluster];
+      const capabilities = given.length > 0 ? given : [ownBucketRight(name, cluster.name)];
+      return { cluster, capabilities, pair: await oss.createKey({ name, capabilities }), ...(await oss.buckets({})) };
     });
     if (given.length === 0 && !buckets.some((bucket) => bucket.name === name))
       process.stderr.write(`feitian: there is no bucket ${name} yet; make it with: feitian oss mb ${name}\n`);
     const rights = capabilities.map((each, i) => `${i === 0 ? 'rights ' : '       '}          ${formatCapability(each)}`);
     const lines = [`accessKeyId      ${pair.accessKeyId}`, `secretAccessKey  ${pair.secretAccessKey}`, ...rights];
-    return resultWithText(lines.join('\n'), pair);
+    const variables = awsTlsVariables(cluster);
+    return resultWithText([...lines, ...exportLines(variables)].join('\n'), cluster.secure ? { ...pair, variables } : pair);
   }, textOf);
 
   registerList(s3, 'feitian key s3', 'access keys', isForAwsClients);

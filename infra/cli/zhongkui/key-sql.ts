@@ -5,6 +5,7 @@ import { withClusterConnection } from '../../connect/cluster.ts';
 import { ossOf } from '../../connect/oss.ts';
 import { readCapability } from '../../security/read-capability.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { exportLines, postgresTlsVariables } from './client-variables.ts';
 import { isForAwsClients, registerList, registerRevoke } from './key-access.ts';
 
 type Rights = AccessKey['capabilities'];
@@ -25,18 +26,19 @@ export function registerSql(key: Command): void {
   registerRevoke(sql, 'feitian key sql', 'a user for SQL clients');
 }
 
-const describeCredentials = ({ user, password, url, rights }: Awaited<ReturnType<typeof create>>): string =>
+const describeCredentials = ({ user, password, url, rights, variables = {} }: Awaited<ReturnType<typeof create>>): string =>
   [
     `user      ${user}`,
     `password  ${password}`,
     `address   ${url}`,
     ...rights.map((each, i) => `${i === 0 ? 'rights' : '      '}    ${each}`),
+    ...exportLines(variables),
   ].join('\n');
 
 async function create(name: string, texts: string[], { dir }: VerbOptions) {
   const given = texts.map((text) => readCapability(text) as Rights[number]);
   return await withClusterConnection(dir, async (connection) => {
-    const { name: cluster, sql } = connection.cluster;
+    const { name: cluster, sql, secure } = connection.cluster;
     const all = ['pangu', 'oss', 'odps', 'ots'].map((service): Rights[number] => ({
       resource: `${service}://${cluster}/`,
       operations: ['read'],
@@ -44,6 +46,12 @@ async function create(name: string, texts: string[], { dir }: VerbOptions) {
     const capabilities = given.length > 0 ? given : all;
     const { accessKeyId: user, secretAccessKey: password } = await ossOf(connection).createKey({ name, capabilities });
     const url = `postgresql://${user}@${sql?.address ?? 'HOST:PORT'}/feitian`;
-    return { user, password, url, rights: capabilities.map(formatCapability) };
+    return {
+      user,
+      password,
+      url,
+      rights: capabilities.map(formatCapability),
+      variables: secure ? postgresTlsVariables(connection.cluster) : undefined,
+    };
   });
 }

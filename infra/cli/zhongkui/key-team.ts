@@ -1,9 +1,9 @@
 /** `feitian key create NAME --team TEAM`: sets up the team if it is new, and gives a key and an access key the team's rights. */
 import { resolve } from 'node:path';
 import { InvalidArgumentError } from 'commander';
-import type { AccessKey, KeyPair as AccessKeyPair } from '../../../services/access-keys/contract.ts';
+import type { AccessKey } from '../../../services/access-keys/contract.ts';
 import { ignoreCodes, messageOf } from '../../../services/base/errors.ts';
-import { shellWord, shellWords } from '../../../services/base/shell-words.ts';
+import { shellWords } from '../../../services/base/shell-words.ts';
 import { quotedName } from '../../../services/base/sql-quote.ts';
 import { DAY_MS } from '../../../services/base/units.ts';
 import { ODPS_SERVICE, odpsService } from '../../../services/odps/contract.ts';
@@ -17,7 +17,6 @@ import {
   openIssuer,
   writeKeyFile,
 } from '../../../services/zhongkui/client.ts';
-import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { type ClusterConnection, usePangu, withClusterConnection } from '../../connect/cluster.ts';
 import { ossOf } from '../../connect/oss.ts';
 import { withKeysLock } from '../../security/keys-lock.ts';
@@ -25,6 +24,7 @@ import { memberRights, teamDataRights, teamDirectory } from '../../security/team
 import { UsageError } from '../../terminal/action.ts';
 import { type ResultWithText, resultWithText } from '../../terminal/answer.ts';
 import { formatTime } from '../../terminal/units.ts';
+import { clientVariables, exportLines } from './client-variables.ts';
 
 const TTL_MS = 30 * DAY_MS;
 
@@ -77,7 +77,7 @@ export async function createMember(dir: string, keys: KeyDirectory, { name, team
         cluster.oss
           ? '# The secret is shown only this once.'
           : '# cluster.json names no S3 endpoint, so there is no bucket and no access key.',
-        ...Object.entries(variables).map(([variable, value]) => `export ${variable}=${shellWord(value)}`),
+        ...exportLines(variables),
       ];
       return resultWithText(lines.join('\n'), { name, fingerprint, file, team, rights, expiresAtMs, variables });
     } catch (cause) {
@@ -95,14 +95,4 @@ async function setUpTeam(connection: ClusterConnection, team: string): Promise<v
   if (!cluster.sql) return;
   const odps = kuafu.service(odpsService, `nuwa://${cluster.name}/${ODPS_SERVICE}/`);
   for await (const _ of odps.query({ sql: `create schema if not exists ${quotedName(team)}` }));
-}
-
-function clientVariables({ oss, sql }: ClusterInfo, { accessKeyId, secretAccessKey }: AccessKeyPair): Record<string, string> {
-  const [, host = '', port = ''] = /^\[?(.*?)\]?:(\d+)$/.exec(sql?.address ?? '') ?? [];
-  return {
-    ...(oss && { AWS_ENDPOINT_URL: oss.endpoint, AWS_DEFAULT_REGION: oss.region }),
-    AWS_ACCESS_KEY_ID: accessKeyId,
-    AWS_SECRET_ACCESS_KEY: secretAccessKey,
-    ...(sql && { PGHOST: host, PGPORT: port, PGDATABASE: 'feitian', PGUSER: accessKeyId, PGPASSWORD: secretAccessKey }),
-  };
 }

@@ -35,6 +35,7 @@ import { durationOption } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { discoveryWarning } from './discovery-warning.ts';
 import { issuerRevocationWarning, REPLACED, trustedKeys } from './issuer-guard.ts';
+import { registerAdmin } from './key-admin.ts';
 import { registerJoin } from './key-join.ts';
 import { FORCE_OPTION, isStdout, writeKeyOutput } from './key-out.ts';
 import { registerRoles } from './key-roles.ts';
@@ -55,6 +56,7 @@ export function register(program: Command): void {
   registerRoles(key);
   registerS3(key);
   registerSql(key);
+  registerAdmin(key);
 
   verb(
     key,

@@ -5,6 +5,7 @@
 import { UTF8_LOCALE } from '../../base/locale.ts';
 import type { AttemptAssignment } from './messages.ts';
 import type { RunnerServices } from './runner-services.ts';
+import { variablesWithTrust } from './trust.ts';
 import { wrapVariables } from './wrapped-variables.ts';
 
 const PASSED = ['PATH', 'HOME', 'USER', 'LOGNAME', 'SHELL', 'TZ'];
@@ -29,6 +30,7 @@ export const jobVariables = ({ variables = {} }: AttemptAssignment): Record<stri
 
 /** The environment of a task's command. `directories.sent` has the programs that were uploaded with the job. */
 export function programEnvironment(assignment: AttemptAssignment, services: RunnerServices): Record<string, string> {
+  const env = variablesWithTrust(assignment, services.tmpDirectory);
   return {
     ...passedEnvironment(process.env),
     ...jobVariables(assignment),
@@ -40,6 +42,6 @@ export function programEnvironment(assignment: AttemptAssignment, services: Runn
     FEITIAN_NODE: services.node,
     ...(assignment.trace === undefined ? {} : { TRACEPARENT: assignment.trace }),
     FEITIAN_PROGRAMS_DIR: services.directories.package ?? services.directories.sent ?? services.directories.programs[0] ?? '',
-    ...(services.sandbox?.hasNamespaces ? wrapVariables(assignment.env) : assignment.env),
+    ...(services.sandbox?.hasNamespaces ? wrapVariables(env) : env),
   };
 }

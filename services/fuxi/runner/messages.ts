@@ -19,6 +19,8 @@ export interface AttemptAssignment
   env?: Record<string, string>;
   /** The values of all secrets of the job, which logs and messages must not show. The program gets only those in `env`. */
   masked?: string[];
+  /** The authorities that the program should trust, if `env` has an address with TLS. */
+  caFile?: string;
   /** File for standard error. */
   logFile: string;
   /** Absent if the cluster does not authenticate callers. */

@@ -14,11 +14,13 @@ import { callRunner } from './module-work.ts';
 import { runMap, runMapOfFiles, runReduce, runSource } from './run-module.ts';
 import type { PreparedProgram, RunnerServices } from './runner-services.ts';
 import { becomeUser } from './sandbox.ts';
+import { trustInThisProcess, variablesWithTrust } from './trust.ts';
 
 /** The largest file that a module may get whole, as a share of the container's memory. Concatenating a file's blocks takes twice its size. */
 const FILE_SHARE = 0.25;
 
 export async function prepareModule(module: string, assignment: AttemptAssignment, services: RunnerServices): Promise<PreparedProgram> {
+  if (assignment.caFile) trustInThisProcess(assignment.caFile);
   if (services.sandbox) {
     // In a sandbox, connect to Pangu first, because the host's certificate is unreadable once privileges are dropped.
     await services.pangu();
@@ -27,7 +29,7 @@ export async function prepareModule(module: string, assignment: AttemptAssignmen
   const program = (services.module ??= await loadModule(
     module,
     assignment.input.kind,
-    { ...jobVariables(assignment), ...assignment.env },
+    { ...jobVariables(assignment), ...variablesWithTrust(assignment, services.tmpDirectory) },
     services,
   ));
   const call: PreparedProgram['run'] = (input, output, counts) => {

@@ -1,6 +1,7 @@
 /** Builds what a runner gets for one attempt: the batch's fields, the instance's values of `forEach`, and the program's variables and secrets. */
 import { hasCode } from '../../base/errors.ts';
 import { currentTrace } from '../../base/trace.ts';
+import { trustVariables } from '../../base/trust.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { readExisting, type Secrets } from '../../secrets/client.ts';
 import { type BatchRequest, FuxiError, type InstanceValues } from '../contract.ts';
@@ -17,6 +18,7 @@ export interface AssignmentServices {
   secrets: Pick<Secrets, 'read'>;
   /** The address under which other nodes reach this one. */
   host: string;
+  caFile?: string | undefined;
 }
 
 /** The variables that Tubo itself sets for an attempt, and its values of `forEach`. */
@@ -78,6 +80,7 @@ export class Assignments {
     const unpacked = archive !== undefined ? 'package' : (programs ?? files) !== undefined ? 'sent' : undefined;
     const { variables: secrets, masked } = await this.#secretsOf(request, runner);
     const env = withSearchPaths({ ...request.env, ...secrets }, libraryEnvironment);
+    const { caFile } = this.#services;
     return {
       ...{ job, task, resources, input, output, ...attempt },
       program: values && 'command' in program ? { ...program, command: fillCommand(program.command, values) } : program,
@@ -89,6 +92,7 @@ export class Assignments {
       ...(request.valueTypes ? { valueTypes: request.valueTypes } : {}),
       ...(Object.keys(variables).length > 0 ? { variables } : {}),
       ...(Object.keys(env).length > 0 ? { env } : {}),
+      ...(Object.keys(trustVariables(env, caFile)).length > 0 ? { caFile } : {}),
       ...(masked.length > 0 ? { masked } : {}),
       trace: currentTrace(),
     };

@@ -71,7 +71,6 @@ export function patroniFile(database: Database, instance: PatroniInstance): obje
       authentication: { username: 'patroni', password: passwords.patroni },
       ...(tls && { certfile: tls.certificateFile }),
     },
-    ...(tls && { ctl: { cacert: tls.caFile } }),
     zookeeper: { hosts: instance.zookeeper.hosts, auth_data: { digest: instance.zookeeper.login }, set_acls: { own: ['ALL'] } },
     ...(instance.hasData ? { bootstrap } : {}),
     postgresql: {

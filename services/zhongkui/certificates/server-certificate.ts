@@ -1,0 +1,36 @@
+import { createPrivateKey, randomBytes } from 'node:crypto';
+import { isIP } from 'node:net';
+import { CERTIFICATE_BACKDATE_MS } from '../core/authority-rotation.ts';
+import type { SigningRoot } from './authority.ts';
+import { spkiOf } from './encodings.ts';
+import { ALGORITHM, cryptoKeysOf, x509 } from './x509.ts';
+
+export interface ServerSubject {
+  /** DNS names and IP addresses. */
+  names: readonly string[];
+  keyPem: string;
+  lifeMs: number;
+}
+
+/** Issues a certificate for a port that users reach. Unlike that of a host, it is not valid for a client, so it opens no role's port. */
+export async function issueServerCertificate(by: SigningRoot, { names, keyPem, lifeMs }: ServerSubject, nowMs: number): Promise<string> {
+  const keys = await cryptoKeysOf(by.key.export({ type: 'pkcs8', format: 'pem' }).toString());
+  const certificate = await x509.X509CertificateGenerator.create({
+    serialNumber: `01${randomBytes(16).toString('hex')}`,
+    issuer: new x509.X509Certificate(by.certificate).subject,
+    subject: 'CN=feitian server',
+    notBefore: new Date(nowMs - CERTIFICATE_BACKDATE_MS),
+    notAfter: new Date(nowMs + lifeMs),
+    publicKey: spkiOf(createPrivateKey(keyPem)) as never,
+    signingKey: keys.privateKey,
+    signingAlgorithm: ALGORITHM,
+    extensions: [
+      await x509.AuthorityKeyIdentifierExtension.create(keys.publicKey),
+      new x509.BasicConstraintsExtension(false, undefined, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+      new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
+      new x509.SubjectAlternativeNameExtension(names.map((value) => ({ type: isIP(value) ? 'ip' : 'dns', value }))),
+    ],
+  });
+  return `${certificate.toString('pem')}\n`;
+}
