@@ -1,8 +1,11 @@
 import { join, resolve } from 'node:path';
+import type { CertificatePair, ServerTls } from '../services/base/server-certificate.ts';
 import type { RoleConfig } from '../services/roles/config-contract.ts';
 import type { Endpoint, RoleNeeds, Setting, SettingsOf } from '../services/roles/contract.ts';
 import type { SecurityConfig } from '../services/zhongkui/contract.ts';
 import { readRestoreRecord } from './backup/restored-file.ts';
+import { callLauncher } from './cluster/control.ts';
+import { clusterLayoutOf } from './cluster/layout.ts';
 import { ClusterError } from './errors.ts';
 import { type RoleName, roleOf } from './roles/all.ts';
 import { COMMON_SETTINGS, endpointSettings } from './settings.ts';
@@ -55,6 +58,15 @@ export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, 
   if (roles.length > 1 && roles.includes('zhongkui'))
     problems.push('zhongkui must run in its own process, because it has the key of the certificate authority');
   const security = securityOf(common, problems);
+  const rdsTls = certificateOf(common.rdsCertificate, common.rdsKey, COMMON_SETTINGS.rdsCertificate, COMMON_SETTINGS.rdsKey, problems);
+  if (rdsTls && !common.secure) problems.push(`${nameOf(COMMON_SETTINGS.rdsCertificate)} needs ${nameOf(COMMON_SETTINGS.secure)}`);
+  for (const [role, endpoint] of endpoints) {
+    const declared = roleOf(role).endpoint;
+    if (!common.secure || !declared?.tls) continue;
+    const files = endpoint!.tls ?? security?.tls;
+    if (files) endpoint!.tls = withLauncherNames(files, env.FEITIAN_DIR);
+    else problems.push(`with --secure, ${role} needs ${nameOf(endpointSettings(declared).certificate!)}, or the host's certificate`);
+  }
   // With --insecure, the schemes of the group's addresses do not matter, for example when a group is restored.
   const listenAddresses = [givenListen, insecure ? undefined : ownAddress(nuwaServer)].filter((each) => each !== undefined);
   problems.push(...schemeProblems({ answers: [...new Set(listenAddresses)], nuwa, certified: scheme === 'tls', insecure }));
@@ -82,6 +94,8 @@ export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, 
     ...(role === 'pangu-chunk' && common.disks.length > 0 ? { disks: paths(common.disks) } : {}),
     ...(security ? { security } : {}),
     ...(common.secure ? { isSecure: true } : {}),
+    ...(common.caFile ? { caFile: resolve(common.caFile) } : {}),
+    ...(role === 'tubo' && rdsTls ? { rdsTls } : {}),
     ...(httpToken ? { httpTokenFile: resolve(httpToken) } : {}),
     ...(proxy ? { proxy } : {}),
     ...(role === 'worker' && common.requireSubmitter ? { requireSubmitter: true } : {}),
@@ -129,6 +143,16 @@ function endpointOf(
   const { listen, certificate, key } = read(declared) as { listen: string; certificate?: string; key?: string };
   const tls = endpoint.tls && certificateOf(certificate, key, declared.certificate!, declared.key!, problems);
   return { listen, ...(tls ? { tls } : {}) };
+}
+
+/** In a local cluster, the launcher has the certificates for further server names. */
+function withLauncherNames(files: ServerTls, dir: string | undefined): ServerTls {
+  const layout = dir ? clusterLayoutOf(dir) : undefined;
+  if (files.certificateFile !== layout?.certificates.endpoints) return files;
+  return {
+    ...files,
+    certificateFor: (name) => callLauncher(layout.controlSocket, { method: 'certificateFor', name }) as Promise<CertificatePair | null>,
+  };
 }
 
 function certificateOf(

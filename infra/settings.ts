@@ -129,6 +129,19 @@ export const COMMON_SETTINGS = {
       .optional(),
   ),
   secure: setting('--secure', 'FEITIAN_SECURE', 'the cluster is secure: users reach Temporal only through the gate', flag),
+  caFile: setting(
+    '--ca-file <file>',
+    'FEITIAN_CA_FILE',
+    'authorities that routers, databases and programs trust, as PEM; everybody must be able to read it',
+    path.optional(),
+  ),
+  rdsCertificate: setting(
+    '--rds-certificate <file>',
+    'FEITIAN_RDS_CERTIFICATE',
+    "for tubo, with --secure: certificate of this node's databases, as PEM",
+    path.optional(),
+  ),
+  rdsKey: setting('--rds-key <file>', 'FEITIAN_RDS_KEY', 'key of that certificate', path.optional()),
   requireSubmitter: setting(
     '--require-submitter',
     'FEITIAN_REQUIRE_SUBMITTER',

@@ -55,6 +55,8 @@ export interface RestoreOptions {
   checkTables?: boolean;
   /** Continue without chunks that are damaged in the backup. @default false: that is an error */
   skipDamaged?: boolean;
+  /** Make the new cluster secure, even if the original was not. @default false */
+  secure?: boolean | undefined;
   onStep?: (step: RestoreStep) => void;
   /** Called regularly while files are copied, which takes longest. */
   onChunks?: (done: number, all: number) => void;
@@ -67,7 +69,7 @@ export interface RestoreStep {
 }
 
 export interface RestoreContext
-  extends Pick<RestoreOptions, 'dir' | 'databaseUrl' | 'checkTables' | 'skipDamaged' | 'targetTime' | 'onChunks'> {
+  extends Pick<RestoreOptions, 'dir' | 'databaseUrl' | 'checkTables' | 'skipDamaged' | 'secure' | 'targetTime' | 'onChunks'> {
   store: BackupStore;
   manifest: Manifest;
   scratch: string;
@@ -102,7 +104,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<{ manifes
   }
   const scratch = join(dir, RESTORING_DIR);
   const stateFile = join(scratch, 'state.json');
-  const what = targetTime === undefined ? manifest.set : `${manifest.set}, database of ${targetTime}`;
+  const what = `${manifest.set}${targetTime === undefined ? '' : `, database of ${targetTime}`}${options.secure ? ', secure' : ''}`;
   const state = { set: what, done: await doneSteps(dir, stateFile, what) };
   if (databaseUrl !== undefined && !state.done.includes('postgres')) await assertNoTables(databaseUrl);
   await mkdir(scratch, { recursive: true, mode: 0o700 });

@@ -7,14 +7,20 @@ import { clusterLayoutOf } from '../cluster/layout.ts';
 import { newNuwaServers, readNuwaServers, writeNuwaServers } from '../cluster/nuwa-servers.ts';
 import { wantedOrFreePort } from '../cluster/ports.ts';
 import { removeTree } from '../cluster/remove-tree.ts';
-import { resolveTls } from '../cluster/tls.ts';
+import { readSecureSettings, writeSecureSettings } from '../cluster/secure-file.ts';
+import { ensureHostCertificate, resolveTls } from '../cluster/tls.ts';
 import type { RestoreContext } from './restore-cluster.ts';
 import { restoreNuwaServer } from './restore-nuwa-server.ts';
 import { copyFromStore } from './write-stored.ts';
 
 /** A step of a cluster's restore: writes the files of a new Nuwa group with as many servers as the old one. New ports keep the two groups apart. */
-export async function restoreNuwa({ store, manifest, dir, scratch }: RestoreContext): Promise<string> {
+export async function restoreNuwa({ store, manifest, dir, scratch, secure }: RestoreContext): Promise<string> {
   const layout = clusterLayoutOf(dir);
+  // Only a new group can switch to TLS, because its log has the members' addresses.
+  if (secure && !readSecureSettings(layout)) {
+    await ensureHostCertificate(layout, manifest.cluster);
+    writeSecureSettings(layout, {});
+  }
   const known = await readNuwaServers(layout.nuwaFile);
   const servers = await newNuwaServers(known ? { count: known.length } : {}, wantedOrFreePort);
   const scheme = resolveTls(layout, undefined) ? 'tls' : 'tcp';

@@ -20,6 +20,7 @@ import { nodeRows } from '../../services/nuwa/core/tree/snapshot.ts';
 import { loadSnapshot } from '../../services/nuwa/log/snapshot-file.ts';
 import { fsck, type ObjectStore, type SavedOutcome, type StoredChunk, saveChunks } from '../../services/pangu/client.ts';
 import { openIdentity } from '../../services/zhongkui/client.ts';
+import { ownDatabaseUrl } from '../cluster/database-url.ts';
 import { deleteClusterData, startCluster, stopCluster } from '../cluster/launch.ts';
 import { useCommandTls } from '../connect/command-tls.ts';
 import { EXIT_INTERRUPTED } from '../terminal/interrupt.ts';
@@ -81,7 +82,14 @@ export async function verifyBackup(options: {
         log: silentLogger,
       });
       try {
-        const found = { from: options.from, manifest, dir, kuafu: connection.kuafu, nuwa: connection.nuwa, databaseUrl: info.postgres.url };
+        const found = {
+          from: options.from,
+          manifest,
+          dir,
+          kuafu: connection.kuafu,
+          nuwa: connection.nuwa,
+          databaseUrl: await ownDatabaseUrl(dir, info),
+        };
         const tree = await step(
           'compare nuwa',
           () => compareTree(found),

@@ -16,6 +16,7 @@ const knownSchema = z.object({
     /** A PEM file with the authority of the gate's certificate. */
     ca: z.string().optional(),
   }),
+  /** Without the password in a secure cluster, and in a file of `feitian cluster-file`. */
   postgres: z.object({ url: z.string() }),
   /** `kuafu`: `host:port`, or `tls://host:port` in a cluster with TLS. */
   nuwa: z.object({ kuafu: z.array(z.string()), zookeeper: z.array(z.string()) }),
@@ -33,7 +34,7 @@ const knownSchema = z.object({
     )
     .default([]),
   /** `http`: the router's `host:port`, which selects a service by the request's host name. Absent in a cluster that runs no services. */
-  router: z.object({ http: z.string() }).optional(),
+  router: z.object({ http: z.string(), tls: z.boolean().optional() }).optional(),
   /** Endpoint for S3 clients. Absent in a cluster without OSS. */
   oss: z.object({ endpoint: z.string(), region: z.string() }).optional(),
   /** Endpoint for DynamoDB clients. Absent in a cluster without OTS. */
@@ -48,6 +49,8 @@ const knownSchema = z.object({
   tls: z.object({ certificateFile: z.string(), keyFile: z.string() }).optional(),
   /** Whether `temporal` is the gate, and all ports have TLS. */
   secure: z.boolean().optional(),
+  /** What a secure local cluster could not turn on, as sentences. */
+  unprotected: z.array(z.string()).optional(),
   /** Whether jobs must name their submitter; `feitian job submit` does so automatically. */
   requireSubmitter: z.boolean().optional(),
   /** Whether the programs of jobs run in a sandbox, as separate users. */

@@ -45,6 +45,8 @@ export const controlRequestSchema = z.discriminatedUnion('method', [
       .positive()
       .default(7 * 86_400_000),
   }),
+  /** In a secure cluster: the certificate and key for a server name that a client has asked for, or null. */
+  z.object({ method: z.literal('certificateFor'), name: z.string().max(255) }),
   /** For an upgrade: returns the state that the new launcher needs to take over (hand-over.ts). The new launcher then kills this one. */
   z.object({ method: z.literal('handOver') }),
   /** Stops the cluster. Resolves when everything except the launcher has ended; the launcher exits right after that. */

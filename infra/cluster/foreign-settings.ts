@@ -24,3 +24,9 @@ const hostOf = (address: string): string =>
 export function clearPostgresVariables(env: Variables = process.env): void {
   for (const name of Object.keys(env)) if (name.startsWith('PG')) delete env[name];
 }
+
+/** Removes the variables that `key create` prints for clients of the cluster's own Temporal at `port`. They don't select an external server. */
+export function clearOwnTemporalVariables(port: number | undefined, env: Variables = process.env): void {
+  if (!LOOPBACK_HOSTS.some((host) => env.TEMPORAL_ADDRESS === `${host}:${port}`)) return;
+  for (const name of Object.keys(env)) if (name.startsWith('TEMPORAL_')) delete env[name];
+}

@@ -34,6 +34,7 @@ import { ensureAccessKeys } from './access-keys.ts';
 import { Adoption, clusterVariablesOf } from './adoption.ts';
 import type { ClusterInfo } from './cluster-file.ts';
 import { type ControlRequest, serveControl } from './control.ts';
+import { withoutPassword } from './database-url.ts';
 import { type ClusterStatus, type LauncherEvent, TAKE_OVER_STEP } from './events.ts';
 import { bypassProxyFor, clearPostgresVariables } from './foreign-settings.ts';
 import { type HandOver, specOfHandedOver, takeOverFromLauncher, withoutUndefined } from './hand-over.ts';
@@ -49,9 +50,10 @@ import { takeOverPorts } from './ports.ts';
 import { movePostgresDataBack } from './postgres-data-directory.ts';
 import { writePrivateFile } from './private-file.ts';
 import { adoptProcessRun, type ProcessSpec } from './process-run.ts';
+import type { ServerCertificates } from './server-certificates.ts';
 import { describeFailure, type StartedCluster, startEverything } from './start.ts';
 import { Supervisor, statusOf } from './supervisor.ts';
-import { ensureHostCertificate, resolveTls } from './tls.ts';
+import { ensureHostCertificate, resolveSecurity } from './tls.ts';
 import { Upgrade } from './upgrade.ts';
 
 /** How often to check whether tokens need renewal. */
@@ -108,6 +110,7 @@ class Launcher {
   #adoption: Adoption | undefined;
   #state: ClusterStatus['state'] = 'starting';
   #cluster: StartedCluster | undefined;
+  #certificates: ServerCertificates | undefined;
   #nodes: NodeChanges | undefined;
   readonly #ready = deferred();
   readonly #stopping = new AbortController();
@@ -185,13 +188,18 @@ class Launcher {
     }
     const nodes = await readNodes(layout.nodesFile);
     if (nodes) this.#shape = { ...this.#shape, nodes };
-    this.#shape = { ...this.#shape, tls: resolveTls(layout, this.#shape.secure || this.#shape.tls) };
+    this.#shape = await resolveSecurity(layout, this.#shape);
     const reportNewKey = (name: string, revoked: string): void => this.#reportNewKey(name, revoked);
     const identities = await Identities.open(layout.keys, this.#shape.name, reportNewKey, { isUpgrade: upgrade !== undefined });
     this.#repeatUntilStopped('cluster.tokens_not_renewed', RENEW_MS, () => identities.renew());
     if (this.#shape.tls) {
-      const certify = (): Promise<void> => ensureHostCertificate(layout, this.#shape.name);
-      await this.#step('certificate', certify, () => layout.machine.certificateFile);
+      const { name, secure, certificate } = this.#shape;
+      if (secure) this.#certificates = new (await import('./server-certificates.ts')).ServerCertificates(layout, certificate || undefined);
+      const certify = async (): Promise<void> => {
+        await ensureHostCertificate(layout, name);
+        await this.#certificates?.renew().finally(() => this.#cluster?.renewPostgresCertificate());
+      };
+      await this.#step('certificate', certify, () => (secure ? layout.caFile : layout.machine.certificateFile));
       this.#repeatUntilStopped('cluster.certificate_not_renewed', CERTIFICATE_CHECK_MS, certify);
     }
     const cluster = await startEverything({
@@ -349,6 +357,7 @@ class Launcher {
       writeLauncherRecord(this.#layout.recordFile, this.#record());
       if (this.#state !== 'ready' || !this.#cluster) return;
       const info: ClusterInfo = { ...this.#cluster.info, processes: this.#supervisor.running() };
+      if (info.secure) info.postgres = { url: withoutPassword(info.postgres.url) };
       writePrivateFile(this.#layout.clusterFile, `${JSON.stringify(info, undefined, 2)}\n`);
     } catch (error) {
       this.#log.error({ error }, 'cluster.not_written_down');
@@ -414,6 +423,9 @@ class Launcher {
       case 'archive':
         await this.#untilReady();
         return await switchArchive({ layout: this.#layout, cluster: this.#cluster!, supervisor }, request);
+      case 'certificateFor':
+        if (!this.#certificates) throw new ClusterError('NotRunning', 'the launcher has no certificates yet');
+        return await this.#certificates.certificateFor(request.name);
       case 'handOver': {
         await this.#untilReady();
         await this.#nodes?.settled();

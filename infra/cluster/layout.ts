@@ -27,6 +27,10 @@ export interface ClusterLayout {
   readonly machine: { readonly certificateFile: string; readonly keyFile: string };
   /** The root certificates of the cluster's authority, for clients. */
   readonly caFile: string;
+  /** The same with the system's roots, for programs that also reach other servers. */
+  readonly caBundleFile: string;
+  /** What the servers of a secure cluster show to their clients. Each file has the key too. */
+  readonly certificates: Readonly<Record<'endpoints' | 'postgres' | 'rds', string>>;
   readonly logs: string;
   readonly keys: string;
   readonly adminKey: string;
@@ -57,6 +61,7 @@ const OWN_ENTRIES: ReadonlySet<string> = new Set([
   'alertmanager',
   'archive-status.json',
   'archive.json',
+  'ca-bundle.pem',
   'ca.pem',
   'cluster.json',
   'control.sock',
@@ -120,6 +125,12 @@ export function clusterLayoutOf(directory: string): ClusterLayout {
     homeFile: join(dir, 'home.json'),
     machine: { certificateFile: join(dir, 'machine', 'machine.crt'), keyFile: join(dir, 'machine', 'machine.key') },
     caFile: join(dir, 'ca.pem'),
+    caBundleFile: join(dir, 'ca-bundle.pem'),
+    certificates: {
+      endpoints: join(dir, 'machine', 'endpoints.pem'),
+      postgres: join(dir, 'machine', 'postgres.pem'),
+      rds: join(dir, 'machine', 'rds.pem'),
+    },
     logs,
     keys,
     adminKey: join(keys, 'admin.pem'),

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { ClusterError } from '../errors.ts';
 import { SHOWN_ENDPOINTS } from '../settings.ts';
 import { PARTS, type PartName } from './judge-parts.ts';
+import { certificateFilesSchema } from './secure-file.ts';
 
 const port = z.number().int().min(1).max(65_535).optional();
 
@@ -45,6 +46,8 @@ export const clusterOptionsSchema = z.object({
   tls: z.boolean().optional(),
   /** Turn on the gate, TLS and the sandbox. Cannot be turned off later. @default the setting of the existing cluster, or false */
   secure: z.boolean().optional(),
+  /** The user's own certificate for a secure cluster, or false for none. @default that of the last start */
+  certificate: certificateFilesSchema.or(z.literal(false)).optional(),
   /** Run all masters in one process, and all roles of a node in one, instead of one process per role. @default false */
   together: z.boolean().default(false),
   /** Run only Pangu and what it needs: nothing that runs jobs or services. @default false */
@@ -78,6 +81,7 @@ export interface ClusterShape {
   monitoring: boolean;
   tls?: boolean;
   secure?: boolean;
+  certificate?: ClusterOptions['certificate'];
   together?: boolean;
   storageOnly?: boolean;
   requireSubmitter?: boolean;

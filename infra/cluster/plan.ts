@@ -109,6 +109,7 @@ export function plannedSpec(input: PlanInput, { name, roles, node }: PlannedProc
       ...(roles.includes('odps') ? { UV_THREADPOOL_SIZE: `${SQL_THREADS}` } : {}),
       ...(roles.includes('shennong') ? { FEITIAN_SCRAPE: input.scrape, FEITIAN_PROMETHEUS: input.prometheus } : {}),
       ...Object.fromEntries(roles.flatMap((each) => endpointVariable(each, ports))),
+      ...(shape.secure ? certificatesEnv(layout, roles) : {}),
       ...(roles.includes('gate') ? gateEnv(input) : {}),
       ...(node && roles.includes('pangu-chunk') ? disksEnv(input, node.id) : {}),
       ...(node
@@ -147,10 +148,22 @@ function endpointVariable(role: RoleName, ports: PlanInput['ports']): [string, s
   return endpoint ? [[endpointSettings(endpoint).listen.variable, `127.0.0.1:${ports.get(endpointPortKey(role))}`]] : [];
 }
 
-const gateEnv = ({ ports, tls, temporalUi }: PlanInput): ProcessSpec['env'] => ({
+function certificatesEnv(
+  { caFile, caBundleFile, certificates: { endpoints, rds } }: ClusterLayout,
+  roles: readonly RoleName[],
+): ProcessSpec['env'] {
+  const settings = roles.flatMap((role) => roleOf(role).endpoint ?? []).map(endpointSettings);
+  const files = settings.flatMap(({ certificate, key }) => (certificate && key ? [certificate, key] : []));
+  return {
+    ...Object.fromEntries(files.map(({ variable }) => [variable, endpoints])),
+    ...(roles.includes('tubo')
+      ? { FEITIAN_CA_FILE: caBundleFile, FEITIAN_RDS_CERTIFICATE: rds, FEITIAN_RDS_KEY: rds }
+      : { FEITIAN_CA_FILE: caFile }),
+  };
+}
+
+const gateEnv = ({ ports, temporalUi }: PlanInput): ProcessSpec['env'] => ({
   FEITIAN_GATE_UI: `127.0.0.1:${ports.get(GATE_UI_PORT_KEY)}`,
-  FEITIAN_GATE_CERTIFICATE: tls!.certificateFile,
-  FEITIAN_GATE_KEY: tls!.keyFile,
   FEITIAN_TEMPORAL_UI: temporalUi,
 });
 

@@ -8,6 +8,7 @@ import { SHARED_MEMORY_SETTINGS } from '../../services/base/postgres-memory.ts';
 import { systemRandom } from '../../services/base/random.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { shellWord } from '../../services/base/shell-words.ts';
+import { verifiedUrl } from '../../services/base/trust.ts';
 import { ClusterError } from '../errors.ts';
 import { exists } from '../exists.ts';
 import { type PostgresPrograms, postgresPrograms } from '../setup/postgres.ts';
@@ -45,6 +46,8 @@ export interface PostgresHome {
   directory: string;
   dataDir: string;
   password: string;
+  /** Set if the server requires TLS. */
+  caFile?: string;
 }
 
 /** Creates a new database in `<directory>/postgres`, or uses the existing one. */
@@ -111,8 +114,9 @@ export function postgresEnvironment(): Record<string, string | undefined> {
   return { ...cleared, LC_ALL: 'C', TZ: 'UTC' };
 }
 
-export function postgresUrl({ password }: PostgresHome, port: number, database = DATABASE): string {
-  return `postgres://${USER}:${password}@127.0.0.1:${port}/${database}`;
+export function postgresUrl({ password, caFile }: PostgresHome, port: number, database = DATABASE): string {
+  const url = `postgres://${USER}:${password}@127.0.0.1:${port}/${database}`;
+  return caFile ? verifiedUrl(url, caFile) : url;
 }
 
 /** Waits until the server answers, then creates our database if it does not exist. */

@@ -16,3 +16,6 @@ export const readSecureSettings = (layout: ClusterLayout): SecureSettings | unde
 
 export const writeSecureSettings = (layout: ClusterLayout, settings: SecureSettings): void =>
   writePrivateFile(pathOf(layout), `${JSON.stringify(settings, undefined, 2)}\n`);
+
+/** The gate's settings that `up` takes from its environment, at each start. */
+export const OIDC_VARIABLES = ['FEITIAN_OIDC_ISSUER', 'FEITIAN_OIDC_CLIENT_ID', 'FEITIAN_OIDC_CLIENT_SECRET_FILE'];

@@ -53,7 +53,7 @@ export class ServerCertificates {
 
   /** Clients reject the wildcard `*.localhost`, so each service's name gets its own certificate. */
   async certificateFor(name: string): Promise<CertificatePair | null> {
-    const own = this.#own;
+    const own = this.#own ?? (this.#ownFiles && (await readOwnCertificate(this.#ownFiles, this.#clock.nowMs())));
     if (own?.leaf.checkHost(name)) return { cert: own.cert, key: own.key };
     return LOCAL_NAME.test(name) ? await this.#issue([name, 'localhost'], own) : null;
   }

@@ -62,8 +62,18 @@ import {
   usesDatabase,
 } from './plan.ts';
 import { freePort, isPortUsable, reservePort, wantedOrFreePort } from './ports.ts';
-import { awaitPostgres, checkDatabase, postgresCommand, postgresEnvironment, postgresUrl, preparePostgres } from './postgres.ts';
+import {
+  awaitPostgres,
+  checkDatabase,
+  type PostgresHome,
+  postgresCommand,
+  postgresEnvironment,
+  postgresUrl,
+  preparePostgres,
+} from './postgres.ts';
+import { installPostgresCertificate, postgresTlsSettings } from './postgres-tls.ts';
 import { processName } from './process-run.ts';
+import { OIDC_VARIABLES } from './secure-file.ts';
 import { stablePort } from './stable-port.ts';
 import type { StartContext } from './start-context.ts';
 import {
@@ -76,6 +86,7 @@ import {
   WITH_WORKFLOW_PAUSE,
   writeTemporalMark,
 } from './temporal.ts';
+import { listUnprotected } from './unprotected.ts';
 
 const ENTRY = fileURLToPath(new URL('../bin/feitian.mjs', import.meta.url));
 
@@ -90,6 +101,8 @@ export interface StartedCluster {
   portsOf(node: string): number[];
   /** Writes the current storage mark into Temporal. Call this every minute. */
   markTemporal(): Promise<void>;
+  /** Gives the current certificate to a secure cluster's own Postgres. */
+  renewPostgresCertificate(): Promise<void>;
   /** Starts the WAL archiver if the settings in the cluster's directory enable archiving. Absent if the cluster uses an external database. */
   startArchiver?: () => Promise<void>;
 }
@@ -127,7 +140,8 @@ export async function startEverything(context: StartContext): Promise<StartedClu
     ...(prometheus ? { prometheus: prometheus.url } : {}),
   };
 
-  const databaseReady = startDatabase(context, env);
+  const databaseStarted = startDatabase(context, env);
+  const databaseReady = databaseStarted.then(({ url }) => url);
   const temporalReady = startTemporal(context, env);
   const compiled = plannedProcesses.some(({ roles }) => roles.includes('worker')) ? compileWorkflows(context, env) : undefined;
   const tablesReady = databaseReady.then((url) => step('database tables', () => migrate(url)));
@@ -182,20 +196,27 @@ export async function startEverything(context: StartContext): Promise<StartedClu
 
   const startArchiver = archiverStarter(context, env, await databaseReady);
   if (startArchiver && readArchiveSettings(layout.dir)) await step('archiver', startArchiver);
+  const { url, home } = await databaseStarted;
+  const { config: temporal, readMark } = await temporalReady;
+  const unprotected = listUnprotected({
+    ...(await monitoringReady),
+    externalDatabaseUrl: home ? undefined : url,
+    externalTemporal: readMark ? undefined : { hasTls: Boolean(temporal.tls) },
+  });
   const info = {
     name: shape.name,
     temporal: temporalEntry(plan, await temporalReady),
-    postgres: { url: await databaseReady },
+    postgres: { url },
     nuwa: {
       kuafu: nuwaAddresses(nuwaServers, tls !== undefined),
       zookeeper: nuwaServers.map(({ zookeeperPort }) => `127.0.0.1:${zookeeperPort}`),
     },
     nodes: shape.nodes,
-    ...Object.fromEntries(rolesIn(plannedProcesses).flatMap((role) => endpointEntry(role, ports))),
+    ...Object.fromEntries(rolesIn(plannedProcesses).flatMap((role) => endpointEntry(role, plan))),
     ...(await monitoringReady),
     admin: { keyFile: layout.adminKey },
     ...(tls ? { tls } : {}),
-    ...(shape.secure ? { secure: true } : {}),
+    ...(shape.secure ? { secure: true, unprotected } : {}),
     ...(shape.requireSubmitter ? { requireSubmitter: true } : {}),
     ...(shape.fence ? { fence: true } : {}),
     ...(shape.ecsBridge ? { ecsBridge: true } : {}),
@@ -205,7 +226,9 @@ export async function startEverything(context: StartContext): Promise<StartedClu
     const { writeMark } = await temporalReady;
     if (writeMark) await copyMarkToTemporal(await databaseReady, writeMark);
   };
-  return { info, startNode, portsOf, markTemporal, ...(startArchiver ? { startArchiver } : {}) };
+  const renewPostgresCertificate = async (): Promise<void> =>
+    home?.caFile === undefined ? undefined : installPostgresCertificate(home, layout.certificates.postgres, true);
+  return { info, startNode, portsOf, markTemporal, renewPostgresCertificate, ...(startArchiver ? { startArchiver } : {}) };
 }
 
 /** Where users reach Temporal: at the gate, if there is one. */
@@ -213,7 +236,7 @@ function temporalEntry({ ports, layout }: PlanInput, { config: { address, namesp
   const gatePort = ports.get(endpointPortKey('gate'));
   if (gatePort === undefined) return { address, namespace, ...(ui ? { ui } : {}) };
   const gateUi = `https://127.0.0.1:${ports.get(GATE_UI_PORT_KEY)}`;
-  return { address: `127.0.0.1:${gatePort}`, namespace, ...(ui ? { ui: gateUi } : {}), ca: layout.caFile };
+  return { address: `localhost:${gatePort}`, namespace, ...(ui ? { ui: gateUi } : {}), ca: layout.caFile };
 }
 
 async function allAtOnce<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
@@ -269,8 +292,11 @@ async function startMonitoringIfEnabled(
   return await startMonitoring(context, { shennong: `127.0.0.1:${ports.get(endpointPortKey('shennong'))}`, prometheus, temporal, env });
 }
 
-/** Starts the cluster's own Postgres, or checks the external one. @returns the URL of the database */
-async function startDatabase({ layout, shape, ports, step, start, isRunning }: StartContext, env: Environment): Promise<string> {
+/** Starts the cluster's own Postgres, which has a `home`, or checks the external one. */
+async function startDatabase(
+  { layout, shape, ports, step, start, isRunning }: StartContext,
+  env: Environment,
+): Promise<{ url: string; home?: PostgresHome }> {
   const given = process.env.FEITIAN_DATABASE_URL;
   if (given) {
     const check = async (): Promise<void> => {
@@ -278,18 +304,19 @@ async function startDatabase({ layout, shape, ports, step, start, isRunning }: S
       if (!isRunning) await checkExistingDatabase(given, layout, shape);
     };
     await step('postgres', check, () => 'from FEITIAN_DATABASE_URL');
-    return given;
+    return { url: given };
   }
   const port = await stablePort(layout.portsFile, shape.ports, 'postgres', 'Postgres');
   ports.add(port);
-  const work = async (): Promise<string> => {
-    const home = await preparePostgres(layout.dir);
+  const work = async (): Promise<{ url: string; home: PostgresHome }> => {
+    const home = { ...(await preparePostgres(layout.dir)), ...(shape.secure && { caFile: layout.caFile }) };
+    if (shape.secure) await installPostgresCertificate(home, layout.certificates.postgres, isRunning);
     await start({
       role: 'postgres',
       command: home.programs.postgres,
       // Read again at each start, because archiving may have been switched on or off.
       get args() {
-        return postgresCommand(home, port, postgresArchiveSettings(layout.dir)).args;
+        return postgresCommand(home, port, { ...postgresArchiveSettings(layout.dir), ...(shape.secure && postgresTlsSettings(home)) }).args;
       },
       env: { ...postgresEnvironment(), [LAUNCH_ID_VARIABLE]: env[LAUNCH_ID_VARIABLE] },
       ...(home.programs.runAs ? { runAs: home.programs.runAs } : {}),
@@ -299,7 +326,7 @@ async function startDatabase({ layout, shape, ports, step, start, isRunning }: S
       stopSignal: 'SIGINT',
       stopTier: STOP_TIERS.engines,
     });
-    return postgresUrl(home, port);
+    return { url: postgresUrl(home, port), home };
   };
   return await step('postgres', work, () => `127.0.0.1:${port}`);
 }
@@ -397,7 +424,7 @@ async function startTemporal(context: StartContext, env: Environment): Promise<S
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-const INHERITED_VARIABLES = ['FEITIAN_BUILD', 'FEITIAN_LOG_LEVEL', 'GF_PATHS_HOME'];
+const INHERITED_VARIABLES = [...OIDC_VARIABLES, 'FEITIAN_BUILD', 'FEITIAN_LOG_LEVEL', 'GF_PATHS_HOME'];
 
 /** This process's environment, without the variables meant for others: for a role, a Temporal client, another Grafana or a test runner. */
 function ownEnvironment(launchId: string): Environment {
@@ -474,9 +501,11 @@ async function rolePorts(
 
 const rolesIn = (plannedProcesses: readonly PlannedProcess[]): RoleName[] => [...new Set(plannedProcesses.flatMap(({ roles }) => roles))];
 
-function endpointEntry(role: RoleName, ports: ReadonlyMap<string, number>): [string, object][] {
+function endpointEntry(role: RoleName, { ports, shape }: PlanInput): [string, object][] {
   const advertised = roleOf(role).endpoint?.advertised;
-  return advertised ? [[advertised.clusterFileKey, advertised.toEntry(`127.0.0.1:${ports.get(endpointPortKey(role))}`)]] : [];
+  return advertised
+    ? [[advertised.clusterFileKey, advertised.toEntry(`127.0.0.1:${ports.get(endpointPortKey(role))}`, shape.secure === true)]]
+    : [];
 }
 
 /** Describes a failed start: the step, the reason, and the end of its log if there is one. */

@@ -21,3 +21,6 @@ export function listUnprotected({ externalDatabaseUrl, externalTemporal, prometh
     monitoring && `no TLS and no login for viewers: ${monitoring}; leave them out with --no-monitoring`,
   ].filter((line): line is string => Boolean(line));
 }
+
+export const describeUnprotected = ({ unprotected = [] }: Pick<ClusterInfo, 'unprotected'>): string[] =>
+  unprotected.map((line) => `not protected: ${line}`);

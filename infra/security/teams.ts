@@ -21,5 +21,3 @@ export const memberRights = (team: string, cluster: string): Capability[] => [
   right(`pangu://${cluster}/.ecs/images`, 'read'),
   right(`nuwa://${cluster}/services`, 'read'),
 ];
-
-export const teamDataRights = memberRights;

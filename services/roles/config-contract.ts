@@ -1,5 +1,6 @@
 import type { AuditLog } from '../audit/contract.ts';
 import type { EndpointAddress } from '../base/serve-endpoint.ts';
+import type { CertificateFiles } from '../base/server-certificate.ts';
 import type { RolloutPort } from '../dayu/contract.ts';
 import type { WorkflowPort } from '../fuxi/contract.ts';
 import type { Guard } from '../kuafu/guard-contract.ts';
@@ -72,6 +73,10 @@ export interface RoleConfig {
   httpTokenFile?: string;
   /** Whether the cluster keeps teams apart that do not trust each other (docs/security.md). @default false */
   isSecure?: boolean;
+  /** A PEM file that everybody can read, with the authorities of the certificates of endpoints and databases. */
+  caFile?: string;
+  /** The certificate of this node's databases. Only for Tubo. */
+  rdsTls?: CertificateFiles;
   /** Whether jobs must be signed by their submitter, and may only use files that the submitter may access. @default false */
   requireSubmitter?: boolean;
   /** Directories that all nodes see, and whose files jobs may use. Only for the worker and Tubo. @default none */

@@ -71,8 +71,9 @@ function bindWithAccessKey(app: string, kind: 'bucket' | 'table', name: string, 
 }
 
 function bindSecret(app: string, name: string, options: Options): Promise<void> {
-  const { user, group = 'default', variable = name } = options;
+  const { user, variable = name } = options;
   return bindAndRestart(app, `the secret ${name}`, options, async (connection) => {
+    const group = options.group ?? connection.team ?? 'default';
     await bindingsOf(connection).bindSecret({ application: app, variable, group, name, user });
     return { text: `${app} has the secret ${name} of the quota group ${group} in ${variable}`, fields: { secret: name, group, variable } };
   });

@@ -25,6 +25,7 @@ interface RestoreFlags extends VerbOptions {
   file?: string;
   to?: string;
   database?: true;
+  secure?: true;
 }
 
 const TEMPORAL_WARNING =
@@ -39,6 +40,7 @@ export function register(program: Command): void {
     'feitian restore /backups --dir new-cluster && feitian up --dir new-cluster',
   )
     .option('--backup <id>', 'restore this backup (default: the newest; list them with `feitian backup <store> --list`)')
+    .option('--secure', 'make the new cluster secure, even if the original was not')
     .option('--skip-damaged', 'continue without file chunks that are damaged in the backup')
     .option(
       '--table <schema.table>',
@@ -62,6 +64,7 @@ After an interruption, run the same command again to continue. If FEITIAN_DATABA
 
 async function restore(location: string, flags: RestoreFlags): Promise<ResultWithText> {
   const from = storeAddress(location);
+  if (flags.secure && (flags.table ?? flags.file ?? flags.database)) throw new UsageError('--secure is for the restore of a whole cluster');
   if (flags.table !== undefined) return await restoreTable(from, flags.table, flags);
   if (flags.file !== undefined) return await restoreOneFile(from, flags.file, flags);
   const restoreTime = flags.to === undefined ? undefined : parseRestoreTime(flags.to);
@@ -77,6 +80,7 @@ async function restore(location: string, flags: RestoreFlags): Promise<ResultWit
     set: backup,
     dir: resolve(dir),
     skipDamaged,
+    secure: flags.secure,
     targetTime: restoreTime,
     databaseUrl: process.env.FEITIAN_DATABASE_URL || undefined,
     onChunks: (done, all) => process.stderr.write(`  files: ${formatCount(done)} of ${quantity(all, 'chunk')}\n`),

@@ -9,6 +9,7 @@ import { NODES_PATH } from '../../../services/fuxi/contract.ts';
 import { joinCluster } from '../../../services/nuwa/client.ts';
 import { isLoopback, TABLE_FRONTENDS } from '../../../services/router/core/table-frontends.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
+import { withoutPassword } from '../../cluster/database-url.ts';
 import { bypassProxyFor } from '../../cluster/foreign-settings.ts';
 import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { writePrivateFile } from '../../cluster/private-file.ts';
@@ -17,6 +18,7 @@ import { commandIdentity } from '../../connect/identity.ts';
 import { ROLES } from '../../roles/all.ts';
 import { temporalFromEnvironment } from '../../temporal-config.ts';
 import { say, UsageError } from '../../terminal/action.ts';
+import { requiresOption } from '../shared/requires-option.ts';
 import { clusterCreatingVerb, type VerbOptions } from '../shared/verb.ts';
 
 /** `feitian cluster-file`: writes the cluster.json that commands need to reach a cluster that `feitian up` did not start. */
@@ -28,6 +30,10 @@ export function register(program: Command): void {
     'feitian cluster-file --dir /root/feitian',
   )
     .option('--key <file>', 'the key with which commands act (default: <dir>/keys/admin.pem)')
+    .option('--gate <host:port>', 'for a secure cluster: the gate, which the file names in place of Temporal')
+    .option('--gate-ui <url>', "the address of the gate's Web UI")
+    .option('--ca <file>', "the authorities of the cluster's certificates, as PEM (default: those of the system)")
+    .hook('preAction', requiresOption('--gate', '--gate-ui', '--ca'))
     .addHelpText(
       'after',
       `\nIt needs ${REQUIRED_VARIABLES.join(', ')}. It also reads FEITIAN_CLUSTER, FEITIAN_TEMPORAL_UI and FEITIAN_TLS_….`,
@@ -37,10 +43,14 @@ export function register(program: Command): void {
 
 const REQUIRED_VARIABLES = ['FEITIAN_NUWA', 'FEITIAN_DATABASE_URL', 'TEMPORAL_ADDRESS'];
 
-async function writeClusterFile({ dir, key }: VerbOptions & { key?: string }): Promise<{ file: string }> {
+type Flags = VerbOptions & Partial<Record<'key' | 'gate' | 'gateUi' | 'ca', string>>;
+
+async function writeClusterFile({ dir, key, gate, gateUi, ca }: Flags): Promise<{ file: string }> {
   const layout = clusterLayoutOf(dir);
   if (existsSync(layout.homeFile))
     throw new UsageError(`${layout.dir} has a local cluster, whose cluster.json "feitian up" writes; choose another --dir`);
+  if (gate !== undefined && !/^[^/]+:\d+$/.test(gate)) throw new UsageError(`--gate must be host:port, not ${gate}`);
+  if (ca !== undefined && !existsSync(ca)) throw new UsageError(`there is no file ${ca}`);
   const baseInfo = await fromEnvironment(layout.dir, resolve(key ?? layout.adminKey));
   bypassProxyFor(baseInfo.nuwa.kuafu);
   const identity = await commandIdentity(baseInfo);
@@ -55,6 +65,8 @@ async function writeClusterFile({ dir, key }: VerbOptions & { key?: string }): P
     throw new UsageError(`there is no key at ${baseInfo.admin.keyFile}; name the administrator's with --key`);
   });
   const [processes, nodes] = await Promise.all([registeredProcesses(nuwa), childrenOf(nuwa, NODES_PATH)]).finally(leave);
+  const [runningGate] = addressesOf(processes, 'gate');
+  if (runningGate && !gate) throw new UsageError(`this cluster has a gate; name it with --gate ${runningGate.address}`);
   const info: ClusterInfo = {
     ...baseInfo,
     nuwa: { ...baseInfo.nuwa, zookeeper: processes.flatMap(({ addresses }) => addresses.zookeeper?.address ?? []) },
@@ -63,6 +75,7 @@ async function writeClusterFile({ dir, key }: VerbOptions & { key?: string }): P
       rack: JSON.parse(Buffer.from(value).toString()).rack,
     })),
     ...endpointsOf(processes),
+    ...(gate && { secure: true, temporal: { address: gate, namespace: baseInfo.temporal.namespace, ui: gateUi, ca: ca && resolve(ca) } }),
   };
   await mkdir(layout.dir, { recursive: true, mode: 0o700 });
   writePrivateFile(layout.clusterFile, `${JSON.stringify(info, undefined, 2)}\n`);
@@ -81,7 +94,7 @@ async function fromEnvironment(dir: string, keyFile: string): Promise<ClusterInf
   return {
     name: env.FEITIAN_CLUSTER || 'local',
     temporal: { address: temporal!.address, namespace: temporal!.namespace, ...(ui ? { ui } : {}) },
-    postgres: { url: env.FEITIAN_DATABASE_URL! },
+    postgres: { url: withoutPassword(env.FEITIAN_DATABASE_URL!) },
     nuwa: { kuafu, zookeeper: [] },
     nodes: [],
     processes: [],
@@ -92,7 +105,7 @@ async function fromEnvironment(dir: string, keyFile: string): Promise<ClusterInf
 
 const addressesOf = (processes: readonly RegisteredProcess[], role: string) => processes.flatMap(({ addresses }) => addresses[role] ?? []);
 
-/** With several OTS frontends, finds a router that can reach them all. A router needs plain HTTP, and cannot reach another host's loopback. */
+/** With several OTS frontends, finds a router that can reach them all. A router may lack `--ca-file`, and cannot reach another host's loopback. */
 export function routerForOts(processes: readonly RegisteredProcess[]): RegisteredProcess['addresses'][string] | undefined {
   const frontends = processes.flatMap(({ host, addresses: { ots } }) => (ots ? [{ host, ...ots }] : []));
   if (frontends.length < 2) return undefined;
@@ -115,8 +128,7 @@ function endpointsOf(processes: readonly RegisteredProcess[]): Record<string, ob
       continue;
     }
     if (others.length > 0) say(`${name}: the file has ${first.address}, and not ${others.map(({ address }) => address).join(', ')}`);
-    const entry = JSON.stringify(endpoint.advertised.toEntry(first.address));
-    entries[endpoint.advertised.clusterFileKey] = JSON.parse(first.hasTls ? entry.replace('"http://', '"https://') : entry);
+    entries[endpoint.advertised.clusterFileKey] = endpoint.advertised.toEntry(first.address, first.hasTls);
   }
   return entries;
 }

@@ -1,11 +1,13 @@
 import type { Command } from 'commander';
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { isSameProcess } from '../../../services/base/process.ts';
+import { withoutPassword } from '../../cluster/database-url.ts';
 import { attachCluster, type ClusterHandle, type ClusterInfo, type ClusterStatus, type ProcessStatus } from '../../cluster/launch.ts';
 import { readLauncherRecord } from '../../cluster/launcher-record.ts';
 import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { processName } from '../../cluster/process-run.ts';
 import { type RegisteredProcess, registeredProcesses } from '../../cluster/registered-processes.ts';
+import { describeUnprotected } from '../../cluster/unprotected.ts';
 import { hasHandWrittenClusterFile } from '../../cluster/written-by-hand.ts';
 import { type ClusterConnection, withClusterConnection } from '../../connect/cluster.ts';
 import { commandIdentity } from '../../connect/identity.ts';
@@ -169,7 +171,8 @@ function statusPage(info: Awaited<ReturnType<typeof status>>): string {
   const endpoints: [string, string | undefined][] = [
     ['Web UI', info.temporal.ui],
     ['Temporal', `${info.temporal.address} (namespace ${info.temporal.namespace})`],
-    ['Postgres', info.postgres.url.replace(/:[^:@/]*@/, '@')],
+    ['Postgres', withoutPassword(info.postgres.url)],
+    ['CA file', info.temporal.ca],
     ['Nuwa', `${info.nuwa.kuafu.join(', ')}; ${leaderOf(info.nuwa)}`],
     ['ZooKeeper', info.nuwa.zookeeper.join(',') || undefined],
     ...shownAddresses(info).map(({ label, text }): [string, string] => [label, text]),
@@ -184,7 +187,9 @@ function statusPage(info: Awaited<ReturnType<typeof status>>): string {
   ];
   const addresses = endpoints.filter(([, address]) => address !== undefined).map(([what, address]) => `${what.padEnd(10)} ${address}`);
   const table = info.state === 'elsewhere' ? info.registered && registeredTable(info.registered) : renderTable(COLUMNS, rows);
-  const missing = [...(info.missing ?? []), ...(info.paused ?? [])].map((line) => pc.yellow(withNpxPrefix(line)));
+  const missing = [...describeUnprotected(info), ...(info.missing ?? []), ...(info.paused ?? [])].map((line) =>
+    pc.yellow(withNpxPrefix(line)),
+  );
   return [table, addresses.join('\n'), missing.join('\n')].filter(Boolean).join('\n\n');
 }
 

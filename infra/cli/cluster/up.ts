@@ -1,10 +1,14 @@
 import { dirname, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { type Command, Option } from 'commander';
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { readRestoreRecord } from '../../backup/restored-file.ts';
 import { TAKE_OVER_STEP } from '../../cluster/events.ts';
 import { PARTS, type PartName } from '../../cluster/judge-parts.ts';
 import { type ClusterInfo, type StartOptions, startCluster } from '../../cluster/launch.ts';
+import { clusterLayoutOf } from '../../cluster/layout.ts';
+import { OIDC_VARIABLES, readSecureSettings } from '../../cluster/secure-file.ts';
+import { describeUnprotected } from '../../cluster/unprotected.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { findCluster } from '../../connect/find-cluster.ts';
 import { SHOWN_ENDPOINTS } from '../../settings.ts';
@@ -39,6 +43,8 @@ interface Flags extends VerbOptions, SystemdFlags, Record<`${string}Port`, numbe
   grafanaPort?: number;
   monitoring: boolean;
   secure?: true;
+  certificate?: string | false;
+  certificateKey?: string;
   tls?: true;
   requireSubmitter?: true;
   fence?: true;
@@ -97,6 +103,13 @@ export function register(program: Command): void {
     .option('--grafana-port <port>', 'port of Grafana (default: a free one)', positiveNumber)
     .option('--no-monitoring', 'do not start Prometheus, Alertmanager and Grafana (default: start those that are on PATH)')
     .option('--secure', 'keep teams apart: a gate before Temporal, TLS and the sandbox; cannot be turned off later')
+    .option(
+      '--certificate <file>',
+      "with --secure: your own certificate with its chain, as PEM, for the gate, S3, OTS, SQL and the router; later starts keep it (default: from the cluster's authority)",
+      (text: string) => resolve(text),
+    )
+    .option('--certificate-key <file>', 'key of that certificate (default: in the same file)', (text: string) => resolve(text))
+    .option('--no-certificate', 'stop using your own certificate')
     .option('--tls', 'use TLS between the processes; cannot be changed later')
     .option(
       '--require-submitter',
@@ -135,14 +148,14 @@ function unitFor(command: Command, flags: Flags): Unit {
   if (flags.accept.length > 0) throw new UsageError('--accept is for one start, and must not be in a unit');
   const options = givenOptions.flatMap((option): string[] => {
     const [flag, value] = [option.long!, command.getOptionValue(option.attributeName())];
-    if (['--systemd', '--install', '--json', '--dir'].includes(flag)) return [];
+    if (['--systemd', '--install', '--json', '--dir'].includes(flag) || option.negate !== (value === false)) return [];
     if (typeof value === 'boolean') return [flag];
     return flag === '--shared-directory' ? value.flatMap((each: string) => [flag, each]) : [flag, String(value)];
   });
   const unitInputs = collectUnitInputs(
     flags,
     [dir, ...(Array.isArray(flags.disks) ? flags.disks : [])],
-    ['FEITIAN_DATABASE_URL', 'FEITIAN_TEMPORAL_UI'],
+    ['FEITIAN_DATABASE_URL', 'FEITIAN_TEMPORAL_UI', ...OIDC_VARIABLES],
   );
   checkUserAndPaths(unitInputs.user, [dir], []);
   return localClusterUnit(flags.name ?? 'local', dir, [...options, '--dir', dir], unitInputs);
@@ -150,6 +163,11 @@ function unitFor(command: Command, flags: Flags): Unit {
 
 async function up(flags: Flags): Promise<void> {
   if (flags.ecsBridge) await (await import('../../../services/ecs/bridge/bridge.ts')).assertCanBridge();
+  if (flags.certificateKey && !flags.certificate) throw new UsageError('--certificate-key needs --certificate');
+  const certificate =
+    typeof flags.certificate === 'string'
+      ? { certificateFile: flags.certificate, keyFile: flags.certificateKey ?? flags.certificate }
+      : flags.certificate;
   const startedMs = performance.now();
   const interrupted = new AbortController();
   let isTakingOver = false;
@@ -188,6 +206,7 @@ async function up(flags: Flags): Promise<void> {
     },
     monitoring: flags.monitoring,
     secure: flags.secure,
+    certificate,
     tls: flags.tls,
     requireSubmitter: flags.requireSubmitter,
     fence: flags.fence,
@@ -204,6 +223,17 @@ async function up(flags: Flags): Promise<void> {
   try {
     const cluster = await startCluster(options);
     const { info } = cluster;
+    if (flags.secure && !info.secure) {
+      const advice = info.tls
+        ? 'stop it first with: feitian down'
+        : 'move its data to a secure one with "feitian backup" and "feitian restore --secure"';
+      throw new UsageError(`the cluster in ${cluster.dir} runs without --secure; ${advice}`);
+    }
+    if (
+      certificate !== undefined &&
+      !isDeepStrictEqual(certificate || undefined, readSecureSettings(clusterLayoutOf(cluster.dir))?.certificate)
+    )
+      throw new UsageError(`the cluster in ${cluster.dir} runs with another certificate; stop it first with: feitian down`);
     if (flags.tls && !info.tls)
       throw new UsageError(`the cluster in ${cluster.dir} runs without TLS, which cannot be changed; make a new one with --dir`);
     if (flags.requireSubmitter && !info.requireSubmitter)
@@ -219,6 +249,7 @@ async function up(flags: Flags): Promise<void> {
     else say(`ready after ${formatMs(performance.now() - startedMs)}`);
     if (flags.json) printJson(info);
     else say(describeAddresses(info, cluster.dir));
+    for (const line of describeUnprotected(info)) say(pc.yellow(line));
     if (info.router && (await readRestoreRecord(cluster.dir))) await warnMissingServices(cluster.dir);
     for (const line of await describeStillPaused(cluster.dir)) console.error(withNpxPrefix(`feitian: ${line}`));
     process.exit(0);
@@ -245,6 +276,7 @@ function describeAddresses(info: ClusterInfo, dir: string): string {
     `  cluster   ${name}: ${quantity(nodes.length, 'node')} in ${quantity(racks, 'rack')}, in ${dir}`,
     ...(temporal.ui ? [`  Web UI    ${pc.cyan(temporal.ui)}`] : []),
     `  Temporal  ${temporal.address}, namespace ${temporal.namespace}`,
+    ...(temporal.ca ? [`  CA file   ${temporal.ca}`] : []),
     ...(nuwa.zookeeper.length > 0 ? [`  ZooKeeper ${nuwa.zookeeper.join(',')}`] : []),
     ...shownAddresses(info).map(({ label, text }) => `  ${label.padEnd(9)} ${pc.cyan(text)}`),
     ...(grafana ? [`  Grafana   ${pc.cyan(grafana)}`] : []),

@@ -6,6 +6,7 @@ import { ADMIN } from '../../../services/rds/contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { writePrivateFile } from '../../cluster/private-file.ts';
 import type { ClusterConnection } from '../../connect/cluster.ts';
+import { teamsOf } from '../../connect/ownership.ts';
 import type { VerbOptions } from '../shared/verb.ts';
 
 export function routerHost({ router }: ClusterInfo): string {
@@ -15,12 +16,16 @@ export function routerHost({ router }: ClusterInfo): string {
 }
 
 /** Looks up the host and password for a database. @param user defaults to the owner, who has the database's name */
-export async function databaseLogin({ cluster, nuwa }: ClusterConnection, name: string, user = name): Promise<Login> {
+export async function databaseLogin(connection: ClusterConnection, name: string, user = name): Promise<Login> {
+  const { cluster, nuwa, team } = connection;
   const database = await new DatabaseRecords(nuwa).get(name);
   if (user !== ADMIN && !Object.hasOwn(database.users, user))
     throw new Error(`${name} has no user ${user}; its users are ${[...Object.keys(database.users), ADMIN].join(', ')}`);
+  const password = team
+    ? (await teamsOf(connection).databasePassword({ database: name, user })).password
+    : passwordOf(await readKey(nuwa, database.id), database, user);
   const tls = cluster.secure ? { caFile: cluster.temporal.ca } : undefined;
-  return { database, host: routerHost(cluster), tls, user, password: passwordOf(await readKey(nuwa, database.id), database, user) };
+  return { database, host: routerHost(cluster), tls, user, password };
 }
 
 export interface Address {

@@ -8,6 +8,7 @@ import { SERVICES_PATH } from '../../../services/nuwa/contract.ts';
 import { LEDGER_LIMIT_MAX } from '../../../services/pangu/repair-contract.ts';
 import { EVENTS_MAX } from '../../../services/shennong/contract.ts';
 import { readRestoreRecord } from '../../backup/restored-file.ts';
+import { ownDatabaseUrl } from '../../cluster/database-url.ts';
 import { attachCluster } from '../../cluster/launch.ts';
 import { processName } from '../../cluster/process-run.ts';
 import { hasHandWrittenClusterFile } from '../../cluster/written-by-hand.ts';
@@ -86,7 +87,7 @@ async function checkProcesses(dir: string): Promise<HealthProblem[]> {
     const { processes } = await cluster.status();
     const postgres = processes.find(({ role }) => role === 'postgres');
     if (postgres && processes.every(({ state }) => state === 'ready'))
-      return await checkOwnPostgres(cluster.info.postgres.url, postgres.log);
+      return await checkOwnPostgres(await ownDatabaseUrl(cluster.dir, cluster.info), postgres.log);
     return processes
       .filter(({ state }) => state !== 'ready')
       .map(({ role, node, instance, state, log }) => ({

@@ -6,6 +6,7 @@ import { ignoreCodes, messageOf } from '../../../services/base/errors.ts';
 import { shellWords } from '../../../services/base/shell-words.ts';
 import { quotedName } from '../../../services/base/sql-quote.ts';
 import { DAY_MS } from '../../../services/base/units.ts';
+import { ensureNode } from '../../../services/nuwa/client.ts';
 import { ODPS_SERVICE, odpsService } from '../../../services/odps/contract.ts';
 import { isDefaultSchema, isSystemSchema } from '../../../services/odps/core/table-name.ts';
 import {
@@ -17,10 +18,11 @@ import {
   openIssuer,
   writeKeyFile,
 } from '../../../services/zhongkui/client.ts';
+import { teamPath } from '../../../services/zhongkui/owners-contract.ts';
 import { type ClusterConnection, usePangu, withClusterConnection } from '../../connect/cluster.ts';
 import { ossOf } from '../../connect/oss.ts';
 import { withKeysLock } from '../../security/keys-lock.ts';
-import { memberRights, teamDataRights, teamDirectory } from '../../security/teams.ts';
+import { memberRights, teamDirectory } from '../../security/teams.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { type ResultWithText, resultWithText } from '../../terminal/answer.ts';
 import { formatTime } from '../../terminal/units.ts';
@@ -63,7 +65,7 @@ export async function createMember(dir: string, keys: KeyDirectory, { name, team
       await writeKeyFile(file, { keyPair, token });
       const request = {
         name: label,
-        capabilities: teamDataRights(team, cluster.name) as AccessKey['capabilities'],
+        capabilities: capabilities as AccessKey['capabilities'],
         owner: { name, key: fingerprint },
       };
       const variables = {
@@ -90,6 +92,7 @@ export async function createMember(dir: string, keys: KeyDirectory, { name, team
 /** Makes what is missing. A quota group needs no set-up. */
 async function setUpTeam(connection: ClusterConnection, team: string): Promise<void> {
   const { cluster, kuafu } = connection;
+  await ensureNode(connection.nuwa, teamPath(team));
   await usePangu(connection, (pangu) => pangu.mkdir(teamDirectory(team), { recursive: true }));
   if (cluster.oss) await ossOf(connection).createBucket({ bucket: team }).catch(ignoreCodes('BucketExists'));
   if (!cluster.sql) return;
