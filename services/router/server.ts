@@ -48,7 +48,7 @@ export async function routeServices(
   nuwa: Pick<NuwaClient, 'follow' | 'set' | 'create' | 'present'>,
   { log, waitMs, caFile, ...options }: RouteOptions,
 ): Promise<{ http: string; stop(): Promise<void> }> {
-  const services = new Services();
+  const services = new Services((application) => config.guard?.owners?.teamOf(application));
   const onWait = (service: Service): void => reporter?.onRequestWaiting(service);
   const onLeft = (instance: Instance, answered: Promise<void>): void => {
     // An instance has deregistered with requests in flight. Tell Dayu's agent about them; an OTS server has no agent, and drains by itself.

@@ -27,6 +27,7 @@ export const PIPELINE_PREFIX = 'pipeline-';
 /** A local copy of the owners. */
 export interface Owners {
   teamOf(application: string): string | undefined;
+  applicationsOf(team: string): string[];
   /** Records a claim that has just succeeded, before Nuwa's watch reports it. */
   note(application: string, team: string): void;
 }

@@ -12,6 +12,10 @@ export class OwnerCache implements Owners {
     return this.#teams.get(application) || undefined;
   }
 
+  applicationsOf(team: string): string[] {
+    return [...this.#teams.keys()].filter((application) => this.teamOf(application) === team);
+  }
+
   note(application: string, team: string): void {
     this.#teams.set(application, team);
   }

@@ -4,17 +4,22 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { shellWord } from '../../services/base/shell-words.ts';
+import { probeNode } from '../../services/ecs/probe-node.ts';
 import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
 import { Page } from '../helpers/page.ts';
+import { lacks } from '../helpers/requirements.ts';
 import { openSecureCluster, type SecureCluster } from '../helpers/secure-cluster.ts';
 import { writeSmallApp } from '../helpers/small-app.ts';
+import { addDebian } from '../services/ecs/debian.ts';
+
+const noContainers = lacks('system containers (systemd-nspawn, as root)', !(await probeNode()).lacks.container);
 
 let cluster: SecureCluster;
 let place: string;
 
 /** Ann's directory has nothing of the cluster but its cluster.json. */
 beforeAll(async () => {
-  [cluster, place] = await Promise.all([openSecureCluster(), newTestDirectory()]);
+  [cluster, place] = await Promise.all([openSecureCluster({ memoryMiBPerNode: 8_192 }), newTestDirectory()]);
   for (const name of ['infra', 'node_modules']) await symlink(fileURLToPath(new URL(`../../${name}`, import.meta.url)), join(place, name));
   await mkdir(join(place, '.feitian'));
   await writeFile(join(place, '.feitian/cluster.json'), await readFile(join(cluster.dir, 'cluster.json')));
@@ -115,5 +120,22 @@ describe('a member', { timeout: 600_000 }, () => {
     await cluster.ann.temporal.workflow.result((await lastRun())!);
     expect((await cluster.bob.feitian('app', 'ls', '--json')).stdout).toBe('[]\n');
     expect(await typed(page, 'npx feitian app ls; npx feitian app logs shop; npx feitian app remove shop')).toContain('starts as v1');
+  });
+
+  it.skipIf(noContainers || lacks('mmdebstrap'))('creates, enters and removes a guest', async () => {
+    await addDebian(cluster);
+    const commands = [
+      'image ls',
+      'create dev --image debian --container',
+      'ssh dev -- true',
+      'snapshot dev',
+      'allow outside dev:80',
+      'status dev',
+      'quota',
+    ];
+    const page = await open('ecs.md');
+    expect(await typed(page, commands.map((command) => `npx feitian ecs ${command} < /dev/null\n`).join(''))).toMatch(/^sales +1 /m);
+    expect((await cluster.bob.feitian('ecs', 'ssh', 'dev')).stderr).toContain('there is no guest dev');
+    await typed(page, 'npx feitian ecs remove dev');
   });
 });

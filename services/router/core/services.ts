@@ -60,6 +60,11 @@ export class Services {
   /** Router TCP ports by application and role. */
   readonly #ports = new Map<string, Readonly<Record<string, number>>>();
   readonly #byPath = new Map<string, Instance>();
+  readonly #teamOf: (application: string) => string | undefined;
+
+  constructor(teamOf = (_application: string): string | undefined => undefined) {
+    this.#teamOf = teamOf;
+  }
 
   add(application: string, role: string): void {
     this.#serviceOf(application, role);
@@ -144,6 +149,7 @@ export class Services {
   /** The service for a request with this host name. */
   at(host: string): Service | undefined {
     const application = this.#domains.get(normalHostName(host));
+    if (application === undefined && this.#isContested(host)) return undefined;
     return this.find(application === undefined ? servicesNamedBy(host).filter((wanted) => wanted.application !== '') : [{ application }]);
   }
 
@@ -154,6 +160,14 @@ export class Services {
       if (found) return found;
     }
     return undefined;
+  }
+
+  /** A team's application `example` with a role `shop` must not get the requests for another's `shop` at shop.example.org. */
+  #isContested(host: string): boolean {
+    const [asRole, asApplication] = servicesNamedBy(host);
+    const team = asApplication && this.#teamOf(asRole!.application);
+    if (!team || team === this.#teamOf(asApplication.application) || normalHostName(host).endsWith('.localhost')) return false;
+    return this.find([asRole!]) !== undefined && this.#services.has(asApplication.application);
   }
 
   #serviceOf(application: string, role: string): MutableService {

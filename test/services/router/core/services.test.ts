@@ -37,6 +37,15 @@ describe('a service', () => {
     expect(['api.shop.localhost', 'api.localhost', 'api.example.com'].map(found)).toEqual(['shop api 1', 'api web 2', 'api web 2']);
   });
 
+  test("of a team does not get the requests for another's application by the name of a role", () => {
+    services = new Services((application) => (application === 'example' ? 'ads' : undefined));
+    services.set('/a', at('example', 'shop', 1));
+    expect(services.at('shop.example.org')?.application).toBe('example');
+    services.set('/b', at('shop', 'web', 2));
+    const hosts = ['shop.example.org', 'shop.example.localhost', 'shop.other.org'];
+    expect(hosts.map((host) => services.at(host)?.application)).toEqual([undefined, 'example', 'shop']);
+  });
+
   test('is still known when its instances have left, and has those that come', () => {
     services.set('/a', at('shop', 'web', 1));
     services.set('/a', undefined);
