@@ -2,9 +2,10 @@ import { messageOf } from '../../services/base/errors.ts';
 import { isOssPath, parseObjectPath } from '../../services/datasets/core/object-path.ts';
 import { isSharedDirectoryPath, pathOnNode } from '../../services/datasets/core/shared-path.ts';
 import { jobChallenge } from '../../services/fuxi/client.ts';
+import type { DeclaredInput } from '../../services/fuxi/core/declared-data.ts';
 import type { Job } from '../../services/fuxi/core/job.ts';
 import { isUserOf, NO_USER } from '../../services/fuxi/core/job-user.ts';
-import { fileAccessesOf } from '../../services/fuxi/core/submission.ts';
+import { baseDirectoryOf, fileAccessesOf } from '../../services/fuxi/core/submission.ts';
 import { quotaResource } from '../../services/fuxi/master-contract.ts';
 import type { Caller } from '../../services/kuafu/guard-contract.ts';
 import { resourceOf } from '../../services/kuafu/resource-contract.ts';
@@ -61,10 +62,22 @@ export function checkCaller(linked: Job): void {
   if (missing) throw refuse('PermissionDenied', `${caller.name} may not run this job: ${missing}`);
 }
 
-export function missingRight({ may, cluster }: Principal, linked: Job): string | undefined {
+/** Unlike a signer, this caller also needs rights on what the job only waits for, watches or records as its source. */
+export function missingRight({ may, cluster }: Principal, linked: Job, watched: readonly DeclaredInput[] = []): string | undefined {
   const refusal = (operation: string, resource: string): string | undefined =>
     may(operation, resource) ? undefined : `that needs the right ${resource}:${operation}`;
-  return jobPermissions({ refusal }, linked, cluster)
+  const { after, valuesFrom } = linked;
+  const observed = [...watched, ...(Array.isArray(valuesFrom) ? valuesFrom.map((filePattern) => ({ filePattern })) : [])];
+  const toRead = (resource: string): RequiredPermission => ({ operation: 'read', resource });
+  return [
+    ...jobPermissions({ refusal }, linked, cluster),
+    ...(after?.jobs ?? []).flatMap(({ group }) => (group && group !== linked.quotaGroup ? toRead(quotaResource(group, cluster)) : [])),
+    ...observed.map((input) =>
+      'sqlTable' in input
+        ? tablePermission({ refusal }, 'read', input.sqlTable, cluster)
+        : toRead(resourceAt(baseDirectoryOf(input.filePattern), cluster)),
+    ),
+  ]
     .map(({ operation, resource }) => refusal(operation, resource))
     .find(Boolean);
 }

@@ -20,19 +20,20 @@ export async function withTemporal<T>(dir: string, use: (client: Client, cluster
   const reports: Promise<void>[] = [];
   const report: Report = (each) => reports.push(reportCommand(cluster, each));
   try {
-    return await use(cluster.secure ? client : await withRightsOfKey(client, cluster, report), cluster);
+    return await use(cluster.secure ? client : await withRightsOfKey(client, dir, cluster, report), cluster);
   } finally {
     await Promise.all([client.connection.close(), ...reports]);
   }
 }
 
-async function withRightsOfKey(client: Client, cluster: ClusterInfo, report: Report): Promise<Client> {
+async function withRightsOfKey(client: Client, dir: string, cluster: ClusterInfo, report: Report): Promise<Client> {
   const { assertKeyIsValid, commandPrincipal } = await import('./principal.ts');
   const principal = await commandPrincipal(cluster);
   if (!principal) return client;
   // The cluster's own administrator must be able to act while keys are broken.
   if (process.env.FEITIAN_IDENTITY || !isAdministrator(principal)) await assertKeyIsValid(cluster, principal);
-  return (await import('../temporal/guard-client.ts')).guardClient(client, principal, report);
+  const { withOwnership } = await import('./ownership.ts');
+  return (await import('../temporal/guard-client.ts')).guardClient(client, await withOwnership(principal, dir), report);
 }
 
 /** Address and namespace come from cluster.json. Keys and certificates are never stored there, so they come from the environment. */

@@ -2,12 +2,14 @@
 import type { FindRights } from '../../services/access-keys/client.ts';
 import type { RoleConfig } from '../../services/roles/config-contract.ts';
 import type { Capability } from '../../services/zhongkui/contract.ts';
-import { coveringCapability } from '../../services/zhongkui/core/capability.ts';
+import { allows } from '../../services/zhongkui/core/ownership.ts';
+import type { Owners } from '../../services/zhongkui/owners-contract.ts';
 import type { Stamp } from '../../workflows/rights/stamp.ts';
 import { memberRights, teamOf } from '../security/teams.ts';
 import type { Author } from './contract.ts';
 
-export interface KeySources extends Pick<RoleConfig, 'cluster' | 'revocations'> {
+export interface KeySources extends Pick<RoleConfig, 'cluster' | 'revocations'>, Pick<Author, 'claim'> {
+  owners: Owners | undefined;
   findRights: FindRights;
 }
 
@@ -19,12 +21,11 @@ export async function findAuthor(sources: KeySources, stamp: Stamp): Promise<Aut
   return rights && authorOf(sources, stamp, rights.capabilities);
 }
 
-export function authorOf({ cluster }: KeySources, stamp: Stamp, capabilities: readonly Capability[]): Author {
+export function authorOf({ cluster, owners, claim }: KeySources, stamp: Stamp, capabilities: readonly Capability[]): Author {
   const { name, withinTeam } = stamp;
   const limits = withinTeam === undefined ? [capabilities] : [capabilities, memberRights(withinTeam, cluster)];
-  const may = (operation: string, resource: string): boolean =>
-    limits.every((each) => coveringCapability(each, operation, resource) !== undefined);
-  return { name, cluster, may, areJobsChecked: true, team: withinTeam ?? teamOf(capabilities), capabilities, stamp };
+  const may = (operation: string, resource: string): boolean => limits.every((each) => allows(each, owners, operation, resource));
+  return { name, cluster, may, claim, areJobsChecked: true, team: withinTeam ?? teamOf(capabilities), capabilities, stamp };
 }
 
 export const revokedKeyOf = ({ name }: Stamp): string => `the key of ${name} was revoked`;

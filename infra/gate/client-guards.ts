@@ -52,7 +52,7 @@ export function clientGuards(call: GateCall): Guards {
   }
 
   const scoped = <Response>(request: { query?: string | null }, send: () => Promise<Response>): Promise<Response> => {
-    request.query = scopeQuery(caller, request.query ?? '');
+    request.query = scopeQuery(caller, call.keys.owners, request.query ?? '');
     return send();
   };
   /** The Web UI asks for these on its pages. */

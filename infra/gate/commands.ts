@@ -53,7 +53,10 @@ async function authorOfCommands({ caller, access, keys }: GateCall, run: Run): P
   if (access.allows(CONTROL, run)) return caller;
   const { stamp } = run;
   if (!stamp) return access.refuse('run this pipeline', 'it was not started through the gate; deploy it again');
-  return (await findAuthor(keys, stamp)) ?? access.refuse('run this pipeline', revokedKeyOf(stamp));
+  // The team's code must not get the rights of an outsider who starts it, such as the administrator.
+  const [starter, owner] = [await findAuthor(keys, stamp), keys.owners?.teamOf(run.taskQueue)];
+  const author = owner && starter?.team !== owner ? await findAuthor(keys, { ...stamp, withinTeam: owner }) : starter;
+  return author ?? access.refuse('run this pipeline', revokedKeyOf(stamp));
 }
 
 async function admitCommand(call: GateCall, author: Author, run: Run, command: Command): Promise<void> {
@@ -85,7 +88,7 @@ async function admitCommand(call: GateCall, author: Author, run: Run, command: C
     case CommandType.COMMAND_TYPE_START_CHILD_WORKFLOW_EXECUTION: {
       const child = inOwnNamespace(command.startChildWorkflowExecutionCommandAttributes!);
       child.taskQueue = queueOf(child);
-      stampOrRefuse(call, author, child, run.stamp?.name);
+      stampOrRefuse(call, author, child, { takesOver: true });
       await access.assertMayUseId(child);
       // The worker checks the data of a job. The job then fails, which its parent can handle.
       if (child.workflowType?.name === JOB_WORKFLOW_TYPE)

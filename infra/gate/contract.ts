@@ -30,8 +30,6 @@ export class GateError extends Error {
 
 /** A principal in whose name workflows can be started. */
 export interface Author extends Principal {
-  team: string | undefined;
-  /** With what its team owns. */
   capabilities: readonly Capability[];
   stamp: Stamp;
 }

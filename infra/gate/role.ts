@@ -28,8 +28,12 @@ export const gateRole = {
   needs: { nuwa: true, database: true, temporal: true },
   shutdownTier: 'work',
   isOptional: true,
-  // The key from which the secrets of access keys are derived.
-  rights: (uriOf) => [{ resource: uriOf('zhongkui', 's3-key'), operations: ['read', 'write'] }],
+  rights: (uriOf) => [
+    // The key from which the secrets of access keys are derived.
+    { resource: uriOf('zhongkui', 's3-key'), operations: ['read', 'write'] },
+    // To claim the name of a new database or guest for its team.
+    { resource: uriOf('dayu'), operations: ['write'] },
+  ],
   endpoint: { flag: 'gate', name: 'the gate', clients: 'Temporal clients', tls: true, port: 7243 },
   settings,
   load: async () => (await import('./server.ts')).start,

@@ -14,9 +14,9 @@ export const HOW_TO_TAKE_OVER = 'apply or edit the schedule with your own key, a
 export function scheduleGuards(call: GateCall, shared: ReturnType<typeof createGuards>): Guards {
   const { caller, access, runs, keys } = call;
 
-  async function admit(scheduleId: string, start: Start, earlierAuthor?: string): Promise<void> {
+  async function admit(scheduleId: string, start: Start, options?: { takesOver: true }): Promise<void> {
     if (isReservedId(scheduleId)) access.assertAdministrator(`name a schedule ${scheduleId}`);
-    stampOrRefuse(call, caller, start, earlierAuthor);
+    stampOrRefuse(call, caller, start, options);
     // Runs of two schedules with one workflow id would keep each other from starting.
     const rival = scheduleIdOfJob(start?.workflowId ?? '');
     if (rival !== scheduleId) await access.assertOnSchedule('use the workflow id of', CONTROL, rival).catch(ignoreNotFound);
@@ -28,8 +28,7 @@ export function scheduleGuards(call: GateCall, shared: ReturnType<typeof createG
       return await shared.createSchedule(request, send);
     },
     async updateSchedule(request, send) {
-      const { stamp } = await runs.scheduled(request.scheduleId!);
-      await admit(request.scheduleId!, request.schedule?.action?.startWorkflow, stamp?.name);
+      await admit(request.scheduleId!, request.schedule?.action?.startWorkflow, { takesOver: true });
       return await shared.updateSchedule(request, send);
     },
     patchSchedule: (request, send) =>

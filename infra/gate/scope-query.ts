@@ -1,4 +1,5 @@
 /** Limits a visibility query to the workflows that a caller may see, so that Temporal's own pages and counts are right. */
+import type { Owners } from '../../services/zhongkui/owners-contract.ts';
 import { isAdministrator } from '../../workflows/rights/needs.ts';
 import { isPipelineQueue } from '../../workflows/rights/task-queues.ts';
 import { quotedForQuery } from '../temporal/running-workflows.ts';
@@ -8,10 +9,10 @@ const QUERY_LENGTH_MAX = 64 * 1024;
 const QUOTED = /'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|`[\w -]+`/gs;
 const NOTHING = "WorkflowId = ''";
 
-export function scopeQuery(caller: Author, query: string): string {
+export function scopeQuery(caller: Author, owners: Owners | undefined, query: string): string {
   if (isAdministrator(caller)) return query;
   const { filter, ending } = splitQuery(query);
-  const scope = `(${visibleTo(caller).join(' OR ') || NOTHING})`;
+  const scope = `(${visibleTo(caller, owners).join(' OR ') || NOTHING})`;
   return [filter.trim() ? `${scope} AND (${filter})` : scope, ending].join(' ').trim();
 }
 
@@ -35,7 +36,7 @@ function splitQuery(query: string): { filter: string; ending: string } {
 const invalid = (why: string): GateError => new GateError(STATUS.InvalidArgument, `invalid query: ${why}`);
 
 /** The gate gives each workflow a quota group: that of its job, of its task queue, or of its author's team. */
-function visibleTo({ capabilities, cluster, may }: Author): string[] {
+function visibleTo({ capabilities, cluster, may }: Author, owners: Owners | undefined): string[] {
   const isSeen = (resource: string): boolean => ['read', 'write', 'run', 'peer'].some((operation) => may(operation, resource));
   const below = (prefix: string): string[] => [
     ...new Set(
@@ -46,7 +47,10 @@ function visibleTo({ capabilities, cluster, may }: Author): string[] {
   ];
   const isIn = (attribute: string, values: string[]): string[] =>
     values.length > 0 ? [`${attribute} IN (${values.map(quotedForQuery).join(', ')})`] : [];
-  const [groups, services] = [below(`fuxi://${cluster}/quota/`), below(`dayu://${cluster}/`)];
+  const groups = below(`fuxi://${cluster}/quota/`);
+  const services = below(`dayu://${cluster}/`).flatMap((name) =>
+    name.startsWith('@') ? (owners?.applicationsOf(name.slice(1)) ?? []) : name,
+  );
   return [
     ...(isSeen(`fuxi://${cluster}/quota`) || may('read', `fuxi://${cluster}/runs`) ? ['FeitianQuotaGroup IS NOT NULL'] : []),
     ...(isSeen(`dayu://${cluster}/`) ? ['FeitianApplication IS NOT NULL', "TaskQueue STARTS_WITH 'pipeline-'"] : []),

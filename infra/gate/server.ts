@@ -3,6 +3,7 @@ import { countRevokedKeys, createFindKey, ensureClusterKey, findRights, keyOfOwn
 import { systemClock } from '../../services/base/clock.ts';
 import { createLogger } from '../../services/base/log.ts';
 import { type Endpoint, serveEndpoint } from '../../services/base/serve-endpoint.ts';
+import { claimApplications } from '../../services/dayu/claim.ts';
 import { runRole } from '../../services/roles/client.ts';
 import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
 import { lazyClient } from '../temporal/connect.ts';
@@ -24,12 +25,19 @@ export async function start(config: RoleConfig): Promise<RunningRole & { gate: s
   if (!tls) throw new Error('the gate needs --gate-certificate and --gate-key, because its clients send their secrets');
   const settings = config.settings as GateSettings;
   const log = createLogger({ role: 'gate' });
-  return await runRole(config, { service: 'gate', log }, async ({ nuwa, openDatabase, addCleanup }) => {
+  return await runRole(config, { service: 'gate', log }, async ({ nuwa, kuafu, openDatabase, addCleanup }) => {
     const db = await openDatabase({ connectionsMax: 2 });
     const clusterKey = await ensureClusterKey(nuwa);
     const upstream = await lazyClient(config.temporal!);
     addCleanup(() => upstream.connection.close());
-    const keys: KeySources = { cluster, revocations, findRights: (id) => findRights(db, id, revocations) };
+    const { owners } = guard;
+    const keys: KeySources = {
+      cluster,
+      revocations,
+      owners,
+      claim: (applications, team) => claimApplications({ kuafu, cluster }, owners, { applications, team }),
+      findRights: (id) => findRights(db, id, revocations),
+    };
     const stopping = new AbortController();
     const gate = createGate({
       ...keys,

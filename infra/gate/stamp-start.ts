@@ -1,11 +1,11 @@
 /** Writes its author into the start of a workflow, before the declared rights are checked. Refuses what those rights assume can't happen. */
 import { defaultPayloadConverter, type Payload } from '@temporalio/common';
-import { BACKUP_ID } from '../../services/backup/contract.ts';
+import { BACKUP_ID, BACKUP_WORKFLOW } from '../../services/backup/contract.ts';
 import { tryOr } from '../../services/base/errors.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
-import { userOfIdentity } from '../../services/fuxi/core/job-user.ts';
+import { NO_USER, userOfIdentity } from '../../services/fuxi/core/job-user.ts';
 import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
-import { REPAIR_ID } from '../../services/pangu/work-contract.ts';
+import { PANGU_WORKFLOWS, REPAIR_ID } from '../../services/pangu/work-contract.ts';
 import { isDeclared, jobsIn, type Workflow } from '../../workflows/rights/decide.ts';
 import { type Input, inputOf, isAdministrator } from '../../workflows/rights/needs.ts';
 import { STAMP_HEADER } from '../../workflows/rights/stamp.ts';
@@ -26,17 +26,16 @@ const keyword = (value: string): Payload => {
   return { metadata: { ...metadata, type: Buffer.from('Keyword') }, data: data! };
 };
 
-/**
- * Changes `start` in place.
- * @param aliases other users whom its documents may name; they are replaced
- * @returns why the start is refused, if it is
- */
-export function stampStart(author: Author, start: NonNullable<Start>, aliases: readonly (string | undefined)[]): string | undefined {
+/** Whether a document that names this other user is corrected. Otherwise it is refused. */
+type MayReplace = (user: unknown) => boolean;
+
+/** Changes `start` in place. @returns why the start is refused, if it is */
+export function stampStart(author: Author, start: NonNullable<Start>, mayReplace: MayReplace): string | undefined {
   const workflow = workflowOf(start);
   const jobs = tryOr(() => jobsIn(workflow), []);
   let attributes = Object.entries(start.searchAttributes?.indexedFields ?? {});
   if (!isAdministrator(author)) {
-    const refusal = placementRefusal(start.workflowId ?? '', workflow, jobs) ?? signAs(author, workflow, jobs, aliases);
+    const refusal = placementRefusal(start.workflowId ?? '', workflow, jobs) ?? setUser(author, workflow, jobs, mayReplace);
     if (refusal !== undefined) return refusal;
     if (isDeclared(workflow.type) && workflow.args[0] !== undefined) start.input!.payloads![0] = toPayload(workflow.args[0]);
     start.taskQueue = { name: workflow.taskQueue };
@@ -52,30 +51,24 @@ export function stampStart(author: Author, start: NonNullable<Start>, aliases: r
 
 /** Feitian's types run only on Feitian's workers, so that no team's worker can pose as one of them, or get another team's work. */
 function placementRefusal(id: string, { type, taskQueue }: Workflow, jobs: readonly Input[]): string | undefined {
-  if (isReservedId(id)) return 'this id is reserved for the cluster and its schedules; choose another';
+  if (isReservedId(id) && ![BACKUP_WORKFLOW, PANGU_WORKFLOWS.repair].some((each) => each === type))
+    return 'this id is reserved for the cluster and its schedules; choose another';
   if (isDeclared(type) && taskQueue !== FEITIAN_QUEUE) return `its task queue must be ${FEITIAN_QUEUE}`;
   const posed = jobs.map(({ pipeline }) => String((pipeline as Input | undefined)?.workflow)).find(isDeclared);
   return posed && `${posed} is a workflow type of Feitian; give the pipeline's workflow another name`;
 }
 
 /** Makes the author the user of the documents. A member's job is in the team's quota group, unless it names another. */
-function signAs(
-  { name, team }: Author,
-  { type, args }: Workflow,
-  jobs: readonly Input[],
-  aliases: readonly (string | undefined)[],
-): string | undefined {
+function setUser({ name, team }: Author, { type, args }: Workflow, jobs: readonly Input[], mayReplace: MayReplace): string | undefined {
   const user = userOfIdentity(name);
-  const accepted: unknown[] = [undefined, user, ...aliases.map((alias) => alias && userOfIdentity(alias))];
-  const input: Input = isDeclared(type) ? tryOr(() => inputOf(args[0]), {}) : {};
-  const rollout: Input = tryOr(() => inputOf(input.rollout), {});
-  for (const document of [input, rollout, ...jobs]) {
-    if (!accepted.includes(document.user))
-      return `its document names the user ${JSON.stringify(document.user)}; remove "user", or set it to ${user}`;
-    // A change would break the signature.
-    if (input.submitter !== undefined && jobs.length === 0) continue;
+  const documentOf = (value: unknown): Input => tryOr(() => inputOf(value), {});
+  const input = documentOf(isDeclared(type) && args[0]);
+  for (const document of [input, documentOf(input.rollout), ...jobs]) {
+    const named = document.user ?? user;
+    if (named !== user && named !== NO_USER && !mayReplace(named))
+      return `its document names the user ${JSON.stringify(named)}; remove "user", or set it to ${user}`;
     if (jobs.includes(document)) Object.assign(document, { user, quotaGroup: document.quotaGroup ?? team });
-    else if (document.user !== undefined) Object.assign(document, { user });
+    else if (named !== user) Object.assign(document, { user });
   }
   return undefined;
 }

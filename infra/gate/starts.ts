@@ -9,9 +9,11 @@ import type { GateCall } from './call.ts';
 import { type Author, STATUS } from './contract.ts';
 import { stampStart } from './stamp-start.ts';
 
-/** @param earlierAuthor whose work the author takes over, as by changing a schedule */
-export function stampOrRefuse({ caller, access }: GateCall, author: Author, start: Start, earlierAuthor?: string): void {
-  const refusal = start ? stampStart(author, start, [caller.actor.user, earlierAuthor]) : 'it names no workflow';
+/** With `takesOver`, the input comes from somebody else's work, as when a schedule is changed, and may still name that user. */
+export function stampOrRefuse({ caller, access }: GateCall, author: Author, start: Start, { takesOver = false } = {}): void {
+  // A delegated key has a name of its own, but counts for its giver.
+  const mayReplace = (user: unknown): boolean => takesOver || `user/${user}` === caller.actor.user;
+  const refusal = start ? stampStart(author, start, mayReplace) : 'it names no workflow';
   if (refusal !== undefined) access.refuse(`start ${start?.workflowType?.name} ${start?.workflowId}`, refusal);
 }
 

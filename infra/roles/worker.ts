@@ -129,6 +129,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   };
   const keys: KeySources = {
     ...config,
+    owners: config.guard?.owners,
     async findRights(accessKeyId) {
       if (!database) throw new Error('this worker cannot check access keys: set FEITIAN_DATABASE_URL');
       return await findRights(database.db, accessKeyId, config.revocations);

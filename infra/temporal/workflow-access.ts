@@ -1,10 +1,14 @@
 /** Applies the declared rights (workflows/rights) of workflows and schedules to one principal. */
 import { isGrpcServiceError } from '@temporalio/client';
 import type { Payload } from '@temporalio/common';
+import { inParallel } from '../../services/base/in-parallel.ts';
+import { backfilledJobId, backfilledJobs } from '../../services/fuxi/backfill-contract.ts';
 import { KuafuError } from '../../services/kuafu/contract.ts';
 import { type Action, ADMINISTRATOR_ONLY, jobsIn, refusalOf, resourcesOf, type Workflow } from '../../workflows/rights/decide.ts';
 import { isAdministrator, type Principal } from '../../workflows/rights/needs.ts';
 import type { CommandReport } from '../connect/audit.ts';
+import { STATUS } from '../gate/contract.ts';
+import { claimNames } from './claim-names.ts';
 import { decode, type Execution, type Optional, type Run, type RunFinder, type Start, workflowOf } from './find-runs.ts';
 
 type Listed = NonNullable<
@@ -19,7 +23,7 @@ type Listed = NonNullable<
 /** Gets each refusal, and each allowed change. */
 export type Report = (report: CommandReport) => void;
 
-const GRPC_NOT_FOUND = 5;
+const LOOKUPS_AT_ONCE = 8;
 /** Values of Temporal's `WorkflowIdConflictPolicy` and `WorkflowIdReusePolicy`. */
 const [CONFLICT_FAIL, REUSE_TERMINATE_IF_RUNNING] = [1, 4];
 export const SERVE: Action = { kind: 'serve' };
@@ -28,7 +32,7 @@ export const SEE: Action = { kind: 'see' };
 export const CONTROL: Action = { kind: 'control' };
 
 export function ignoreNotFound(error: unknown): undefined {
-  if (!isGrpcServiceError(error) || error.code !== GRPC_NOT_FOUND) throw error;
+  if (!isGrpcServiceError(error) || error.code !== STATUS.NotFound) throw error;
   return undefined;
 }
 
@@ -53,9 +57,12 @@ export class WorkflowAccess {
   async assertMayStart(verb: string, id: string, start: Start): Promise<void> {
     const principal = this.#principal;
     const workflow = workflowOf(start);
-    let refusal = refusalOf(principal, START, workflow);
-    if (refusal === undefined && principal.areJobsChecked && !this.#isAdministrator)
+    let refusal = (await claimNames(principal, workflow)) ?? refusalOf(principal, START, workflow);
+    if (refusal === undefined && principal.areJobsChecked && !this.#isAdministrator) {
       for (const document of jobsIn(workflow)) refusal ??= await (await import('./job-refusal.ts')).jobRefusal(principal, document);
+      for (const { job, dates } of backfilledJobs(workflow.args[0]))
+        await inParallel(dates, LOOKUPS_AT_ONCE, (date) => this.assertMayUseId({ workflowId: backfilledJobId(job.name, date) }));
+    }
     this.#conclude(`${verb} ${workflow.type} ${id}`, START, workflow, refusal);
   }
 

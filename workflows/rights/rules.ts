@@ -10,8 +10,9 @@ import { pathResource } from '../../services/pangu/core/resources.ts';
 import { databaseName } from '../../services/rds/contract.ts';
 import { needsAdministrator } from '../../services/rds/core/privileged.ts';
 import type { Operation } from '../../services/zhongkui/contract.ts';
-import { internalsOf, isKeeperName, PIPELINE_PREFIX } from '../../services/zhongkui/owners-contract.ts';
+import { internalsOf, isKeeperName } from '../../services/zhongkui/owners-contract.ts';
 import { ADMINISTRATOR, anyOf, type Declaration, type Input, inputOf, type Need, type Rule, textOf } from './needs.ts';
+import { onTaskQueue } from './task-queues.ts';
 
 type Rules = Omit<Declaration, 'messages'>;
 
@@ -78,17 +79,10 @@ export function ofJobs(find: (input: Input) => unknown[]): Rules {
   };
 }
 
-/** The task queue of a pipeline has the name of the service that hosts it. */
 const toRunJob = ({ quotaGroup, pipeline }: Input): Need[] => [
   inGroup(['run'], quotaGroup),
-  ...optional(pipeline).map((each) => onServiceQueue(['run'], inputOf(each).taskQueue)),
+  ...optional(pipeline).map((each) => onTaskQueue(['run'], textOf(inputOf(each).taskQueue))),
 ];
-
-/** A team can own any name, so owning a service gives rights on the task queue of its name only if that is a pipeline's. */
-export const onServiceQueue = (operations: readonly Operation[], taskQueue: unknown): Need =>
-  textOf(taskQueue).startsWith(PIPELINE_PREFIX)
-    ? anyOf(operations, 'dayu', taskQueue)
-    : operations.flatMap((each) => granted(each, taskQueue));
 
 /** The field `cluster` becomes a part of paths in Pangu. */
 export const ownCluster: Rule = (input, { cluster }) => (input.cluster === cluster ? [] : [ADMINISTRATOR]);

@@ -63,7 +63,7 @@ const reads = (path: string): FileAccess => ({ operation: 'read', path });
 const WILDCARD = /[*?[\]{}()!+@|\\]/;
 
 /** The directory that contains all files that match a pattern. A path without wildcards is returned as it is. */
-function baseDirectoryOf(pattern: string): string {
+export function baseDirectoryOf(pattern: string): string {
   const [, root = '', path = ''] = /^(\w+:\/\/[^/]*)?(.*)$/s.exec(pattern)!;
   const segments = path.split('/').slice(1);
   const wild = segments.findIndex((segment) => WILDCARD.test(segment));
