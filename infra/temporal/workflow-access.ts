@@ -61,7 +61,12 @@ export class WorkflowAccess {
     if (refusal === undefined && principal.areJobsChecked && !this.#isAdministrator) {
       for (const document of jobsIn(workflow)) refusal ??= await (await import('./job-refusal.ts')).jobRefusal(principal, document);
       for (const { job, dates } of backfilledJobs(workflow.args[0]))
-        await inParallel(dates, LOOKUPS_AT_ONCE, (date) => this.assertMayUseId({ workflowId: backfilledJobId(job.name, date) }));
+        await inParallel(
+          dates,
+          LOOKUPS_AT_ONCE,
+          () => refusal === undefined,
+          (date) => this.assertMayUseId({ workflowId: backfilledJobId(job.name, date) }),
+        );
     }
     this.#conclude(`${verb} ${workflow.type} ${id}`, START, workflow, refusal);
   }

@@ -34,6 +34,7 @@ const BENCHES: Record<string, () => Promise<Bench>> = {
   ecs: () => import('./ecs.ts'),
   faults: () => import('./faults.ts'),
   functions: () => import('./functions.ts'),
+  gate: () => import('./gate.ts'),
   job: () => import('./job.ts'),
   jobs: () => import('./jobs.ts'),
   kuafu: () => import('./kuafu.ts'),

@@ -1,6 +1,7 @@
 import type { Client } from '@temporalio/client';
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { eventually } from '../../helpers/eventually.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
 import { ADMINISTRATOR_RIGHTS, JOB } from '../../workflows/rights/expected.ts';
 import type { GateStage } from './stage.ts';
@@ -30,7 +31,7 @@ export const listsSuite = (stage: () => GateStage) =>
           action: { type: 'startWorkflow', workflowType: 'fuxiJob', ...job },
         });
       }
-      await expect.poll(() => idsOf(admin, '')).toHaveLength(2 * GROUPS.length);
+      await eventually(async () => expect(await idsOf(admin, '')).toHaveLength(2 * GROUPS.length));
       reader = await stage().addKey('reader', ['fuxi://local/quota/eu:read']);
     });
 

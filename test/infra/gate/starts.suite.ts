@@ -66,7 +66,7 @@ export const startsSuite = (stage: () => GateStage) =>
       ['a pipeline that poses as a type of Feitian', pipeline('fuxiReport', 'sales/q'), /another name/],
       ['a callback', { completionCallbacks: [{ nexus: {} }] }, /callback/],
       ['another namespace', { namespace: 'temporal-system' }, /namespace/],
-      ['a wrong signature', jobStart({ submitter: { token: 'a', proof: 'a', expires: 4e9 } }), /signature is not valid/],
+      ['a wrong signature', jobStart({ submitter: { token: 'a', proof: 'a'.repeat(86), expires: 4e9 } }), /signature is not valid/],
     ])('a start with %s is refused', async (_, request, reason) => {
       await expect(start(request)).rejects.toMatchObject({ code: 7, details: expect.stringMatching(reason) });
     });

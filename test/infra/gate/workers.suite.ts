@@ -20,7 +20,8 @@ const child = (attributes: object) => command('startChildWorkflowExecution', att
 export const workersSuite = (stage: () => GateStage) =>
   describe("a team's worker", () => {
     let ann: Client;
-    const poll = (client: Client, taskQueue: object) => client.workflowService.pollWorkflowTaskQueue({ namespace, taskQueue });
+    const poll = (client: Client, taskQueue: object) =>
+      client.withDeadline(Date.now() + 60_000, () => client.workflowService.pollWorkflowTaskQueue({ namespace, taskQueue }));
     const runOf = (workflowId: string) => eventually(() => new RunFinder(stage().direct).find({ workflowId }));
 
     async function answer(completion: object, { starter = ann, worker = ann, taskQueue = `sales/${randomUUID()}` } = {}) {
