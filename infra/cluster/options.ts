@@ -67,6 +67,13 @@ export const clusterOptionsSchema = z.object({
 });
 export type ClusterOptions = z.input<typeof clusterOptionsSchema>;
 
+/** Why each protection is off. */
+export interface Isolation {
+  noSandbox?: string | undefined;
+  noNamespaces?: string | undefined;
+  noFirewall?: string | undefined;
+}
+
 /** The resolved options of a local cluster; `clusterOptionsSchema` describes the fields. */
 export interface ClusterShape {
   name: string;
@@ -81,6 +88,8 @@ export interface ClusterShape {
   monitoring: boolean;
   tls?: boolean;
   secure?: boolean;
+  /** What the host allows a secure cluster. */
+  isolation?: Isolation;
   certificate?: ClusterOptions['certificate'];
   together?: boolean;
   storageOnly?: boolean;

@@ -32,6 +32,8 @@ export interface PlanInput {
   databaseUrl?: string;
   /** Additional targets that Shennong gives to Prometheus. */
   scrape?: string;
+  /** What sandboxed programs must not reach. Only for the Tubos of a secure cluster. */
+  closedAddresses?: string;
   /** Where Prometheus will listen, if it is installed. */
   prometheus?: string;
 }
@@ -106,6 +108,9 @@ export function plannedSpec(input: PlanInput, { name, roles, node }: PlannedProc
       ...(roles.includes('worker') && shape.requireSubmitter ? { FEITIAN_REQUIRE_SUBMITTER: 'on' } : {}),
       ...(roles.includes('tubo') && shape.fence ? { FEITIAN_FENCE: 'on' } : {}),
       ...(shape.sharedDirectories?.length ? { FEITIAN_SHARED_DIRECTORIES: shape.sharedDirectories.join(',') } : {}),
+      ...(input.closedAddresses
+        ? { FEITIAN_CLOSED_ADDRESSES: input.closedAddresses, FEITIAN_GATE_ADDRESS: `localhost:${ports.get(endpointPortKey('gate'))}` }
+        : {}),
       ...(roles.includes('odps') ? { UV_THREADPOOL_SIZE: `${SQL_THREADS}` } : {}),
       ...(roles.includes('shennong') ? { FEITIAN_SCRAPE: input.scrape, FEITIAN_PROMETHEUS: input.prometheus } : {}),
       ...Object.fromEntries(roles.flatMap((each) => endpointVariable(each, ports))),

@@ -7,6 +7,7 @@ import { createLogger } from '../../services/base/log.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';
 import type { UserIds } from '../../services/base/run-program.ts';
 import {
+  allowsMounts,
   firewallProblem,
   installationPaths,
   REFRESH_MS,
@@ -20,30 +21,34 @@ import { NO_FIREWALL } from '../../services/sandbox/contract.ts';
 import { serversIn } from '../roles/closed-addresses.ts';
 import { bypassProxyFor } from './foreign-settings.ts';
 import type { ClusterLayout } from './layout.ts';
+import type { Isolation } from './options.ts';
 import { readPorts } from './stable-port.ts';
 
 /** Temporal's group ids lie between those of ECS guests and those of services. */
 const FIRST_TEMPORAL_GROUP = 0x7100_0000;
 
-/** Why each protection is off. Neither is set if the host allows both. */
-export interface Isolation {
-  noSandbox?: string | undefined;
-  noFirewall?: string | undefined;
-}
-
 export async function probeIsolation({ dir }: ClusterLayout): Promise<Isolation> {
   // The launcher opens the cluster's own directory later.
   const noSandbox = await sandboxProblem([dirname(dir), dirname(await realpath(dir)), ...installationPaths()]);
   const isRefused = process.env.FEITIAN_CLOSED_ADDRESSES === NO_FIREWALL;
-  return { noSandbox, noFirewall: isRefused ? `FEITIAN_CLOSED_ADDRESSES is ${NO_FIREWALL}` : await firewallProblem() };
+  const noNamespaces = noSandbox ? undefined : await namespaceProblem(dir);
+  return { noSandbox, noNamespaces, noFirewall: isRefused ? `FEITIAN_CLOSED_ADDRESSES is ${NO_FIREWALL}` : await firewallProblem() };
 }
 
-export function describeIsolation({ noSandbox, noFirewall }: Isolation): string[] {
+async function namespaceProblem(dir: string): Promise<string | undefined> {
+  if (dir.startsWith('/tmp/')) return "the cluster's directory is in /tmp";
+  return (await allowsMounts()) ? undefined : 'this host does not allow "unshare"';
+}
+
+export function describeIsolation({ noSandbox, noNamespaces, noFirewall }: Isolation): string[] {
   return [
     noSandbox && `the sandbox is off, because ${noSandbox}: the programs of every team can read all keys and data`,
+    noNamespaces && `the sandbox has no namespaces, because ${noNamespaces}: programs share /tmp, and it may not hold a hostile one`,
     noFirewall && `the firewall is off, because ${noFirewall}: every program and account on this host can use Temporal around the gate`,
   ].filter((line): line is string => Boolean(line));
 }
+
+export const hasFirewall = ({ isolation }: { isolation?: Isolation }): boolean => isolation !== undefined && !isolation.noFirewall;
 
 /** The loopback address of the cluster's Temporal, and the ids that the server needs there. Both stay the same, so that an upgrade keeps the server. */
 export function hiddenTemporal({ dir }: Pick<ClusterLayout, 'dir'>): { host: string; runAs: UserIds } {

@@ -73,6 +73,7 @@ import {
 } from './postgres.ts';
 import { installPostgresCertificate, postgresTlsSettings } from './postgres-tls.ts';
 import { processName } from './process-run.ts';
+import { closedAddresses, hasFirewall, hiddenTemporal, hideTemporal } from './sandbox.ts';
 import { OIDC_VARIABLES } from './secure-file.ts';
 import { stablePort } from './stable-port.ts';
 import type { StartContext } from './start-context.ts';
@@ -113,6 +114,7 @@ type ClusterNode = ClusterShape['nodes'][number];
 export async function startEverything(context: StartContext): Promise<StartedCluster> {
   const { layout, shape, step, tls, isUpgrade, isRunning } = context;
   const forEach = isUpgrade ? oneByOne : allAtOnce;
+  if (hasFirewall(shape)) await hideTemporal(layout);
   const env = ownEnvironment(context.launchId);
   const plannedProcesses = planProcesses(shape);
   await makePrivateDirectories(layout, plannedProcesses, shape);
@@ -168,8 +170,11 @@ export async function startEverything(context: StartContext): Promise<StartedClu
     const database = usesDatabase(roles);
     if (database) await tablesReady;
     if (roles.includes('worker')) await compiled;
+    const closesPorts = shape.secure && roles.includes('tubo');
+    if (closesPorts && !isUpgrade) await monitoringReady; // it chooses some of those ports
     return {
       ...plan,
+      ...(closesPorts ? { closedAddresses: closedAddresses(plan, await databaseReady) } : {}),
       ...(database ? { databaseUrl: await databaseReady } : {}),
       ...(anyRoleNeeds(roles, 'temporal') ? { temporalEnv: (await temporalReady).env, scrape: (await temporalReady).scrape } : {}),
       ...(roles.includes('gate') ? { temporalUi: (await temporalReady).ui } : {}),
@@ -199,6 +204,7 @@ export async function startEverything(context: StartContext): Promise<StartedClu
   const { url, home } = await databaseStarted;
   const { config: temporal, readMark } = await temporalReady;
   const unprotected = listUnprotected({
+    isolation: shape.isolation ?? {},
     ...(await monitoringReady),
     externalDatabaseUrl: home ? undefined : url,
     externalTemporal: readMark ? undefined : { hasTls: Boolean(temporal.tls) },
@@ -386,19 +392,22 @@ async function startTemporal(context: StartContext, env: Environment): Promise<S
   const wanted = process.env.TEMPORAL_NAMESPACE;
   const namespace = pinNamespace(join(layout.dir, 'temporal', 'namespace'), wanted);
   if (wanted && wanted !== namespace) note('temporal', `this cluster keeps its namespace ${namespace}; TEMPORAL_NAMESPACE is ${wanted}`);
+  const { host, runAs } = hasFirewall(shape) ? hiddenTemporal(layout) : { host: '127.0.0.1', runAs: undefined };
   const temporalPorts: TemporalPorts = {
+    host,
     grpc: await stablePort(layout.portsFile, shape.ports, shape.secure ? 'temporalServer' : 'temporal', 'Temporal'),
     ui: await stablePort(layout.portsFile, shape.ports, shape.secure ? 'temporalServerUi' : 'temporalUi', "Temporal's Web UI"),
     http: await stablePort(layout.portsFile, shape.ports, 'temporalHttp', "Temporal's HTTP API"),
     metrics: await stablePort(layout.portsFile, shape.ports, 'temporalMetrics', "Temporal's metrics"),
   };
-  for (const port of Object.values(temporalPorts)) ports.add(port);
-  const config: TemporalConfig = { address: `127.0.0.1:${temporalPorts.grpc}`, namespace };
-  const ui = `http://127.0.0.1:${temporalPorts.ui}`;
+  for (const port of Object.values(temporalPorts)) if (typeof port === 'number') ports.add(port);
+  const config: TemporalConfig = { address: `${host}:${temporalPorts.grpc}`, namespace };
+  const ui = `http://${host}:${temporalPorts.ui}`;
   const dynamicConfig = (await readRestoreRecord(layout.dir))?.usesWorkflowPause ? WITH_WORKFLOW_PAUSE : undefined;
   const work = async (): Promise<void> => {
     await start({
       role: 'temporal',
+      ...(runAs ? { runAs } : {}),
       ...(await temporalCommand(cli.path, database, namespace, temporalPorts, dynamicConfig)),
       // Temporal needs USER and HOME, and does not start if neither /etc/passwd nor the environment has them.
       env: { USER: `${process.getuid!()}`, HOME: layout.dir, ...env },
@@ -416,7 +425,7 @@ async function startTemporal(context: StartContext, env: Environment): Promise<S
     config,
     ui,
     env: clientEnv,
-    scrape: `temporal=127.0.0.1:${temporalPorts.metrics}`,
+    scrape: `temporal=${host}:${temporalPorts.metrics}`,
     readMark: () => readTemporalMark(temporalPorts, namespace),
     writeMark: (mark) => writeTemporalMark(temporalPorts, namespace, mark),
   };

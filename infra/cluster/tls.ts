@@ -4,6 +4,7 @@ import { authorityFiles } from '../../services/zhongkui/client.ts';
 import { ClusterError } from '../errors.ts';
 import type { ClusterLayout } from './layout.ts';
 import type { ClusterShape } from './options.ts';
+import { probeIsolation } from './sandbox.ts';
 import { readSecureSettings, writeSecureSettings } from './secure-file.ts';
 
 /**
@@ -37,8 +38,10 @@ export async function resolveSecurity(layout: ClusterLayout, shape: ClusterShape
   if (shape.certificate) await (await import('./own-certificate.ts')).readOwnCertificate(shape.certificate, Date.now());
   const certificate = (shape.certificate ?? stored?.certificate) || undefined;
   if (!stored || shape.certificate !== undefined) writeSecureSettings(layout, { certificate });
+  const isolation = shape.isolation ?? (await probeIsolation(layout));
+  const fence = shape.fence || (!isolation.noSandbox && !shape.storageOnly);
   // A backup may be verified on a host that lacks the user's certificate.
-  return { ...shape, tls, secure: true, certificate: shape.storageOnly ? undefined : certificate };
+  return { ...shape, tls, secure: true, isolation, fence, certificate: shape.storageOnly ? undefined : certificate };
 }
 
 /** Ensures that this host has a valid certificate. Call it regularly, for cases that the processes' own renewal misses, such as a suspended host. */

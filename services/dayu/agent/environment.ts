@@ -1,4 +1,5 @@
 import { UTF8_LOCALE } from '../../base/locale.ts';
+import { trustVariables } from '../../base/trust.ts';
 import { BUILT_IN_TEMPORAL, type Deployment, isPipelineRole } from '../contract.ts';
 
 /** Facts about the node and the cluster that service instances get as environment variables. */
@@ -47,6 +48,7 @@ export function instanceEnvironment(instance: InstanceInfo, nodeInfo: NodeInfo):
     ...(temporal ? { [BUILT_IN_TEMPORAL]: temporal } : {}),
     ...(instance.hasSandbox && !builtIn ? { HOME: instance.tmp } : {}),
     TMPDIR: instance.tmp,
+    ...(builtIn ? {} : trustVariables({ ...environment, ...configuration.values, ...instance.secrets }, nodeInfo.caFile)),
     ...environment,
     ...configuration.values,
     ...instance.secrets,

@@ -3,10 +3,10 @@
  * keys and addresses that programs must not see.
  */
 import { UTF8_LOCALE } from '../../base/locale.ts';
+import { wrapVariables } from '../../base/wrapped-variables.ts';
 import type { AttemptAssignment } from './messages.ts';
 import type { RunnerServices } from './runner-services.ts';
 import { variablesWithTrust } from './trust.ts';
-import { wrapVariables } from './wrapped-variables.ts';
 
 const PASSED = ['PATH', 'HOME', 'USER', 'LOGNAME', 'SHELL', 'TZ'];
 

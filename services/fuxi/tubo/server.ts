@@ -108,7 +108,9 @@ export async function startTubo(
         const packages = new Packages(directories.packages, pangu);
         const libraries = new Libraries({ directory: join(dataDir, 'libraries'), pangu, nuwa, log, env: process.env });
         const own = config.identity;
-        const tls = config.security?.tls;
+        // A job's module runs inside the runner, which therefore should not have a key that servers use.
+        const { clientCertificateFile: clientFile } = config;
+        const tls = clientFile ? { certificateFile: clientFile, keyFile: clientFile } : config.security?.tls;
         const identities = own && new AttemptIdentities({ own, cluster, pangu, nuwa, log });
         const health = new NodeHealth();
         const services: BatchServices = {
@@ -132,6 +134,7 @@ export async function startTubo(
           log.info({ controlGroups: groups !== undefined }, 'fence.open');
           // Programs can write their own logs, but can't list the other logs.
           await chmod(directories.logs, 0o711);
+          await chmod(directories.containers, 0o711);
           await chmod(directories.packages, 0o700);
         }
         let created = 0;

@@ -1,1 +1,0 @@
-export { wrapVariables } from '../../base/wrapped-variables.ts';
