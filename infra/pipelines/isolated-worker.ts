@@ -68,7 +68,7 @@ async function issueApiKey({ deploymentName }: PipelineVersion, { cluster, ident
   const keyPair = createKeyPair();
   const { token } = await identity.delegate({
     holder: keyPair,
-    name: deploymentName,
+    name: `${identity.name}/${deploymentName}`,
     capabilities: [{ resource: `dayu://${cluster}/${deploymentName}`, operations: ['peer'] }],
     ttlMs: API_KEY_TTL_MS,
   });

@@ -6,6 +6,7 @@ import { mkdir } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from '../../base/log.ts';
 import { killProcessGroup } from '../../base/process.ts';
+import { removeUntrusted } from '../../base/untrusted-files.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import {
@@ -32,7 +33,6 @@ import { findProcessRun } from './process-run.ts';
 import { ensureRelease, removeReleasesExcept } from './releases.ts';
 import { RequestQueue } from './request-queue.ts';
 import type { ServiceSandbox } from './sandbox.ts';
-import { removeServiceFiles } from './service-files.ts';
 import { type ApplicationState, type InstanceRecord, StateFile } from './state-file.ts';
 import { watchResponses } from './watch-answers.ts';
 
@@ -164,7 +164,7 @@ export class Application {
       await this.#options.sandbox?.kill(this.#options.application);
       // Keep the logs for later investigation.
       const { releases, run, temporary } = this.paths;
-      for (const path of [releases, run, temporary]) await removeServiceFiles(path);
+      for (const path of [releases, run, temporary]) await removeUntrusted(path);
     });
   }
 

@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import { open, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
+import { withPinned } from '../../base/untrusted-files.ts';
 import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
 import {
   BLOCK_BYTES,
@@ -19,7 +20,6 @@ import {
   reusableBlocks,
 } from '../core/volume-copy.ts';
 import { ignoreIfMissing, scanVolume } from './scan-volume.ts';
-import { withPinned } from './service-files.ts';
 
 /** Writes are batched up to this size, so that small files are sent together. */
 const SEND_BYTES = 4 * 1024 * 1024;

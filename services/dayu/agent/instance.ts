@@ -11,6 +11,7 @@ import { newId } from '../../base/ids.ts';
 import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import { systemRandom } from '../../base/random.ts';
+import { removeUntrusted } from '../../base/untrusted-files.ts';
 import type { NuwaClient, ServiceInfo } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { asUser } from '../../sandbox/client.ts';
@@ -33,7 +34,6 @@ import { choosePorts } from './ports.ts';
 import { type ExecContext, type ProcessRun, startProcessRun } from './process-run.ts';
 import type { ServiceSandbox } from './sandbox.ts';
 import type { ServiceEntry } from './service-entry.ts';
-import { removeServiceFiles } from './service-files.ts';
 import type { InstanceRecord } from './state-file.ts';
 import { waitFor } from './wait-for.ts';
 
@@ -340,7 +340,7 @@ export class RoleInstance {
     await this.#services.record(this.#record).catch((error) => {
       throw storageFailure(error, 'save the record of the new process');
     });
-    await removeServiceFiles(tmp);
+    await removeUntrusted(tmp);
     await mkdir(tmp, { recursive: true });
     const context = this.descriptor.builtIn ? await this.#prepareBuiltIn() : await this.#prepareProgram();
     await rememberSecrets(paths, deployment).catch((error) => {

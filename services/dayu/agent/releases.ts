@@ -10,13 +10,13 @@ import { hasCode, messageOf, tryOr } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import { pause } from '../../base/pause.ts';
 import { systemRandom } from '../../base/random.ts';
+import { removeUntrusted } from '../../base/untrusted-files.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { DayuError, DESCRIPTOR_FILE, type Deployment, packagePath } from '../contract.ts';
 import { parseDescriptor } from '../core/descriptor.ts';
 import { unpackPackage } from '../package/unpack.ts';
 import { storageFailure } from '../storage-failure.ts';
 import type { ApplicationPaths } from './paths.ts';
-import { removeServiceFiles } from './service-files.ts';
 
 /** About 20 s in total, which is longer than a master or chunk server of Pangu needs to restart. */
 const FETCH_TRIES_MAX = 8;
@@ -75,7 +75,7 @@ async function checkDescriptor(directory: string, { application, version, digest
   const parsed = parseDescriptor(tryOr(() => JSON.parse(decodeText(bytes)), undefined));
   const found = parsed.ok ? `${parsed.descriptor.name} ${parsed.descriptor.version}` : `a package without a valid ${DESCRIPTOR_FILE}`;
   if (found === `${application} ${version}`) return;
-  await removeServiceFiles(directory);
+  await removeUntrusted(directory);
   throw new DayuError('BadPackage', `package ${digest} is ${found}, not ${application} ${version}`);
 }
 
@@ -83,5 +83,5 @@ async function checkDescriptor(directory: string, { application, version, digest
 export async function removeReleasesExcept(paths: ApplicationPaths, digests: readonly string[]): Promise<void> {
   const names = await readdir(paths.releases).catch(() => []);
   const old = names.filter((name) => !digests.includes(name));
-  await Promise.all(old.map((name) => removeServiceFiles(join(paths.releases, name))));
+  await Promise.all(old.map((name) => removeUntrusted(join(paths.releases, name))));
 }

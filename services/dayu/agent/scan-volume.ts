@@ -2,9 +2,9 @@ import { lstat, readdir, readlink, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ignoreErrno } from '../../base/errno.ts';
 import { formatBytes } from '../../base/units.ts';
+import { withPinned } from '../../base/untrusted-files.ts';
 import { DayuError } from '../contract.ts';
 import type { FoundEntry } from '../core/volume-copy.ts';
-import { withPinned } from './service-files.ts';
 
 /** Size limits that let an instance on another node restore the volume within minutes. */
 export const VOLUME_BYTES_MAX = 8 * 1024 ** 3;

@@ -6,8 +6,8 @@ import { mkdir, readdir, readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { replaceFile, syncDirectory } from '../../base/replace-file.ts';
+import { removeUntrusted } from '../../base/untrusted-files.ts';
 import { syncTree } from '../package/sync.ts';
-import { removeServiceFiles } from './service-files.ts';
 
 const markerSchema = z.object({
   generation: z.int(),
@@ -49,12 +49,12 @@ export class VolumeDirectories {
   /** Creates a set's directory atomically, even across a power failure. `fill` writes the volumes into a staging directory. */
   async make(number: number, mark: Marker, fill: (directory: string) => Promise<void>): Promise<void> {
     const aside = `${this.#dirOf(number)}.new`;
-    await removeServiceFiles(aside);
+    await removeUntrusted(aside);
     await mkdir(aside, { recursive: true });
     await fill(aside);
     await replaceFile(join(aside, MARKER_FILE), JSON.stringify(mark));
     await syncTree(aside);
-    await removeServiceFiles(this.#dirOf(number));
+    await removeUntrusted(this.#dirOf(number));
     await rename(aside, this.#dirOf(number));
     await syncDirectory(this.#root);
   }
@@ -62,7 +62,7 @@ export class VolumeDirectories {
   /** Renames an outdated directory to `<number>.old` for manual recovery, replacing the previous one. */
   async setAside(number: number, { generation }: Marker): Promise<void> {
     const aside = `${this.#dirOf(number)}.old`;
-    await removeServiceFiles(aside);
+    await removeUntrusted(aside);
     // Check the generation, because another instance of the role may have just created a new directory.
     if ((await readMarker(this.#dirOf(number)))?.generation === generation) await rename(this.#dirOf(number), aside);
   }
@@ -75,14 +75,14 @@ export class VolumeDirectories {
       if (!mark || mark.generation >= generation) continue;
       // Rename before deleting, because an instance may create a new directory at this path meanwhile.
       await rename(path, `${path}.removed`);
-      await removeServiceFiles(`${path}.removed`);
+      await removeUntrusted(`${path}.removed`);
       removedAny = true;
     }
     return removedAny;
   }
 
   async remove(number: number): Promise<void> {
-    await removeServiceFiles(this.#dirOf(number));
+    await removeUntrusted(this.#dirOf(number));
   }
 
   #dirOf(number: number): string {

@@ -7,7 +7,7 @@
  *     3.1.log             the first LOG_BEGINNING_BYTES
  *     3.1.log.end/<n>     the rest, in parts of LOG_PART_BYTES, each named by the offset of its first byte; the last two are kept
  */
-import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, constants, lstatSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createMask, type Mask, type MaskStream } from '../../secrets/core/mask.ts';
 import { STDERR_TAIL_BYTES } from './failures.ts';
@@ -17,6 +17,9 @@ export const LOG_PART_BYTES = 4 * 1024 * 1024;
 
 /** Minimum interval between polls for child output. No child starts and prints in less time, and a poll costs more than a write. */
 const POLL_MS = 1;
+
+/** Sandboxed programs can write to the directory of their task's logs, and may have planted a link or a pipe. */
+const APPEND = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 
 export const endPartsDirectory = (logFile: string): string => `${logFile}.end`;
 
@@ -76,7 +79,9 @@ export class AttemptLog {
     const beginning = this.#written === 0;
     const path = beginning ? this.#path : join(endPartsDirectory(this.#path), String(this.#written));
     mkdirSync(dirname(path), { recursive: true });
-    this.#fd = openSync(path, 'a');
+    if (!beginning && process.getuid?.() === 0 && lstatSync(dirname(path)).uid !== lstatSync(dirname(this.#path)).uid)
+      throw new Error(`a program has taken ${dirname(path)}, which is for its log`);
+    this.#fd = openSync(path, APPEND, 0o600);
     this.#bytesLeft = beginning ? LOG_BEGINNING_BYTES : LOG_PART_BYTES;
     if (beginning) return;
     this.#parts.push(path);

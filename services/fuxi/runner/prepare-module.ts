@@ -24,7 +24,7 @@ export async function prepareModule(module: string, assignment: AttemptAssignmen
   if (services.sandbox) {
     // In a sandbox, connect to Pangu first, because the host's certificate is unreadable once privileges are dropped.
     await services.pangu();
-    becomeUser(services.sandbox);
+    becomeUser(services.sandbox, services);
   }
   const program = (services.module ??= await loadModule(
     module,

@@ -1,8 +1,10 @@
 /** Starts a task's program inside the sandbox: as a separate user and, where the node allows it, in its own Linux namespaces. */
 import type { SpawnOptions } from 'node:child_process';
+import { chownSync, mkdirSync } from 'node:fs';
 import { UNWRAP_AND_EXEC } from '../../base/wrapped-variables.ts';
 import { enterImage } from './enter-image.ts';
 import type { ImageOfTask, RunnerSandbox } from './messages.ts';
+import type { RunnerServices } from './runner-services.ts';
 
 /** Command prefix that starts a command in new namespaces, which end when it exits. */
 export const NAMESPACES = ['unshare', '--mount', '--pid', '--ipc', '--fork', '--kill-child', '--mount-proc'];
@@ -39,9 +41,13 @@ export function sandboxed(
   return { command: [...namespaces, ...entered], options: {}, env: { TMPDIR: '/tmp' } };
 }
 
-/** Permanently drops this process's privileges to the sandbox user. */
-export function becomeUser({ uid }: RunnerSandbox): void {
+/** Permanently drops this process's privileges to the sandbox user, who gets the runner's own directories. */
+export function becomeUser({ uid }: RunnerSandbox, { scratchDirectory, directories }: RunnerServices): void {
   if (process.getuid?.() === uid) return;
+  for (const directory of [scratchDirectory, directories.fetched]) {
+    mkdirSync(directory, { recursive: true });
+    chownSync(directory, uid, uid);
+  }
   process.setgroups?.([]);
   process.setgid?.(uid);
   process.setuid?.(uid);

@@ -96,7 +96,7 @@ async function start(
   if (services.sandbox) await Promise.all([services.pangu(), import('@duckdb/node-api').catch(() => {})]);
   services.history.isSpent = true;
   const process = new FunctionProcess(startFunction(program, assignment, services), log);
-  if (services.sandbox) becomeUser(services.sandbox);
+  if (services.sandbox) becomeUser(services.sandbox, services);
   return { process, location };
 }
 

@@ -4,7 +4,6 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmod, chown } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { tryOr } from '../../base/errors.ts';
 import { sendSignal } from '../../base/process.ts';
@@ -14,6 +13,7 @@ import { AttemptLog } from '../runner/attempt-log.ts';
 import { passedEnvironment } from '../runner/environment.ts';
 import type { RunnerSandbox } from '../runner/messages.ts';
 import { sandboxed } from '../runner/sandbox.ts';
+import { openOwnFile } from './printed-pipe.ts';
 import { chownTree } from './sandbox.ts';
 import type { MonitoredContainer } from './watch-use.ts';
 
@@ -110,7 +110,9 @@ export class ContainerInstaller implements Installer {
     this.#log.close();
     if (!sandbox || !this.#hasPrinted) return;
     // Root stays the owner, because it may not open another user's file in a sticky directory (fs.protected_regular).
-    await chown(logFile, 0, sandbox.uid);
-    await chmod(logFile, 0o664);
+    await using file = await openOwnFile(logFile);
+
+    await file.chown(0, sandbox.uid);
+    await file.chmod(0o660);
   }
 }

@@ -13,7 +13,7 @@
  * - Plain modules (JavaScript without imports) share a runner only with tasks of the same user. Other modules share none.
  * - Inside a sandbox, a runner serves only one job, and a module shares none.
  */
-import { chmod, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
+import { chmod, chown, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { hasCode } from '../../base/errors.ts';
 import { killProcessesWithEnv } from '../../base/process.ts';
@@ -107,6 +107,7 @@ export class Container {
     try {
       assertCanIsolate(request, this.#options.sandbox);
       this.#lastRequest = undefined;
+      await this.#closeToOthers();
       await this.#prepareFiles(request);
       await this.#prepareLibraries(request, { signal, onInstall });
       await this.#giveToUser();
@@ -177,10 +178,17 @@ export class Container {
     this.#libraries = undefined;
   }
 
+  /** The directory stays root's, so that a program can't replace `tmp` or `pid` by something that root would then act on. */
+  async #closeToOthers(): Promise<void> {
+    if (!this.#options.sandbox) return;
+    await mkdir(this.directory, { recursive: true });
+    await chown(this.directory, 0, this.#options.sandbox.uid);
+    await chmod(this.directory, 0o750);
+  }
+
   async #giveToUser(): Promise<void> {
     if (!this.#options.sandbox) return;
-    await chownTree(this.#options.sandbox.uid, this.directory);
-    await chmod(this.directory, 0o700);
+    for (const name of ['work', 'tmp', 'package.json']) await chownTree(this.#options.sandbox.uid, join(this.directory, name));
   }
 
   /** Makes the log's directory accessible to the container's user, because the programs open the log as that user. */

@@ -1,9 +1,10 @@
 /** Tubo's side of the named pipe for the stdout and stderr of a runner (a container's process). Tubo reads it when the runner is too busy to. */
 import { execFile } from 'node:child_process';
 import { constants } from 'node:fs';
-import { chown, type FileHandle, mkdir, open, readdir, stat } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { chown, type FileHandle, mkdir, open, readdir, realpath, stat } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { withPinned } from '../../base/untrusted-files.ts';
 import { endPartsDirectory } from '../runner/attempt-log.ts';
 
 const READ_BYTES = 64 * 1024;
@@ -21,8 +22,8 @@ export class PrintedPipe {
 
   static async create(path: string): Promise<PrintedPipe> {
     await promisify(execFile)('mkfifo', ['-m', '600', path]);
-    // Scripts reopen the pipe as /dev/stderr. In a sandbox they run as the directory's owner, so that user must own it.
-    const { uid, gid } = await stat(dirname(path));
+    // Scripts reopen the pipe as /dev/stderr. In a sandbox they run as the owner of `work`, so that user must own it.
+    const { uid, gid } = await stat(join(dirname(path), 'work'));
     await chown(path, uid, gid);
     const output = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
     return new PrintedPipe(await open(path, 'w'), output);
@@ -44,7 +45,13 @@ export class PrintedPipe {
 export async function addToLog(logFile: string, bytes: Uint8Array): Promise<void> {
   if (bytes.length === 0) return;
   const parts = (await readdir(endPartsDirectory(logFile)).catch(() => [])).map(Number);
-  const file = await openOwnFile(parts.length === 0 ? logFile : join(endPartsDirectory(logFile), String(Math.max(...parts))));
+  if (parts.length === 0) return await append(logFile, bytes);
+  const directory = endPartsDirectory(join(await realpath(dirname(logFile)), basename(logFile)));
+  await withPinned(directory, 'directory', (pinned) => append(join(pinned, String(Math.max(...parts))), bytes));
+}
+
+async function append(path: string, bytes: Uint8Array): Promise<void> {
+  const file = await openOwnFile(path);
   try {
     const found = await file.stat();
     if (found.isFile() && found.nlink === 1) await file.appendFile(bytes);
@@ -54,13 +61,13 @@ export async function addToLog(logFile: string, bytes: Uint8Array): Promise<void
 }
 
 /** Opens without following symlinks: sandboxed programs can write to this directory, and may have planted one. */
-async function openOwnFile(path: string): Promise<FileHandle> {
+export async function openOwnFile(path: string): Promise<FileHandle> {
   const flags = constants.O_WRONLY | constants.O_APPEND | constants.O_NOFOLLOW | constants.O_NONBLOCK;
   try {
     return await open(path, flags);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
     await mkdir(dirname(path), { recursive: true });
-    return open(path, flags | constants.O_CREAT | constants.O_EXCL, 0o644);
+    return open(path, flags | constants.O_CREAT | constants.O_EXCL, 0o600);
   }
 }

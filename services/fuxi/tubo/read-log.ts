@@ -1,6 +1,7 @@
 /** Reads an attempt's log as one text. For a long log, only the beginning and the end are stored, in several files; a line marks the gap. */
-import { open, readdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { open, readdir, realpath } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { withPinned } from '../../base/untrusted-files.ts';
 import { endPartsDirectory, LOG_BEGINNING_BYTES } from '../runner/attempt-log.ts';
 import { fileBytes } from './attempt-table.ts';
 
@@ -28,7 +29,8 @@ export async function readLog(logFile: string, offset: number, length: number): 
 
 const bytesOf = (pieces: readonly Piece[]): number => pieces.reduce((sum, { bytes }) => sum + bytes, 0);
 
-async function piecesOf(logFile: string): Promise<Piece[]> {
+async function piecesOf(given: string): Promise<Piece[]> {
+  const logFile = join(await realpath(dirname(given)).catch(() => dirname(given)), basename(given));
   const beginning = { bytes: await fileBytes(logFile), file: logFile };
   if (beginning.bytes < LOG_BEGINNING_BYTES) return beginning.bytes === 0 ? [] : [beginning];
   const directory = endPartsDirectory(logFile);
@@ -50,8 +52,10 @@ function missingLine(bytes: number): Piece {
   return { bytes: text.length, text };
 }
 
+/** Follows no link, which a sandboxed program may have planted. */
 async function readPart(path: string, offset: number, length: number): Promise<Uint8Array> {
-  await using file = await open(path, 'r');
+  await using file = await withPinned(path, 'file', (pinned) => open(pinned, 'r'));
+  if (!file) throw new Error(`the log ${basename(path)} is gone, or is no regular file`);
 
   const bytes = Buffer.alloc(length);
   const { bytesRead } = await file.read(bytes, 0, length, offset);

@@ -1,6 +1,7 @@
 /** Deletes old data of jobs from the node: logs of attempts, with one directory per job run, fetched packages and images, and libraries. */
-import { lstat, readdir, rm } from 'node:fs/promises';
+import { lstat, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { removeUntrusted } from '../../base/untrusted-files.ts';
 import type { Libraries } from '../../libraries/client.ts';
 
 /** One week, so that on Monday the logs of Friday still exist. */
@@ -29,7 +30,7 @@ export async function removeOld(directory: string, beforeMs: number, inUse: Read
   const names = await readdir(directory).catch(() => []);
   for (const name of names) {
     const path = join(directory, name);
-    if (!inUse.has(name) && (await isOld(path, beforeMs))) await rm(path, { recursive: true, force: true });
+    if (!inUse.has(name) && (await isOld(path, beforeMs))) await removeUntrusted(path);
   }
 }
 

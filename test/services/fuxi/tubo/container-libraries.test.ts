@@ -151,7 +151,7 @@ describe.skipIf(lacksRoot())('a container in a sandbox', { timeout: 60_000 }, ()
     expect(log()).toContain('index.js\npackage.json\n[]\n');
     const installed = statSync(join(container.directory, 'node_modules/tiny/index.js'));
     expect([installed.uid, installed.mode & 0o7777]).toEqual([0, 0o555]);
-    expect(statSync(file)).toMatchObject({ gid: container.uid, mode: 0o100664 });
+    expect(statSync(file)).toMatchObject({ gid: container.uid, mode: 0o100660 });
   });
 
   test('gives an install more memory than its task has', async () => {

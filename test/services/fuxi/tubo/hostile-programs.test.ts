@@ -1,10 +1,11 @@
 import { spawnSync } from 'node:child_process';
-import { readdir, stat, writeFile } from 'node:fs/promises';
+import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { FuxiError } from '../../../../services/fuxi/contract.ts';
 import { LOG_BEGINNING_BYTES, LOG_PART_BYTES } from '../../../../services/fuxi/runner/attempt-log.ts';
+import { readLog } from '../../../../services/fuxi/tubo/read-log.ts';
 import { enforceLimits } from '../../../../services/fuxi/tubo/watch-use.ts';
 import { killUser } from '../../../../services/sandbox/client.ts';
 import { lacksRoot } from '../../../helpers/requirements.ts';
@@ -56,6 +57,21 @@ describe.skipIf(lacksRoot())('with a sandbox, a program', () => {
     node = await startNodeUnderTest({ useSandbox: true });
   });
   afterAll(() => node?.stop());
+
+  test('cannot make root read or write a file by a link in the place of its log', async () => {
+    const key = join(node.dataDir, 'linked.pem');
+    await writeFile(key, 'secret', { mode: 0o600 });
+    const job = await node.job();
+    const logs = join(node.dataDir, 'logs', job.runId, 'link');
+    await job.run({ task: 'link', program: sh(`ln -s ${key} ${logs}/$FEITIAN_INSTANCE.$FEITIAN_ATTEMPT.log; echo more >&2`) });
+    expect(await readFile(key, 'utf8')).toBe('secret');
+    await expect(readLog(join(logs, (await readdir(logs))[0]!), 0, 100)).rejects.toThrow('no regular file');
+  });
+
+  test('cannot replace the entries of its container that root uses', async () => {
+    const job = await node.job();
+    okay(await job.run({ task: 'swap', program: sh('touch own && ! mv ../tmp ../old && ! rm -f ../pid && ! touch ../scratch/file') }));
+  });
 
   test('cannot read the keys of the cluster, nor the files, the variables and the logs of its neighbour, nor end it', async () => {
     const key = join(node.dataDir, 'node.pem');

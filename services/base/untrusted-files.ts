@@ -1,9 +1,9 @@
-/** Works in directories that a running service may change. A sandboxed one must not lead the agent elsewhere by replacing an entry with a link. */
+/** Works in directories that a user's program may change. A sandboxed one must not lead root elsewhere by replacing an entry with a link. */
 import { constants } from 'node:fs';
 import { type FileHandle, lstat, open, readlink, rm } from 'node:fs/promises';
-import { ignoreErrno } from '../../base/errno.ts';
-import { runProgram } from '../../base/run-program.ts';
-import { HOUR_MS } from '../../base/units.ts';
+import { ignoreErrno } from './errno.ts';
+import { runProgram } from './run-program.ts';
+import { HOUR_MS } from './units.ts';
 
 const canSandbox = process.platform === 'linux' && process.getuid?.() === 0;
 /** Linux's flag for a handle that only pins a file. It has no effect on a device, and does not wait for the writer of a pipe. */
@@ -32,7 +32,7 @@ export async function withPinned<T>(
 }
 
 /** Removes a directory, if it exists. The system's `rm` descends by handles, and Node's by paths. */
-export async function removeServiceFiles(path: string): Promise<void> {
+export async function removeUntrusted(path: string): Promise<void> {
   if (!canSandbox) await rm(path, { recursive: true, force: true, maxRetries: 3 });
   else if (await lstat(path).catch(ignoreErrno('ENOENT'))) await runProgram('rm', ['-rf', '--', path], { timeoutMs: HOUR_MS });
 }
