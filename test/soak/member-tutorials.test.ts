@@ -58,6 +58,14 @@ describe('a member', { timeout: 600_000 }, () => {
     expect(await page.section(title)).toContain(page.blocks(title, '').at(-1));
   });
 
+  it("starts a job with Temporal's Python client", async () => {
+    const page = await open('first-job.md');
+    await writeFile(join(place, 'submit.py'), page.blocks('From a Temporal client', 'python')[0]!);
+    expect(
+      await typed(page, 'python3 -m pip install --quiet --target packages temporalio; PYTHONPATH=packages python3 submit.py'),
+    ).toContain('Bern');
+  });
+
   it('sees the usage and days of schedules, while another team runs a job of the same name', async () => {
     const page = await open('schedules.md');
     expect(await page.section('Usage and health')).toMatch(/^ann +sales +1 +0 /m);
