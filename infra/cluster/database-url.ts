@@ -11,7 +11,10 @@ export const withoutPassword = (url: string): string =>
     .replace(/[?&]$/, '');
 
 /** The URL of a local cluster's own Postgres, for those who can read its keys. */
-export async function ownDatabaseUrl(dir: string, { postgres: { url }, secure }: Pick<ClusterInfo, 'postgres' | 'secure'>): Promise<string> {
+export async function ownDatabaseUrl(
+  dir: string,
+  { postgres: { url }, secure }: Pick<ClusterInfo, 'postgres' | 'secure'>,
+): Promise<string> {
   if (!secure) return url;
   const password = (await readFile(join(dir, 'keys', 'postgres-password'), 'utf8')).trim();
   return Object.assign(new URL(url), { password }).href;

@@ -31,7 +31,9 @@ export async function readOwnCertificate(files: CertificateFiles, nowMs: number)
     return { ...pair, leaf, root: rootOf(pair.cert).toString() };
   } catch (cause) {
     const advice = 'Name another with --certificate, or do without it with --no-certificate';
-    throw new ClusterError('BadConfig', `the certificate ${files.certificateFile} can't be used: ${messageOf(cause)}. ${advice}`, { cause });
+    throw new ClusterError('BadConfig', `the certificate ${files.certificateFile} can't be used: ${messageOf(cause)}. ${advice}`, {
+      cause,
+    });
   }
 }
 
@@ -41,7 +43,8 @@ const hasSigned = (issuer: X509Certificate, certificate: X509Certificate): boole
 
 function rootOf(pem: string): X509Certificate {
   const chain = parseAll(pem);
-  if (!chain.slice(1).every((issuer, i) => hasSigned(issuer, chain[i]!))) throw new Error('each certificate must be followed by its issuer');
+  if (!chain.slice(1).every((issuer, i) => hasSigned(issuer, chain[i]!)))
+    throw new Error('each certificate must be followed by its issuer');
   const last = chain.at(-1)!;
   const root = hasSigned(last, last) ? last : parseAll(systemRoots()).find((known) => chain.some((each) => hasSigned(known, each)));
   if (!root) throw new Error(`this host does not know its issuer (${last.issuer}), so append the issuer's certificate to the file`);

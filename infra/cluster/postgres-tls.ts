@@ -16,7 +16,11 @@ export const postgresTlsSettings = ({ dataDir }: PostgresHome): Record<string, s
 });
 
 /** Copies `source`, a certificate with its key, if it has changed. `isRunning`: Postgres is then told to load it. */
-export async function installPostgresCertificate({ dataDir, programs: { runAs } }: PostgresHome, source: string, isRunning: boolean): Promise<void> {
+export async function installPostgresCertificate(
+  { dataDir, programs: { runAs } }: PostgresHome,
+  source: string,
+  isRunning: boolean,
+): Promise<void> {
   const read = (name: string): Promise<string> => readFile(join(dataDir, name), 'utf8').catch(() => '');
   const certificate = await readFile(source, 'utf8');
   if ((await read(CERTIFICATE_FILE)) === certificate) return;

@@ -17,6 +17,7 @@ const SOAKS: Record<
   'for-each': testFile('for-each'),
   'kuafu-stall': () => import('./kuafu-stall.ts'),
   'like-postgres': () => import('./like-postgres.ts'),
+  tls: testFile('tls'),
   'lost-site': testFile('lost-site'),
   machines: () => import('./machines.ts'),
   'member-tutorials': testFile('member-tutorials'),

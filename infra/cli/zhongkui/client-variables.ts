@@ -19,7 +19,7 @@ export function clientVariables(cluster: ClusterInfo, { accessKeyId, secretAcces
     TEMPORAL_NAMESPACE: temporal.namespace,
     ...(secure && { TEMPORAL_API_KEY: `${accessKeyId}:${secretAccessKey}` }),
     ...(temporal.ca && { TEMPORAL_TLS_SERVER_CA_CERT_PATH: temporal.ca }),
-    ...(oss && { AWS_ENDPOINT_URL: oss.endpoint, AWS_DEFAULT_REGION: oss.region }),
+    ...(oss && { AWS_ENDPOINT_URL: oss.endpoint, AWS_REGION: oss.region, AWS_DEFAULT_REGION: oss.region }),
     AWS_ACCESS_KEY_ID: accessKeyId,
     AWS_SECRET_ACCESS_KEY: secretAccessKey,
     ...awsTlsVariables(cluster),
