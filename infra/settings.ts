@@ -135,6 +135,12 @@ export const COMMON_SETTINGS = {
     'authorities that routers, databases and programs trust, as PEM; everybody must be able to read it',
     path.optional(),
   ),
+  clientCertificate: setting(
+    '--client-certificate <file>',
+    'FEITIAN_CLIENT_CERTIFICATE',
+    "for tubo: certificate, roots and key with which containers connect, in place of the host's",
+    path.optional(),
+  ),
   rdsCertificate: setting(
     '--rds-certificate <file>',
     'FEITIAN_RDS_CERTIFICATE',

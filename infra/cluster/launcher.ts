@@ -36,7 +36,7 @@ import type { ClusterInfo } from './cluster-file.ts';
 import { type ControlRequest, serveControl } from './control.ts';
 import { withoutPassword } from './database-url.ts';
 import { type ClusterStatus, type LauncherEvent, TAKE_OVER_STEP } from './events.ts';
-import { bypassProxyFor, clearPostgresVariables } from './foreign-settings.ts';
+import { bypassProxyFor, clearOwnTemporalVariables, clearPostgresVariables } from './foreign-settings.ts';
 import { type HandOver, specOfHandedOver, takeOverFromLauncher, withoutUndefined } from './hand-over.ts';
 import { Identities } from './identities.ts';
 import { type LauncherRecord, readLauncherRecord, writeLauncherRecord } from './launcher-record.ts';
@@ -46,11 +46,12 @@ import { NodeChanges } from './node-changes.ts';
 import { readNodes, writeNodes } from './nodes-file.ts';
 import type { ClusterShape } from './options.ts';
 import { STOP_TIERS } from './plan.ts';
-import { takeOverPorts } from './ports.ts';
+import { isPortUsable, takeOverPorts } from './ports.ts';
 import { movePostgresDataBack } from './postgres-data-directory.ts';
 import { writePrivateFile } from './private-file.ts';
 import { adoptProcessRun, type ProcessSpec } from './process-run.ts';
 import type { ServerCertificates } from './server-certificates.ts';
+import { readPorts } from './stable-port.ts';
 import { describeFailure, type StartedCluster, startEverything } from './start.ts';
 import { Supervisor, statusOf } from './supervisor.ts';
 import { ensureHostCertificate, resolveSecurity } from './tls.ts';
@@ -85,6 +86,9 @@ export async function runLauncher(request: LaunchRequest): Promise<number> {
     return 0;
   }
   const adoption = await Adoption.find(await readLauncherRecord(layout.recordFile), { dir: layout.dir, build: BUILD });
+  const ownPort = readPorts(layout.portsFile).temporal;
+  // A port in use may belong to another Temporal by now.
+  if (ownPort !== undefined && process.env.TEMPORAL_ADDRESS && (await isPortUsable(ownPort))) clearOwnTemporalVariables(ownPort);
   if (!adoption) return await new Launcher(layout, request.shape).run();
   adoption.useSettings();
   await takeOverPorts(adoption.record.ports);

@@ -31,6 +31,8 @@ export interface ClusterLayout {
   readonly caBundleFile: string;
   /** What the servers of a secure cluster show to their clients. Each file has the key too. */
   readonly certificates: Readonly<Record<'endpoints' | 'postgres' | 'rds', string>>;
+  /** In a secure cluster: a certificate with its key that opens the ports of roles, but is valid for no server. */
+  readonly clientCertificateFile: string;
   readonly logs: string;
   readonly keys: string;
   readonly adminKey: string;
@@ -131,6 +133,7 @@ export function clusterLayoutOf(directory: string): ClusterLayout {
       postgres: join(dir, 'machine', 'postgres.pem'),
       rds: join(dir, 'machine', 'rds.pem'),
     },
+    clientCertificateFile: join(dir, 'machine', 'client.pem'),
     logs,
     keys,
     adminKey: join(keys, 'admin.pem'),

@@ -154,7 +154,7 @@ function endpointVariable(role: RoleName, ports: PlanInput['ports']): [string, s
 }
 
 function certificatesEnv(
-  { caFile, caBundleFile, certificates: { endpoints, rds } }: ClusterLayout,
+  { caFile, caBundleFile, clientCertificateFile, certificates: { endpoints, rds } }: ClusterLayout,
   roles: readonly RoleName[],
 ): ProcessSpec['env'] {
   const settings = roles.flatMap((role) => roleOf(role).endpoint ?? []).map(endpointSettings);
@@ -162,7 +162,12 @@ function certificatesEnv(
   return {
     ...Object.fromEntries(files.map(({ variable }) => [variable, endpoints])),
     ...(roles.includes('tubo')
-      ? { FEITIAN_CA_FILE: caBundleFile, FEITIAN_RDS_CERTIFICATE: rds, FEITIAN_RDS_KEY: rds }
+      ? {
+          FEITIAN_CA_FILE: caBundleFile,
+          FEITIAN_RDS_CERTIFICATE: rds,
+          FEITIAN_RDS_KEY: rds,
+          FEITIAN_CLIENT_CERTIFICATE: clientCertificateFile,
+        }
       : { FEITIAN_CA_FILE: caFile }),
   };
 }

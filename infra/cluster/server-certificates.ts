@@ -10,7 +10,7 @@ import type { CertificateFiles, CertificatePair } from '../../services/base/serv
 import { DAY_MS } from '../../services/base/units.ts';
 import { type Authority, issuingRoot, openAuthority } from '../../services/zhongkui/certificates/authority.ts';
 import { newPrivateKeyPem } from '../../services/zhongkui/certificates/encodings.ts';
-import { issueServerCertificate } from '../../services/zhongkui/certificates/server-certificate.ts';
+import { issueSinglePurpose } from '../../services/zhongkui/certificates/single-purpose.ts';
 import { authorityFiles } from '../../services/zhongkui/client.ts';
 import type { ClusterLayout } from './layout.ts';
 import { type OwnCertificate, readOwnCertificate, systemRoots } from './own-certificate.ts';
@@ -45,6 +45,7 @@ export class ServerCertificates {
       if (this.#own || !this.#ownFiles) {
         const { endpoints, postgres, rds } = this.#layout.certificates;
         await this.#writeRoots();
+        await this.#renewClient();
         await this.#renewFile(endpoints, this.#own);
         for (const path of [postgres, rds]) await this.#renewFile(path);
       }
@@ -63,10 +64,14 @@ export class ServerCertificates {
   }
 
   /** Reuses the user's key: with keys of two types at one port, OpenSSL chooses a certificate by the type, and not by the name. */
-  async #issue(names: readonly string[], own: OwnCertificate | undefined): Promise<CertificatePair> {
+  async #issue(
+    names: readonly string[],
+    own: OwnCertificate | undefined,
+    purpose: 'server' | 'client' = 'server',
+  ): Promise<CertificatePair> {
     const key = own?.key ?? newPrivateKeyPem();
     const root = await (await this.#authority()).signing();
-    return { key, cert: await issueServerCertificate(root, { names, keyPem: key, lifeMs: LIFE_MS }, this.#clock.nowMs()) };
+    return { key, cert: await issueSinglePurpose(root, { purpose, names, keyPem: key, lifeMs: LIFE_MS }, this.#clock.nowMs()) };
   }
 
   async #writeRoots(): Promise<void> {
@@ -87,6 +92,16 @@ export class ServerCertificates {
     const text = [`# ${new Date(this.#clock.nowMs()).toISOString()}`, own?.leaf.checkIP('127.0.0.1') ? own.cert : cert, key].join('\n');
     await replaceFile(path, text);
     this.#written.set(path, { text, issued: cert, own: own?.cert });
+  }
+
+  /** The file has the form of a host's, with the roots. */
+  async #renewClient(): Promise<void> {
+    const [path, authority] = [this.#layout.clientCertificateFile, await this.#authority()];
+    const roots = (await authority.trusted()).map(({ certificate }) => certificate).join('');
+    const text = await readOrEmpty(path);
+    if (text.endsWith(roots) && (await this.#isFresh(text).catch(() => false))) return;
+    const { cert, key } = await this.#issue([`client.${authority.cluster}`], undefined, 'client');
+    await replaceFile(path, `${cert}${key}\n${roots}`);
   }
 
   async #isFresh(pem: string): Promise<boolean> {

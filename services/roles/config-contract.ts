@@ -77,6 +77,8 @@ export interface RoleConfig {
   caFile?: string;
   /** The certificate of this node's databases. Only for Tubo. */
   rdsTls?: CertificateFiles;
+  /** What runners use in place of the host's certificate and key, because a job's module can read its runner's memory. Only for Tubo. */
+  clientCertificateFile?: string;
   /** Whether jobs must be signed by their submitter, and may only use files that the submitter may access. @default false */
   requireSubmitter?: boolean;
   /** Directories that all nodes see, and whose files jobs may use. Only for the worker and Tubo. @default none */

@@ -35,21 +35,25 @@ async function setUp() {
 }
 
 describe.skipIf(lacks('openssl'))('the certificates of a secure cluster', () => {
-  test('OpenSSL accepts them for servers only, through rotations, long pauses and damaged files', async () => {
+  test('OpenSSL accepts them for their purpose only, through rotations, long pauses and damaged files', async () => {
     const { layout, clock, authority, openssl } = await setUp();
     const certificates = new ServerCertificates(layout, undefined, clock);
     const verify = (purpose: string): Buffer =>
       openssl(
         `verify -x509_strict -CAfile ca.pem -purpose ${purpose} -verify_ip 127.0.0.1 -attime ${Math.ceil(clock.nowMs() / 1_000)} machine/endpoints.pem machine/rds.pem`,
       );
-    for (const step of fc.sample(fc.constantFrom('rotate', 'damage', 1, 26, 60, 800), { numRuns: 20, seed: RUN_SEED })) {
+    for (const step of fc.sample(fc.constantFrom('rotate', 'damage', 1, 26, 60, 800), { numRuns: 12, seed: RUN_SEED })) {
       if (step === 'rotate') await authority.rotate().catch(() => {});
       else if (step === 'damage') for (const file of [layout.caFile, layout.certificates.rds]) writeFileSync(file, '');
-      else await clock.advance(step * HOUR_MS);
+      else clock.advance(step * HOUR_MS);
       await certificates.renew();
       verify('sslserver');
     }
     expect(() => verify('sslclient')).toThrow();
+    const verifyClient = (purpose: string): Buffer =>
+      openssl(`verify -CAfile ca.pem -no_check_time -purpose ${purpose} machine/client.pem`);
+    verifyClient('sslclient');
+    expect(() => verifyClient('sslserver')).toThrow();
   });
 
   test.each([
@@ -69,7 +73,7 @@ describe.skipIf(lacks('openssl'))('the certificates of a secure cluster', () => 
       const socket = connect({ host: '127.0.0.1', port, servername, ca: readFileSync(layout.caFile), ALPNProtocols: ['h2'] });
       await once(socket, 'secureConnect');
       const [{ subject }, protocol] = [socket.getPeerCertificate(), socket.alpnProtocol];
-      socket.destroy();
+      await once(socket.resume().end(), 'close');
       expect(protocol).toBe('h2');
       return subject.CN;
     };

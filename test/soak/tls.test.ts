@@ -6,6 +6,7 @@ import { attachCluster } from '../../infra/cluster/launch.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { openAuthority } from '../../services/zhongkui/certificates/authority.ts';
 import { authorityFiles } from '../../services/zhongkui/client.ts';
+import { anotherVersion } from '../helpers/another-version.ts';
 import { eventually } from '../helpers/eventually.ts';
 import { feitian } from '../infra/feitian.ts';
 
@@ -18,6 +19,7 @@ const UP = ['up', '--together', '--nuwa-servers', '1', '--nodes', '2', '--cpu-pe
 let dir = at('plain');
 let variables: Record<string, string> = {};
 let url = '';
+let cleanUp: (() => Promise<void>) | undefined;
 
 async function run(...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await feitian(args, { FEITIAN_DIR: dir, ...variables });
@@ -33,6 +35,7 @@ const askApp = async (caFile: string): Promise<string> =>
 
 afterAll(async () => {
   for (const name of ['plain', 'secure', 'copy']) await feitian(['down', '--delete-data', '--dir', at(name)]);
+  await cleanUp?.();
   rmSync(root, { recursive: true, force: true });
 });
 
@@ -102,13 +105,20 @@ test('a new launcher takes over, and all servers and their clients follow a rota
   expect(await client('aws', 's3', 'ls')).toContain('photos');
 });
 
+test('another version takes it over', async () => {
+  const other = await anotherVersion('99.0.0');
+  cleanUp = other.remove;
+  expect(await other.feitian('dayu', 'upgrade', '--dir', dir)).toMatchObject({ code: 0 });
+  await eventually(async () => expect(await askApp(at('new.pem'))).toBe('7'));
+});
+
 test('a file for users names the gate, and no password', async () => {
-  const { nuwa, tls, admin, temporal, oss } = (await attachCluster(dir)).info;
+  const { nuwa, admin, temporal, oss } = (await attachCluster(dir)).info;
   const env = {
     FEITIAN_DIR: at('user'),
     FEITIAN_NUWA: nuwa.kuafu.join(),
-    FEITIAN_TLS_CERTIFICATE: tls!.certificateFile,
-    FEITIAN_TLS_KEY: tls!.keyFile,
+    FEITIAN_TLS_CERTIFICATE: join(dir, 'machine', 'client.pem'),
+    FEITIAN_TLS_KEY: join(dir, 'machine', 'client.pem'),
     FEITIAN_DATABASE_URL: 'postgres://me:hidden@db.invalid/feitian',
     TEMPORAL_ADDRESS: 'temporal.invalid:7233',
   };

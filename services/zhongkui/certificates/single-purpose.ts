@@ -5,20 +5,25 @@ import type { SigningRoot } from './authority.ts';
 import { spkiOf } from './encodings.ts';
 import { ALGORITHM, cryptoKeysOf, x509 } from './x509.ts';
 
-export interface ServerSubject {
+export interface SinglePurpose {
+  purpose: 'server' | 'client';
   /** DNS names and IP addresses. */
   names: readonly string[];
   keyPem: string;
   lifeMs: number;
 }
 
-/** Issues a certificate for a port that users reach. Unlike that of a host, it is not valid for a client, so it opens no role's port. */
-export async function issueServerCertificate(by: SigningRoot, { names, keyPem, lifeMs }: ServerSubject, nowMs: number): Promise<string> {
+/** Issues a certificate that, unlike that of a host, is valid for only one side of a connection. */
+export async function issueSinglePurpose(
+  by: SigningRoot,
+  { names, keyPem, lifeMs, purpose }: SinglePurpose,
+  nowMs: number,
+): Promise<string> {
   const keys = await cryptoKeysOf(by.key.export({ type: 'pkcs8', format: 'pem' }).toString());
   const certificate = await x509.X509CertificateGenerator.create({
     serialNumber: `01${randomBytes(16).toString('hex')}`,
     issuer: new x509.X509Certificate(by.certificate).subject,
-    subject: 'CN=feitian server',
+    subject: `CN=feitian ${purpose}`,
     notBefore: new Date(nowMs - CERTIFICATE_BACKDATE_MS),
     notAfter: new Date(nowMs + lifeMs),
     publicKey: spkiOf(createPrivateKey(keyPem)) as never,
@@ -28,7 +33,7 @@ export async function issueServerCertificate(by: SigningRoot, { names, keyPem, l
       await x509.AuthorityKeyIdentifierExtension.create(keys.publicKey),
       new x509.BasicConstraintsExtension(false, undefined, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
-      new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
+      new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage[`${purpose}Auth`]]),
       new x509.SubjectAlternativeNameExtension(names.map((value) => ({ type: isIP(value) ? 'ip' : 'dns', value }))),
     ],
   });
