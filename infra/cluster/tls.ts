@@ -40,8 +40,16 @@ export async function resolveSecurity(layout: ClusterLayout, shape: ClusterShape
   if (!stored || shape.certificate !== undefined) writeSecureSettings(layout, { certificate });
   const isolation = shape.isolation ?? (await probeIsolation(layout));
   const fence = shape.fence || (!isolation.noSandbox && !shape.storageOnly);
-  // A backup may be verified on a host that lacks the user's certificate.
-  return { ...shape, tls, secure: true, isolation, fence, certificate: shape.storageOnly ? undefined : certificate };
+  // The gate proves every submitter. A backup may be verified on a host that lacks the user's certificate.
+  return {
+    ...shape,
+    tls,
+    secure: true,
+    requireSubmitter: false,
+    isolation,
+    fence,
+    certificate: shape.storageOnly ? undefined : certificate,
+  };
 }
 
 /** Ensures that this host has a valid certificate. Call it regularly, for cases that the processes' own renewal misses, such as a suspended host. */

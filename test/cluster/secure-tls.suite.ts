@@ -49,8 +49,12 @@ export const secureTlsSuite = (cluster: () => SecureCluster) =>
         name: 'trust',
         files: { 'fetch.mjs': `export async function run() { ${FETCH}; }` },
         tasks: {
-          module: { module: 'fetch.mjs', instances: 1, bind },
-          command: { command: ['sh', '-c', 'grep -q CERTIFICATE "$AWS_CA_BUNDLE" && ! grep PRIVATE "$AWS_CA_BUNDLE"'], instances: 1, bind },
+          module: { run: { module: 'fetch.mjs' }, instances: 1, bind },
+          command: {
+            run: { command: ['sh', '-c', 'grep -q CERTIFICATE "$AWS_CA_BUNDLE" && ! grep PRIVATE "$AWS_CA_BUNDLE"'] },
+            instances: 1,
+            bind,
+          },
         },
       });
       await job.result();

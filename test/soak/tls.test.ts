@@ -76,7 +76,7 @@ test('an app and a job verify their bindings', async () => {
   await run('app', 'bind', 'web', 'shop');
   await run('app', 'bind', 'web', 'photos', '--bucket');
   expect(await askApp(join(dir, 'ca.pem'))).toBe('7');
-  const read = { command: ['sh', '-c', script], instances: 1, bind: { database: 'shop', bucket: 'photos' } };
+  const read = { run: { command: ['sh', '-c', script] }, instances: 1, bind: { database: 'shop', bucket: 'photos' } };
   writeFileSync(at('job.json'), JSON.stringify({ name: 'bound', tasks: { read } }));
   await run('job', 'submit', at('job.json'), '--wait');
 });

@@ -236,7 +236,7 @@ async function up(flags: Flags): Promise<void> {
       throw new UsageError(`the cluster in ${cluster.dir} runs with another certificate; stop it first with: feitian down`);
     if (flags.tls && !info.tls)
       throw new UsageError(`the cluster in ${cluster.dir} runs without TLS, which cannot be changed; make a new one with --dir`);
-    if (flags.requireSubmitter && !info.requireSubmitter)
+    if (flags.requireSubmitter && !info.requireSubmitter && !info.secure)
       throw new UsageError(`the cluster in ${cluster.dir} runs without --require-submitter; stop it first with: feitian down`);
     if (flags.fence && !info.fence)
       throw new UsageError(`the cluster in ${cluster.dir} runs without --sandbox; stop it first with: feitian down`);
