@@ -22,7 +22,8 @@ export const start: StartRole = (config) => startRouter(config);
 export async function startRouter(config: RoleConfig, log: Logger = createLogger({ role: ROLE })): Promise<RunningRole & { http: string }> {
   const { cluster, nuwa: addresses, identity, endpoint, onPortTaken, caFile } = config;
   const nuwa = await connectNuwa({ addresses, cluster, creator: ROLE, ...(identity ? { identity } : {}), log });
-  const running = await routeServices(nuwa, { ...endpoint, onPortTaken, caFile, log }).catch(async (error) => {
+  const teamOf: RouteOptions['teamOf'] = (application) => config.guard?.owners?.teamOf(application);
+  const running = await routeServices(nuwa, { ...endpoint, onPortTaken, caFile, teamOf, log }).catch(async (error) => {
     await nuwa.close();
     throw error;
   });
@@ -33,6 +34,7 @@ export async function startRouter(config: RoleConfig, log: Logger = createLogger
 
 export interface RouteOptions extends EndpointOptions {
   log: Logger;
+  teamOf?(application: string): string | undefined;
   /** Verifies OTS frontends that have TLS. */
   caFile?: string | undefined;
   /** How long a request waits for an instance. @default 10_000 */
@@ -46,9 +48,9 @@ export interface RouteOptions extends EndpointOptions {
  */
 export async function routeServices(
   nuwa: Pick<NuwaClient, 'follow' | 'set' | 'create' | 'present'>,
-  { log, waitMs, caFile, ...options }: RouteOptions,
+  { log, waitMs, caFile, teamOf, ...options }: RouteOptions,
 ): Promise<{ http: string; stop(): Promise<void> }> {
-  const services = new Services((application) => config.guard?.owners?.teamOf(application));
+  const services = new Services(teamOf);
   const onWait = (service: Service): void => reporter?.onRequestWaiting(service);
   const onLeft = (instance: Instance, answered: Promise<void>): void => {
     // An instance has deregistered with requests in flight. Tell Dayu's agent about them; an OTS server has no agent, and drains by itself.
