@@ -66,12 +66,15 @@ export function checkCaller(linked: Job): void {
 export function missingRight({ may, cluster }: Principal, linked: Job, watched: readonly DeclaredInput[] = []): string | undefined {
   const refusal = (operation: string, resource: string): string | undefined =>
     may(operation, resource) ? undefined : `that needs the right ${resource}:${operation}`;
+  // The plan of such a task names files and tables that are read unchecked.
+  const hasPlan = Object.values(linked.tasks).some(({ program }) => 'operator' in program && program.operator === 'query');
   const { after, valuesFrom } = linked;
   const observed = [...watched, ...(Array.isArray(valuesFrom) ? valuesFrom.map((filePattern) => ({ filePattern })) : [])];
   const toRead = (resource: string): RequiredPermission => ({ operation: 'read', resource });
   return [
     ...jobPermissions({ refusal }, linked, cluster),
     ...(after?.jobs ?? []).flatMap(({ group }) => (group && group !== linked.quotaGroup ? toRead(quotaResource(group, cluster)) : [])),
+    ...(hasPlan ? [{ operation: 'admin', resource: pathResource('/', cluster) }] : []),
     ...observed.map((input) =>
       'sqlTable' in input
         ? tablePermission({ refusal }, 'read', input.sqlTable, cluster)

@@ -21,11 +21,15 @@ export async function findAuthor(sources: KeySources, stamp: Stamp): Promise<Aut
   return rights && authorOf(sources, stamp, rights.capabilities);
 }
 
-export function authorOf({ cluster, owners, claim }: KeySources, stamp: Stamp, capabilities: readonly Capability[]): Author {
+export function authorOf({ cluster, owners, claim }: KeySources, stamp: Stamp, held: readonly Capability[]): Author {
   const { name, withinTeam } = stamp;
-  const limits = withinTeam === undefined ? [capabilities] : [capabilities, memberRights(withinTeam, cluster)];
-  const may = (operation: string, resource: string): boolean => limits.every((each) => allows(each, owners, operation, resource));
-  return { name, cluster, may, claim, areJobsChecked: true, team: withinTeam ?? teamOf(capabilities), capabilities, stamp };
+  const heldPart = ({ resource, operations }: Capability): Capability => ({
+    resource,
+    operations: operations.filter((each) => allows(held, owners, each, resource)),
+  });
+  const capabilities = withinTeam === undefined ? held : memberRights(withinTeam, cluster).map(heldPart);
+  const may = (operation: string, resource: string): boolean => allows(capabilities, owners, operation, resource);
+  return { name, cluster, may, claim, areJobsChecked: true, team: teamOf(capabilities), capabilities, stamp };
 }
 
 export const revokedKeyOf = ({ name }: Stamp): string => `the key of ${name} was revoked`;

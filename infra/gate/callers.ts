@@ -10,7 +10,7 @@ import type { Stamp } from '../../workflows/rights/stamp.ts';
 import { API_KEY_TTL_MS, type IdentityProof, parseIdentityProof } from './api-key.ts';
 import { authorOf, type KeySources } from './authors.ts';
 import { type GateCaller, GateError, STATUS } from './contract.ts';
-import { isSameSecret } from './task-tokens.ts';
+import { isSameSecret } from './tokens.ts';
 
 export interface CallerSources extends KeySources {
   findKey: FindKey;

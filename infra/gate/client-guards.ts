@@ -9,9 +9,11 @@ import { CONTROL, ignoreNotFound, SEE } from '../temporal/workflow-access.ts';
 import type { GateCall } from './call.ts';
 import { scheduleGuards } from './schedule-guards.ts';
 import { scopeQuery } from './scope-query.ts';
-import { authorOfStart, stampOrRefuse } from './starts.ts';
+import { authorOfStart, refuseReservedId, stampOrRefuse } from './starts.ts';
+import { FOREIGN_TOKEN, unwrapToken, wrapPageToken } from './tokens.ts';
 
 type StartRequest = temporal.api.workflowservice.v1.IStartWorkflowExecutionRequest;
+type HistoryRequest = temporal.api.workflowservice.v1.IGetWorkflowExecutionHistoryRequest;
 type Namespace = temporal.api.workflowservice.v1.IDescribeNamespaceResponse;
 
 /** Features that SDKs and the Web UI use if the namespace has them, but that the gate has no rules for. */
@@ -41,6 +43,7 @@ export function clientGuards(call: GateCall): Guards {
     request.requestEagerExecution = false;
     const author = await authorOfStart(call, request);
     stampOrRefuse(call, author, request);
+    refuseReservedId(call, author, request);
     await call.accessOf(author).assertMayUseId(request);
     await call.accessOf(author).assertMayStart('start', request.workflowId!, request);
   }
@@ -49,6 +52,17 @@ export function clientGuards(call: GateCall): Guards {
   async function admitMessage(kind: 'signal' | 'update', name: string, start: StartRequest): Promise<void> {
     access.assertOn(`${kind} ${start.workflowId}`, { kind, name }, workflowOf(start));
     await access.assertOnRun(kind, { kind, name }, { workflowId: start.workflowId }).catch(ignoreNotFound);
+  }
+
+  async function readHistory<Page extends { nextPageToken: Uint8Array }>(
+    request: HistoryRequest,
+    send: () => Promise<Page>,
+  ): Promise<Page> {
+    const { execution, nextPageToken } = request;
+    await access.assertOnRun('see', SEE, execution);
+    if (nextPageToken?.length)
+      request.nextPageToken = unwrapToken(call.secret, 'page', nextPageToken)?.token ?? access.refuse('read this page', FOREIGN_TOKEN);
+    return wrapPageToken(call.secret, await send());
   }
 
   const scoped = <Response>(request: { query?: string | null }, send: () => Promise<Response>): Promise<Response> => {
@@ -122,7 +136,13 @@ export function clientGuards(call: GateCall): Guards {
       if (isClusterSignal(request.signalName!)) request.workflowExecution = await runs.pin(request.workflowExecution);
       return await shared.signalWorkflowExecution(request, send);
     },
-    getWorkflowExecutionHistoryReverse: ({ execution }, send) => access.assertOnRun('see', SEE, execution).then(send),
+    getWorkflowExecutionHistory: readHistory,
+    getWorkflowExecutionHistoryReverse: readHistory,
+    requestCancelWorkflowExecution(request, send) {
+      // With the id of a first run, Temporal cancels the current run, whichever the request names.
+      if (request.firstExecutionRunId) request.workflowExecution = { workflowId: request.workflowExecution?.workflowId };
+      return shared.requestCancelWorkflowExecution(request, send);
+    },
     pauseWorkflowExecution: ({ workflowId, runId }, send) => access.assertOnRun('pause', CONTROL, { workflowId, runId }).then(send),
     async resetWorkflowExecution({ workflowExecution, postResetOperations }, send) {
       if (postResetOperations?.length) access.assertAdministrator('add operations to a reset');

@@ -4,6 +4,7 @@ import proto, { type temporal } from '@temporalio/proto';
 import { hasCode } from '../../services/base/errors.ts';
 import { STEPS_SIGNAL } from '../../services/fuxi/core/pipelines.ts';
 import { type Action, isClusterSignal, isDeclared } from '../../workflows/rights/decide.ts';
+import { isPipelineQueue } from '../../workflows/rights/task-queues.ts';
 import { type Execution, type Run, workflowOf } from '../temporal/find-runs.ts';
 import { JOB_WORKFLOW_TYPE } from '../temporal/job-schedules.ts';
 import { CONTROL, ignoreNotFound, SERVE, START } from '../temporal/workflow-access.ts';
@@ -11,8 +12,8 @@ import { findAuthor, revokedKeyOf } from './authors.ts';
 import type { GateCall } from './call.ts';
 import type { Author } from './contract.ts';
 import { isReservedAttribute } from './stamp-start.ts';
-import { stampOrRefuse } from './starts.ts';
-import type { Task } from './task-tokens.ts';
+import { refuseReservedId, stampOrRefuse } from './starts.ts';
+import type { Task } from './tokens.ts';
 
 type Command = temporal.api.command.v1.ICommand;
 type Completion = temporal.api.workflowservice.v1.IRespondWorkflowTaskCompletedRequest;
@@ -50,7 +51,7 @@ export async function admitCommands(call: GateCall, task: Task, completion: Comp
 
 /** A worker acts with its own key. The host of a deployed pipeline has no rights on data, and acts for whoever started the run. */
 async function authorOfCommands({ caller, access, keys }: GateCall, run: Run): Promise<Author> {
-  if (access.allows(CONTROL, run)) return caller;
+  if (!isPipelineQueue(run.taskQueue) || access.allows(CONTROL, { ...run, type: '' })) return caller;
   const { stamp } = run;
   if (!stamp) return access.refuse('run this pipeline', 'it was not started through the gate; deploy it again');
   // The team's code must not get the rights of an outsider who starts it, such as the administrator.
@@ -89,6 +90,7 @@ async function admitCommand(call: GateCall, author: Author, run: Run, command: C
       const child = inOwnNamespace(command.startChildWorkflowExecutionCommandAttributes!);
       child.taskQueue = queueOf(child);
       stampOrRefuse(call, author, child, { takesOver: true });
+      refuseReservedId(call, author, child);
       await access.assertMayUseId(child);
       // The worker checks the data of a job. The job then fails, which its parent can handle.
       if (child.workflowType?.name === JOB_WORKFLOW_TYPE)

@@ -20,7 +20,7 @@ export interface GateParts extends CallerSources, Pick<Gate, 'secret' | 'keyOfUs
   stopping: AbortSignal;
 }
 
-type Request = { namespace?: string; identity?: string };
+type Request = { namespace?: string; identity?: string; request?: { meta?: Request } };
 
 /** For clients that set no deadline. Temporal ends its long polls sooner, but refuses those without one. */
 const TIMEOUT_MS = 70_000;
@@ -45,6 +45,8 @@ export function createGate(parts: GateParts): Gate {
     if (request.namespace && request.namespace !== namespace)
       call.access.refuse(`use the namespace ${request.namespace}`, `that of this cluster is ${namespace}`);
     if ('identity' in method.request.fields) request.identity = identityOf(caller, request.identity);
+    const update = request.request?.meta;
+    if (update) update.identity = identityOf(caller, update.identity);
     const service = (connection as unknown as Record<string, Record<string, (request: object) => Promise<object>>>)[method.service]!;
     const send = (): Promise<object> => connection.withMetadata(metadata, () => service[method.property]!(request));
     const guards = { ...clientGuards(call), ...workerGuards(call) } as Record<string, AnyGuard | undefined>;
@@ -89,7 +91,10 @@ export function createGate(parts: GateParts): Gate {
 }
 
 /** Histories and the Web UI show this as who has acted. */
-const identityOf = ({ name }: GateCaller, claimed: string | undefined): string => userOfIdentity(name) + (claimed ? ` (${claimed})` : '');
+function identityOf({ name }: GateCaller, claimed: string | undefined): string {
+  const user = userOfIdentity(name);
+  return claimed && claimed !== user ? `${user} (${claimed})` : user;
+}
 
 const reportTo =
   (audit: AuditLog | undefined, { actor }: GateCaller, { name }: GrpcMethod): Report =>

@@ -6,7 +6,7 @@ import { scheduleIdOfJob } from '../temporal/job-schedules.ts';
 import { CONTROL, ignoreNotFound } from '../temporal/workflow-access.ts';
 import { findAuthor, revokedKeyOf } from './authors.ts';
 import type { GateCall } from './call.ts';
-import { isReservedId } from './stamp-start.ts';
+import { isReservedId } from './reserved-ids.ts';
 import { stampOrRefuse } from './starts.ts';
 
 export const HOW_TO_TAKE_OVER = 'apply or edit the schedule with your own key, and then resume it';

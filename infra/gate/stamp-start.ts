@@ -1,11 +1,10 @@
 /** Writes its author into the start of a workflow, before the declared rights are checked. Refuses what those rights assume can't happen. */
 import { defaultPayloadConverter, type Payload } from '@temporalio/common';
-import { BACKUP_ID, BACKUP_WORKFLOW } from '../../services/backup/contract.ts';
 import { tryOr } from '../../services/base/errors.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import { NO_USER, userOfIdentity } from '../../services/fuxi/core/job-user.ts';
 import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
-import { PANGU_WORKFLOWS, REPAIR_ID } from '../../services/pangu/work-contract.ts';
+import { ODPS_QUERY } from '../../services/odps/query-contract.ts';
 import { isDeclared, jobsIn, type Workflow } from '../../workflows/rights/decide.ts';
 import { type Input, inputOf, isAdministrator } from '../../workflows/rights/needs.ts';
 import { STAMP_HEADER } from '../../workflows/rights/stamp.ts';
@@ -15,10 +14,6 @@ import type { Author } from './contract.ts';
 
 /** Lists, records of runs and schedules rely on these search attributes. */
 export const isReservedAttribute = (name: string): boolean => /^(Feitian|Temporal(?!ChangeVersion$))/.test(name);
-
-/** Whoever had one of these ids would keep the cluster's work from starting. Temporal ends the ids of scheduled runs with their time. */
-export const isReservedId = (id: string): boolean =>
-  [BACKUP_ID, REPAIR_ID].includes(id) || /^temporal-sys|-\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/.test(id);
 
 const toPayload = (value: unknown): Payload => defaultPayloadConverter.toPayload(value);
 const keyword = (value: string): Payload => {
@@ -32,10 +27,10 @@ type MayReplace = (user: unknown) => boolean;
 /** Changes `start` in place. @returns why the start is refused, if it is */
 export function stampStart(author: Author, start: NonNullable<Start>, mayReplace: MayReplace): string | undefined {
   const workflow = workflowOf(start);
-  const jobs = tryOr(() => jobsIn(workflow), []);
+  const jobs = tryOr(() => (workflow.type === ODPS_QUERY ? [inputOf(workflow.args[0])] : jobsIn(workflow)), []);
   let attributes = Object.entries(start.searchAttributes?.indexedFields ?? {});
   if (!isAdministrator(author)) {
-    const refusal = placementRefusal(start.workflowId ?? '', workflow, jobs) ?? setUser(author, workflow, jobs, mayReplace);
+    const refusal = placementRefusal(start, workflow, jobs) ?? setUser(author, workflow, jobs, mayReplace);
     if (refusal !== undefined) return refusal;
     if (isDeclared(workflow.type) && workflow.args[0] !== undefined) start.input!.payloads![0] = toPayload(workflow.args[0]);
     start.taskQueue = { name: workflow.taskQueue };
@@ -50,13 +45,16 @@ export function stampStart(author: Author, start: NonNullable<Start>, mayReplace
 }
 
 /** Feitian's types run only on Feitian's workers, so that no team's worker can pose as one of them, or get another team's work. */
-function placementRefusal(id: string, { type, taskQueue }: Workflow, jobs: readonly Input[]): string | undefined {
-  if (isReservedId(id) && ![BACKUP_WORKFLOW, PANGU_WORKFLOWS.repair].some((each) => each === type))
-    return 'this id is reserved for the cluster and its schedules; choose another';
+function placementRefusal(start: NonNullable<Start>, { type, taskQueue }: Workflow, jobs: readonly Input[]): string | undefined {
   if (isDeclared(type) && taskQueue !== FEITIAN_QUEUE) return `its task queue must be ${FEITIAN_QUEUE}`;
+  // Only jobs are checked again when they run, so other work must not begin after its key has ended.
+  if (isDeclared(type) && jobs.length === 0 && beginsLater(start)) return 'it cannot have a delay, a cron schedule or a retry policy';
   const posed = jobs.map(({ pipeline }) => String((pipeline as Input | undefined)?.workflow)).find(isDeclared);
   return posed && `${posed} is a workflow type of Feitian; give the pipeline's workflow another name`;
 }
+
+export const beginsLater = ({ cronSchedule, retryPolicy, workflowStartDelay }: NonNullable<Start>): boolean =>
+  Boolean(cronSchedule || (retryPolicy && retryPolicy.maximumAttempts !== 1) || Number(workflowStartDelay?.seconds));
 
 /** Makes the author the user of the documents. A member's job is in the team's quota group, unless it names another. */
 function setUser({ name, team }: Author, { type, args }: Workflow, jobs: readonly Input[], mayReplace: MayReplace): string | undefined {

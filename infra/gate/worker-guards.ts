@@ -4,11 +4,11 @@ import type { Guards } from '../temporal/guards.ts';
 import { SERVE } from '../temporal/workflow-access.ts';
 import type { GateCall } from './call.ts';
 import { admitCommands } from './commands.ts';
-import { type Task, unwrapToken, wrapToken } from './task-tokens.ts';
+import { FOREIGN_TOKEN, type Task, unwrapToken, wrapPageToken, wrapToken } from './tokens.ts';
 
 type Poll = temporal.api.workflowservice.v1.IPollWorkflowTaskQueueRequest;
 type Completion = temporal.api.workflowservice.v1.IRespondWorkflowTaskCompletedRequest;
-type Polled = Pick<temporal.api.workflowservice.v1.IPollWorkflowTaskQueueResponse, 'taskToken' | 'workflowExecution'>;
+type Polled = Pick<temporal.api.workflowservice.v1.IPollWorkflowTaskQueueResponse, 'taskToken' | 'nextPageToken' | 'workflowExecution'>;
 type Versioned = Pick<Poll, 'deploymentOptions' | 'workerVersionCapabilities' | 'workerControlTaskQueue'> & Pick<Completion, 'deployment'>;
 
 /** The value in Temporal's `TaskQueueKind`. */
@@ -31,15 +31,16 @@ export function workerGuards(call: GateCall): Guards {
   function wrap(taskQueue: string, polled: Polled | null | undefined): void {
     if (!polled?.taskToken?.length) return;
     const { workflowId, runId } = polled.workflowExecution ?? {};
-    polled.taskToken = wrapToken(secret, { taskQueue, workflowId: workflowId ?? '', runId: runId ?? '' }, polled.taskToken);
+    wrapPageToken(secret, polled);
+    polled.taskToken = wrapToken(secret, 'task', { taskQueue, workflowId: workflowId ?? '', runId: runId ?? '' }, polled.taskToken);
   }
 
   async function unwrap(request: Pick<Completion, 'taskToken'> & Versioned): Promise<Task> {
-    const opened = unwrapToken(secret, request.taskToken!);
-    if (!opened) return access.refuse('answer for this task', 'its token does not come from the gate');
-    await admitWorker(opened.task.taskQueue, request);
+    const opened = unwrapToken(secret, 'task', request.taskToken!);
+    if (!opened) return access.refuse('answer for this task', FOREIGN_TOKEN);
+    await admitWorker(opened.subject.taskQueue, request);
     request.taskToken = opened.token;
-    return opened.task;
+    return opened.subject;
   }
 
   async function poll<Response extends Polled>(request: Poll, send: () => Promise<Response>): Promise<Response> {

@@ -16,6 +16,9 @@ export type Start = Optional<{
   workflowType: Named;
   taskQueue: Named;
   input: Optional<{ payloads: Payload[] }>;
+  cronSchedule: string;
+  retryPolicy: Optional<{ maximumAttempts: number }>;
+  workflowStartDelay: Optional<{ seconds: unknown }>;
   header: Optional<{ fields: Record<string, Payload> }>;
   searchAttributes: Optional<{ indexedFields: Record<string, Payload> }>;
 }>;

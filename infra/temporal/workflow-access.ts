@@ -2,7 +2,7 @@
 import { isGrpcServiceError } from '@temporalio/client';
 import type { Payload } from '@temporalio/common';
 import { inParallel } from '../../services/base/in-parallel.ts';
-import { backfilledJobId, backfilledJobs } from '../../services/fuxi/backfill-contract.ts';
+import { BACKFILL_TYPES, backfilledJobId, backfilledJobs } from '../../services/fuxi/backfill-contract.ts';
 import { KuafuError } from '../../services/kuafu/contract.ts';
 import { type Action, ADMINISTRATOR_ONLY, jobsIn, refusalOf, resourcesOf, type Workflow } from '../../workflows/rights/decide.ts';
 import { isAdministrator, type Principal } from '../../workflows/rights/needs.ts';
@@ -59,8 +59,10 @@ export class WorkflowAccess {
     const workflow = workflowOf(start);
     let refusal = (await claimNames(principal, workflow)) ?? refusalOf(principal, START, workflow);
     if (refusal === undefined && principal.areJobsChecked && !this.#isAdministrator) {
-      for (const document of jobsIn(workflow)) refusal ??= await (await import('./job-refusal.ts')).jobRefusal(principal, document);
-      for (const { job, dates } of backfilledJobs(workflow.args[0]))
+      const backfills = BACKFILL_TYPES.includes(workflow.type) ? backfilledJobs(workflow.args[0]) : [];
+      const documents = backfills.length > 0 ? backfills.map(({ job, dates: [date] }) => ({ ...job, date })) : jobsIn(workflow);
+      for (const document of documents) refusal ??= await (await import('./job-refusal.ts')).jobRefusal(principal, document);
+      for (const { job, dates } of backfills)
         await inParallel(
           dates,
           LOOKUPS_AT_ONCE,

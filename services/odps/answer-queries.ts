@@ -34,13 +34,16 @@ export const queryHandlers = (
   },
   plan(request) {
     const { user, quotaGroup } = request.query;
-    return engine.plan({ name: user, capabilities: [], may: () => true, quotaGroup: () => quotaGroup }, request);
+    const { capabilities } = request;
+    const rights = capabilities ? { capabilities } : { capabilities: [], may: () => true };
+    return engine.plan({ name: user, ...rights, quotaGroup: () => quotaGroup }, request);
   },
 });
 
 /** The caller as a user of the SQL engine. `may` checks the caller's permission for an operation on a resource. */
 const userOf = (caller: CallContext['caller']): SqlUser => ({
   name: caller.name,
+  team: caller.team,
   capabilities: [],
   may: (operation, resource) => isAllowed(caller, operation, resource),
 });

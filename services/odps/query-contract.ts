@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { TABLE_FORMATS } from '../datasets/contract.ts';
 import type { JobProgress, JobResult } from '../fuxi/contract.ts';
+import { OPERATIONS } from '../zhongkui/contract.ts';
 
 export const ODPS_QUERY = 'odpsQuery';
 
@@ -36,6 +37,11 @@ export type QueryDocument = z.output<typeof queryDocumentSchema>;
 export const planRequestSchema = z.object({
   id: z.string(),
   query: queryDocumentSchema,
+  /** The rights of whoever asks. @default all */
+  capabilities: z
+    .array(z.object({ resource: z.string(), operations: z.array(z.enum(OPERATIONS)).readonly() }))
+    .readonly()
+    .optional(),
   /** Column types that failed stages requested because a value didn't match the samples, by table and column. */
   types: z.record(z.string(), z.record(z.string(), z.string())).optional(),
 });

@@ -11,6 +11,8 @@ export interface SqlUser {
   readonly capabilities: readonly Capability[];
   /** Overrides `capabilities`, for Kuafu callers, whose rights only the RPC server's guard knows. */
   may?(operation: 'read' | 'write' | 'run', resource: string): boolean;
+  /** @default the team in `capabilities` */
+  readonly team?: string | undefined;
   /** The quota group that the user chose for the next query. @default DEFAULT_GROUP */
   quotaGroup?(): string;
   /** Whether the next statement must be refused if it writes. @default false */

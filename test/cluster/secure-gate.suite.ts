@@ -97,12 +97,26 @@ export const secureGateSuite = (cluster: () => SecureCluster) =>
     });
 
     it("the worker checks each day of a backfill against its starter's rights", async () => {
-      const year = new Date().getUTCFullYear();
-      const { temporal } = await cluster().addMember('yan', `year-${year}`);
+      const { temporal } = await cluster().addMember('yan', 'year-2019');
       await cluster().pangu.writeFile('/teams/year-2020/in', 'secret\n', { parents: true });
-      const backfill = { job: job('years', { input: '/teams/year-{date:yyyy}/in' }), dates: ['2020-01-01'] };
+      const backfill = { job: job('years', { input: '/teams/year-{date:yyyy}/in' }), dates: ['2019-12-31', '2020-01-01'] };
       await failureOf(await start(temporal, backfill, 'years', 'fuxiBackfill'));
       expect(await failureOf(temporal.workflow.getHandle('years-2020-01-01'))).toMatchObject({ type: 'PermissionDenied' });
+    });
+
+    it("a member's odpsQuery reads and writes only what she may", async () => {
+      const { ann, pangu } = cluster();
+      for (const team of ['sales', 'ads']) await pangu.writeFile(`/teams/${team}/gate/a.csv`, 'n\n1\n', { parents: true });
+      const query = (from: string, to: string) =>
+        start(
+          ann.temporal,
+          { sql: `from 'pangu://local/teams/${from}/gate/a.csv'`, destination: `pangu://local/teams/${to}/gate/answer` },
+          newId('query'),
+          'odpsQuery',
+        );
+      expect(await failureOf(await query('ads', 'sales'))).toMatchObject({ type: 'PermissionDenied' });
+      expect(await failureOf(await query('sales', 'ads'))).toMatchObject({ type: 'PermissionDenied' });
+      expect(await (await query('sales', 'sales')).result()).toMatchObject({ outputs: [{ records: 1 }] });
     });
 
     it('a run for a changed input has the stamp of its schedule', async () => {
@@ -123,7 +137,7 @@ export const secureGateSuite = (cluster: () => SecureCluster) =>
       await writeFile(join(dir, 'nightly.json'), JSON.stringify(nightly));
       expect(await leaver.feitian('job', 'apply', join(dir, 'nightly.json'))).toMatchObject({ code: 0 });
       await start(leaver.temporal, job('endless', { run: { command: ['sleep', '999'] } }), 'endless');
-      const staying = await start(ann.temporal, job('staying', {}, { after: { files: ['/teams/sales/gate/never'] } }));
+      const staying = await start(ann.temporal, job('staying', {}, { after: { files: ['pangu://local/teams/sales/gate/never'] } }));
 
       await feitian(['key', 'revoke', 'leaver'], { FEITIAN_DIR: dir });
       const schedule = scheduleHandle(ann.temporal, 'nightly');

@@ -4,7 +4,6 @@ import { STEPS_SIGNAL } from '../../services/fuxi/core/pipelines.ts';
 import type * as workflows from '../index.ts';
 import { type Declaration, inputOf, type Messages } from './needs.ts';
 import {
-  administrator,
   adminOf,
   backups,
   bucket,
@@ -22,6 +21,7 @@ import {
   ofJobs,
   ownCluster,
   push,
+  query,
   restoreSource,
   rolloutOptions,
   ruleOptions,
@@ -71,8 +71,7 @@ export const DECLARATIONS: Readonly<Record<keyof typeof workflows, Declaration>>
   fuxiReport: { ...internal(job), messages: NONE },
   fuxiTask: { ...internal(innerJob), messages: TASK },
   fuxiTrigger: { ...internal(job), messages: NONE },
-  // Its SQL can read everything. Users ask ODPS, which checks their rights and then starts it.
-  odpsQuery: { see: job.see, control: job.control, start: administrator, messages: PROGRESS },
+  odpsQuery: { ...query, messages: PROGRESS },
   ossCompact: { ...adminOf('oss'), messages: LONG_WORK },
   ossEmpty: { ...bucket('write', bucketRemoval), messages: LONG_WORK },
   ossImport: { ...bucket('write', importSource), messages: LONG_WORK },

@@ -11,6 +11,7 @@ const CHECKING_ACTIVITIES: readonly string[] = [
   'planFailureTasks',
   'forecastJob',
   'checkAfter',
+  'planQuery',
 ] satisfies (keyof Activities)[];
 
 /** These types write the documents of the jobs that they start. */

@@ -79,6 +79,15 @@ export function ofJobs(find: (input: Input) => unknown[]): Rules {
   };
 }
 
+const asJob = ofJobs((document) => [document]);
+
+/** ODPS checks the rights on a query's data when it plans the query, so only it may bring a plan. */
+export const query: Rules = {
+  start: ({ quotaGroup, planned }) => [planned === undefined ? inGroup(['run'], quotaGroup) : ADMINISTRATOR],
+  see: asJob.see,
+  control: asJob.control,
+};
+
 const toRunJob = ({ quotaGroup, pipeline }: Input): Need[] => [
   inGroup(['run'], quotaGroup),
   ...optional(pipeline).map((each) => onTaskQueue(['run'], textOf(inputOf(each).taskQueue))),

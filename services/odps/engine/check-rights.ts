@@ -7,7 +7,7 @@ import { resourceOf } from '../../kuafu/resource-contract.ts';
 import { keyResource } from '../../oss/files-contract.ts';
 import { OTS_SERVICE } from '../../ots/contract.ts';
 import { pathResource } from '../../pangu/client.ts';
-import { coveringCapability } from '../../zhongkui/client.ts';
+import { coveringCapability, teamOf } from '../../zhongkui/client.ts';
 import { ODPS_SERVICE, SqlError } from '../contract.ts';
 import { isClientUpload } from '../core/lent-path.ts';
 import type { SqlUser } from '../session-contract.ts';
@@ -62,9 +62,11 @@ export function checkOtsTable(user: SqlUser, table: string, cluster: string): vo
   throw new SqlError('PermissionDenied', `${user.name} may not read the table ots.${table}`, { details });
 }
 
-/** Returns the quota group that the user has chosen, or throws PermissionDenied if the user may not use it. */
+/** Returns the quota group that the user has chosen, by default the team's. Throws PermissionDenied if the user may not use it. */
 export function checkQuotaGroup(user: SqlUser, cluster: string): string {
-  const group = user.quotaGroup?.() ?? DEFAULT_GROUP;
+  const chosen = user.quotaGroup?.() ?? DEFAULT_GROUP;
+  const team = user.team ?? teamOf(user.capabilities);
+  const group = chosen === DEFAULT_GROUP && team && may(user, 'run', quotaResource(team, cluster)) ? team : chosen;
   const resource = quotaResource(group, cluster);
   if (group !== DEFAULT_GROUP && !may(user, 'run', resource))
     throw new SqlError('PermissionDenied', `${user.name} may not use the quota group ${group}`, { details: { resource } });

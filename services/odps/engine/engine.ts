@@ -6,6 +6,7 @@ import type { QueryPort } from '../query-contract.ts';
 import type { QueryPlanner, SqlEngine } from '../session-contract.ts';
 import { createStageRunner } from '../stages/run-stages.ts';
 import type { TableStore } from '../store/table-store.ts';
+import { checkMayWrite } from './check-rights.ts';
 import { sqlErrorOf } from './errors.ts';
 import type { FileServices } from './find-files.ts';
 import { lazyDatabase } from './lazy-database.ts';
@@ -78,7 +79,8 @@ export async function createSqlEngine(options: EngineOptions): Promise<SqlEngine
         },
       };
     },
-    async plan(user, { id, query: wanted, types = {} }) {
+    async plan(user, { id, query: wanted, types = {}, capabilities }) {
+      if (capabilities) checkMayWrite(user, wanted.destination, (await services()).cluster);
       const { signal } = new AbortController();
       const query = await openQuery(await services(), user, wanted.sql, types, signal, { isJob: true }).catch((error) => {
         throw sqlErrorOf(error);

@@ -40,6 +40,21 @@ export const startsSuite = (stage: () => GateStage) =>
       expect((await handle.fetchHistory()).events![0]!.workflowExecutionStartedEventAttributes!.identity).toBe('ann (root)');
     });
 
+    it("a history is read in pages, but not with a page token of Temporal's", async () => {
+      await ann.workflow.getHandle('stamped').cancel();
+      const read = ({ workflowService }: Client, nextPageToken?: Uint8Array) =>
+        workflowService.getWorkflowExecutionHistory({
+          namespace: 'default',
+          execution: { workflowId: 'stamped' },
+          maximumPageSize: 1,
+          nextPageToken,
+        });
+      expect(await read(ann, (await read(ann)).nextPageToken)).toHaveProperty(
+        'history.events.0.workflowExecutionCancelRequestedEventAttributes.identity',
+      );
+      expect(await verdictOf(read(ann, (await read(stage().direct)).nextPageToken))).toBe('refused');
+    });
+
     it("Temporal's own errors keep their type", async () => {
       await expect(ann.workflow.start('fuxiJob', { workflowId: 'stamped', taskQueue: 'feitian', args: [JOB] })).rejects.toBeInstanceOf(
         WorkflowExecutionAlreadyStartedError,
@@ -60,6 +75,13 @@ export const startsSuite = (stage: () => GateStage) =>
         /reuse the id/,
       ],
       ['the id of a scheduled run', { workflowId: 'clicks-2028-02-29T00:00:00Z' }, /reserved/],
+      ["the id of a database's work", { workflowId: 'rds-ads' }, /reserved/],
+      ['a planned query', { workflowType: { name: 'odpsQuery' }, input: inputOf({ planned: { job: JOB } }) }, /administrator/],
+      [
+        'a removal for later',
+        { workflowType: { name: 'rdsRemove' }, input: inputOf({ database: 'sales' }), cronSchedule: '@daily' },
+        /delay/,
+      ],
       ['the state of an earlier run', { input: inputOf(JOB, {}) }, /administrator/],
       ["a type of Feitian on the team's queue", { taskQueue: { name: 'sales/q' } }, /must be feitian/],
       ["a pipeline on Feitian's queue", pipeline('own', 'feitian'), /administrator/],

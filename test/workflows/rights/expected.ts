@@ -37,7 +37,7 @@ const ROWS: Row[] = [
   ['fuxiRepair', { jobs: [{ document: JOB }] }, 'member', 'member', 'member'],
   ['fuxiReport fuxiTrigger', JOB, 'cluster', 'member', 'member'],
   ['fuxiTask', { job: JOB }, 'cluster', 'member', 'member'],
-  ['odpsQuery', { quotaGroup: 'sales' }, 'administrator', 'member', 'member'],
+  ['odpsQuery', { quotaGroup: 'sales' }, 'member', 'member', 'member'],
   ['dayuRollout dayuRemove aceCron', { cluster: 'local', application: 'sales' }, 'member', 'member', 'member'],
   ['acePush', PUSH, 'administrator', 'member', 'member'],
   ['rdsCreate rdsChange rdsSwitchover rdsUpgrade rdsRemove', { database: 'sales' }, 'member', 'member', 'member'],
