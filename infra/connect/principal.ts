@@ -1,4 +1,4 @@
-/** Who a command is towards Temporal. Temporal checks nobody, so the command holds itself to the rights of its key. */
+/** Who a command is towards Temporal. Without a gate, the command holds itself to the rights of its key. */
 import { resolve } from 'node:path';
 import { hasCode } from '../../services/base/errors.ts';
 import { ZhongkuiError } from '../../services/zhongkui/contract.ts';

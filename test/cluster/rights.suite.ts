@@ -13,7 +13,7 @@ import type { TestCluster } from '../helpers/cluster.ts';
 import { feitian } from '../infra/feitian.ts';
 import { EXPECTED, JOB, rightsOf } from '../workflows/rights/expected.ts';
 
-/** "What `feitian` refuses" and "Teams" in docs/security.md. Ann is a member of `sales`, and Eve of `ad-ops`. The tests follow each other. */
+/** docs/teams.md and docs/permissions.md, without a gate. Ann is a member of `sales`, and Eve of `ad-ops`. The tests follow each other. */
 export const rightsSuite = (cluster: () => TestCluster) =>
   describe('two teams', () => {
     /** No worker polls this queue, so its workflows do nothing. */

@@ -1,4 +1,4 @@
-/** The rights that each workflow type needs, and the messages that it takes. docs/security.md has the same for users. */
+/** The rights that each workflow type needs, and the messages that it takes. docs/permissions.md has the same for users. */
 import { SIGNALS } from '../../services/fuxi/contract.ts';
 import { STEPS_SIGNAL } from '../../services/fuxi/core/pipelines.ts';
 import type * as workflows from '../index.ts';

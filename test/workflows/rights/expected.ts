@@ -1,4 +1,4 @@
-/** What docs/security.md promises for each workflow type, written down without the declarations. */
+/** What docs/permissions.md promises for each workflow type, written down without the declarations. */
 import { parseCapability } from '../../../services/zhongkui/client.ts';
 import type { Principal } from '../../../workflows/rights/needs.ts';
 
