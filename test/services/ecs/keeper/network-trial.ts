@@ -6,8 +6,11 @@ import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { silentLogger } from '../../../../services/base/log.ts';
 import { BRIDGE, Network } from '../../../../services/ecs/keeper/network.ts';
 import { childOf, Sandbox } from '../../../../services/ecs/keeper/sandbox.ts';
+import { openUserFirewall } from '../../../../services/sandbox/client.ts';
+import { FIREWALL_GROUP } from '../../../../services/sandbox/contract.ts';
 
 const OWN = {
   public: '203.0.113.5',
@@ -23,6 +26,8 @@ execFileSync('ip', ['-batch', '-'], { input: `${commands.join('\n')}\n` });
 for (const port of [80, 81]) await once(createServer((socket) => socket.on('error', () => {}).end()).listen(port, '0.0.0.0'), 'listening');
 
 const facts = { address: '10.99.0.2', hosts: [OWN.cluster], ports: [], reaches: [], links: [] };
+const users = { first: 60_000, count: 1 };
+process.env[FIREWALL_GROUP] = `${users.first}`;
 const sandbox = await Sandbox.open();
 const network = await Network.open(sandbox, facts);
 const holder = sandbox.start(['unshare', '--net', 'sh', '-c', 'echo $$; read -r _']);
@@ -41,6 +46,9 @@ const reaches = ['192.168.7.0/24', '127.0.0.1'].map((each) => ({ network: each, 
 await network.applyFirewall({ ...facts, reaches, links: [{ address: TARGETS.machine, port: 80, keeperPort: 81 }] });
 const [withRules, otherPort] = [await reached(80), await reached(81)];
 await network.applyFirewall({ ...facts, reaches: [{ network: '0.0.0.0/0', port: 80 }] });
-console.log(JSON.stringify({ withoutRules, withRules, otherPort, withAll: await reached(80) }));
+const withAll = await reached(80);
+await network.applyFirewall({ ...facts, reaches });
+await openUserFirewall({ directory: '/', users, closed: [{ host: '127.0.0.0/8', ports: '80' }], log: silentLogger });
+console.log(JSON.stringify({ withoutRules, withRules, otherPort, withAll, closedByNode: await reached(80) }));
 await sandbox.close();
 process.exit();

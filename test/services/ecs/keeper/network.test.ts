@@ -18,6 +18,7 @@ test.skipIf(noContainers)('a guest reaches public addresses, and others only at 
     withRules: ['public', 'private', 'machine', 'node'],
     otherPort: ['public'],
     withAll: ['public', 'cluster', 'private', 'linkLocal', 'shared'],
+    closedByNode: ['public', 'private'],
   });
 });
 
