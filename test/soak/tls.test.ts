@@ -84,13 +84,14 @@ test('an app and a job verify their bindings', async () => {
 test('a new launcher takes over, and all servers and their clients follow a rotation of the authority', async () => {
   const directory = authorityFiles(join(dir, 'zhongkui')).authority;
   writeFileSync(at('new.pem'), (await (await openAuthority({ directory })).rotate()).certificate);
-  // Skips the day for which a new root is only announced.
+  // Skips the day for which a new root is only announced, and in which the host renews its certificate.
   const authority = JSON.parse(readFileSync(join(directory, 'authority.json'), 'utf8'));
   authority.roots.at(-1).signsFromMs = Date.now();
   writeFileSync(join(directory, 'authority.json'), JSON.stringify(authority));
   const cluster = await attachCluster(dir);
   const pidsOf = ({ processes }: typeof cluster.info): number[] => processes.map(({ pid }) => pid).sort();
   process.kill((await cluster.status()).launcherPid, 'SIGKILL');
+  rmSync(cluster.info.tls!.certificateFile);
   expect(pidsOf(await json('up'))).toEqual(pidsOf(cluster.info));
 
   await eventually(() => psql(`${url}&sslrootcert=${at('new.pem')}`, 'table items'));
@@ -108,7 +109,8 @@ test('a new launcher takes over, and all servers and their clients follow a rota
 test('another version takes it over', async () => {
   const other = await anotherVersion('99.0.0');
   cleanUp = other.remove;
-  expect(await other.feitian('dayu', 'upgrade', '--dir', dir)).toMatchObject({ code: 0 });
+  const { code, stdout, stderr } = await other.feitian('dayu', 'upgrade', '--dir', dir);
+  expect(code, stdout + stderr).toBe(0);
   await eventually(async () => expect(await askApp(at('new.pem'))).toBe('7'));
 });
 

@@ -30,7 +30,7 @@ export const jobVariables = ({ variables = {} }: AttemptAssignment): Record<stri
 
 /** The environment of a task's command. `directories.sent` has the programs that were uploaded with the job. */
 export function programEnvironment(assignment: AttemptAssignment, services: RunnerServices): Record<string, string> {
-  const env = variablesWithTrust(assignment, services.tmpDirectory);
+  const env = variablesWithTrust(assignment, services);
   return {
     ...passedEnvironment(process.env),
     ...jobVariables(assignment),

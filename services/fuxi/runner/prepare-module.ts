@@ -29,7 +29,7 @@ export async function prepareModule(module: string, assignment: AttemptAssignmen
   const program = (services.module ??= await loadModule(
     module,
     assignment.input.kind,
-    { ...jobVariables(assignment), ...variablesWithTrust(assignment, services.tmpDirectory) },
+    { ...jobVariables(assignment), ...variablesWithTrust(assignment, services) },
     services,
   ));
   const call: PreparedProgram['run'] = (input, output, counts) => {
