@@ -1,4 +1,7 @@
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
+import { connect } from 'node:tls';
 import { type Browser, chromium, type Page } from 'playwright-core';
 
 /** Debian's Chromium, unless `CHROMIUM` names another. */
@@ -20,26 +23,42 @@ const LOOK_MS_MAX = 90_000;
 /** Reload a page that lacks the text after this time: the UI follows a running workflow, but can miss one that has just ended. */
 const RELOAD_MS = 5_000;
 
-export type Tab = 'Timeline' | 'Event History' | 'Relationships' | 'User Metadata' | 'Search Attributes';
+export type Tab = 'Timeline' | 'Event History' | 'Relationships' | 'Queries' | 'User Metadata' | 'Search Attributes';
 
 /** Temporal's Web UI as a person sees it. */
 export class WebUi {
   readonly #browser: Browser;
-  readonly #page: Page;
+  readonly page: Page;
   readonly #address: string;
   #opened: string | undefined;
 
   private constructor(browser: Browser, page: Page, address: string) {
     this.#browser = browser;
-    this.#page = page;
+    this.page = page;
     this.#address = address;
   }
 
   static async open(address: string): Promise<WebUi> {
-    const browser = await chromium.launch({ executablePath: CHROMIUM, args: ARGUMENTS });
+    const trust = address.startsWith('https:') ? [`--ignore-certificate-errors-spki-list=${await publicKeyHashOf(address)}`] : [];
+    const browser = await chromium.launch({ executablePath: CHROMIUM, args: [...ARGUMENTS, ...trust] });
     const page = await browser.newPage({ viewport: { width: 1600, height: 1400 }, reducedMotion: 'reduce' });
     page.setDefaultTimeout(LOOK_MS_MAX);
     return new WebUi(browser, page, address);
+  }
+
+  /** Fills in the gate's login page. */
+  async logIn(apiKey: string): Promise<void> {
+    await this.page.getByLabel('Access key').fill(apiKey);
+    await this.page.getByRole('button', { name: 'Log in' }).click();
+  }
+
+  /** Waits until the current page shows this text. */
+  async sees(text: string | RegExp): Promise<void> {
+    try {
+      await this.page.getByText(text).filter({ visible: true }).first().waitFor();
+    } catch (cause) {
+      throw new Error(`${this.page.url()} does not show ${text}, but:\n${await this.#text()}`, { cause });
+    }
   }
 
   /** Opens a workflow's page on one of its tabs, and waits until all of these texts are visible; Markdown is drawn in a frame of its own. */
@@ -60,19 +79,19 @@ export class WebUi {
         await this.#choose(tab);
         openedAtMs = performance.now();
       }
-      await this.#page.waitForTimeout(200);
+      await this.page.waitForTimeout(200);
     }
   }
 
   async #goto(workflowId: string): Promise<void> {
-    await this.#page.goto(`${this.#address}/namespaces/default/workflows/${encodeURIComponent(workflowId)}`);
+    await this.page.goto(`${this.#address}/namespaces/default/workflows/${encodeURIComponent(workflowId)}`);
     this.#opened = workflowId;
   }
 
   async #choose(tab: Tab): Promise<void> {
-    await this.#page
+    await this.page
       .getByRole('link', { name: new RegExp(`^${tab}`) })
-      .or(this.#page.getByRole('tab', { name: new RegExp(`^${tab}`) }))
+      .or(this.page.getByRole('tab', { name: new RegExp(`^${tab}`) }))
       .first()
       .click();
   }
@@ -82,9 +101,19 @@ export class WebUi {
   }
 
   async #text(): Promise<string> {
-    const frames = this.#page.frames().map((frame) => frame.innerText('body').catch(() => '')); // a frame that is just being replaced
+    const frames = this.page.frames().map((frame) => frame.innerText('body').catch(() => '')); // a frame that is just being replaced
     const text = (await Promise.all(frames)).join('\n');
     // Long lines wrap, so the wanted text may continue on the next line.
     return `${text}\n${text.replaceAll(/\s+/g, ' ')}`;
   }
+}
+
+/** Chromium caches nothing from a server whose certificate error it ignores, so it is told to trust the server's key. */
+async function publicKeyHashOf(address: string): Promise<string> {
+  const { hostname, port } = new URL(address);
+  const socket = connect({ host: hostname, port: Number(port), rejectUnauthorized: false });
+  await once(socket, 'secureConnect');
+  const key = socket.getPeerX509Certificate()!.publicKey.export({ type: 'spki', format: 'der' });
+  socket.end();
+  return createHash('sha256').update(key).digest('base64');
 }

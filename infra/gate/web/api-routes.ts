@@ -4,6 +4,7 @@ import type { Field, Method, Root, Type } from 'protobufjs';
 import protojson from 'protobufjs/ext/protojson.js';
 import { messageOf } from '../../../services/base/errors.ts';
 import { GateError, STATUS } from '../contract.ts';
+import { fieldOf, withFullEnumNames } from './json-names.ts';
 
 export interface ApiCall {
   method: string;
@@ -55,7 +56,7 @@ export function parseApiCall(verb: string, { pathname, searchParams }: URL, body
     for (const [i, path] of route.fields.entries()) setField(type, fields, path.split('.'), decodeURIComponent(segments[i]!));
     return {
       method: name,
-      message: protojson.fromJson(type, fields),
+      message: protojson.fromJson(type, withFullEnumNames(type, fields)),
       toJson: (response) => protojson.toJson(resolvedResponseType!, response),
     };
   } catch (error) {
@@ -65,9 +66,9 @@ export function parseApiCall(verb: string, { pathname, searchParams }: URL, body
 
 /** Sets a nested field. Its names may be in snake case. Unknown names are ignored, because the UI sends some. */
 function setField(type: Type, target: JsonObject, [first = '', ...rest]: readonly string[], text: string): void {
-  const name = first.replaceAll(/_(.)/g, (_, letter: string) => letter.toUpperCase());
-  const field = type.fieldsArray.find((each) => each.name === name)?.resolve() as Field | undefined;
+  const field = fieldOf(type, first);
   if (!field) return;
+  const { name } = field;
   const given = target[name] ?? target[first];
   delete target[first];
   if (rest.length === 0) {

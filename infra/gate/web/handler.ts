@@ -1,8 +1,10 @@
 /** Serves Temporal's Web UI behind a login. Its API calls go through `Gate.call`, so browsers and gRPC clients have the same rules. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';
+import { LOGIN } from '../../../services/audit/contract.ts';
+import { messageOf } from '../../../services/base/errors.ts';
 import type { Logger } from '../../../services/base/log.ts';
-import { type Gate, GateError, STATUS } from '../contract.ts';
+import { type Gate, type GateCaller, GateError, STATUS } from '../contract.ts';
 import { parseApiCall } from './api-routes.ts';
 import { assertSameOrigin, httpStatusOf, json, parseRequest, type Reply, redirect, type WebRequest } from './http.ts';
 import { createLoginRoutes, type LoginOptions } from './login.ts';
@@ -35,7 +37,7 @@ const DEFAULT_HEADERS = {
 
 /** Errors: BadConfig. */
 export function createWebHandler(gate: Gate, options: WebOptions): WebHandler {
-  const { ui, log, now = Date.now } = options;
+  const { ui, log, audit, now = Date.now } = options;
   const sessions = createSessions(gate.secret, now);
   const loginRoutes = createLoginRoutes(gate, sessions, options, now);
 
@@ -50,12 +52,21 @@ export function createWebHandler(gate: Gate, options: WebOptions): WebHandler {
   }
 
   async function callApi(request: WebRequest): Promise<Reply> {
-    const { url, address, signal } = request;
+    const { url, signal } = request;
     assertSameOrigin(request);
-    const caller = await gate.callerOfKey(sessions.accessKeyIdOf(request), address);
+    const caller = await callerOf(request);
     if (url.pathname === '/api/v1/settings') return await uiSettings(ui, signal);
     const { method, message, toJson } = parseApiCall(request.method, url, await request.text(BODY_BYTES_MAX));
     return json(toJson(await gate.call(caller, method, message, signal)));
+  }
+
+  async function callerOf(request: WebRequest): Promise<GateCaller> {
+    const { address } = request;
+    const key = sessions.accessKeyIdOf(request);
+    return await gate.callerOfKey(key, address).catch((error: unknown) => {
+      audit?.record('temporal', { key, address }, { action: LOGIN, refusal: messageOf(error) });
+      throw error;
+    });
   }
 
   async function replyTo(message: IncomingMessage, signal: AbortSignal): Promise<Reply> {

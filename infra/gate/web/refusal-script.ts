@@ -19,7 +19,7 @@ export const REFUSAL_SCRIPT = `{
     fetch('/api/v1' + location.pathname, { headers: { authorization } }).then(({ status, statusText }) => {
       if (status !== '403') return;
       const element = (name, properties) => Object.assign(document.createElement(name), properties);
-      const notice = element('main', { role: 'alert', style: 'max-width: 40rem; margin: 20vh auto; display: grid; gap: 1rem; font-size: 1rem' });
+      const notice = element('main', { role: 'alert', style: 'height: 100vh; display: grid; place-content: center; gap: 1rem' });
       notice.append(
         element('h1', { textContent: 'Permission denied' }),
         element('p', { textContent: statusText }),

@@ -150,7 +150,11 @@ describe('the API', () => {
   test('creates, changes, shows and deletes a schedule', async () => {
     const client = await member();
     const every = (interval: string) => ({
-      schedule: { spec: { interval: [{ interval }] }, action: { startWorkflow: { ...start(1), workflowId: 's' } } },
+      schedule: {
+        spec: { interval: [{ interval }] },
+        policies: { overlapPolicy: 'BufferOne' },
+        action: { startWorkflow: { ...start(1), workflowId: 's' } },
+      },
     });
     for (const [rest, body] of [
       ['', { schedule_id: 's', ...every('86400s') }],
@@ -159,7 +163,11 @@ describe('the API', () => {
     ] as const)
       expect(await post(client, `/schedules/s${rest}`, { ...body, request_id: crypto.randomUUID() })).toMatchObject({ status: 200 });
     const described = await temporal.client.schedule.getHandle('s').describe();
-    expect(described).toMatchObject({ spec: { intervals: [{ every: 172_800_000 }] }, state: { paused: true } });
+    expect(described).toMatchObject({
+      spec: { intervals: [{ every: 172_800_000 }] },
+      policies: { overlap: 'BUFFER_ONE' },
+      state: { paused: true },
+    });
     for (const path of ['schedules/s', 'schedules', 'schedule-count']) await expectSame(client, `${API}/${path}`);
     expect(await client.send(`${API}/schedules/s`, { method: 'DELETE' })).toMatchObject({ status: 200 });
   });
@@ -234,6 +242,7 @@ describe('a session', () => {
     expect(await statusOf(client)).toBe(200);
     isRevoked = true;
     expect(await statusOf(client)).toBe(401);
+    expect(records).toMatchObject([{ key: 'ID', refusal: 'The key is wrong.' }]);
   });
 
   test('is of no use to an app that gets its cookie, even with a token of its own', async () => {
