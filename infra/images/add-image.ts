@@ -2,7 +2,7 @@
 import { open, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasCode, ignoreCodes } from '../../services/base/errors.ts';
-import { DISK_BYTES_MAX, DISK_CHUNK_BYTES, EcsError, MIB } from '../../services/ecs/contract.ts';
+import { DISK_BYTES_MAX, DISK_CHUNK_BYTES, EcsError, IMAGES_DIRECTORY, MIB } from '../../services/ecs/contract.ts';
 import { HEAD_BYTES } from '../../services/ecs/core/disk-layout.ts';
 import { type Image, layoutOf } from '../../services/ecs/images.ts';
 import { writeSparse } from '../../services/ecs/sparse.ts';
@@ -21,7 +21,7 @@ import { inWorkspace, type Workspace, withProgress } from './workspace.ts';
 /** Errors: BadImage, ImageExists, ProgramMissing. */
 export async function addImage(stores: Stores, name: string, source: string): Promise<Image> {
   const { pangu } = stores;
-  await checkNameIsFree(pangu, name);
+  await checkCanAdd(pangu, name);
   if (isInPangu(source) && (await canBeCloned(pangu, source))) return cloneImage(pangu, name, source);
   try {
     return await inWorkspace(async (workspace) => {
@@ -34,8 +34,14 @@ export async function addImage(stores: Stores, name: string, source: string): Pr
 }
 
 export async function addDebian(pangu: PanguClient, name: string, options: DebianOptions): Promise<Image> {
-  await checkNameIsFree(pangu, name);
+  await checkCanAdd(pangu, name);
   return inWorkspace(async (workspace) => storeRawDisk(pangu, name, await buildDebian(options, workspace), workspace));
+}
+
+/** Members may only read images, so this refuses them before a long download or build. */
+async function checkCanAdd(pangu: PanguClient, name: string): Promise<void> {
+  await pangu.mkdir(IMAGES_DIRECTORY, { recursive: true });
+  await checkNameIsFree(pangu, name);
 }
 
 /** Whether a Pangu file is a random-access file with the layout of a guest's disk. Guests' disks, their snapshots and images all have that layout. */

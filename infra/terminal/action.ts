@@ -64,11 +64,14 @@ function gateRefusal(error: unknown): FeitianError | undefined {
   return name && typeof details === 'string' ? new FeitianError(name, details) : undefined;
 }
 
+const hintFor = ({ code, reason }: FeitianError): string | undefined =>
+  code === 'Unauthenticated' && reason.endsWith('no identity came with the call') ? 'set FEITIAN_IDENTITY to your key file' : HINTS[code];
+
 export function describeError(error: unknown): string {
   if (isWrappedRefusal(error)) return describeError(error.cause);
   const refusal = gateRefusal(error);
   if (refusal) return describeError(refusal);
-  const hint = error instanceof FeitianError ? HINTS[error.code] : undefined;
+  const hint = error instanceof FeitianError ? hintFor(error) : undefined;
   const message = `${messageOf(error)}${temporalCause(error)}`;
   return hint ? `${message} (${hint})` : message;
 }

@@ -31,6 +31,8 @@ const SOAKS: Record<
   'rds-moves': () => import('./rds-moves.ts'),
   repairs: testFile('repairs'),
   'time-zones': () => import('./time-zones.ts'),
+  verbs: testFile('verbs'),
+  'web-ui': testFile('web-ui'),
 };
 
 const USAGE = `usage: npm run soak -- <name> [--minutes N] [--seed S]\n  names: ${Object.keys(SOAKS).join(', ')}`;

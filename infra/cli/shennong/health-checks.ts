@@ -17,6 +17,7 @@ import { panguMasterOf } from '../../connect/pangu-master.ts';
 import { shennongOf } from '../../connect/shennong.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { pausedWork } from '../../temporal/paused-work.ts';
+import { describeError, isWrappedRefusal } from '../../terminal/action.ts';
 import { quantity } from '../../terminal/units.ts';
 import { pausedProblems } from '../backup/paused-view.ts';
 import { findMissingServices } from '../dayu/missing-services.ts';
@@ -74,7 +75,7 @@ export async function findProblems(dir: string): Promise<HealthProblem[]> {
 
 const orUnknown = (what: string, checking: Promise<HealthProblem[]>): Promise<HealthProblem[]> =>
   checking.catch((error) => {
-    const problem = `the state of ${what} is unknown: ${messageOf(error)}`;
+    const problem = `the state of ${what} is unknown: ${isWrappedRefusal(error) ? describeError(error) : messageOf(error)}`;
     return [
       hasCode(error, 'PermissionDenied') ? { problem, advice: "use the administrator's key" } : problemWithCommand(problem, 'status'),
     ];
