@@ -12,8 +12,7 @@ import { resourceOf } from '../../services/kuafu/resource-contract.ts';
 import { keyResource } from '../../services/oss/files-contract.ts';
 import { pathResource } from '../../services/pangu/client.ts';
 import { bindingPermissions, secretPermissions } from '../../services/secrets/contract.ts';
-import type { Principal } from '../../workflows/rights/needs.ts';
-import { activityCaller } from '../caller.ts';
+import { type ActivityCaller, activityCaller } from '../caller.ts';
 import { assertPermitted, type RequiredPermission, type SignatureGuard, signerOf } from '../signed-by.ts';
 import { refuse } from './failures.ts';
 import { tablePermission } from './table-permission.ts';
@@ -63,7 +62,11 @@ export function checkCaller(linked: Job): void {
 }
 
 /** Unlike a signer, this caller also needs rights on what the job only waits for, watches or records as its source. */
-export function missingRight({ may, cluster }: Principal, linked: Job, watched: readonly DeclaredInput[] = []): string | undefined {
+export function missingRight(
+  { may, cluster }: Pick<ActivityCaller, 'may' | 'cluster'>,
+  linked: Job,
+  watched: readonly DeclaredInput[] = [],
+): string | undefined {
   const refusal = (operation: string, resource: string): string | undefined =>
     may(operation, resource) ? undefined : `that needs the right ${resource}:${operation}`;
   // The plan of such a task names files and tables that are read unchecked.
