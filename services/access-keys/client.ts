@@ -11,6 +11,7 @@ export { SignatureError } from './core/signature-error.ts';
 export { countRevokedKeys, createFindKey, type FindKey, type FindRights, findRights, type KeyHolder, keyOfOwner } from './find-key.ts';
 export { KeyWatch } from './key-watch.ts';
 export type { KeysContext } from './ops/context.ts';
+export { grantToOwner } from './ops/grant-to-owner.ts';
 export { checkKey, createKey, keys, narrowKey, revokeKey } from './ops/keys.ts';
 export { isAllowed } from './permission.ts';
 export { isAccessKeyId } from './secret.ts';

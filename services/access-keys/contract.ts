@@ -35,5 +35,15 @@ export type AccessKey = z.output<typeof accessKeySchema>;
 export const keyOwnerSchema = z.object({ name: z.string().max(512), key: z.string().regex(/^[\w-]{43}$/) });
 export type KeyOwner = z.output<typeof keyOwnerSchema>;
 
+/** A right with `untilMs` ends then. */
+export const ownerGrantSchema = z.object({
+  owner: keyOwnerSchema,
+  capabilities: z
+    .array(rightsSchema.element.extend({ untilMs: z.number().optional() }))
+    .min(1)
+    .max(64),
+});
+export type OwnerGrant = z.output<typeof ownerGrantSchema>;
+
 export const keyPairSchema = z.object({ accessKeyId: z.string(), secretAccessKey: z.string() });
 export type KeyPair = z.output<typeof keyPairSchema>;

@@ -67,7 +67,8 @@ export async function findRights(
     .where(and(eq(id, accessKeyId), isNull(revokedAt)));
   // The role `oss` copies revocations into the table, but it may be down.
   if (!row || revocations?.check(row.revocableBy ?? []).isRevoked) return undefined;
-  return { accessKeyId, name: row.name, capabilities: row.capabilities, owner: row.owner ?? undefined };
+  const current = row.capabilities.flatMap(({ untilMs = Number.POSITIVE_INFINITY, ...right }) => (Date.now() < untilMs ? [right] : []));
+  return { accessKeyId, name: row.name, capabilities: current, owner: row.owner ?? undefined };
 }
 
 /** The access key that was made for a user together with their own key. Those that they made themselves are younger. */

@@ -6,7 +6,7 @@ import type { Capability } from '../zhongkui/contract.ts';
 export const accessKeys = pgSchema('oss').table('access_keys', {
   id: text('id').primaryKey(),
   name: text('name').notNull(),
-  capabilities: jsonb('capabilities').$type<readonly Capability[]>().notNull(),
+  capabilities: jsonb('capabilities').$type<readonly (Capability & { untilMs?: number | undefined })[]>().notNull(),
   createdAt: time('created_at').notNull().defaultNow(),
   revokedAt: time('revoked_at'),
   /** The identity that made the key, or for which it was made. Null for bindings, and for keys from before this column. */

@@ -1,5 +1,12 @@
 import { z } from 'zod';
-import { ACCESS_KEY_CODES, accessKeySchema, keyOwnerSchema, keyPairSchema, rightsSchema } from '../access-keys/contract.ts';
+import {
+  ACCESS_KEY_CODES,
+  accessKeySchema,
+  keyOwnerSchema,
+  keyPairSchema,
+  ownerGrantSchema,
+  rightsSchema,
+} from '../access-keys/contract.ts';
 import { FeitianError } from '../base/errors.ts';
 import { defineService, idempotentMethod, method } from '../kuafu/contract.ts';
 import { resourceOf } from '../kuafu/resource-contract.ts';
@@ -64,6 +71,12 @@ export const ossService = defineService(OSS_SERVICE, {
       request: z.object({ name: z.string(), capabilities: rightsSchema, owner: keyOwnerSchema.optional() }),
       response: keyPairSchema,
       access: { operation: 'admin', on: (request) => request.capabilities.map(({ resource }) => resource) },
+    }),
+    /** Replaces the rights of a member's access key. Errors: InvalidRights. */
+    grantToOwner: idempotentMethod({
+      request: ownerGrantSchema,
+      response: z.object({ accessKeyId: z.string().optional() }),
+      access: { operation: 'admin', on: (_, cluster) => `zhongkui://${cluster}/` },
     }),
     /** Lists the keys that the caller may revoke, newest first. */
     keys: idempotentMethod({ response: z.object({ keys: z.array(accessKeySchema) }), access: 'identified' }),

@@ -1,12 +1,15 @@
 import fc from 'fast-check';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { sendRelease } from '../../infra/cli/dayu/send-release.ts';
+import { ownDatabaseUrl } from '../../infra/cluster/database-url.ts';
 import type { ClusterConnection } from '../../infra/connect/cluster.ts';
 import { dayuAgentOf, dayuMasterOf, instancesOf } from '../../infra/connect/dayu.ts';
 import { memberNuwa } from '../../infra/connect/member-nuwa.ts';
 import { claimName, teamsOf } from '../../infra/connect/ownership.ts';
 import { shennongOf } from '../../infra/connect/shennong.ts';
 import { explainFailure } from '../../infra/temporal/failure.ts';
+import { findRights } from '../../services/access-keys/client.ts';
+import { openDatabase } from '../../services/base/database.ts';
 import { newId } from '../../services/base/ids.ts';
 import { packDescriptor } from '../../services/dayu/client.ts';
 import { packagePath } from '../../services/dayu/contract.ts';
@@ -18,6 +21,7 @@ import { emptyDraft } from '../../services/rds/core/new-database.ts';
 import { openIdentity } from '../../services/zhongkui/client.ts';
 import { OWNERS_PATH } from '../../services/zhongkui/owners-contract.ts';
 import type { Member, SecureCluster } from '../helpers/secure-cluster.ts';
+import { feitian } from '../infra/feitian.ts';
 
 /** docs/teams.md, through the calls that `feitian` makes. The soak `member-tutorials` types the commands. */
 export const secureTeamsSuite = (cluster: () => SecureCluster) =>
@@ -150,6 +154,24 @@ export const secureTeamsSuite = (cluster: () => SecureCluster) =>
       await records.remove(database, Date.now());
       expect(await seenBy('removed')).toEqual([true, false]);
       await records.forget(database);
+    });
+
+    it("a grant replaces the rights of a member's access key, where further rights expire with it", async () => {
+      const { dir, addMember } = cluster();
+      const { variables } = await addMember('granted', 'ads');
+      const { db, close } = openDatabase(await ownDatabaseUrl(dir, admin.cluster), { connectionsMax: 1 });
+      onTestFinished(close);
+      const groups = async () =>
+        (await findRights(db, variables.AWS_ACCESS_KEY_ID!, undefined))!.capabilities.flatMap(
+          ({ resource }) => resource.split('/quota/')[1] ?? [],
+        );
+      const grant = (...args: string[]) => feitian(['key', 'grant', 'granted', 'fuxi://local/quota/sales:read', ...args, '--dir', dir]);
+      expect(await grant('--team', 'ads', '--ttl', '1h')).toMatchObject({ code: 0 });
+      expect(await groups()).toEqual(['ads', 'sales']);
+      const later = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 3_601_000);
+      expect(await groups().finally(() => later.mockRestore())).toEqual(['ads']);
+      await grant();
+      expect(await groups()).toEqual(['sales']);
     });
 
     it('usage shows a member only the jobs of the team', async () => {

@@ -25,7 +25,7 @@ import {
 import type { Capability } from '../../../services/zhongkui/contract.ts';
 import { withKeysLock } from '../../security/keys-lock.ts';
 import { readCapability } from '../../security/read-capability.ts';
-import { memberRights } from '../../security/teams.ts';
+import { memberRights, teamOf } from '../../security/teams.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { type ResultWithText, resultWithText, textOf } from '../../terminal/answer.ts';
 import { readTextInput } from '../../terminal/read-input.ts';
@@ -34,6 +34,7 @@ import { type NuwaOptions, nuwaVerb, withNuwa } from '../nuwa/nuwa-verb.ts';
 import { durationOption } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { discoveryWarning } from './discovery-warning.ts';
+import { grantAccessKey } from './grant-access-key.ts';
 import { issuerRevocationWarning, REPLACED, trustedKeys } from './issuer-guard.ts';
 import { registerAdmin } from './key-admin.ts';
 import { registerJoin } from './key-join.ts';
@@ -214,6 +215,7 @@ async function grantLocked(keys: KeyDirectory, who: string, capabilities: Capabi
   const delegator = options.as === undefined ? undefined : identityOf(await readKeyAndToken(keyFileOf(keys, options.as)));
   const name = options.name ?? (delegator ? delegator.name : holderName);
   if (name === undefined) throw new UsageError(`${who} has no name yet; give one with --name, such as user/alice`);
+  const wasMember = !delegator && (await keys.store.list()).some((issued) => issued.name === name && teamOf(issued.capabilities));
   const { token, id, expiresAtMs } = delegator
     ? await delegate(delegator, { ...wanted, name })
     : await issue(await openIssuer(keys), { ...wanted, name });
@@ -221,6 +223,7 @@ async function grantLocked(keys: KeyDirectory, who: string, capabilities: Capabi
   // A token is useless without its key, but it reveals what its holder may do, so --out does not overwrite files by default.
   if (out !== undefined) await writeKeyOutput(out, `${token}\n`, options.force);
   else await writeKeyFile(target, { keyPair: (await readKeyFile(target)).keyPair, token });
+  if (wasMember) await grantAccessKey(options.dir, { name, key: holder.fingerprint }, capabilities, expiresAtMs);
   const hint = discoveryWarning(capabilities);
   if (!isStdout(target)) return { id, name, holder: holder.fingerprint, capabilities, expiresAtMs, file: target, hint };
   if (hint !== undefined) process.stderr.write(`feitian: ${hint}\n`);

@@ -1,4 +1,4 @@
-import { checkKey, createKey, keys, revokeKey } from '../../access-keys/client.ts';
+import { checkKey, createKey, grantToOwner, keys, revokeKey } from '../../access-keys/client.ts';
 import { AccessKeyError } from '../../access-keys/contract.ts';
 import { type AuditLog, callerActor } from '../../audit/contract.ts';
 import { isDatabaseUnavailable } from '../../base/database.ts';
@@ -43,6 +43,7 @@ export function adminHandlers(context: AdminContext, audit?: AuditLog): ServiceH
     removeBucket: handle(removeBucket),
     setQuota: handle(setQuota),
     createKey: changeKey('createKey', createKey),
+    grantToOwner: changeKey('grantToOwner', grantToOwner),
     keys: handle(keys),
     narrowKey: changeKey('narrowKey', narrowKey),
     revokeKey: changeKey('revokeKey', revokeKey),
