@@ -82,6 +82,8 @@ export class BuildGuard {
     if (!isDue && systemSettingsText(await readSystemSettings(context.home, database().version)) === this.#systemSettings) return;
     await this.check(role).catch((error) => {
       context.log.warn({ error: reasonOf(error) }, 'build.not_checked');
+      // Postgres may have stopped since the poll, as in a switchover. Its role stays unchecked, so it gets no clients.
+      if (error?.syscall === 'connect') return;
       if (role !== this.#lastCheck?.role) this.problem = `its extensions and collations can't be checked: ${reasonOf(error)}`;
     });
   }
