@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { chmod, cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -20,6 +20,7 @@ export async function anotherVersion(
   added: Record<string, string> = {},
 ): Promise<AnotherVersion> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-version-'));
+  await chmod(directory, 0o755); // for the sandbox
   for (const source of SOURCES) await cp(join(ROOT, source), join(directory, source), { recursive: true });
   await symlink(join(ROOT, 'node_modules'), join(directory, 'node_modules'));
   const { version: own } = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8')) as { version: string };
