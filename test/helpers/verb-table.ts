@@ -127,7 +127,7 @@ const services: Row[] = [
     'dayu secret set tulip KEY',
     'dayu secret ls tulip',
     'dayu secret remove tulip KEY',
-    ['dayu volumes remove tulip web/0', /is used by/],
+    ['dayu volumes remove tulip tulips/1', /is used by/],
     'app push app --name tulip-app',
     ...['env', 'domains', 'split', 'logs'].map((verb) => `app ${verb} tulip-app`),
     "app cron tulip-app '0 0 1 1 *' true",

@@ -38,7 +38,7 @@ const FILES = {
   'service/dayu.json': {
     name: 'tulip',
     version: '1',
-    roles: { web: { command: ['sleep', '600'], instances: 1, volumes: { tulip_data: {} }, drainMs: 0 } },
+    roles: { tulips: { command: ['sleep', '600'], instances: 1, volumes: { data: {} }, drainMs: 0 } },
   },
   'plain.json': { name: 'plain', tasks: { t: { run: { command: ['true'] } } } },
 };
