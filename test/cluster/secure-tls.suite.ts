@@ -47,9 +47,9 @@ export const secureTlsSuite = (cluster: () => SecureCluster) =>
       const bind = { bucket: 'sales' };
       const job = await cluster().submit({
         name: 'trust',
-        files: { 'fetch.mjs': `export async function run() { ${FETCH}; }` },
+        files: { 'fetch.mjs': `export const source = { async run() { ${FETCH}; } };` },
         tasks: {
-          module: { run: { module: 'fetch.mjs' }, instances: 1, bind },
+          module: { run: { module: 'fetch.mjs#source' }, instances: 1, bind },
           command: {
             run: { command: ['sh', '-c', 'grep -q CERTIFICATE "$AWS_CA_BUNDLE" && ! grep PRIVATE "$AWS_CA_BUNDLE"'] },
             instances: 1,
