@@ -45,7 +45,7 @@ describe.skipIf(lacks('openssl'))('the certificates of a secure cluster', () => 
     for (const step of fc.sample(fc.constantFrom('rotate', 'damage', 1, 26, 60, 800), { numRuns: 12, seed: RUN_SEED })) {
       if (step === 'rotate') await authority.rotate().catch(() => {});
       else if (step === 'damage') for (const file of [layout.caFile, layout.certificates.rds]) writeFileSync(file, '');
-      else clock.advance(step * HOUR_MS);
+      else clock.advance(Number(step) * HOUR_MS);
       await certificates.renew();
       verify('sslserver');
     }
