@@ -71,6 +71,10 @@ export const clusterInfoSchema = knownSchema.loose();
 export async function readClusterInfo(directory: string): Promise<ClusterInfo> {
   const { clusterFile, dir } = clusterLayoutOf(directory);
   const text = await readFile(clusterFile, 'utf8').catch((cause) => {
+    if (cause.code === 'EACCES')
+      throw new ClusterError('NotRunning', `this account may not read ${clusterFile}; ask the administrator for "feitian key export"`, {
+        cause,
+      });
     throw new ClusterError('NotRunning', `no cluster is running in ${dir}; start one with "feitian up"`, { cause });
   });
   const info = parseInfo(text);

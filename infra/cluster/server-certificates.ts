@@ -71,7 +71,9 @@ export class ServerCertificates {
   ): Promise<CertificatePair> {
     const key = own?.key ?? newPrivateKeyPem();
     const root = await (await this.#authority()).signing();
-    return { key, cert: await issueSinglePurpose(root, { purpose, names, keyPem: key, lifeMs: LIFE_MS }, this.#clock.nowMs()) };
+    // A copy of the client's certificate must last as long as the token that is exported with it.
+    const lifeMs = purpose === 'client' ? LIFE_MS + RENEW_AFTER_MS : LIFE_MS;
+    return { key, cert: await issueSinglePurpose(root, { purpose, names, keyPem: key, lifeMs }, this.#clock.nowMs()) };
   }
 
   async #writeRoots(): Promise<void> {

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Command } from 'commander';
-import { messageOf } from '../../../services/base/errors.ts';
+import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import {
   createKeyPair,
   delegate,
@@ -37,6 +37,7 @@ import { discoveryWarning } from './discovery-warning.ts';
 import { grantAccessKey } from './grant-access-key.ts';
 import { issuerRevocationWarning, REPLACED, trustedKeys } from './issuer-guard.ts';
 import { registerAdmin } from './key-admin.ts';
+import { registerExport } from './key-export.ts';
 import { registerJoin } from './key-join.ts';
 import { FORCE_OPTION, isStdout, writeKeyOutput } from './key-out.ts';
 import { registerRoles } from './key-roles.ts';
@@ -44,7 +45,7 @@ import { registerS3 } from './key-s3.ts';
 import { registerSql } from './key-sql.ts';
 import { createMember, teamName } from './key-team.ts';
 import { describeKey, describeToken, keyTable, keyViewOf, keyViews, publicViewOf, recordTable, tokenViewOf } from './key-view.ts';
-import { isPath, keyFileOf, putNewKey, qualifiedName, resolveHolder, resolveKeyOrToken, revocationTarget } from './keys.ts';
+import { isPath, keyFileOf, putNewKey, qualifiedName, resolveHolder, resolveKeyOrToken, revocationTargets } from './keys.ts';
 import { lockoutWarning } from './own-key-guard.ts';
 
 const DAY_MS = 86_400_000;
@@ -58,6 +59,7 @@ export function register(program: Command): void {
   registerS3(key);
   registerSql(key);
   registerAdmin(key);
+  registerExport(key);
 
   verb(
     key,
@@ -69,7 +71,7 @@ export function register(program: Command): void {
   )
     .option(
       '--team <team>',
-      "give it the team's quota group, directory, schema and bucket, and print the variables for psql and S3 clients",
+      "give it the team's quota group, directory, schema and bucket, and print the variables for Temporal, psql and S3 clients",
       teamName,
     )
     .option('--out <file>', 'write the key to this file instead of <dir>/keys; - is standard output')
@@ -125,13 +127,15 @@ export function register(program: Command): void {
   nuwaVerb(
     key,
     'revoke <who>',
-    'revoke a key, or one token by its id, and everything that was delegated from it; takes effect everywhere within 30 seconds. Put -- before a fingerprint that begins with a dash',
+    'revoke all keys of a user, or one key or token by its id, and everything that was delegated from it; takes effect everywhere within 30 seconds. Put -- before a fingerprint that begins with a dash',
     'feitian key revoke alice --reason "laptop stolen"',
     'feitian key revoke 7h2k9m4p0qrs8t1v',
   )
     .option('--reason <text>', 'shown to callers that are refused', 'revoked by an administrator')
     .option('--force', "also revoke the issuer's key, which ends every token that it signed, or the key that this command itself uses")
-    .answer(revokeVerb, ({ revoked, name }) => `${revoked}${name === undefined ? '' : ` (${name})`} is revoked`);
+    .answer(revokeVerb, ({ revoked, name, others = [] }) =>
+      [revoked, ...others].map((each) => `${each}${name === undefined ? '' : ` (${name})`} is revoked`).join('\n'),
+    );
 
   verb(
     key,
@@ -268,11 +272,14 @@ async function rotate(who: string, options: NuwaOptions & { overlap?: number }):
 async function revokeVerb(who: string, options: NuwaOptions & { reason: string; force?: boolean }) {
   const keys = keysOf(options);
   const nowMs = Date.now();
-  const { of, name, expiresAtMs } = await revocationTarget(keys, who);
-  const warning = options.force ? undefined : ((await issuerRevocationWarning(keys, of, nowMs)) ?? (await lockoutWarning(options.dir, of)));
-  if (warning !== undefined) throw new Error(warning);
-  await revokeEverywhere(keys, options, { of, name, reason: options.reason, expiresAtMs, nowMs });
-  return { revoked: of, name, reason: options.reason };
+  const targets = await revocationTargets(keys, who, nowMs);
+  for (const { of } of options.force ? [] : targets) {
+    const warning = (await issuerRevocationWarning(keys, of, nowMs)) ?? (await lockoutWarning(options.dir, of));
+    if (warning !== undefined) throw new Error(warning);
+  }
+  for (const target of targets) await revokeEverywhere(keys, options, { ...target, reason: options.reason, nowMs });
+  const [revoked, ...others] = targets.map(({ of }) => of);
+  return { revoked: revoked!, name: targets[0]!.name, reason: options.reason, ...(others.length > 0 && { others }) };
 }
 
 /** Revokes in Nuwa first, where servers look; then in the local list of issued tokens, so that the issuer signs no more tokens for this key. */
@@ -291,7 +298,9 @@ async function revokeEverywhere(
   // No existing token can live longer than this, and a revoked key gets no new ones.
   const until = expiresAtMs ?? nowMs + TOKEN_TTL_MS_MAX;
   await withNuwa(options, (nuwa) => revoke(nuwa, { of, reason, expiresAtMs: until, fromMs })).catch((error: unknown) => {
-    throw new Error(`${of} is not revoked, because Nuwa could not be reached: ${messageOf(error)}`, { cause: error });
+    const why = hasCode(error, 'PermissionDenied') ? "that needs the administrator's key" : 'Nuwa could not be reached';
+    const state = fromMs === undefined ? '' : '. The new key is in place, and the old one works until you revoke its fingerprint';
+    throw new Error(`${of} is not revoked, because ${why}: ${messageOf(error)}${state}`, { cause: error });
   });
   await withKeysLock(keys.path, async () => {
     const known = (await keys.store.list()).find(({ id }) => id === of);

@@ -1,4 +1,5 @@
 /** Resolves the `<who>` argument of the `feitian key` commands, which may be a name, a file, a key's fingerprint or a token id. */
+import { existsSync } from 'node:fs';
 import { hasCode } from '../../../services/base/errors.ts';
 import {
   type KeyDirectory,
@@ -57,8 +58,25 @@ export async function resolveHolder(keys: KeyDirectory, who: string): Promise<Ho
   return { holder: keyPair, file: path, ...(isPath(who) ? {} : { name: qualifiedName(who) }) };
 }
 
-/** Resolves what to revoke. `of` is a token's id or a key's fingerprint. A record with an empty `issuer` only notes a revocation. */
-export async function revocationTarget(keys: KeyDirectory, who: string): Promise<{ of: string; name?: string; expiresAtMs?: number }> {
+interface RevocationTarget {
+  /** A token's id or a key's fingerprint. */
+  of: string;
+  name?: string;
+  expiresAtMs?: number;
+}
+
+/** A user's name stands for all keys that were issued to it: also those in other directories, and one that a rotation has not ended yet. */
+export async function revocationTargets(keys: KeyDirectory, who: string, nowMs: number): Promise<RevocationTarget[]> {
+  const [issued, name] = [await keys.store.list(), qualifiedName(who)];
+  const ended = new Set(issued.filter(({ revoked }) => revoked && revoked.fromMs <= nowMs).map(({ id }) => id));
+  const isOfUser = name.startsWith('user/') && who !== 'issuer';
+  const holders = new Set(issued.filter((each) => isOfUser && each.name === name && !ended.has(each.holder)).map(({ holder }) => holder));
+  const named = holders.size > 0 && !existsSync(keyFileOf(keys, who)) ? [] : [await revocationTarget(keys, who)];
+  return [...named, ...[...holders].filter((of) => of !== named[0]?.of).map((of) => ({ of, name }))];
+}
+
+/** A record with an empty `issuer` only notes a revocation. */
+async function revocationTarget(keys: KeyDirectory, who: string): Promise<RevocationTarget> {
   const issued = await keys.store.list();
   const token = issued.find(({ id, issuer }) => id === who && issuer !== '');
   if (token) return { of: token.id, name: token.name, expiresAtMs: token.expiresAtMs };
