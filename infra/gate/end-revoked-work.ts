@@ -8,10 +8,10 @@ import type { Logger } from '../../services/base/log.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import { type Run, RunFinder } from '../temporal/find-runs.ts';
+import { HOW_TO_TAKE_OVER } from '../temporal/job-schedules.ts';
 import { OPEN_WORKFLOWS_QUERY } from '../temporal/running-workflows.ts';
 import { ignoreNotFound } from '../temporal/workflow-access.ts';
 import { findAuthor, type KeySources, revokedKeyOf } from './authors.ts';
-import { HOW_TO_TAKE_OVER } from './schedule-guards.ts';
 
 const INTERVAL_MS = 2_000;
 /** A second search follows, for work that started while caches still had the key, or that lists did not have yet. */

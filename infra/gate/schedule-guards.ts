@@ -2,14 +2,12 @@
 import { isAdministrator } from '../../workflows/rights/needs.ts';
 import type { Start } from '../temporal/find-runs.ts';
 import type { createGuards, Guards } from '../temporal/guards.ts';
-import { scheduleIdOfJob } from '../temporal/job-schedules.ts';
+import { HOW_TO_TAKE_OVER, scheduleIdOfJob } from '../temporal/job-schedules.ts';
 import { CONTROL, ignoreNotFound } from '../temporal/workflow-access.ts';
 import { findAuthor, revokedKeyOf } from './authors.ts';
 import type { GateCall } from './call.ts';
 import { isReservedId } from './reserved-ids.ts';
 import { stampOrRefuse } from './starts.ts';
-
-export const HOW_TO_TAKE_OVER = 'apply or edit the schedule with your own key, and then resume it';
 
 export function scheduleGuards(call: GateCall, shared: ReturnType<typeof createGuards>): Guards {
   const { caller, access, runs, keys } = call;

@@ -13,6 +13,9 @@ export const JOB_WORKFLOW_TYPE = 'fuxiJob';
 /** Begins the note of a schedule with `onChange` that a worker has paused. The reason follows. */
 export const CANNOT_WATCH = "its input can't be watched: ";
 
+/** Ends the note of a schedule that the gate has paused, because its key was revoked. */
+export const HOW_TO_TAKE_OVER = 'apply or edit the schedule with your own key, and then resume it';
+
 const PREFIX = 'job-';
 const OVERLAP_POLICIES = { wait: 'BUFFER_ALL', skip: 'SKIP', cancel: 'CANCEL_OTHER', allow: 'ALLOW_ALL' } as const;
 

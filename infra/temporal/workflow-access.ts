@@ -23,6 +23,7 @@ type Listed = NonNullable<
 /** Gets each refusal, and each allowed change. */
 export type Report = (report: CommandReport) => void;
 
+const NAME_IS_TAKEN = 'for one of your own, choose another name';
 const LOOKUPS_AT_ONCE = 8;
 /** Values of Temporal's `WorkflowIdConflictPolicy` and `WorkflowIdReusePolicy`. */
 const [CONFLICT_FAIL, REUSE_TERMINATE_IF_RUNNING] = [1, 4];
@@ -79,8 +80,11 @@ export class WorkflowAccess {
     const { workflowId, workflowIdConflictPolicy: onConflict, workflowIdReusePolicy: onReuse } = start ?? {};
     const takesOver = (onConflict ?? 0) > CONFLICT_FAIL || onReuse === REUSE_TERMINATE_IF_RUNNING;
     // A member must not reuse the id of another team's ended job either, since that would hide the job from its team.
-    if (takesOver || this.#principal.areJobsChecked)
-      await this.assertOnRun('reuse the id', takesOver ? CONTROL : SEE, { workflowId }).catch(ignoreNotFound);
+    if (!takesOver && (!this.#principal.areJobsChecked || this.#isAdministrator)) return;
+    const [run, action] = [await this.#runs.find({ workflowId }).catch(ignoreNotFound), takesOver ? CONTROL : SEE];
+    if (!run) return;
+    const refusal = await this.#refusalOn(action, run);
+    this.#conclude(`reuse the id ${workflowId}`, action, run, refusal && `${refusal}; ${NAME_IS_TAKEN}`);
   }
 
   allows(action: Action, workflow: Workflow): boolean {
@@ -99,7 +103,9 @@ export class WorkflowAccess {
 
   async assertOnSchedule(verb: string, action: Action, scheduleId: string): Promise<void> {
     if (isReading(action) && (this.#isAdministrator || this.created.schedules.has(scheduleId))) return;
-    this.assertOn(`${verb} the schedule ${scheduleId}`, action, await this.#runs.scheduled(scheduleId));
+    const workflow = await this.#runs.scheduled(scheduleId);
+    const refusal = refusalOf(this.#principal, action, workflow);
+    this.#conclude(`${verb} the schedule ${scheduleId}`, action, workflow, refusal && `${refusal}; ${NAME_IS_TAKEN}`);
   }
 
   /** A task queue has the same rights as the workflows there, and so has a Worker Deployment of its name. */

@@ -167,7 +167,7 @@ export const fuxiMasterService = defineService(FUXI_MASTER_SERVICE, {
     explain: idempotentMethod({
       request: z.object({ workflowId: z.string() }),
       response: z.object({ requests: z.array(explanationSchema) }),
-      access: { operation: 'read', on: rootResourceOf('fuxi') },
+      access: 'identified',
     }),
     /** What tasks would get if they were started now. Nothing is changed. */
     forecast: idempotentMethod({

@@ -139,6 +139,13 @@ export const secureGateSuite = (cluster: () => SecureCluster) =>
       await start(leaver.temporal, job('endless', { run: { command: ['sleep', '999'] } }), 'endless');
       const staying = await start(ann.temporal, job('staying', {}, { after: { files: ['pangu://local/teams/sales/gate/never'] } }));
 
+      const exported = await feitian(['key', 'export', 'leaver', join(dir, 'of-leaver'), '--json'], { FEITIAN_DIR: dir });
+      const withCopy = (...args: string[]) => feitian(args, JSON.parse(exported.stdout).variables);
+      await eventually(async () => expect((await withCopy('fuxi', 'why', 'endless')).stdout).toContain('has all 1 containers'));
+      expect((await cluster().bob.feitian('fuxi', 'why', 'endless')).stderr).toContain('PermissionDenied');
+
+      // Her copy is of the key from before the rotation.
+      await feitian(['key', 'rotate', 'leaver'], { FEITIAN_DIR: dir });
       await feitian(['key', 'revoke', 'leaver'], { FEITIAN_DIR: dir });
       const schedule = scheduleHandle(ann.temporal, 'nightly');
       await eventually(async () => {
@@ -146,7 +153,9 @@ export const secureGateSuite = (cluster: () => SecureCluster) =>
         expect((await ann.temporal.workflow.getHandle('endless').describe()).status.name).toBe('CANCELLED');
         expect(await leaver.temporal.workflow.count().catch(describeError)).toMatch(/^Unauthenticated/);
       }, 30_000);
-      expect(await leaver.feitian('job', 'list')).toMatchObject({ code: 1, stderr: expect.stringMatching(/Unauthenticated.*revoked/) });
+      expect(await withCopy('job', 'list')).toMatchObject({ code: 1, stderr: expect.stringMatching(/Unauthenticated.*revoked/) });
+      for (const verb of [['schedules'], ['status', 'endless']])
+        expect(JSON.stringify(await ann.feitian('job', ...verb))).toContain('user/leaver was revoked');
       expect((await staying.describe()).status.name).toBe('RUNNING');
       await staying.cancel();
 

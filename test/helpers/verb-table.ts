@@ -77,7 +77,8 @@ const jobs: Row[] = [
     'job retry-instance tulip-waits t 0',
   ),
   ...filtered('job list', 'usage --by job'),
-  ...admin('fuxi why tulip-waits', 'fuxi what-if job.json', 'fuxi nodes', 'fuxi queues', 'top --once'),
+  ...anyKey('fuxi why waits'),
+  ...admin('fuxi what-if job.json', 'fuxi nodes', 'fuxi queues', 'top --once'),
   ...team(
     'job cancel tulip-waits',
     "job schedule job.json '0 0 1 1 *'",
@@ -237,7 +238,17 @@ export const WITHOUT_ROW: Readonly<Record<string, readonly string[]>> = {
     'key take',
     'key show',
   ],
-  "needs the cluster's directory": ['up', 'down', 'launch', 'logs', 'dayu upgrade', 'archive start', 'archive stop', 'archive run'],
+  "needs the cluster's directory": [
+    'key export',
+    'up',
+    'down',
+    'launch',
+    'logs',
+    'dayu upgrade',
+    'archive start',
+    'archive stop',
+    'archive run',
+  ],
   "needs the issuer's key, or the key that it passes on": [
     'key create',
     'key list',

@@ -1,5 +1,5 @@
 /** Decides whether a principal may act on a workflow. It is pure and never throws, whatever the workflow's type and arguments are. */
-import { tryOr } from '../../services/base/errors.ts';
+import { messageOf, tryOr } from '../../services/base/errors.ts';
 import type { Operation } from '../../services/zhongkui/contract.ts';
 import { DECLARATIONS } from './declarations.ts';
 import { type Input, inputOf, isAdministrator, type Messages, type Principal, type Rule } from './needs.ts';
@@ -32,8 +32,8 @@ export function refusalOf(principal: Principal, action: Action, workflow: Workfl
     const [right] = unmet;
     if (right) return `that needs the right ${right.resource(cluster)}:${right.operation}`;
     return isDeclared(workflow.type) ? ADMINISTRATOR_ONLY : `${ADMINISTRATOR_ONLY}; the task queues of a team are named TEAM/NAME`;
-  } catch {
-    return `its input is not valid, so ${ADMINISTRATOR_ONLY}`;
+  } catch (error) {
+    return `its input is not valid (${messageOf(error).replace(/\s+/g, ' ').slice(0, 200)}), so ${ADMINISTRATOR_ONLY}`;
   }
 }
 

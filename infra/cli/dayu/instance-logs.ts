@@ -76,7 +76,8 @@ const matchesFilter = ({ role, node }: InstanceFilter, source: LogSource): boole
 async function endedInstances(connection: ClusterConnection, filter: InstanceFilter): Promise<LogSource[]> {
   const found = (await listInstanceLogs(connection, filter.application)).filter((each) => matchesFilter(filter, each));
   if (found.length > 0) return found;
-  throw new Error(`no instance of ${filter.application} is running there, and none has left a log; see: feitian dayu ps`);
+  const unlessHidden = connection.team ? ", unless it is another team's" : '';
+  throw new Error(`no instance of ${filter.application} is running there, and none has left a log${unlessHidden}; see: feitian dayu ps`);
 }
 
 async function openLog(

@@ -1,4 +1,4 @@
-import type { Client } from '@temporalio/client';
+import type { Client, WorkflowHandle } from '@temporalio/client';
 import { shellWord } from '../../../services/base/shell-words.ts';
 import type { JobProgress, JobResult } from '../../../services/fuxi/contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
@@ -40,6 +40,12 @@ const waitAndReport: WaitStrategy['waitAndReport'] = async (handle, { id }, { js
 
 export const followJob: WaitStrategy = { waitAndReport };
 
+/** The gate and the Web UI say why they cancel. */
+async function cancelReasons(handle: WorkflowHandle): Promise<string[]> {
+  const { events } = await handle.fetchHistory();
+  return (events ?? []).flatMap((event) => event.workflowExecutionCancelRequestedEventAttributes?.cause || []);
+}
+
 /** The status of a job, with its progress (if a worker answers the query) and, if it has ended without success, the reason. */
 export async function jobStatus(
   client: Client,
@@ -55,6 +61,7 @@ export async function jobStatus(
     closed && status.name !== 'COMPLETED' ? handle.result().then(() => undefined, explainFailure) : undefined,
     status.name === 'COMPLETED' ? (handle.result() as Promise<JobResult>) : undefined,
   ]);
+  if (cluster.secure && status.name === 'CANCELLED') failure?.because.push(...(await cancelReasons(handle)));
   return {
     id,
     runId,

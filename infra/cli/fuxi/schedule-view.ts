@@ -1,7 +1,7 @@
 /** Formats job schedules for `feitian job schedules`. `described` is Temporal's description of a schedule. */
 import { localTime } from '../../../services/fuxi/core/job-dates.ts';
 import { onChangeOf } from '../../../services/fuxi/core/watched-inputs.ts';
-import { CANNOT_WATCH, type JobSchedule } from '../../temporal/job-schedules.ts';
+import { CANNOT_WATCH, HOW_TO_TAKE_OVER, type JobSchedule } from '../../temporal/job-schedules.ts';
 import { BUFFER_MAX } from '../../temporal/skipped-runs.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { formatCount, quantity } from '../../terminal/units.ts';
@@ -34,7 +34,7 @@ export function scheduleView({ name, document, described: { info, state, raw } }
     name,
     cron: schedule?.cron ?? '',
     onChange: onChangeOf(document),
-    ...(state.paused && state.note?.startsWith(CANNOT_WATCH) ? { problem: state.note } : {}),
+    ...(state.paused && (state.note?.startsWith(CANNOT_WATCH) || state.note?.endsWith(HOW_TO_TAKE_OVER)) ? { problem: state.note } : {}),
     timezone,
     paused: state.paused,
     next: state.paused ? [] : info.nextActionTimes.slice(0, NEXT_MAX).map((time) => localTime(timezone, time.getTime())),

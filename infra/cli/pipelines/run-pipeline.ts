@@ -58,9 +58,11 @@ export async function runHere(entry: string, options: RunOptions): Promise<void>
 
 export async function startDeployed(name: string, options: RunOptions): Promise<void> {
   const deployed = await requireDeployed(options.dir, name);
-  await assertMayControl(await readClusterFile(options.dir), name, deployed.document);
-  const document = documentOfRun(deployed.document, options);
-  await startAndFollow(options, (client, cluster) => startRun(client, cluster, { ...deployed, document }), followJob);
+  const cluster = await readClusterFile(options.dir);
+  await assertMayControl(cluster, name, deployed.document);
+  const { user: _deployer, ...unowned } = deployed.document;
+  const document = documentOfRun((await commandPrincipal(cluster))?.team ? unowned : deployed.document, options);
+  await startAndFollow(options, (client) => startRun(client, cluster, { ...deployed, document }), followJob);
 }
 
 function documentOfRun(given: JsonObject, options: RunOptions): JsonObject {

@@ -56,7 +56,7 @@ export function startFuxiMaster(config: RoleConfig, ports: FuxiMasterPorts): Pro
       groups: () => createGroups(leader())(),
       setGroups: createSetGroups(nuwa),
       drain: createDrain(nuwa),
-      explain: (request) => createExplain(leader())(request),
+      explain: (request, { caller }) => createExplain(leader(), config.cluster)(request, caller),
       forecast: (request) => createForecast(leader())(request),
       placeServices: (request) => createPlaceServices(leader())(request),
     });

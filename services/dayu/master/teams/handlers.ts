@@ -30,10 +30,10 @@ export function withTeamChecks(context: TeamsContext, inner: Handlers): Handlers
     },
     async application(request, call) {
       const team = await teamOwning(context, request.application);
-      const assertMayRead = (): void => assertMay(call.caller, 'read', ofApplication(request, cluster));
+      const assertMayRead = (advice?: string): void => assertMay(call.caller, 'read', ofApplication(request, cluster), advice);
       if (call.caller.team === undefined) assertMayRead();
       const found = await inner.application(request, call);
-      assertMayRead();
+      assertMayRead('the name is taken, so choose another for one of your own');
       return withTeam(found, team);
     },
     async setScaling(request, call) {

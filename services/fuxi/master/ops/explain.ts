@@ -1,14 +1,21 @@
+import { type Caller, callerMay } from '../../../kuafu/guard-contract.ts';
+import { assertMay } from '../../../kuafu/server.ts';
 import type { Resources } from '../../contract.ts';
 import { explainJob, forecast } from '../../core/pool/explain.ts';
 import type { Explanation, Forecast } from '../../groups-contract.ts';
-import { exchangeSchema } from '../../master-contract.ts';
+import { exchangeSchema, quotaResource } from '../../master-contract.ts';
 import type { FuxiMaster } from '../master.ts';
 
-/** FuxiMaster's method `explain`: which containers the TaskMasters of a job hold, and why they wait. */
-export function createExplain(master: FuxiMaster) {
-  return async ({ workflowId }: { workflowId: string }): Promise<{ requests: Explanation[] }> => ({
-    requests: explainJob(master.pool, workflowId),
-  });
+/** FuxiMaster's method `explain`: which containers the TaskMasters of a job hold, and why they wait. Only a reader of all jobs learns of others. */
+export function createExplain({ pool }: FuxiMaster, cluster: string) {
+  return async ({ workflowId }: { workflowId: string }, caller: Caller): Promise<{ requests: Explanation[] }> => {
+    const requests = explainJob(pool, workflowId);
+    if (callerMay(caller, 'read', `fuxi://${cluster}/`)) return { requests };
+    const ids = new Set(requests.map(({ taskWorkflowId }) => taskWorkflowId));
+    for (const { taskWorkflowId, quotaGroup } of pool.requesters.values())
+      if (ids.has(taskWorkflowId)) assertMay(caller, 'read', quotaResource(quotaGroup, cluster));
+    return { requests: requests.map(({ holders: _, before: __, ...own }) => own) };
+  };
 }
 
 interface ForecastRequest {
