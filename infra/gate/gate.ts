@@ -13,7 +13,7 @@ import { type CallOptions, type Gate, type GateCaller, GateError, STATUS } from 
 import { type GrpcMethod, METHODS } from './protocol.ts';
 import { workerGuards } from './worker-guards.ts';
 
-export interface GateParts extends CallerSources, Pick<Gate, 'secret' | 'keyOfUser'> {
+export interface GateParts extends CallerSources, Pick<Gate, 'secret'> {
   /** A client of Temporal itself, which does not retry. */
   upstream: Client;
   /** Ends the open calls. */

@@ -36,6 +36,7 @@ export async function start(config: RoleConfig): Promise<RunningRole & { gate: s
       revocations,
       owners,
       claim: (applications, team) => claimApplications({ kuafu, cluster }, owners, { applications, team }),
+      keyOfUser: (name) => keyOfOwner(db, name),
       findRights: (id) => findRights(db, id, revocations),
     };
     const stopping = new AbortController();
@@ -46,7 +47,6 @@ export async function start(config: RoleConfig): Promise<RunningRole & { gate: s
       upstream,
       stopping: stopping.signal,
       findKey: createFindKey(db, clusterKey, systemClock, revocations),
-      keyOfUser: (name) => keyOfOwner(db, name),
       secret: createHmac('sha256', clusterKey).update('the gate').digest(),
     });
     const serveWeb = createWebHandler(gate, { ui: settings.temporalUi, cluster, settings, audit, log });

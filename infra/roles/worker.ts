@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { type NativeConnection, Worker } from '@temporalio/worker';
 import { createActivities } from '../../activities/index.ts';
-import { findRights } from '../../services/access-keys/client.ts';
-import { openDatabase } from '../../services/base/database.ts';
+import { findRights, keyOfOwner } from '../../services/access-keys/client.ts';
+import { type Database, openDatabase } from '../../services/base/database.ts';
 import { createLogger } from '../../services/base/log.ts';
 import { connectObjects } from '../../services/datasets/files/object-files.ts';
 import { SharedFiles } from '../../services/datasets/files/shared-files.ts';
@@ -127,13 +127,15 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     ...(config.guard ? { pushers: { guard: config.guard, cluster } } : {}),
     ...(submitters && config.identity ? { jobSigner: config.identity } : {}),
   };
+  const keyStore = (): Database => {
+    if (!database) throw new Error('this worker cannot check access keys: set FEITIAN_DATABASE_URL');
+    return database.db;
+  };
   const keys: KeySources = {
     ...config,
     owners: config.guard?.owners,
-    async findRights(accessKeyId) {
-      if (!database) throw new Error('this worker cannot check access keys: set FEITIAN_DATABASE_URL');
-      return await findRights(database.db, accessKeyId, config.revocations);
-    },
+    findRights: (accessKeyId) => findRights(keyStore(), accessKeyId, config.revocations),
+    keyOfUser: (name) => keyOfOwner(keyStore(), name),
   };
   const worker = await createWorker(connection, temporal.namespace, bundle, createActivities(services), keys);
   const running = runUntilStopped(worker, log);

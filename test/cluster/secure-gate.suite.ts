@@ -166,6 +166,25 @@ export const secureGateSuite = (cluster: () => SecureCluster) =>
       await ann.temporal.workflow.getHandle(workflowId).result();
     });
 
+    it('a schedule loses a right that is withdrawn from its author, also after her access key was replaced', async () => {
+      const { ann, dir } = cluster();
+      const key = (...args: string[]) => feitian(['key', ...args], { FEITIAN_DIR: dir });
+      const guest = await cluster().addMember('guest', 'sales');
+      await key('grant', 'guest', '--team', 'sales', 'pangu://local/teams/ads:read');
+      await writeFile(
+        join(dir, 'peek.json'),
+        JSON.stringify(job('peek', { input: '/teams/ads/gate/in' }, { schedule: { cron: '0 0 29 2 *' } })),
+      );
+      expect(await guest.feitian('job', 'apply', join(dir, 'peek.json'))).toMatchObject({ code: 0 });
+      await key('sql', 'revoke', guest.variables.PGUSER!);
+      expect((await key('reissue', 'guest')).stdout).toContain('export TEMPORAL_API_KEY=');
+      await key('grant', 'guest', '--team', 'sales');
+      const schedule = scheduleHandle(ann.temporal, 'peek');
+      await schedule.trigger();
+      const { workflowId } = await eventually(async () => (await schedule.describe()).info.recentActions[0]!.action.workflow);
+      expect((await failureOf(ann.temporal.workflow.getHandle(workflowId))).message).toContain('teams/ads/gate/in:read');
+    });
+
     it.skipIf(lacksLinux())('a killed gate loses no job, and its client goes on through another', async () => {
       const { address, namespace, ca } = cluster().cluster.info.temporal;
       let port = await freePort();

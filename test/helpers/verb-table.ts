@@ -240,6 +240,7 @@ export const WITHOUT_ROW: Readonly<Record<string, readonly string[]>> = {
   ],
   "needs the cluster's directory": [
     'key export',
+    'key reissue',
     'up',
     'down',
     'launch',

@@ -101,6 +101,7 @@ async function restore(location: string, flags: RestoreFlags): Promise<ResultWit
   text.push(
     'The original may still run, so services, guests and databases stay down until you start them.',
     ...(paused ? describePaused(paused, dir) : [TEMPORAL_WARNING]),
+    'Keys that were revoked after the backup are valid again; revoke them again.',
     ...unpausable,
     describeExpiry(dir),
   );

@@ -142,6 +142,7 @@ async function withoutLauncher(dir: string, info: ClusterInfo): Promise<Pick<Clu
 
 const COLUMNS = ['role', 'node', right('pid'), { title: 'state', coloured: true }, right('up'), right('restarts'), 'log'] as const;
 
+const ALL_SANDBOXED = 'of jobs and services run as users of their own';
 const SANDBOXED = 'of jobs run as users of their own; those of services run as the user of the cluster';
 const NOT_SANDBOXED =
   'of jobs and services run as the user of the cluster, and can read its keys and its files; see: feitian up --help (--sandbox)';
@@ -182,7 +183,7 @@ function statusPage(info: Awaited<ReturnType<typeof status>>): string {
     ['admin key', info.admin.keyFile],
     info.state === 'elsewhere'
       ? ['processes', info.registered ? undefined : PROCESSES_UNKNOWN]
-      : ['programs', info.fence ? SANDBOXED : NOT_SANDBOXED],
+      : ['programs', info.fence ? (info.secure ? ALL_SANDBOXED : SANDBOXED) : NOT_SANDBOXED],
     ['archive', info.archive && describeArchive(info.archive)],
   ];
   const addresses = endpoints.filter(([, address]) => address !== undefined).map(([what, address]) => `${what.padEnd(10)} ${address}`);

@@ -8,8 +8,13 @@ import { memberRights } from '../../security/teams.ts';
 
 const suitsAccessKey = ({ limits, operations }: Capability): boolean => !limits && !operations.includes('peer');
 
-/** Gives a member's access key the rights of a new token. Those of the team don't expire, and the others expire with the token. */
-export async function grantAccessKey(dir: string, owner: KeyOwner, granted: readonly Capability[], untilMs: number): Promise<void> {
+/** Gives a member's access key the rights of a new token. Those of the team don't expire, and the others expire with the token. @returns its id, if she has one */
+export async function grantAccessKey(
+  dir: string,
+  owner: KeyOwner,
+  granted: readonly Capability[],
+  untilMs: number,
+): Promise<string | undefined> {
   const team = teamOf(granted);
   const changed = await withClusterConnection(dir, async (connection) => {
     const { name: cluster, oss } = connection.cluster;
@@ -25,4 +30,5 @@ export async function grantAccessKey(dir: string, owner: KeyOwner, granted: read
   const omitted = granted.filter((each) => !suitsAccessKey(each)).map(formatCapability);
   if (changed && omitted.length > 0)
     process.stderr.write(`feitian: an access key can't have limits or "peer", so that of ${owner.name} lacks ${omitted.join(' ')}\n`);
+  return changed;
 }

@@ -1,7 +1,7 @@
 /** `feitian key create NAME --team TEAM`: sets up the team if it is new, and gives a key and an access key the team's rights. */
 import { resolve } from 'node:path';
 import { InvalidArgumentError } from 'commander';
-import type { AccessKey } from '../../../services/access-keys/contract.ts';
+import type { AccessKey, KeyOwner } from '../../../services/access-keys/contract.ts';
 import { ignoreCodes, messageOf } from '../../../services/base/errors.ts';
 import { shellWords } from '../../../services/base/shell-words.ts';
 import { quotedName } from '../../../services/base/sql-quote.ts';
@@ -48,7 +48,7 @@ interface NewMember {
 }
 
 export async function createMember(dir: string, keys: KeyDirectory, { name, team, file, store }: NewMember): Promise<ResultWithText> {
-  const label = name.slice(name.indexOf('/') + 1);
+  const label = labelOf(name);
   if (!/^[\w.@-]{1,64}$/.test(label)) throw new UsageError(`the name of a member has 1 to 64 letters, digits and . _ @ -, unlike ${label}`);
   const issuer = await openIssuer(keys);
   return await withClusterConnection(dir, async (connection) => {
@@ -63,15 +63,7 @@ export async function createMember(dir: string, keys: KeyDirectory, { name, team
         issue(issuer, { name, holder: keyPair, capabilities, ttlMs: TTL_MS }),
       );
       await writeKeyFile(file, { keyPair, token });
-      const request = {
-        name: label,
-        capabilities: capabilities as AccessKey['capabilities'],
-        owner: { name, key: fingerprint },
-      };
-      const variables = {
-        FEITIAN_IDENTITY: resolve(file),
-        ...(cluster.oss && clientVariables(cluster, await ossOf(connection).createKey(request))),
-      };
+      const variables = await createAccessKey(connection, { owner: { name, key: fingerprint }, team, file });
       const rights = capabilities.map(formatCapability);
       const lines = [
         `# ${name} is a member of ${team}, and may until ${formatTime(expiresAtMs)}:`,
@@ -88,6 +80,18 @@ export async function createMember(dir: string, keys: KeyDirectory, { name, team
     }
   });
 }
+
+/** @returns all variables of the member */
+export async function createAccessKey(
+  connection: ClusterConnection,
+  { owner, team, file }: { owner: KeyOwner; team: string; file: string },
+): Promise<Record<string, string>> {
+  const { cluster } = connection;
+  const request = { name: labelOf(owner.name), capabilities: memberRights(team, cluster.name) as AccessKey['capabilities'], owner };
+  return { FEITIAN_IDENTITY: resolve(file), ...(cluster.oss && clientVariables(cluster, await ossOf(connection).createKey(request))) };
+}
+
+const labelOf = (name: string): string => name.slice(name.indexOf('/') + 1);
 
 /** Makes what is missing. A quota group needs no set-up. */
 async function setUpTeam(connection: ClusterConnection, team: string): Promise<void> {

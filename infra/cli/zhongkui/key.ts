@@ -23,10 +23,11 @@ import {
   writeKeyFile,
 } from '../../../services/zhongkui/client.ts';
 import type { Capability } from '../../../services/zhongkui/contract.ts';
+import { ADMIN } from '../../../services/zhongkui/key-directory.ts';
 import { withKeysLock } from '../../security/keys-lock.ts';
 import { readCapability } from '../../security/read-capability.ts';
 import { memberRights, teamOf } from '../../security/teams.ts';
-import { UsageError } from '../../terminal/action.ts';
+import { say, UsageError } from '../../terminal/action.ts';
 import { type ResultWithText, resultWithText, textOf } from '../../terminal/answer.ts';
 import { readTextInput } from '../../terminal/read-input.ts';
 import { formatTime } from '../../terminal/units.ts';
@@ -40,6 +41,7 @@ import { registerAdmin } from './key-admin.ts';
 import { registerExport } from './key-export.ts';
 import { registerJoin } from './key-join.ts';
 import { FORCE_OPTION, isStdout, writeKeyOutput } from './key-out.ts';
+import { registerReissue } from './key-reissue.ts';
 import { registerRoles } from './key-roles.ts';
 import { registerS3 } from './key-s3.ts';
 import { registerSql } from './key-sql.ts';
@@ -60,6 +62,7 @@ export function register(program: Command): void {
   registerSql(key);
   registerAdmin(key);
   registerExport(key);
+  registerReissue(key);
 
   verb(
     key,
@@ -278,6 +281,8 @@ async function revokeVerb(who: string, options: NuwaOptions & { reason: string; 
     if (warning !== undefined) throw new Error(warning);
   }
   for (const target of targets) await revokeEverywhere(keys, options, { ...target, reason: options.reason, nowMs });
+  if (targets[0]!.name === ADMIN)
+    say('feitian: the access keys that this key has made end too; for each member, run: feitian key reissue NAME');
   const [revoked, ...others] = targets.map(({ of }) => of);
   return { revoked: revoked!, name: targets[0]!.name, reason: options.reason, ...(others.length > 0 && { others }) };
 }

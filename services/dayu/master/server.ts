@@ -51,7 +51,7 @@ export function startDayuMaster(config: RoleConfig, ports: DayuMasterPorts): Pro
     const agentOf = (node: string) => kuafu.service(dayuAgentService, `nuwa://${config.cluster}/${DAYU_AGENT_SERVICE}/${node}`);
     const agentTimeout = { timeoutMs: AGENT_CALL_MS_MAX };
     const pangu = await openPangu();
-    const teams = { cluster: config.cluster, db, nuwa, pangu, owners: config.guard?.owners };
+    const teams = { cluster: config.cluster, db, nuwa, pangu, owners: config.guard?.owners, audit: config.audit };
     const context: MasterContext = {
       db,
       workflows,

@@ -1,3 +1,4 @@
+import { callerActor } from '../../../audit/contract.ts';
 import { isDatabaseUnavailable } from '../../../base/database.ts';
 import type { ServiceHandlers } from '../../../kuafu/contract.ts';
 import { type Caller, callerMay } from '../../../kuafu/guard-contract.ts';
@@ -22,7 +23,10 @@ export function withTeamChecks(context: TeamsContext, inner: Handlers): Handlers
     ...inner,
     async registerRelease(request, call) {
       const team = await guard(() => admitRelease(context, request, call.caller))(request);
-      return withTeam(await inner.registerRelease(request, call), team);
+      const registered = await inner.registerRelease(request, call);
+      const access = { action: 'register a release', resource: ofApplication(registered.release, cluster) };
+      context.audit?.record('rpc', callerActor(call.caller, call.peer), access);
+      return withTeam(registered, team);
     },
     async applications(request, call) {
       const found = readable(call.caller, (await inner.applications(request, call)).applications);
