@@ -6,6 +6,7 @@ import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import { gateEnvironment } from '../helpers/gate-environment.ts';
 import { openSecureCluster } from '../helpers/secure-cluster.ts';
 import type { BenchOptions, Row } from './main.ts';
+import { secondsByPart } from './parts-of-cluster.ts';
 import { putInput, SMALL_JOBS } from './small-jobs.ts';
 
 async function secondsOf(client: Client, jobs: number): Promise<number> {
@@ -22,7 +23,7 @@ async function secondsOf(client: Client, jobs: number): Promise<number> {
   return (performance.now() - startMs) / 1000;
 }
 
-export async function run({ quick, rounds = quick ? 1 : 6, say }: BenchOptions): Promise<Row[]> {
+export async function run({ quick, rounds = quick ? 1 : 2, say }: BenchOptions): Promise<Row[]> {
   const jobs = quick ? 10 : 100;
   const cluster = await openSecureCluster({ nodes: 2, cpuPerNode: 2 });
   const direct = await connectClient({ address: (await gateEnvironment(cluster)).TEMPORAL_ADDRESS!, namespace: 'default' });
@@ -30,18 +31,31 @@ export async function run({ quick, rounds = quick ? 1 : 6, say }: BenchOptions):
     await putInput(cluster);
     await cluster.pangu.rename('/bench', '/teams/sales/bench');
     const clients = { direct, gate: cluster.ann.temporal };
-    await secondsOf(clients.gate, jobs); // warms up
+    await secondsOf(clients.gate, jobs / 2); // warms up
     const mean = { direct: 0, gate: 0 };
+    // The gate's share of the CPU time varies less between runs than the ratio of times does.
+    const cpu = { gate: 0, all: 0 };
     for (let round = 0; round < rounds; round++)
       for (const way of round % 2 ? (['gate', 'direct'] as const) : (['direct', 'gate'] as const)) {
+        const before = secondsByPart(cluster);
         const seconds = await secondsOf(clients[way], jobs);
+        for (const [part, after] of way === 'gate' ? secondsByPart(cluster) : []) {
+          const used = after - (before.get(part) ?? 0);
+          cpu.all += used;
+          if (part === 'gate') cpu.gate += used;
+        }
         say(`round ${round + 1}, ${way}: ${seconds.toFixed(2)} s`);
         mean[way] += seconds / rounds;
       }
     return [
       {
         what: `${jobs} small jobs`,
-        figures: { 'direct s': mean.direct.toFixed(2), 'gate s': mean.gate.toFixed(2), ratio: (mean.gate / mean.direct).toFixed(3) },
+        figures: {
+          'direct s': mean.direct.toFixed(2),
+          'gate s': mean.gate.toFixed(2),
+          ratio: (mean.gate / mean.direct).toFixed(3),
+          "gate's CPU %": ((100 * cpu.gate) / cpu.all).toFixed(1),
+        },
       },
     ];
   } finally {
