@@ -28,6 +28,8 @@ export async function readOwnCertificate(files: CertificateFiles, nowMs: number)
     const leaf = new X509Certificate(pair.cert);
     if (nowMs < Date.parse(leaf.validFrom) || nowMs > Date.parse(leaf.validTo))
       throw new Error(`it is valid only from ${leaf.validFrom} to ${leaf.validTo}`);
+    if (leaf.ca)
+      throw new Error("Temporal's workers reject a server certificate with CA:TRUE; with openssl, add -addext basicConstraints=CA:FALSE");
     return { ...pair, leaf, root: rootOf(pair.cert).toString() };
   } catch (cause) {
     const advice = 'Name another with --certificate, or do without it with --no-certificate';

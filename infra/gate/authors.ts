@@ -45,4 +45,4 @@ export function authorOf({ cluster, owners, claim }: KeySources, stamp: Stamp, h
   return { name, cluster, may, claim, areJobsChecked: true, team: teamOf(capabilities), capabilities, stamp };
 }
 
-export const revokedKeyOf = ({ name }: Stamp): string => `the key of ${name} was revoked`;
+export const revokedKeyOf = ({ name }: Stamp): string => `a key of ${name} was revoked`;

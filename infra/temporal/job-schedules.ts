@@ -14,7 +14,7 @@ export const JOB_WORKFLOW_TYPE = 'fuxiJob';
 export const CANNOT_WATCH = "its input can't be watched: ";
 
 /** Ends the note of a schedule that the gate has paused, because its key was revoked. */
-export const HOW_TO_TAKE_OVER = 'apply or edit the schedule with your own key, and then resume it';
+export const HOW_TO_TAKE_OVER = 'the schedule must be saved with your own key before it can run';
 
 const PREFIX = 'job-';
 const OVERLAP_POLICIES = { wait: 'BUFFER_ALL', skip: 'SKIP', cancel: 'CANCEL_OTHER', allow: 'ALLOW_ALL' } as const;

@@ -10,7 +10,7 @@ import type { SandboxUser } from './contract.ts';
 /** Processes and threads of one user. */
 const THREADS_MAX = 8_192;
 /** The setup runs as root in the user's directory, so its PATH must have no relative entry. */
-const SYSTEM_PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
+const SYSTEM_DIRECTORIES = '/usr/sbin:/usr/bin:/sbin:/bin';
 const MOUNT = `mount -t proc -o hidepid=2 proc /proc && mount --bind "$1" /etc/passwd && { [ -z "$2" ] || mount --bind "$2" /tmp; } && shift 2 && exec "$@"`;
 
 export interface Launch {
@@ -28,7 +28,7 @@ export function asUser({ command, env }: Launch, { uid, mounts }: SandboxUser, t
       // The umask protects files in shared places, such as /var/tmp.
       ...['sh', '-c', `umask 077\n${UNWRAP_AND_EXEC}`, 'feitian', ...command],
     ],
-    env: { PATH: SYSTEM_PATH, ...wrapVariables(env) },
+    env: { PATH: SYSTEM_DIRECTORIES, ...wrapVariables(env) },
   };
 }
 

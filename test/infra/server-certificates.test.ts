@@ -30,7 +30,8 @@ async function setUp() {
   const authority = await openAuthority({ directory: authorityFiles(layout.dataOf('zhongkui')).authority, cluster: 'local', clock });
   const openssl = (line: string): Buffer => execFileSync('openssl', line.split(' '), { cwd: layout.dir, stdio: 'pipe' });
   const own = { certificateFile: join(layout.dir, 'own.crt'), keyFile: join(layout.dir, 'own.key') };
-  const makeOwn = (options: string): Buffer => openssl(`req -x509 -newkey rsa:2048 -nodes -keyout own.key -out own.crt ${options}`);
+  const makeOwn = (options: string): Buffer =>
+    openssl(`req -x509 -newkey rsa:2048 -nodes -keyout own.key -out own.crt -addext basicConstraints=CA:FALSE ${options}`);
   return { layout, clock, authority, openssl, own, makeOwn };
 }
 
@@ -104,6 +105,8 @@ describe.skipIf(lacks('openssl'))('the certificates of a secure cluster', () => 
     const { layout, own, makeOwn, openssl } = await setUp();
     const start = (options: object) => resolveSecurity(layout, resolveClusterOptions(options));
     openssl('req -x509 -newkey ed25519 -nodes -keyout root.key -out root.crt -subj /CN=root');
+    const root = { certificateFile: join(layout.dir, 'root.crt'), keyFile: join(layout.dir, 'root.key') };
+    await expect(start({ secure: true, certificate: root })).rejects.toThrow('CA:TRUE');
     makeOwn('-subj /CN=own -CA root.crt -CAkey root.key');
     await expect(start({ secure: true, certificate: own })).rejects.toThrow('does not know its issuer');
     await expect(start({ certificate: own })).rejects.toThrow('needs --secure');

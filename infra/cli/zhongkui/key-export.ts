@@ -27,7 +27,9 @@ async function exportKey(who: string, given: string, { dir }: VerbOptions): Prom
   const [layout, cluster, directory] = [clusterLayoutOf(dir), await readClusterFile(dir), resolve(given)];
   if (!cluster.secure || cluster.processes.length === 0)
     throw new UsageError('this needs the directory of a cluster of "up --secure"; for others, see "Use the cluster" in docs/operations.md');
-  const key = await readKeyFile(keyFileOf(keyDirectory(layout.keys), who));
+  const keys = keyDirectory(layout.keys);
+  const key = await readKeyFile(keyFileOf(keys, who));
+  if ((await keys.store.get(key.keyPair.fingerprint))?.revoked) throw new UsageError(`the key of ${who} was revoked`);
   if (key.token === undefined) throw new UsageError(`${who} has no rights to use; see: feitian key grant --help`);
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const found = await readdir(directory);

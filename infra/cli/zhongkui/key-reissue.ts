@@ -26,7 +26,7 @@ async function reissue(who: string, { dir }: VerbOptions): Promise<{ variables: 
   const issued = token === undefined ? undefined : await keys.store.get(decodeToken(token).grant.id);
   const team = issued && teamOf(issued.capabilities);
   if (!issued || !team || issued.revoked || (await keys.store.get(issued.holder))?.revoked)
-    throw new UsageError(`${who} is not a member of a team; see: feitian key create --help`);
+    throw new UsageError(`${who} is not a member of a team, or was revoked; see: feitian key create --help`);
   const owner = { name: issued.name, key: issued.holder };
   const grant = (): Promise<string | undefined> => grantAccessKey(dir, owner, issued.capabilities, issued.expiresAtMs);
   const existing = await grant();

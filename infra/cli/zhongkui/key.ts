@@ -282,7 +282,9 @@ async function revokeVerb(who: string, options: NuwaOptions & { reason: string; 
   }
   for (const target of targets) await revokeEverywhere(keys, options, { ...target, reason: options.reason, nowMs });
   if (targets[0]!.name === ADMIN)
-    say('feitian: the access keys that this key has made end too; for each member, run: feitian key reissue NAME');
+    say(
+      'feitian: the access keys that this key has made end too, and with a gate so does their work; for each member, run: feitian key reissue NAME',
+    );
   const [revoked, ...others] = targets.map(({ of }) => of);
   return { revoked: revoked!, name: targets[0]!.name, reason: options.reason, ...(others.length > 0 && { others }) };
 }

@@ -18,7 +18,7 @@ export interface LoginOptions {
 
 type Route = (request: WebRequest) => Reply | Promise<Reply>;
 
-const CALLBACK_PATH = '/auth/oidc/callback';
+const CALLBACK_ROUTE = '/auth/oidc/callback';
 /** The time that a person has at the provider. */
 const OIDC_TTL_MS = 15 * MINUTE_MS;
 const FORM_BYTES_MAX = 16_384;
@@ -66,7 +66,7 @@ export function createLoginRoutes(
   async function beginOidc(provider: OidcProvider, { url }: WebRequest): Promise<Reply> {
     const target = targetOf(url);
     try {
-      const { location, checks } = await provider.begin(new URL(CALLBACK_PATH, url));
+      const { location, checks } = await provider.begin(new URL(CALLBACK_ROUTE, url));
       return withCookies(redirect(location), pending.set({ checks, target: target.length > OIDC_TARGET_LENGTH_MAX ? '/' : target }));
     } catch (error) {
       return form(target, error);
@@ -105,7 +105,7 @@ export function createLoginRoutes(
   ]);
   if (oidc) {
     routes.set('GET /auth/oidc', (request) => beginOidc(oidc, request));
-    routes.set(`GET ${CALLBACK_PATH}`, (request) => finishOidc(oidc, request));
+    routes.set(`GET ${CALLBACK_ROUTE}`, (request) => finishOidc(oidc, request));
   }
   return routes;
 }

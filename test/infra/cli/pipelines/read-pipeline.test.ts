@@ -8,7 +8,9 @@ import type { ClusterInfo } from '../../../../infra/cluster/cluster-file.ts';
 async function read(files: Record<string, string>): Promise<Pipeline> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-test-'));
   for (const [name, text] of Object.entries(files)) await writeFile(join(directory, name), text);
-  return readPipeline(join(directory, 'main.ts'), { name: 'local' } as ClusterInfo).finally(() => rm(directory, { recursive: true }));
+  return readPipeline(join(directory, 'main.ts'), { name: 'local', admin: { keyFile: '' } } as ClusterInfo).finally(() =>
+    rm(directory, { recursive: true }),
+  );
 }
 
 const PROJECT = {
