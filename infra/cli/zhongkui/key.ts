@@ -281,7 +281,7 @@ async function revokeVerb(who: string, options: NuwaOptions & { reason: string; 
     if (warning !== undefined) throw new Error(warning);
   }
   for (const target of targets) await revokeEverywhere(keys, options, { ...target, reason: options.reason, nowMs });
-  if (targets[0]!.name === ADMIN)
+  if (targets[0]!.name === ADMIN && (await keys.store.list()).some(({ capabilities }) => teamOf(capabilities)))
     say(
       'feitian: the access keys that this key has made end too, and with a gate so does their work; for each member, run: feitian key reissue NAME',
     );
