@@ -13,7 +13,6 @@ export { KeyWatch } from './key-watch.ts';
 export type { KeysContext } from './ops/context.ts';
 export { grantToOwner } from './ops/grant-to-owner.ts';
 export { checkKey, createKey, keys, narrowKey, revokeKey } from './ops/keys.ts';
-export { isAllowed } from './permission.ts';
 export { isAccessKeyId } from './secret.ts';
 export { keepStoringRevocations } from './store-revocations.ts';
 export { temporaryKey } from './temporary-key.ts';

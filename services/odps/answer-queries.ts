@@ -1,6 +1,6 @@
-import { isAllowed } from '../access-keys/client.ts';
 import { type AuditLog, callerActor } from '../audit/contract.ts';
 import type { CallContext, ServiceHandlers } from '../kuafu/contract.ts';
+import { callerMay } from '../kuafu/guard-contract.ts';
 import { type odpsService, SqlError } from './contract.ts';
 import type { MeasureQuery } from './measure-queries.ts';
 import type { QueryPlanner, SqlEngine, SqlUser } from './session-contract.ts';
@@ -45,5 +45,5 @@ const userOf = (caller: CallContext['caller']): SqlUser => ({
   name: caller.name,
   team: caller.team,
   capabilities: [],
-  may: (operation, resource) => isAllowed(caller, operation, resource),
+  may: (operation, resource) => callerMay(caller, operation, resource),
 });

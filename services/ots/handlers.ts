@@ -1,6 +1,6 @@
-import { isAllowed } from '../access-keys/client.ts';
 import { type AuditLog, callerActor } from '../audit/contract.ts';
 import type { CallContext, ServiceHandlers } from '../kuafu/contract.ts';
+import { callerMay } from '../kuafu/guard-contract.ts';
 import type { otsService } from './contract.ts';
 import type { Frontend } from './frontend.ts';
 import type { Call } from './ops/call.ts';
@@ -14,7 +14,7 @@ export function otsHandlers(frontend: Frontend, audit?: AuditLog): ServiceHandle
     action,
     caller: {
       name: caller.name,
-      may: (operation, resource) => isAllowed(caller, operation, resource),
+      may: (operation, resource) => callerMay(caller, operation, resource),
       record: (access) => audit?.record('ots', callerActor(caller, peer), access),
     },
   });

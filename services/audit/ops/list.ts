@@ -1,8 +1,8 @@
 import { and, desc, eq, gte, inArray, ne, or, type SQL, sql } from 'drizzle-orm';
-import { isAllowed } from '../../access-keys/client.ts';
 import type { Queryable } from '../../base/database.ts';
 import { KuafuError } from '../../kuafu/contract.ts';
 import type { Caller } from '../../kuafu/guard-contract.ts';
+import { callerMay } from '../../kuafu/guard-contract.ts';
 import { type AuditQuery, logResource, type StoredRecord, WINDOW_MS } from '../contract.ts';
 import { auditRecords as records } from '../tables.ts';
 
@@ -10,7 +10,7 @@ import { auditRecords as records } from '../tables.ts';
 export async function list(db: Queryable, cluster: string, query: AuditQuery, caller: Caller): Promise<StoredRecord[]> {
   const { user, sinceMs, onlyRefused, before, limit } = query;
   const resource = logResource(cluster);
-  const seesAll = isAllowed(caller, 'read', resource);
+  const seesAll = callerMay(caller, 'read', resource);
   if (!seesAll && user !== undefined && !namesOf(user).includes(caller.name))
     throw new KuafuError('PermissionDenied', `${caller.name} may read only their own audit records; others need ${resource}:read`, {
       details: { operation: 'read', resource },

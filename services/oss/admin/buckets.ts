@@ -1,4 +1,4 @@
-import { isAllowed } from '../../access-keys/client.ts';
+import { callerMay } from '../../kuafu/guard-contract.ts';
 import { resourceOf } from '../../kuafu/resource-contract.ts';
 import { bucketsWithUsage } from '../bucket-usage.ts';
 import { OSS_SERVICE, OssError } from '../contract.ts';
@@ -36,5 +36,5 @@ export async function setQuota({ store, log }: AdminContext, { bucket, ...limits
 
 export async function buckets({ db, cluster }: AdminContext, _request: object, caller: Caller): Promise<Reply<'buckets'>> {
   const all = await bucketsWithUsage(db);
-  return { buckets: all.filter(({ name }) => isAllowed(caller, 'read', resourceOf(OSS_SERVICE, cluster, name))) };
+  return { buckets: all.filter(({ name }) => callerMay(caller, 'read', resourceOf(OSS_SERVICE, cluster, name))) };
 }

@@ -1,7 +1,7 @@
-import { isAllowed } from '../../access-keys/client.ts';
 import { type AuditLog, callerActor } from '../../audit/contract.ts';
 import { quantity } from '../../base/units.ts';
 import type { ServiceHandlers } from '../../kuafu/contract.ts';
+import { callerMay } from '../../kuafu/guard-contract.ts';
 import { applicationOf } from '../../rds/contract.ts';
 import { OtsError } from '../contract.ts';
 import { describeTablesLocation, type LocationStatus, type otsLocationService } from '../location-contract.ts';
@@ -43,7 +43,7 @@ export function locationHandlers(
     status,
     async use({ place: location, force }, { caller, peer }) {
       const service = location && `dayu://${cluster}/${applicationOf(location.database)}`;
-      if (service && !isAllowed(caller, 'admin', service)) {
+      if (service && !callerMay(caller, 'admin', service)) {
         audit?.record('ots', callerActor(caller, peer), { action: 'use', resource: service, refusal: 'AccessDeniedException' });
         throw new OtsError('AccessDeniedException', `${caller.name} needs the right ${service}:admin`);
       }

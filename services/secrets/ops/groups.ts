@@ -1,8 +1,9 @@
 /** The secrets that people set for quota groups. */
-import { isAllowed } from '../../access-keys/client.ts';
+
 import { inTransaction, type Queryable } from '../../base/database.ts';
 import { KuafuError } from '../../kuafu/contract.ts';
 import type { Caller } from '../../kuafu/guard-contract.ts';
+import { callerMay } from '../../kuafu/guard-contract.ts';
 import type { SecretsContext } from '../context.ts';
 import { GROUP_SECRETS_MAX, groupResource, type SecretEntry, SecretsError, secretName, VALUE_BYTES_MAX } from '../contract.ts';
 import { groupOwner, visibleGroups } from '../core/owners.ts';
@@ -69,7 +70,7 @@ export async function list(
   caller: Caller,
 ): Promise<{ secrets: SecretEntry[] }> {
   const resource = groupResource(request, cluster);
-  if (!isAllowed(caller, 'run', resource) && !isAllowed(caller, 'write', resource))
+  if (!callerMay(caller, 'run', resource) && !callerMay(caller, 'write', resource))
     throw new KuafuError('PermissionDenied', `${caller.name} may neither run nor write ${resource}`);
   const nearest = new Map<string, SecretEntry>();
   for (const group of visibleGroups(request.group).reverse())
