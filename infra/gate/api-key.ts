@@ -14,8 +14,8 @@ const challengeOf = (cluster: string, expiresAtMs: number): Challenge => ({
   binding: sha256('feitian gate 1'),
 });
 
-export function apiKeyOf(identity: Pick<Identity, 'present'>, cluster: string, nowMs: number = Date.now()): string {
-  const expiresAtMs = nowMs + API_KEY_TTL_MS;
+export function apiKeyOf(identity: Pick<Identity, 'present'>, cluster: string): string {
+  const expiresAtMs = Date.now() + API_KEY_TTL_MS;
   const { token, proof } = identity.present(challengeOf(cluster, expiresAtMs));
   return `identity:${expiresAtMs}:${Buffer.from(proof).toString('base64url')}:${token}`;
 }

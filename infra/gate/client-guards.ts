@@ -5,7 +5,7 @@ import { isClusterSignal } from '../../workflows/rights/decide.ts';
 import { isAdministrator } from '../../workflows/rights/needs.ts';
 import { workflowOf } from '../temporal/find-runs.ts';
 import { createGuards, type Guards } from '../temporal/guards.ts';
-import { CONTROL, ignoreNotFound, SEE } from '../temporal/workflow-access.ts';
+import { CONTROL, ignoreNotFound, SEE, START } from '../temporal/workflow-access.ts';
 import type { GateCall } from './call.ts';
 import { scheduleGuards } from './schedule-guards.ts';
 import { scopeQuery } from './scope-query.ts';
@@ -44,8 +44,9 @@ export function clientGuards(call: GateCall): Guards {
     const author = await authorOfStart(call, request);
     stampOrRefuse(call, author, request);
     refuseReservedId(call, author, request);
-    await call.accessOf(author).assertMayUseId(request);
-    await call.accessOf(author).assertMayStart('start', request.workflowId!, request);
+    const asAuthor = call.accessOf(author);
+    await asAuthor.assertMayUseId(request);
+    await asAuthor.assertMayStart('start', request.workflowId!, request);
   }
 
   /** A message that comes with a start goes to the new workflow, or to the one that has its id. */
@@ -148,8 +149,7 @@ export function clientGuards(call: GateCall): Guards {
       if (postResetOperations?.length) access.assertAdministrator('add operations to a reset');
       // A reset ends the current run with this id, and does the work of the named one again.
       await access.assertOnRun('reset', CONTROL, { workflowId: workflowExecution?.workflowId });
-      if (!isAdministrator(caller))
-        access.assertOn(`reset ${workflowExecution?.workflowId}`, { kind: 'start' }, await runs.find(workflowExecution));
+      if (!isAdministrator(caller)) access.assertOn(`reset ${workflowExecution?.workflowId}`, START, await runs.find(workflowExecution));
       return await send();
     },
   };

@@ -18,7 +18,7 @@ import { createWebHandler } from './web/handler.ts';
 const HEADER_BYTES_MAX = 256 * 1024;
 
 /** Starts the role `gate`. It has no state of its own, so any number can run, and a client can change between them at any time. */
-export async function start(config: RoleConfig): Promise<RunningRole & { gate: string }> {
+export async function start(config: RoleConfig): Promise<RunningRole> {
   const { cluster, guard, revocations, audit, endpoint, onPortTaken } = config;
   if (!guard) throw new Error('the gate needs keys, so it cannot be combined with --insecure');
   const tls = endpoint?.tls;
@@ -62,6 +62,6 @@ export async function start(config: RoleConfig): Promise<RunningRole & { gate: s
     addCleanup(() => ending.stop());
     const { address } = endpoints[0]!;
     log.info({ address }, 'gate.listening');
-    return { implementations: [], begin: () => ({ gate: address }) };
+    return { implementations: [] };
   });
 }
