@@ -1,0 +1,47 @@
+/** A host's directory. It has the layout of a local cluster with one node, and `host.json`, from which the host can start without any other. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { replaceFile } from '../../services/base/replace-file.ts';
+import { type ControlHost, controlHostSchema, memberSchema } from '../../services/hosts/contract.ts';
+import { type ClusterLayout, clusterLayoutOf } from '../cluster/layout.ts';
+
+export const HOST_DIR_DEFAULT = '/var/lib/feitian/host';
+
+const hostFileSchema = z.looseObject({
+  cluster: z.string(),
+  member: memberSchema,
+  /** The control hosts, as this host last read them in Nuwa. */
+  control: z.array(controlHostSchema),
+  /** Set until `init` has created the cluster. Only then may the host create an empty Nuwa or database. */
+  isFounding: z.boolean().optional(),
+  /** The entry point of the copy of Feitian that the host runs. */
+  program: z.string(),
+  /** The operator's settings for the host's roles, such as FEITIAN_CPU. */
+  variables: z.record(z.string(), z.string()),
+  monitoring: z.boolean(),
+});
+export type HostFile = z.infer<typeof hostFileSchema>;
+
+export interface Host extends HostFile {
+  layout: ClusterLayout;
+}
+
+export const hostFileOf = (dir: string): string => join(dir, 'host.json');
+
+/** Undefined if the directory is not that of a host. */
+export function readHost(dir: string): Host | undefined {
+  try {
+    return { ...hostFileSchema.parse(JSON.parse(readFileSync(hostFileOf(dir), 'utf8'))), layout: clusterLayoutOf(dir) };
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw error;
+  }
+}
+
+export const writeHost = ({ layout, ...file }: Host): Promise<void> =>
+  replaceFile(hostFileOf(layout.dir), `${JSON.stringify(file, undefined, 2)}\n`);
+
+/** This host's entry among the control hosts, if it is one. */
+export const controlOf = ({ control, member }: Pick<Host, 'control' | 'member'>): ControlHost | undefined =>
+  control.find(({ name }) => name === member.name);
