@@ -15,6 +15,7 @@ import {
   type MonitoringProgram,
 } from '../setup/monitoring.ts';
 import { replaceDefaultPassword } from './grafana-password.ts';
+import type { ClusterLayout } from './layout.ts';
 import { ensurePasswordFile } from './password-file.ts';
 import { STOP_TIERS } from './plan.ts';
 import type { ProcessSpec } from './process-run.ts';
@@ -32,6 +33,9 @@ export interface MonitoringTargets {
   temporal: { namespace: string; ui?: string };
   env: Readonly<Record<string, string | undefined>>;
 }
+
+/** The lookback is how long the last value of a series counts as current. With the default of 5 minutes, a restarted cluster would be counted twice. */
+export const PROMETHEUS_FLAGS = ['--query.lookback-delta=30s', '--log.level=warn'];
 
 export async function startMonitoring(context: StartContext, targets: MonitoringTargets): Promise<MonitoringUrls> {
   const [prometheus, alertmanager, grafana] = await Promise.all([
@@ -95,8 +99,7 @@ async function startPrometheus(
   };
   await writeFile(config, await localPrometheusConfig(endpoints));
   const args = [`--config.file=${config}`, `--storage.tsdb.path=${join(directory, 'data')}`, `--web.listen-address=127.0.0.1:${port}`];
-  // How long the last value of a series counts as current. With the default of 5 minutes, a cluster that was restarted would be counted twice.
-  args.push('--query.lookback-delta=30s', '--log.level=warn');
+  args.push(...PROMETHEUS_FLAGS);
   await start(context, { role: 'prometheus', command: path, args, env, url, version, ready: '/-/ready' });
   return url;
 }
@@ -122,7 +125,18 @@ async function startGrafana(
   const passwordFile = join(context.layout.keys, 'grafana-password');
   const password = await ensurePasswordFile(passwordFile);
   const { command, args } = grafanaServer(path);
-  const settings = {
+  const settings = grafanaSettings(directory, port, passwordFile);
+  const withHome = [...args, `--homepath=${home}`];
+  await start(context, { role: 'grafana', command, args: withHome, env: { ...env, ...settings }, url, version, ready: '/api/health' });
+  const passwordNote = await replaceDefaultPassword(url, env.GF_SECURITY_ADMIN_USER || 'admin', password.trim()).catch(
+    (error) => `the password of its administrator could not be checked: ${messageOf(error)}`,
+  );
+  if (passwordNote) context.note('grafana', passwordNote);
+  return url;
+}
+
+export function grafanaSettings(directory: string, port: number, passwordFile: string): Record<string, string> {
+  return {
     GF_SERVER_HTTP_ADDR: '127.0.0.1',
     GF_SERVER_HTTP_PORT: `${port}`,
     GF_PATHS_DATA: join(directory, 'data'),
@@ -140,24 +154,16 @@ async function startGrafana(
     GF_ANALYTICS_CHECK_FOR_UPDATES: 'false',
     GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES: 'false',
   };
-  const withHome = [...args, `--homepath=${home}`];
-  await start(context, { role: 'grafana', command, args: withHome, env: { ...env, ...settings }, url, version, ready: '/api/health' });
-  const passwordNote = await replaceDefaultPassword(url, env.GF_SECURITY_ADMIN_USER || 'admin', password.trim()).catch(
-    (error) => `the password of its administrator could not be checked: ${messageOf(error)}`,
-  );
-  if (passwordNote) context.note('grafana', passwordNote);
-  return url;
 }
 
-interface MonitoringProcess extends Pick<ProcessSpec, 'role' | 'command' | 'args' | 'env'> {
+export interface MonitoringProcess extends Pick<ProcessSpec, 'role' | 'command' | 'args' | 'env'> {
   url: string;
-  version: string;
   /** Path that answers 200 when the program is ready. */
   ready: string;
 }
 
-async function start({ layout, step, start }: StartContext, { url, version, ready, ...process }: MonitoringProcess): Promise<void> {
-  const spec: ProcessSpec = {
+export function monitoringSpec(layout: ClusterLayout, { url, ready, ...process }: MonitoringProcess): ProcessSpec {
+  return {
     ...process,
     log: layout.logOf(process.role),
     ready: (signal) => awaitHttpOk(`${url}${ready}`, signal),
@@ -165,10 +171,16 @@ async function start({ layout, step, start }: StartContext, { url, version, read
     // Stop monitoring first, so that it does not report the other processes as failed.
     stopTier: STOP_TIERS.watching,
   };
+}
+
+async function start(
+  { layout, step, start }: StartContext,
+  { version, ...process }: MonitoringProcess & { version: string },
+): Promise<void> {
   await step(
     process.role,
-    () => start(spec),
-    () => `${url} (${version})`,
+    () => start(monitoringSpec(layout, process)),
+    () => `${process.url} (${version})`,
   );
 }
 

@@ -52,6 +52,23 @@ export async function localPrometheusConfig({ shennong, rules, httpTokenFile, al
   return stringify(config);
 }
 
+/** For a control host. Alertmanagers and Temporal servers are listed in files, which Prometheus reads again when they change. */
+export async function hostPrometheusConfig(
+  endpoints: Omit<LocalEndpoints, 'alertmanager'>,
+  targetFiles: Record<'alertmanager' | 'temporal', string>,
+): Promise<string> {
+  const config = parse(await localPrometheusConfig(endpoints)) as PrometheusConfig;
+  const from = (file: string) => ({ file_sd_configs: [{ files: [file], refresh_interval: '30s' }] });
+  return stringify({
+    ...config,
+    alerting: { alertmanagers: [{ ...from(targetFiles.alertmanager), timeout: '3s' }] },
+    scrape_configs: [
+      ...config.scrape_configs.map((scrape) => ({ ...scrape, ...from(targetFiles.temporal) })),
+      { job_name: 'alertmanager', ...from(targetFiles.alertmanager) },
+    ],
+  });
+}
+
 interface ShennongReceiver {
   webhook_configs: { url: string; http_config?: { authorization: Authorization } }[];
 }

@@ -1,0 +1,114 @@
+/**
+ * Prometheus, Alertmanager and Grafana on a control host, as far as they are installed. Every Prometheus scrapes the whole cluster and sends its
+ * alerts to every Alertmanager. The Alertmanagers agree on which of them notifies.
+ */
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { PORTS } from '../../services/hosts/contract.ts';
+import { grafanaSettings, type MonitoringProcess, monitoringSpec, PROMETHEUS_FLAGS } from '../cluster/monitoring.ts';
+import { ensurePasswordFile } from '../cluster/password-file.ts';
+import { writePrivateFile } from '../cluster/private-file.ts';
+import type { ProcessSpec } from '../cluster/process-run.ts';
+import { hostPrometheusConfig, localAlertmanagerConfig } from '../prometheus/local.ts';
+import { NOTIFY_FILE, readAlertRecipients } from '../prometheus/notify.ts';
+import { withPasswordCopy } from '../prometheus/smtp-password.ts';
+import { findMonitoring, grafanaHome, grafanaServer, type MonitoringProgram } from '../setup/monitoring.ts';
+import type { Environment } from '../temporal-config.ts';
+import { controlOf, type Host } from './host.ts';
+
+/** Only the host's own Shennong is asked for targets, because Prometheus would keep the last list of a dead one for ever. */
+const SHENNONG = `127.0.0.1:${PORTS.shennong}`;
+
+export const shennongEnv = (_host: Host): Record<string, string> => ({ FEITIAN_HTTP: SHENNONG });
+
+export const monitoringUrl = ({ address }: { address: string }, program: 'prometheus' | 'alertmanager'): string =>
+  `http://${address}:${PORTS[program]}`;
+
+/** Also writes the programs' configuration. Running programs follow a change of the control hosts without a restart. */
+export async function monitoringSpecs(host: Host, env: Environment): Promise<ProcessSpec[]> {
+  if (!host.monitoring || !controlOf(host)) return [];
+  const find = async (program: MonitoringProgram): Promise<string | undefined> => {
+    const found = await findMonitoring(program, env);
+    if (found) await mkdir(host.layout.dataOf(program), { recursive: true, mode: 0o700 });
+    return found?.path;
+  };
+  const [prometheus, alertmanager, grafana] = await Promise.all([find('prometheus'), find('alertmanager'), find('grafana')]);
+  const processes = await Promise.all([
+    alertmanager && alertmanagerProcess(host, alertmanager, env),
+    prometheus && prometheusProcess(host, prometheus, env),
+    prometheus && grafana && grafanaProcess(host, grafana, env),
+  ]);
+  return processes.flatMap((process) => (process ? monitoringSpec(host.layout, process) : []));
+}
+
+/** @returns the path of the configuration */
+export async function writeAlertmanagerConfig({ layout }: Host): Promise<string> {
+  const directory = layout.dataOf('alertmanager');
+  // A damaged file must not keep the host from starting. The agent writes it again from Nuwa.
+  const recipients = await readAlertRecipients(join(directory, NOTIFY_FILE)).catch(() => undefined);
+  const notify = recipients && withPasswordCopy(directory, recipients);
+  const config = join(directory, 'alertmanager.yml');
+  writePrivateFile(config, await localAlertmanagerConfig({ shennong: SHENNONG, httpTokenFile: layout.httpTokenFile, notify }));
+  return config;
+}
+
+async function alertmanagerProcess(host: Host, command: string, env: Environment): Promise<MonitoringProcess> {
+  const { layout, member, control } = host;
+  const args = [
+    `--config.file=${await writeAlertmanagerConfig(host)}`,
+    `--storage.path=${join(layout.dataOf('alertmanager'), 'data')}`,
+    `--web.listen-address=${member.address}:${PORTS.alertmanager}`,
+    `--cluster.listen-address=${member.address}:${PORTS.alertmanagerPeers}`,
+    `--cluster.advertise-address=${member.address}:${PORTS.alertmanagerPeers}`,
+    ...control.filter(({ name }) => name !== member.name).map(({ address }) => `--cluster.peer=${address}:${PORTS.alertmanagerPeers}`),
+    '--log.level=warn',
+  ];
+  return { role: 'alertmanager', command, args, env, url: monitoringUrl(member, 'alertmanager'), ready: '/-/ready' };
+}
+
+async function prometheusProcess({ layout, member, control }: Host, command: string, env: Environment): Promise<MonitoringProcess> {
+  const directory = layout.dataOf('prometheus');
+  const writeTargets = (role: string, port: number): string => {
+    const file = join(directory, `${role}-targets.json`);
+    const groups = control.map(({ name, address }) => ({ targets: [`${address}:${port}`], labels: { role, node: name } }));
+    writePrivateFile(file, JSON.stringify(groups));
+    return file;
+  };
+  const { writeRules } = await import('../../dashboards/rules.ts');
+  const endpoints = { shennong: SHENNONG, rules: await writeRules(join(directory, 'rules.yaml')), httpTokenFile: layout.httpTokenFile };
+  const targets = {
+    alertmanager: writeTargets('alertmanager', PORTS.alertmanager),
+    temporal: writeTargets('temporal', PORTS.temporalMetrics),
+  };
+  const config = join(directory, 'prometheus.yml');
+  writePrivateFile(config, await hostPrometheusConfig(endpoints, targets));
+  const args = [
+    `--config.file=${config}`,
+    `--storage.tsdb.path=${join(directory, 'data')}`,
+    `--web.listen-address=${member.address}:${PORTS.prometheus}`,
+    ...PROMETHEUS_FLAGS,
+  ];
+  return { role: 'prometheus', command, args, env, url: monitoringUrl(member, 'prometheus'), ready: '/-/ready' };
+}
+
+async function grafanaProcess({ layout, member }: Host, path: string, env: Environment): Promise<MonitoringProcess | undefined> {
+  const home = await grafanaHome(path, env);
+  if (!home) return undefined;
+  const directory = layout.dataOf('grafana');
+  const { writeDashboards } = await import('../../dashboards/write.ts');
+  await writeDashboards(directory, {
+    prometheusUrl: monitoringUrl(member, 'prometheus'),
+    temporalUi: `https://${member.address}:${PORTS.gateUi}`,
+  });
+  const passwordFile = join(layout.keys, 'grafana-password');
+  await ensurePasswordFile(passwordFile);
+  const { command, args } = grafanaServer(path);
+  return {
+    role: 'grafana',
+    command,
+    args: [...args, `--homepath=${home}`],
+    env: { ...env, ...grafanaSettings(directory, PORTS.grafana, passwordFile) },
+    url: `http://127.0.0.1:${PORTS.grafana}`,
+    ready: '/api/health',
+  };
+}
