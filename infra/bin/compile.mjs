@@ -62,6 +62,31 @@ export async function compiledTestProgram(source) {
   return join(await buildDirectory([...SOURCES, 'test'], { [name]: relative(ROOT, fileURLToPath(source)) }), `${name}.js`);
 }
 
+/**
+ * Gives an identical copy of this installation at `root` this installation's build, which takes a tenth of the time of compiling. `moves` maps each
+ * directory to its copy, inner directories first.
+ */
+export async function copyBuild(root, moves) {
+  // Other characters are escaped in several ways in a build. Such a copy compiles itself.
+  if (![...moves].flat().every((path) => /^[\w/.@-]+$/.test(path))) return;
+  const target = join(root, 'node_modules', '.cache', 'feitian', fingerprint(SOURCES, PROGRAMS, join(root, '/')));
+  if (isReadable(target)) return;
+  const build = await buildDirectory(SOURCES, PROGRAMS);
+  const paths = new RegExp(`("|"file://)(${[...moves.keys()].join('|').replaceAll('.', '\\.')})/`, 'g');
+  const temporary = `${target}.${process.pid}`;
+  mkdirSync(temporary, { recursive: true });
+  for (const name of readdirSync(build).filter((name) => !name.includes('.v8'))) {
+    const text = readFileSync(join(build, name), 'latin1');
+    const moved = text.replace(paths, (all, start, from, at) => {
+      // With an installation in /app, the text "/app/data" is no path of ours.
+      const [entry] = /^[^/"]*/.exec(text.slice(at + all.length, at + all.length + 255));
+      return entry && statSync(join(moves.get(from), entry), { throwIfNoEntry: false }) ? `${start}${moves.get(from)}/` : all;
+    });
+    writeFileSync(join(temporary, name), moved, { encoding: 'latin1', flush: true });
+  }
+  renameSync(temporary, target);
+}
+
 /** Cache of build directories, by set of programs. A process checks the sources only once, so later changes apply to the next process. */
 const builds = new Map();
 
@@ -108,8 +133,8 @@ function isWritable(directory) {
 }
 
 /** Hash of the names, sizes and times of all sources and of npm's list of installed packages. Takes a few milliseconds. */
-function fingerprint(sources, programs) {
-  const hash = createHash('sha256').update(ROOT).update(process.version).update(JSON.stringify(programs));
+function fingerprint(sources, programs, root = ROOT) {
+  const hash = createHash('sha256').update(root).update(process.version).update(JSON.stringify(programs));
   const walk = (folder) => {
     for (const entry of readdirSync(folder, { withFileTypes: true }).sort((a, b) => (a.name < b.name ? -1 : 1))) {
       const path = join(folder, entry.name);
@@ -120,10 +145,10 @@ function fingerprint(sources, programs) {
       }
     }
   };
-  for (const folder of sources) if (statSync(join(ROOT, folder), { throwIfNoEntry: false })) walk(join(ROOT, folder));
+  for (const folder of sources) if (statSync(join(root, folder), { throwIfNoEntry: false })) walk(join(root, folder));
   // npm's list of installed packages: below node_modules in a clone, or one directory above an installed package.
   for (const directory of ['node_modules', '..']) {
-    const packages = statSync(join(ROOT, directory, '.package-lock.json'), { throwIfNoEntry: false });
+    const packages = statSync(join(root, directory, '.package-lock.json'), { throwIfNoEntry: false });
     hash.update(`${packages?.size} ${packages?.mtimeMs}\n`);
   }
   hash.update(readFileSync(fileURLToPath(import.meta.url)));
