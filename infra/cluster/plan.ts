@@ -153,7 +153,7 @@ function endpointVariable(role: RoleName, ports: PlanInput['ports']): [string, s
   return endpoint ? [[endpointSettings(endpoint).listen.variable, `127.0.0.1:${ports.get(endpointPortKey(role))}`]] : [];
 }
 
-function certificatesEnv(
+export function certificatesEnv(
   { caFile, caBundleFile, clientCertificateFile, certificates: { endpoints, rds } }: ClusterLayout,
   roles: readonly RoleName[],
 ): ProcessSpec['env'] {
@@ -177,7 +177,7 @@ const gateEnv = ({ ports, temporalUi }: PlanInput): ProcessSpec['env'] => ({
   FEITIAN_TEMPORAL_UI: temporalUi,
 });
 
-function commonSpec({ entry }: PlanInput, name: string, roles: readonly RoleName[]) {
+export function commonSpec({ entry }: Pick<PlanInput, 'entry'>, name: string, roles: readonly RoleName[]) {
   return {
     role: name,
     command: entry.command,
@@ -214,7 +214,7 @@ function commonEnv({ env, layout, shape, security, tls }: PlanInput, name: strin
 }
 
 /** Thread pool size of the SQL role. Each running query takes a thread, and long queries must not hold up small ones. */
-const SQL_THREADS = 32;
+export const SQL_THREADS = 32;
 
 /** Threads for file operations per disk of a chunk server, so that a slow disk does not block the others. */
 const THREADS_PER_DISK = 4;

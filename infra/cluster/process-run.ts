@@ -19,6 +19,8 @@ export interface ProcessSpec {
   log: string;
   /** Readiness check: the process sends an IPC message, or this function resolves. */
   ready: 'message' | ((signal: AbortSignal) => Promise<void>);
+  /** @default 5 minutes */
+  readyMsMax?: number;
   stopSignal: 'SIGTERM' | 'SIGINT';
   /** The signal for a stop that a restart follows at once. @default stopSignal */
   restartSignal?: 'SIGTERM' | 'SIGINT';
@@ -140,7 +142,8 @@ function exitOf(child: ChildProcess): Promise<string> {
 
 async function readiness(spec: ProcessSpec, child: ChildProcess, ended: Promise<string>): Promise<{ address?: string }> {
   const abortWait = new AbortController();
-  const limit = setTimeout(() => abortWait.abort(new Error(`not ready after ${READY_MS_MAX / 1000} s`)), READY_MS_MAX);
+  const { readyMsMax = READY_MS_MAX } = spec;
+  const limit = setTimeout(() => abortWait.abort(new Error(`not ready after ${readyMsMax / 1000} s`)), readyMsMax);
   void ended.then((how) => abortWait.abort(new Error(how)));
   try {
     if (spec.ready === 'message') {

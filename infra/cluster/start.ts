@@ -36,7 +36,6 @@ import { checkExistingDatabase } from './existing-database.ts';
 import { checkExistingTemporal } from './existing-temporal.ts';
 import { copiedFrom, recordClusterPath } from './home-file.ts';
 import type { ClusterLayout } from './layout.ts';
-import { LAUNCH_ID_VARIABLE } from './leftovers.ts';
 import { type MonitoringUrls, prepareMonitoringProgram, startMonitoring } from './monitoring.ts';
 import { leaderLast } from './nuwa-group.ts';
 import {
@@ -48,6 +47,7 @@ import {
   writeNuwaServers,
 } from './nuwa-servers.ts';
 import type { ClusterShape } from './options.ts';
+import { ownEnvironment } from './own-environment.ts';
 import { ensurePasswordFile } from './password-file.ts';
 import {
   anyRoleNeeds,
@@ -74,7 +74,6 @@ import {
 import { installPostgresCertificate, postgresTlsSettings } from './postgres-tls.ts';
 import { processName } from './process-run.ts';
 import { closedAddresses, hasFirewall, hiddenTemporal, hideTemporal } from './sandbox.ts';
-import { OIDC_VARIABLES } from './secure-file.ts';
 import { stablePort } from './stable-port.ts';
 import type { StartContext } from './start-context.ts';
 import {
@@ -432,16 +431,6 @@ async function startTemporal(context: StartContext, env: Environment): Promise<S
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;
-
-const INHERITED_VARIABLES = [...OIDC_VARIABLES, 'FEITIAN_BUILD', 'FEITIAN_LOG_LEVEL', 'GF_PATHS_HOME'];
-
-/** This process's environment, without the variables meant for others: for a role, a Temporal client, another Grafana or a test runner. */
-function ownEnvironment(launchId: string): Environment {
-  const kept = Object.entries(process.env).filter(
-    ([name]) => INHERITED_VARIABLES.includes(name) || !/^(FEITIAN|TEMPORAL|VITEST|GF_)/.test(name),
-  );
-  return { ...Object.fromEntries(kept), [LAUNCH_ID_VARIABLE]: launchId };
-}
 
 /** Creates the data directories as owner-only, because other users may have to traverse the cluster's directory to reach Postgres's data. */
 async function makePrivateDirectories(

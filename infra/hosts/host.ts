@@ -15,6 +15,9 @@ const hostFileSchema = z.looseObject({
   control: z.array(controlHostSchema),
   /** Set until `init` has created the cluster. Only then may the host create an empty Nuwa or database. */
   isFounding: z.boolean().optional(),
+  isRemoved: z.boolean().optional(),
+  /** The address that `join` was given. */
+  joinedThrough: z.string().optional(),
   /** The entry point of the copy of Feitian that the host runs. */
   program: z.string(),
   /** The operator's settings for the host's roles, such as FEITIAN_CPU. */

@@ -1,5 +1,7 @@
 import { ApplicationFailure } from '@temporalio/activity';
 import type { NodeProvider } from '../../activities/dayu/node-services.ts';
+import { markLeaving } from '../../services/hosts/membership.ts';
+import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import { type ControlRequestInput, callLauncher } from '../cluster/control.ts';
 import { clusterLayoutOf } from '../cluster/layout.ts';
 import { type ClusterCode, ClusterError } from '../errors.ts';
@@ -29,5 +31,14 @@ export function createNodeProvider(dir: string | undefined): NodeProvider {
     add: async ({ id, rack }) => ((await ask({ method: 'addNode', id, rack })) ? 'launcher' : 'manual'),
     remove: async (id) => ((await ask({ method: 'removeNode', id })) ? 'launcher' : 'manual'),
     deleteData: async (id) => void (await ask({ method: 'removeNode', id, deleteData: true })),
+  };
+}
+
+/** In a cluster of hosts, a node comes and goes with its host. A removed host keeps its files. */
+export function createHostNodeProvider(nuwa: NuwaClient): NodeProvider {
+  return {
+    add: async () => 'manual',
+    remove: (id) => markLeaving(nuwa, id).then(() => 'launcher'),
+    deleteData: async () => {},
   };
 }

@@ -32,6 +32,7 @@ import { createBackupSources } from '../backup/sources.ts';
 import { launcherProcesses } from '../cluster/launcher-processes.ts';
 import type { KeySources } from '../gate/authors.ts';
 import { checkStamp } from '../gate/check-stamp.ts';
+import { readHost } from '../hosts/host.ts';
 import { startCleaningEndedJobs } from '../temporal/clean-ended-jobs.ts';
 import { startCleaningFailedJobs } from '../temporal/clean-failed-jobs.ts';
 import { startCleaningKeptOutputs } from '../temporal/clean-kept-outputs.ts';
@@ -53,7 +54,7 @@ import { startWantedRepairs } from '../temporal/wanted-repairs.ts';
 import { startWatchingInputs } from '../temporal/watch-inputs.ts';
 import { workflowBundle } from '../workflow-bundle.ts';
 import { lineageStorage } from './lineage-storage.ts';
-import { createNodeProvider } from './node-provider.ts';
+import { createHostNodeProvider, createNodeProvider } from './node-provider.ts';
 
 /**
  * The role `worker`: runs the workflows and all activities that are not bound to a node. Any number of workers can run in parallel. `ossWork` and
@@ -76,7 +77,10 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const nodeServices = {
     panguMaster: clusterConnection.kuafu.service(masterService, `nuwa://${cluster}/${MASTER_SERVICE}/`),
     nuwa: clusterConnection.nuwa,
-    nodeProvider: createNodeProvider(process.env.FEITIAN_DIR),
+    nodeProvider:
+      process.env.FEITIAN_DIR && readHost(process.env.FEITIAN_DIR)
+        ? createHostNodeProvider(clusterConnection.nuwa)
+        : createNodeProvider(process.env.FEITIAN_DIR),
     isRunning: (workflowId: string, runId: string) => isRunning(client, workflowId, runId),
   };
   const backupSources = createBackupSources({

@@ -82,6 +82,24 @@ export function localClusterUnit(name: string, dir: string, options: readonly st
   });
 }
 
+/** The unit of a host that `feitian init` or `feitian join` has set up. */
+export function hostUnit(dir: string, unitOptions: UnitOptions): Unit {
+  return unitOf('feitian-host', unitOptions, {
+    unit: ['Description=Feitian: this host', 'After=time-sync.target', 'StartLimitIntervalSec=0'],
+    service: [
+      `ExecStart=${commandLine([...unitOptions.feitian, 'agent', '--dir', dir])}`,
+      '# It ends without a failure when the host has left its cluster.',
+      'Restart=on-failure',
+      'RestartSec=1',
+      '# The agent stops the processes in order.',
+      'KillMode=mixed',
+      'TimeoutStopSec=180',
+      ...DELEGATE,
+      `ExecStopPost=-${commandLine(['/bin/sh', '-c', DISABLE_CONTROLLERS])}`,
+    ],
+  });
+}
+
 function unitOf(name: string, unitOptions: UnitOptions, lines: { unit: string[]; service: string[] }): Unit {
   const { user, workingDirectory, directories, settings } = unitOptions;
   const texts = [user, workingDirectory, ...directories, ...unitOptions.feitian, ...Object.values(settings)];

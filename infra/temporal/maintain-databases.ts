@@ -1,6 +1,7 @@
 import { systemClock } from '../../services/base/clock.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';
 import { createMetrics } from '../../services/base/metrics.ts';
+import { readRemoved } from '../../services/hosts/client.ts';
 import { listLiveNodes } from '../../services/keepers/client.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import { DatabaseRecords, Keepers, purgeDatabase } from '../../services/rds/client.ts';
@@ -17,6 +18,8 @@ const POLL_MS = 15_000;
  * retried after the same time.
  */
 const NODE_LOST_AFTER_MS = 10 * 60_000;
+/** A removed host will not return, so its standbys move as soon as a node can take them. */
+const REMOVED_NODE_RETRY_MS = 30_000;
 
 type Services = MaintenanceServices & { pangu: PanguClient };
 
@@ -56,8 +59,10 @@ export function createMaintenanceRound(services: Services): (nowMs: number) => P
     const up = databases.length === 0 ? [] : await listLiveNodes(nuwa);
     const down = databases.flatMap(({ nodes }) => nodes).filter((node) => !up.includes(node));
     downSinceMs = new Map(down.map((node) => [node, downSinceMs.get(node) ?? nowMs]));
+    const removed = down.length === 0 ? [] : (await readRemoved(nuwa)).map(({ name }) => name);
     for (const [node, sinceMs] of downSinceMs) {
-      if (nowMs - sinceMs < NODE_LOST_AFTER_MS) continue;
+      const hasTarget = databases.some(({ nodes }) => nodes.includes(node) && up.some((each) => !nodes.includes(each)));
+      if (nowMs - sinceMs < (removed.includes(node) && hasTarget ? REMOVED_NODE_RETRY_MS : NODE_LOST_AFTER_MS)) continue;
       downSinceMs.set(node, nowMs);
       for (const database of databases) if (database.nodes.includes(node)) await move(database, node);
     }

@@ -10,6 +10,7 @@ import {
   type Member,
   memberSchema,
   PORTS,
+  REMOVED_PATH,
 } from './contract.ts';
 
 type Reader = Pick<NuwaClient, 'get' | 'list'>;
@@ -22,6 +23,10 @@ const childrenOf = async (nuwa: Reader, path: string): Promise<NuwaNode[]> =>
 
 export async function readMembers(nuwa: Reader): Promise<Member[]> {
   return (await childrenOf(nuwa, MEMBERS_PATH)).map((node) => memberSchema.parse(decode(node)));
+}
+
+export async function readRemoved(nuwa: Reader): Promise<Member[]> {
+  return (await childrenOf(nuwa, REMOVED_PATH)).map((node) => memberSchema.parse(decode(node)));
 }
 
 export async function readMember(nuwa: Reader, name: string): Promise<Member | undefined> {

@@ -3,6 +3,8 @@ import { z } from 'zod';
 
 /** One `Member` for each host, by its name. */
 export const MEMBERS_PATH = '/hosts/members';
+/** The same for each host that was removed. Its name is never used again. */
+export const REMOVED_PATH = '/hosts/removed';
 /** One ephemeral node for each running agent, by the name of its host. */
 export const ALIVE_PATH = '/hosts/alive';
 /** The list of `ControlHost`s. */
@@ -21,7 +23,7 @@ export const memberSchema = z.object({
   address: z.string(),
   rack: z.string(),
   joinedAtMs: z.number(),
-  /** The host is giving up its data and its control roles. */
+  /** The host's node is empty. The host is removed once it has no control roles. */
   isLeaving: z.boolean().optional(),
 });
 export type Member = z.infer<typeof memberSchema>;

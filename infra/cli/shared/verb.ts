@@ -37,14 +37,22 @@ export function clusterCreatingVerb(parent: Command, usage: string, description:
   return verbWithDirectory(parent, usage, description, examples, `${DIRECTORY_DEFAULT}, here`);
 }
 
-function verbWithDirectory(parent: Command, usage: string, description: string, examples: string[], directory: string): Verb {
+/** `directory` describes the default of `--dir` in the help. */
+export function verbWithDirectory(
+  parent: Command,
+  usage: string,
+  description: string,
+  examples: string[],
+  directory: string,
+  dir = DIRECTORY_DEFAULT,
+): Verb {
   const [name, ...parts] = usage.split(' ');
   const command = new Verb(name).copyInheritedSettings(parent);
   for (const part of parts) command.argument(part);
   parent.addCommand(command);
   return command
     .description(description)
-    .addOption(new Option('--dir <directory>', 'directory of the cluster').env('FEITIAN_DIR').default(DIRECTORY_DEFAULT, directory))
+    .addOption(new Option('--dir <directory>', 'directory of the cluster').env('FEITIAN_DIR').default(dir, directory))
     .option('--json', 'print the result as JSON')
     .addHelpText('after', `\nExample:\n${examples.map((line) => `  $ ${line}`).join('\n')}`);
 }

@@ -22,6 +22,7 @@ import { holdDeletions } from './ops/hold-deletions.ts';
 import { ledger } from './ops/ledger.ts';
 import { heldChunks, heldReplicas, underReplicated } from './ops/list-chunks.ts';
 import { locate } from './ops/locate.ts';
+import { countLastReplicas, declareDead } from './ops/lost-node.ts';
 import { mkdir } from './ops/mkdir.ts';
 import { open } from './ops/open.ts';
 import { openForWrite } from './ops/open-for-write.ts';
@@ -126,6 +127,8 @@ export function masterHandlers(context: MasterContext): ServiceHandlers<MasterCo
     moveReplica: handle(moveReplica),
     underReplicated: handle(underReplicated),
     replicate: handle(replicate),
+    countLastReplicas: handle(countLastReplicas),
+    declareDead: handle(declareDead),
     forgetNode: handle(forgetNode),
     ticketKeys: handle(getTicketKeys),
     ledger: handle(ledger),

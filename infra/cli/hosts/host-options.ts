@@ -1,0 +1,76 @@
+/** The options that `init` and `join` share. */
+import { isIPv4 } from 'node:net';
+import { hostname } from 'node:os';
+import { resolve } from 'node:path';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { hostNameSchema } from '../../../services/hosts/contract.ts';
+import { readOwnCertificate } from '../../cluster/own-certificate.ts';
+import { OIDC_VARIABLES } from '../../cluster/secure-file.ts';
+import { HOST_DIR_DEFAULT } from '../../hosts/host.ts';
+import { COMMON_SETTINGS } from '../../settings.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { requiresOption } from '../shared/requires-option.ts';
+import { type Verb, type VerbOptions, verbWithDirectory } from '../shared/verb.ts';
+
+export interface HostFlags extends VerbOptions {
+  address?: string;
+  host?: string;
+  rack?: string;
+  foreground?: boolean;
+  monitoring?: boolean;
+  certificate?: string;
+  certificateKey?: string;
+}
+
+const { cpu, memory, virtual, labels, disks, sharedDirectories } = COMMON_SETTINGS;
+const NODE_SETTINGS = [cpu, memory, virtual, labels, disks, sharedDirectories];
+
+export function parseName(text: string): string {
+  const { error } = hostNameSchema.safeParse(text);
+  if (error) throw new InvalidArgumentError(`It ${error.issues[0]!.message}.`);
+  return text;
+}
+
+function parseAddress(text: string): string {
+  if (!isIPv4(text)) throw new InvalidArgumentError('It must be an IPv4 address, such as 10.0.0.1.');
+  return text;
+}
+
+export const defaultHostName = (): string => hostNameSchema.safeParse(hostname().split('.')[0]!.toLowerCase()).data ?? 'host';
+
+export function hostVerb(program: Command, usage: string, description: string, ...examples: string[]): Verb {
+  const command = verbWithDirectory(program, usage, description, examples, HOST_DIR_DEFAULT, HOST_DIR_DEFAULT)
+    .option('--address <ip>', 'the address at which other hosts and users reach this host; it can never change', parseAddress)
+    .option('--host <name>', 'name of this host and of its node (default: the host name)', parseName)
+    .option('--rack <name>', 'give the same to hosts that fail together (default: a rack of its own)', parseName)
+    .option('--foreground', 'install no systemd unit, and run until SIGTERM or Ctrl-C')
+    .option('--monitoring', 'on a control host, run Prometheus, Alertmanager and Grafana if they are installed (default)')
+    .option('--no-monitoring', 'leave them out')
+    .option('--certificate <file>', 'your own certificate for the ports of users, with its chain, as PEM')
+    .option('--certificate-key <file>', 'key of that certificate')
+    .hook('preAction', requiresOption('--certificate', '--certificate-key'))
+    .hook('preAction', requiresOption('--certificate-key', '--certificate'));
+  const addDirectory = (path: string, before?: string): string => [before ?? [], resolve(path)].flat().join(',');
+  for (const setting of NODE_SETTINGS)
+    if ('repeats' in setting) command.option(setting.flag, `${setting.about}; repeat for each`, addDirectory);
+    else command.option(setting.flag, setting.about);
+  return command;
+}
+
+/** The given settings, as variables for the host's roles. */
+export async function variablesOf(flags: HostFlags): Promise<Record<string, string>> {
+  const variables: Record<string, string> = {};
+  for (const name of [...OIDC_VARIABLES, 'FEITIAN_CLOSED_ADDRESSES']) if (process.env[name]) variables[name] = process.env[name];
+  for (const { flag, variable, schema } of NODE_SETTINGS) {
+    const option = new Option(flag);
+    const value = (flags[option.attributeName() as keyof HostFlags] as string | undefined) ?? (process.env[variable] || undefined);
+    if (value === undefined) continue;
+    const { error } = schema.safeParse(value);
+    if (error) throw new UsageError(`${option.long} ${value}: ${error.issues[0]!.message}`);
+    variables[variable] = value;
+  }
+  if (flags.certificate === undefined) return variables;
+  const files = { certificateFile: resolve(flags.certificate), keyFile: resolve(flags.certificateKey!) };
+  await readOwnCertificate(files, Date.now());
+  return { ...variables, FEITIAN_CERTIFICATE: files.certificateFile, FEITIAN_CERTIFICATE_KEY: files.keyFile };
+}

@@ -1,0 +1,63 @@
+import { lookup } from 'node:dns/promises';
+import { type Command, Option } from 'commander';
+import { controlOf, type Host, readHost, writeHost } from '../../hosts/host.ts';
+import { enrol } from '../../hosts/keys/host-keys.ts';
+import { addressToward } from '../../hosts/preflight.ts';
+import { print, UsageError } from '../../terminal/action.ts';
+import { VERSION } from '../../version.ts';
+import { defaultHostName, type HostFlags, hostVerb, parseName } from './host-options.ts';
+import { prepareNewHost, reconfigure } from './prepare-host.ts';
+import { runHost } from './run-host.ts';
+
+type Flags = HostFlags & { token?: string; replace?: string };
+
+export function register(program: Command): void {
+  hostVerb(
+    program,
+    'join <control-host>',
+    'add this host to the cluster of the control host at that address',
+    'feitian join 10.0.0.1 --token TOKEN',
+    'feitian join 10.0.0.1 --token TOKEN --replace m3',
+  )
+    .addOption(new Option('--token <token>', 'from "feitian init" or "feitian token"').env('FEITIAN_JOIN_TOKEN'))
+    .option('--replace <host>', 'remove this dead host for good, and take its place', parseName)
+    .answer(join);
+}
+
+async function join(target: string, flags: Flags): Promise<void> {
+  const { address: server } = await lookup(target, 4).catch(() => {
+    throw new UsageError(`${target} has no IPv4 address; give the address of a control host, without a port`);
+  });
+  const existing = readHost(flags.dir);
+  if (existing && !existing.isRemoved && ![existing.joinedThrough, ...existing.control.map(({ address }) => address)].includes(server))
+    throw new Error(
+      `${flags.dir} already has a host of a cluster whose control hosts are ${existing.control.map(({ address }) => address).join(', ')}`,
+    );
+  const host = existing ? await reconfigure(existing, flags) : await enter(server, flags);
+  await runHost(host, flags, () => {
+    const { name, address } = host.member;
+    const isControl = controlOf(readHost(flags.dir)!) !== undefined;
+    const text = `${name} is ready, as ${isControl ? 'a control host' : 'a node'}. "feitian status" shows what the cluster survives.`;
+    print(flags.json ? JSON.stringify({ host: name, address, control: isControl }) : text);
+  });
+}
+
+async function enter(server: string, flags: Flags): Promise<Host> {
+  const { token, host: name, rack, replace: replaces } = flags;
+  if (!token) throw new UsageError('give --token; "feitian token" on a control host prints the whole command');
+  const address = flags.address ?? (await addressToward(server));
+  const { id, ...prepared } = await prepareNewHost(flags, address);
+  const applicant = {
+    id,
+    name: name ?? defaultHostName(),
+    isNameFixed: name !== undefined,
+    address,
+    rack,
+    replaces,
+    version: VERSION,
+    clockMs: Date.now(),
+  };
+  const host: Host = { ...prepared, ...(await enrol({ layout: prepared.layout, server, token, applicant })), joinedThrough: server };
+  await writeHost(host);
+  return host;
+}

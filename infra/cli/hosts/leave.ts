@@ -1,0 +1,79 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Command } from 'commander';
+import { NODES_WORKFLOWS } from '../../../services/dayu/nodes-contract.ts';
+import { readMember, readRemoved } from '../../../services/hosts/client.ts';
+import { readMembership, removal } from '../../../services/hosts/membership.ts';
+import { type ClusterConnection, onCluster } from '../../connect/cluster.ts';
+import { withTemporal } from '../../connect/temporal.ts';
+import { assertNothingOnlyOn } from '../../hosts/dead-host.ts';
+import { readHost } from '../../hosts/host.ts';
+import { describeFailure, explainFailure } from '../../temporal/failure.ts';
+import { startWorkflow } from '../../temporal/start-workflow.ts';
+import { say, UsageError } from '../../terminal/action.ts';
+import { requiresOption } from '../shared/requires-option.ts';
+import { userName } from '../shared/user-name.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+
+type Flags = VerbOptions & { dead?: boolean; force?: boolean };
+
+const POLL_MS = 1_000;
+
+export function register(program: Command): void {
+  verb(
+    program,
+    'leave [host]',
+    'remove a host for good, by default this one; its data, work and control roles move to other hosts first',
+    'feitian leave m4',
+    'feitian leave m3 --dead',
+  )
+    .option('--dead', 'the host is down and will not return: make its replicas again from those on other hosts')
+    .option('--force', 'with --dead: also if it has the only copy of some data, which is then lost')
+    .hook('preAction', requiresOption('--dead', '--force'))
+    .run(onCluster, leave, ({ removed }) => `${removed} has left the cluster. "feitian status" shows what the cluster survives now.`);
+}
+
+async function leave(connection: ClusterConnection, given: string | undefined, flags: Flags): Promise<{ removed: string }> {
+  const { cluster, nuwa } = connection;
+  if (!cluster.hosts) throw new Error('"feitian init" did not make this cluster; remove its nodes with "feitian dayu shrink"');
+  const name = given ?? readHost(flags.dir)?.member.name;
+  if (name === undefined) throw new UsageError('name the host; "feitian status" lists them');
+  if ((await readRemoved(nuwa)).some((each) => each.name === name)) return { removed: name };
+  const { members, alive, control, commit } = await readMembership(nuwa);
+  const member = members.find((each) => each.name === name);
+  if (!member) throw new Error(`the cluster has no host ${name}; it has ${members.map((each) => each.name).join(', ')}`);
+  if (flags.dead) {
+    if (alive.has(name)) throw new Error(`${name} is running; without --dead, its data moves to other hosts first`);
+    if (!flags.force) await assertNothingOnlyOn({ ...connection, cluster: cluster.name }, name);
+    await commit(
+      control.filter((each) => each.name !== name),
+      ...removal(member),
+    );
+  } else {
+    if (!alive.has(name) && !member.isLeaving) throw new Error(`${name} is down. Start it, or add --dead if it will never return`);
+    await drain(connection, name, flags.dir);
+  }
+  return { removed: name };
+}
+
+/** A shrink of the host's node ends with the host's removal (infra/roles/node-provider.ts). */
+async function drain({ nuwa }: ClusterConnection, name: string, dir: string): Promise<void> {
+  await withTemporal(dir, async (client) => {
+    const [id, document] = [`shrink-${name}`, { nodes: [name], user: userName() }];
+    const handle = await startWorkflow(client, NODES_WORKFLOWS.shrink, id, document, { workflowIdConflictPolicy: 'USE_EXISTING' });
+    say(`moving the data and work of ${name}. This goes on after Ctrl-C; "feitian work watch ${id}" shows the progress`);
+    // Polls, because the servers that this command talks to may be those that leave.
+    for (; ; await delay(POLL_MS)) {
+      const status = await handle.describe().then(
+        ({ status }) => status.name,
+        () => 'RUNNING',
+      );
+      if (readHost(dir)?.isRemoved || !(await readMember(nuwa, name).catch(() => true))) return;
+      if (status === 'RUNNING') continue;
+      const why = await handle.result().then(
+        () => 'its shrink was aborted',
+        (error) => describeFailure(explainFailure(error)),
+      );
+      throw new Error(`${name} stays in the cluster: ${why}`);
+    }
+  });
+}

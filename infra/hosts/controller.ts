@@ -1,0 +1,77 @@
+/** Carries out the decisions of services/hosts/core/control.ts, and cleans up after removed hosts. The first control host that is up does this. */
+import { systemClock } from '../../services/base/clock.ts';
+import { messageOf } from '../../services/base/errors.ts';
+import { startLoop } from '../../services/base/loop.ts';
+import { nuwaAddress, readRemoved } from '../../services/hosts/client.ts';
+import { type ControlStep, controlSteps } from '../../services/hosts/core/control.ts';
+import { type Membership, newControlHost, readMembership, removal } from '../../services/hosts/membership.ts';
+import { callNuwaLeader, type NuwaServerClient } from '../connect/nuwa-group.ts';
+import type { AgentContext, AgentModule } from './agent-context.ts';
+import { forgetNode } from './dead-host.ts';
+import { controlOf } from './host.ts';
+import { revokeHost } from './keys/host-keys.ts';
+
+const ROUND_MS = 3_000;
+
+export const controllerModule: AgentModule = (agent) => {
+  const { log, signal } = agent;
+  let downSinceMs = new Map<string, number>();
+  const [revoked, forgotten] = [new Set<string>(), new Set<string>()];
+
+  const round = async (): Promise<number> => {
+    const { nuwa, kuafu } = await agent.connected;
+    if (!controlOf(agent.host) || agent.host.isFounding) return ROUND_MS;
+    const membership = await readMembership(nuwa);
+    const { members, alive, control } = membership;
+    const nowMs = performance.now();
+    downSinceMs = new Map(members.filter(({ name }) => !alive.has(name)).map(({ name }) => [name, downSinceMs.get(name) ?? nowMs]));
+    if (control.find(({ name }) => alive.has(name))?.name !== agent.host.member.name) return ROUND_MS;
+
+    const { members: group } = await onLeader(agent, (leader) => leader.status({}));
+    const downMs = new Map([...downSinceMs].map(([name, sinceMs]) => [name, nowMs - sinceMs]));
+    for (const step of controlSteps({ members, downMs, control, group })) {
+      try {
+        await take(agent, membership, step);
+        log.info({ step }, 'control.changed');
+        return 0;
+      } catch (error) {
+        log.info({ step, reason: messageOf(error) }, 'control.postponed');
+      }
+    }
+    for (const member of await readRemoved(nuwa)) {
+      // A host that is up needs its keys to learn of its removal, and to stop in good order.
+      if (alive.has(member.name) || forgotten.has(member.name)) continue;
+      if (!revoked.has(member.name)) await revokeHost(agent.host, nuwa, member);
+      revoked.add(member.name);
+      if (await forgetNode({ cluster: agent.host.cluster, nuwa, kuafu }, member.name)) forgotten.add(member.name);
+    }
+    return ROUND_MS;
+  };
+  startLoop({ name: 'control.round', intervalMs: ROUND_MS, signal, clock: systemClock, log, round });
+  return [];
+};
+
+async function onLeader<T>(agent: AgentContext, call: (leader: NuwaServerClient) => Promise<T>): Promise<T> {
+  return await callNuwaLeader((await agent.connected).kuafu, agent.host.control.map(nuwaAddress), call);
+}
+
+async function take(agent: AgentContext, { control, commit }: Membership, step: ControlStep): Promise<void> {
+  const changeGroup = async (change: Parameters<NuwaServerClient['changeMembers']>[0]): Promise<void> => {
+    await commit(control); // fails if the step was decided on outdated facts
+    await onLeader(agent, (leader) => leader.changeMembers(change));
+  };
+  switch (step.kind) {
+    case 'appoint':
+      return await commit([...control, newControlHost(step.member)]);
+    case 'dismiss':
+      return await commit(control.filter((host) => host !== step.host));
+    case 'addServer':
+      return await changeGroup({ kind: 'add', id: step.host.nuwaId, address: nuwaAddress(step.host) });
+    case 'promoteServer':
+      return await changeGroup({ kind: 'promote', id: step.id });
+    case 'removeServer':
+      return await changeGroup({ kind: 'remove', id: step.id });
+    case 'removeMember':
+      return await commit(control, ...removal(step.member));
+  }
+}

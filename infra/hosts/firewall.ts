@@ -1,0 +1,20 @@
+/** Keeps everybody but the cluster's own processes from the internal ports, some of which check no key. */
+import { INTERNAL_PORTS, PORTS } from '../../services/hosts/contract.ts';
+import { rangeText, THIS_HOST, writeTable } from '../../services/sandbox/client.ts';
+import { PATRONI_PORTS } from '../../services/sandbox/contract.ts';
+
+const RANGES = [INTERNAL_PORTS, PATRONI_PORTS].map(rangeText);
+
+/** Closed at every address, so that a host is covered from the moment that it joins. */
+export const CLOSED_TO_PROGRAMS: string[] = RANGES.flatMap((ports) => [`${THIS_HOST}:${ports}`, `0.0.0.0/0:${ports}`]);
+
+export function openOnlyTo(dir: string, hosts: readonly { address: string }[]): Promise<void> {
+  const chain = `chain input {
+    type filter hook input priority 0;
+    iif lo accept
+    ip saddr { ${[...new Set(hosts.map(({ address }) => address))].join(',')} } accept
+    tcp dport { ${RANGES.join(',')} } reject with tcp reset
+    udp dport ${PORTS.alertmanagerPeers} drop
+  }`;
+  return writeTable(dir, 'hosts', chain);
+}

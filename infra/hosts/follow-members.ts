@@ -1,0 +1,48 @@
+import { isDeepStrictEqual } from 'node:util';
+import { systemClock } from '../../services/base/clock.ts';
+import { startLoop } from '../../services/base/loop.ts';
+import { replaceFile } from '../../services/base/replace-file.ts';
+import { encode, readControlHosts, readMembers, readRemoved } from '../../services/hosts/client.ts';
+import { ALIVE_PATH, type Member } from '../../services/hosts/contract.ts';
+import { REFRESH_MS } from '../../services/sandbox/client.ts';
+import type { AgentContext } from './agent-context.ts';
+import { hostClusterInfo } from './endpoints.ts';
+import { openOnlyTo } from './firewall.ts';
+import { controlOf } from './host.ts';
+
+const POLL_MS = 2_000;
+/** Hosts without control roles poll less often in a large cluster: together, 20 times a second. */
+const POLL_MS_PER_MEMBER = 50;
+
+/** Announces the host in Nuwa, and keeps `host.json`, `cluster.json` and the firewall in line with the membership. */
+export function followMembers(agent: AgentContext): void {
+  const { log, signal } = agent;
+  const { layout, member } = agent.host;
+  const options = { signal, log, clock: systemClock };
+  let members: Member[] = [member];
+  let [isAnnounced, written] = [false, ''];
+  const firewall = startLoop({
+    ...options,
+    name: 'firewall.refresh',
+    intervalMs: REFRESH_MS,
+    round: () => openOnlyTo(layout.dir, [...members, ...agent.host.control]),
+  });
+  const round = async (): Promise<number> => {
+    const { nuwa } = await agent.connected;
+    const [control, current] = await Promise.all([readControlHosts(nuwa), readMembers(nuwa)]);
+    if (control.length === 0 || !current.some(({ id }) => id === member.id)) {
+      if ((await readRemoved(nuwa)).some(({ id }) => id === member.id)) await agent.update({ isRemoved: true });
+      return POLL_MS;
+    }
+    if (!isDeepStrictEqual(current, members)) firewall.wake();
+    members = current;
+    if (!isAnnounced) await nuwa.present(`${ALIVE_PATH}/${member.name}`, encode({ pid: process.pid }));
+    isAnnounced = true;
+    if (!isDeepStrictEqual(control, agent.host.control)) await agent.update({ control });
+    const text = `${JSON.stringify(hostClusterInfo(agent.host, members), undefined, 2)}\n`;
+    if (text !== written) await replaceFile(layout.clusterFile, text);
+    written = text;
+    return controlOf(agent.host) ? POLL_MS : Math.max(POLL_MS, members.length * POLL_MS_PER_MEMBER);
+  };
+  startLoop({ ...options, name: 'members.follow', intervalMs: POLL_MS, firstMs: 0, round });
+}

@@ -1,0 +1,75 @@
+import { createHash } from 'node:crypto';
+import { messageOf } from '../../services/base/errors.ts';
+import type { Logger } from '../../services/base/log.ts';
+import { isSameProcess } from '../../services/base/process.ts';
+import { endProcesses } from '../cluster/leftovers.ts';
+import { STOP_TIERS } from '../cluster/plan.ts';
+import { adoptProcessRun, type ProcessSpec } from '../cluster/process-run.ts';
+import { Supervisor } from '../cluster/supervisor.ts';
+import type { AgentRecord } from './agent-record.ts';
+import type { Host } from './host.ts';
+
+/** Enough for the primary of Postgres to hand over. */
+export const STOP_MS_MAX = 45_000;
+
+/** Brings the processes of a host in line with their specifications. */
+export class HostProcesses {
+  readonly supervisor: Supervisor;
+  readonly #revisions = new Map<string, string | undefined>();
+  readonly #settings: string;
+  readonly #log: Logger;
+
+  constructor({ variables }: Pick<Host, 'variables'>, log: Logger, onChange: () => void) {
+    this.supervisor = new Supervisor(log, onChange);
+    this.#settings = JSON.stringify(variables);
+    this.#log = log;
+  }
+
+  /** Takes over what the previous agent left ready, and ends the rest. */
+  async adopt(recorded: AgentRecord['processes'], specs: readonly ProcessSpec[]): Promise<void> {
+    const adopted = new Map<AgentRecord['processes'][number], ProcessSpec>();
+    for (const each of recorded) {
+      const spec = specs.find(({ role }) => role === each.name);
+      if (spec && each.readySinceMs !== undefined && (await isSameProcess(each.pid, each.startTime))) adopted.set(each, spec);
+    }
+    await endProcesses(recorded.filter((each) => !adopted.has(each)));
+    for (const [each, spec] of adopted) {
+      this.#revisions.set(each.name, each.revision);
+      this.supervisor.adopt(spec, adoptProcessRun(each, each.address), each.readySinceMs);
+    }
+  }
+
+  /** Starts the missing processes, without waiting for them. Replaces outdated ones, one at a time. */
+  async ensure(specs: readonly ProcessSpec[], signal: AbortSignal): Promise<void> {
+    for (const spec of specs) {
+      signal.throwIfAborted();
+      const revision = createHash('sha256')
+        .update(JSON.stringify([spec.args, spec.build, this.#settings]))
+        .digest('hex');
+      const running = this.supervisor.named(spec.role);
+      // The supervisor keeps restarting a process whose start has failed.
+      if (!running) this.supervisor.start(spec).catch((error) => this.#log.warn({ reason: messageOf(error) }, 'process.not_ready'));
+      else if (this.#revisions.get(spec.role) === revision) running.spec = spec;
+      else await running.replace(spec, STOP_MS_MAX);
+      this.#revisions.set(spec.role, revision);
+    }
+  }
+
+  async stopAllBut(specs: readonly ProcessSpec[]): Promise<void> {
+    await this.supervisor.removeAll(({ name }) => !specs.some(({ role }) => role === name), STOP_MS_MAX);
+  }
+
+  /** Leaves out the monitoring programs, without which the host works. */
+  problems(): string[] {
+    return this.supervisor
+      .statuses()
+      .filter(({ role, state }) => state !== 'ready' && this.supervisor.named(role)!.spec.stopTier !== STOP_TIERS.watching)
+      .map(({ role, state, restarts, log }) =>
+        state === 'backing-off' || restarts > 0 ? `${role} has ended and is starting again; see ${log}` : `${role} is starting`,
+      );
+  }
+
+  record(): AgentRecord['processes'] {
+    return this.supervisor.started().map((each) => ({ ...each, revision: this.#revisions.get(each.name) }));
+  }
+}

@@ -1,0 +1,98 @@
+/** Which processes a host runs, and the command and environment of each. */
+import { nuwaAddress } from '../../services/hosts/client.ts';
+import { PORTS } from '../../services/hosts/contract.ts';
+import { anyRoleNeeds, certificatesEnv, commonSpec, SQL_THREADS, STOP_TIERS, usesDatabase } from '../cluster/plan.ts';
+import type { ProcessSpec } from '../cluster/process-run.ts';
+import type { RoleName } from '../roles/all.ts';
+import { endpointsEnv } from './endpoints.ts';
+import { CLOSED_TO_PROGRAMS } from './firewall.ts';
+import { controlOf, type Host } from './host.ts';
+import { securityOf, zhongkuiEnv } from './keys/host-keys.ts';
+import { shennongEnv } from './monitoring.ts';
+import { databaseUrl, postgresEnv } from './postgres.ts';
+import { temporalClientEnv, temporalEnv } from './temporal.ts';
+
+type Environment = ProcessSpec['env'];
+
+export interface HostProcess {
+  name: string;
+  roles: readonly RoleName[];
+  /** What must answer, on any host, before the process starts. */
+  after: 'nothing' | 'nuwa' | 'postgres' | 'temporal';
+  isOnEveryHost?: true;
+  env?(host: Host): Environment;
+}
+
+/** In the order of their start. They stop in reverse. */
+const PROCESSES: readonly HostProcess[] = [
+  { name: 'nuwa', roles: ['nuwa'], after: 'nothing', env: nuwaEnv },
+  { name: 'postgres', roles: ['postgres'], after: 'nuwa', env: postgresEnv },
+  { name: 'balancer', roles: ['balancer'], after: 'nuwa', isOnEveryHost: true },
+  { name: 'zhongkui', roles: ['zhongkui'], after: 'nuwa', env: (host) => ({ ...listenEnv(host, PORTS.zhongkui), ...zhongkuiEnv(host) }) },
+  { name: 'temporal', roles: ['temporal'], after: 'postgres', env: temporalEnv },
+  { name: 'masters', roles: ['pangu-master', 'fuxi-master', 'dayu-master', 'worker', 'shennong'], after: 'temporal', env: shennongEnv },
+  { name: 'frontends', roles: ['oss', 'ots', 'odps'], after: 'temporal', env: () => ({ UV_THREADPOOL_SIZE: `${SQL_THREADS}` }) },
+  { name: 'gate', roles: ['gate'], after: 'temporal', env: () => ({ FEITIAN_TEMPORAL_UI: `http://127.0.0.1:${PORTS.temporalUi}` }) },
+  { name: 'router', roles: ['router'], after: 'nuwa', isOnEveryHost: true },
+  { name: 'node', roles: ['pangu-chunk', 'tubo'], after: 'temporal', isOnEveryHost: true, env: nodeEnv },
+];
+
+export const processesOf = (host: Host): HostProcess[] => PROCESSES.filter(({ isOnEveryHost }) => isOnEveryHost || controlOf(host));
+
+export function specOf(host: Host, planned: HostProcess, env: Environment): ProcessSpec {
+  const { layout, member } = host;
+  const { name, roles } = planned;
+  const { identityFile, trustFile } = securityOf(host, name);
+  return {
+    ...commonSpec({ entry: { command: process.execPath, args: [host.program] } }, name, roles),
+    stopTier: STOP_TIERS.work + PROCESSES.length - PROCESSES.indexOf(planned),
+    // A new standby is ready when it has copied the whole database.
+    ...(name === 'postgres' && { readyMsMax: 86_400_000 }),
+    log: layout.logOf(name),
+    env: {
+      ...env,
+      ...host.variables,
+      ...listenEnv(host, 0),
+      FEITIAN_DIR: layout.dir,
+      FEITIAN_DATA: layout.dataOf(name),
+      FEITIAN_CLUSTER: host.cluster,
+      FEITIAN_NODE: member.name,
+      FEITIAN_RACK: member.rack,
+      FEITIAN_NUWA: host.control.map(nuwaAddress).join(','),
+      FEITIAN_METRICS: `${member.address}:0`,
+      FEITIAN_SECURE: 'on',
+      FEITIAN_IDENTITY: identityFile,
+      FEITIAN_TRUST: trustFile,
+      FEITIAN_HTTP_TOKEN_FILE: layout.httpTokenFile,
+      FEITIAN_TLS_CERTIFICATE: layout.machine.certificateFile,
+      FEITIAN_TLS_KEY: layout.machine.keyFile,
+      ...certificatesEnv(layout, roles),
+      ...(usesDatabase(roles) && { FEITIAN_DATABASE_URL: databaseUrl(host) }),
+      ...(anyRoleNeeds(roles, 'temporal') && temporalClientEnv(host)),
+      ...endpointsEnv(host, roles),
+      ...planned.env?.(host),
+    },
+  };
+}
+
+const listenEnv = ({ member }: Host, port: number): Environment => ({ FEITIAN_LISTEN: `tls://${member.address}:${port}` });
+
+function nuwaEnv(host: Host): Environment {
+  const own = controlOf(host)!;
+  return {
+    ...listenEnv(host, PORTS.nuwa),
+    FEITIAN_DATA: host.layout.dataOfNuwa(own.nuwaId),
+    FEITIAN_NUWA_ID: own.nuwaId,
+    FEITIAN_ZOOKEEPER: `${own.address}:${PORTS.zookeeper}`,
+    // Without members, a server that has no files waits for the group, and never begins another one.
+    ...(host.isFounding && { FEITIAN_NUWA_MEMBERS: `${own.nuwaId}=${nuwaAddress(own)}` }),
+  };
+}
+
+function nodeEnv({ layout, member, variables }: Host): Environment {
+  return {
+    FEITIAN_DATA: layout.nodeDirectory(member.name),
+    FEITIAN_FENCE: 'on',
+    FEITIAN_CLOSED_ADDRESSES: [CLOSED_TO_PROGRAMS, variables.FEITIAN_CLOSED_ADDRESSES ?? []].flat().join(','),
+  };
+}
