@@ -170,7 +170,7 @@ export async function registerSearchAttributes(config: TemporalConfig): Promise<
 }
 
 /** Tries a query with our attributes. The server refuses it if the namespace does not know them. */
-async function hasSearchAttributes(client: Client): Promise<boolean> {
+export async function hasSearchAttributes(client: Client): Promise<boolean> {
   const query = Object.keys(SEARCH_ATTRIBUTES)
     .map((name) => `${name} is null`)
     .join(' and ');
@@ -182,5 +182,5 @@ async function hasSearchAttributes(client: Client): Promise<boolean> {
 
 /** temporal.api.enums.v1.IndexedValueType */
 const INDEXED_VALUE_TYPE = { KEYWORD: 2, INT: 3 } as const;
-/** gRPC status code if another process has added the search attributes first. */
-const ALREADY_EXISTS = 6;
+/** gRPC status code if another process was first. */
+export const ALREADY_EXISTS = 6;

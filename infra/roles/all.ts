@@ -12,12 +12,14 @@ import { routerRole } from '../../services/router/role.ts';
 import { shennongRole } from '../../services/shennong/role.ts';
 import { zhongkuiRole } from '../../services/zhongkui/role.ts';
 import { gateRole } from '../gate/role.ts';
+import { temporalRole } from '../temporal-server/role.ts';
 import { tuboRole } from './tubo-role.ts';
 import { workerRole } from './worker-role.ts';
 
 /** All roles, in the order in which a cluster starts them. */
 const ALL = [
   nuwaRole,
+  temporalRole,
   { ...panguMasterRole, load: async () => (await import('./pangu-master.ts')).start },
   panguChunkRole,
   fuxiMasterRole,

@@ -1,0 +1,99 @@
+/** The configuration files of Temporal's server. README.md has the reasons that span several settings. */
+import { WITH_WORKFLOW_PAUSE } from '../cluster/temporal.ts';
+import { SERVICES, splitAddress } from './addresses.ts';
+import { databaseNames, SQL_PLUGIN, sqlTarget } from './database-url.ts';
+import type { TlsFiles } from './health.ts';
+
+/** A database keeps the number of its first start for ever. docs/design/scale.md explains the choice. */
+export const HISTORY_SHARDS = 512;
+
+export interface ServerSettings {
+  /** The URL of Feitian's database. Temporal's databases are beside it. */
+  databaseUrl: string;
+  /** `ip:port` of the frontend. */
+  listen: string;
+  tls?: TlsFiles;
+  metrics?: string;
+  /** Only for a new database. @default HISTORY_SHARDS */
+  shards?: number;
+  /** Overrides our dynamic configuration. */
+  dynamic?: Readonly<Record<string, unknown>>;
+}
+
+const DYNAMIC: Readonly<Record<string, unknown>> = {
+  ...WITH_WORKFLOW_PAUSE,
+  'frontend.enableServerVersionCheck': false,
+  // The cluster has one namespace, so limits between namespaces protect nobody. The defaults are 10 lists a second and 1,200 open polls.
+  'frontend.namespaceRPS.visibility': 1_000,
+  'frontend.namespaceCount': 50_000,
+  'system.enableInternodeClientKeepAlive': true,
+  'system.enableInternodeServerKeepAlive': true,
+  'system.deadlock.AbortProcess': true,
+  // The timers of a shard without an owner don't fire. By default, a server looks for such shards once a minute.
+  'history.acquireShardInterval': '5s',
+  // By default, a task that fails for an hour goes to a dead-letter queue, and its workflow hangs until an operator puts it back.
+  'history.TaskDLQEnabled': false,
+};
+
+export function dynamicConfig({ tls, dynamic }: ServerSettings): object {
+  const values = { ...DYNAMIC, ...dynamic, 'system.enableRingpopTLS': tls !== undefined };
+  return Object.fromEntries(Object.entries(values).map(([key, value]) => [key, [{ value }]]));
+}
+
+/** Ends the calls and long polls to a frozen server after 15 s. gRPC pings at most every 10 s. */
+const PINGS = { keepAliveTime: '10s', keepAliveTimeout: '5s' };
+const KEEPALIVE = {
+  clientConnectionConfig: { keepAliveClientParameters: { ...PINGS, keepAlivePermitWithoutStream: true } },
+  keepAliveServerConfig: { keepAliveServerParameters: PINGS, keepAliveEnforcementPolicy: { minTime: '5s', permitWithoutStream: true } },
+};
+
+/** It has neither an HTTP API nor a pprof port. */
+export function staticConfig({ databaseUrl, listen, tls, metrics, shards = HISTORY_SHARDS }: ServerSettings, dynamicFile: string): object {
+  const { host, port } = splitAddress(listen);
+  const names = databaseNames(databaseUrl);
+  const rpcOf = (index: number): object => ({
+    bindOnIP: host,
+    grpcPort: port + index,
+    membershipPort: port + SERVICES.length + index,
+    ...KEEPALIVE,
+  });
+  return {
+    log: { stdout: true, level: 'warn' },
+    persistence: {
+      defaultStore: 'main',
+      visibilityStore: 'visibility',
+      numHistoryShards: shards,
+      datastores: { main: storeOf(databaseUrl, names.temporal, 12), visibility: storeOf(databaseUrl, names.visibility, 4) },
+    },
+    global: {
+      membership: { broadcastAddress: host, maxJoinDuration: '15s' },
+      ...(tls ? { tls: mutualTls(tls) } : {}),
+      ...(metrics ? { metrics: { prometheus: { listenAddress: metrics, handlerPath: '/metrics', timerType: 'histogram' } } } : {}),
+    },
+    services: Object.fromEntries(SERVICES.map((name, index) => [name, { rpc: rpcOf(index) }])),
+    // The worker service, which runs the schedules, uses the frontend of its own process, so the loss of another server can't stall it.
+    publicClient: { hostPort: listen },
+    clusterMetadata: {
+      enableGlobalNamespace: false,
+      failoverVersionIncrement: 10,
+      masterClusterName: 'active',
+      currentClusterName: 'active',
+      // Only replication would use the address. Servers store it, so it must be the same for all.
+      clusterInformation: { active: { enabled: true, initialFailoverVersion: 1, rpcName: 'frontend', rpcAddress: '127.0.0.1:0' } },
+    },
+    dynamicConfigClient: { filepath: dynamicFile, pollInterval: '60s' },
+  };
+}
+
+/** Each service has its own pool of this size. */
+function storeOf(url: string, databaseName: string, maxConns: number): object {
+  const { host, port, user, password, attributes } = sqlTarget(url);
+  const connection = { connectProtocol: 'tcp', connectAddr: `${host}:${port}`, user, password, connectAttributes: attributes };
+  return { sql: { pluginName: SQL_PLUGIN, databaseName, ...connection, maxConns, maxIdleConns: maxConns, maxConnLifetime: '1h' } };
+}
+
+function mutualTls({ certFile, keyFile, caFile, serverName }: TlsFiles): object {
+  const client = { serverName, rootCaFiles: [caFile] };
+  const group = { server: { certFile, keyFile, clientCaFiles: [caFile], requireClientAuth: true }, client };
+  return { internode: group, frontend: group, systemWorker: { certFile, keyFile, client }, refreshInterval: '1m' };
+}
