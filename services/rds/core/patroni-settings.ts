@@ -1,6 +1,6 @@
 /** Patroni's configuration: the dynamic settings that all instances share in Nuwa, and the file of one instance. */
 import { ADMIN, type Database } from '../contract.ts';
-import { REPLICATOR, settingsOf } from './postgres-settings.ts';
+import { REPLICATOR, type Settings, settingsOf } from './postgres-settings.ts';
 
 /** Postgres settings that Patroni puts on the command line of Postgres, and takes only from its shared settings. */
 const SHARED_SETTING =
@@ -9,7 +9,10 @@ const SHARED_SETTING =
 /** Patroni's cluster name. Each major version is a separate cluster, because its data directory has another system identifier. */
 export const patroniScopeOf = ({ id, version }: Pick<Database, 'id' | 'version'>): string => `${id}-${version}`;
 
-export function sharedSettings(database: Database): object {
+export const sharedSettings = (database: Database): object => sharedSettingsFor(settingsOf(database), database.instances > 2);
+
+/** `isStrict`: commits wait for a standby even if there is none. */
+export function sharedSettingsFor(settings: Settings, isStrict: boolean): object {
   return {
     // The shortest leader lock that Patroni allows. A primary that can't renew it stops after `loop_wait` plus twice `retry_timeout`.
     ttl: 20,
@@ -21,7 +24,7 @@ export function sharedSettings(database: Database): object {
     // A commit is confirmed when a standby has it, and only that standby can take over.
     synchronous_mode: true,
     // With two instances, the primary continues without its standby, which can't take over until it has caught up.
-    synchronous_mode_strict: database.instances > 2,
+    synchronous_mode_strict: isStrict,
     // No limit is needed: the synchronous standby has every confirmed commit, however much other WAL it lacks.
     maximum_lag_on_failover: Number.MAX_SAFE_INTEGER,
     // While Nuwa is unavailable, the primary continues as long as all other instances answer it.
@@ -31,7 +34,7 @@ export function sharedSettings(database: Database): object {
       use_pg_rewind: true,
       remove_data_directory_on_rewind_failure: true,
       remove_data_directory_on_diverged_timelines: true,
-      parameters: Object.fromEntries(Object.entries(settingsOf(database)).filter(([name]) => SHARED_SETTING.test(name))),
+      parameters: Object.fromEntries(Object.entries(settings).filter(([name]) => SHARED_SETTING.test(name))),
     },
   };
 }
@@ -52,15 +55,22 @@ export interface PatroniInstance {
   tls?: { certificateFile: string; caFile: string } | undefined;
 }
 
-export function patroniFile(database: Database, instance: PatroniInstance): object {
+export const patroniFile = (database: Database, instance: PatroniInstance): object => ({
+  ...patroniFileFor(patroniScopeOf(database), sharedSettings(database), instance),
+  // Prefer the next primary as the synchronous standby. Others get 1, because 0 would mean never synchronous.
+  tags: { sync_priority: database.nextPrimary === instance.node ? 2 : 1 },
+});
+
+/** `shared`: the shared settings with which a new group starts. */
+export function patroniFileFor(scope: string, shared: object, instance: PatroniInstance): object {
   const { node, files, passwords, tls } = instance;
   const verified = tls && { sslmode: 'verify-full', sslrootcert: tls.caFile };
   // The keeper initializes the data directory. Patroni must never bootstrap an empty database to replace a lost one.
-  const bootstrap = { dcs: sharedSettings(database), method: 'never', never: { command: 'false' } };
+  const bootstrap = { dcs: shared, method: 'never', never: { command: 'false' } };
   return {
     name: node,
     namespace: instance.zookeeper.path,
-    scope: patroniScopeOf(database),
+    scope,
     log: {
       deduplicate_heartbeat_logs: true,
       format: '%(asctime)s patroni %(levelname)s: %(message)s',
@@ -89,7 +99,5 @@ export function patroniFile(database: Database, instance: PatroniInstance): obje
       basebackup: [{ checkpoint: 'fast' }],
     },
     watchdog: { mode: 'off' },
-    // Prefer the next primary as the synchronous standby. Others get 1, because 0 would mean never synchronous.
-    tags: { sync_priority: database.nextPrimary === node ? 2 : 1 },
   };
 }

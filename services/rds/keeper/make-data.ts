@@ -26,16 +26,16 @@ import { detachSubscriptions } from './subscriptions.ts';
 import { markSynced, readSystemSettings, storedSystemSettings, writeSystemSettings } from './system-settings.ts';
 
 /** Runs initdb, with a locale whose sort order depends on no system library, so that it is the same on all nodes and in all builds. */
-export async function runInitdb(files: DataDirectory, version: number): Promise<void> {
+export async function runInitdb(files: DataDirectory, version: number, locale: 'C.UTF-8' | 'C' = 'C.UTF-8'): Promise<void> {
   const { home, bin, directory, signal } = files;
   const command = [
     ...[`${bin}/initdb`, '--pgdata', home.at(directory), '--username', ADMIN, '--auth=reject', '--encoding=UTF8', '--data-checksums'],
-    ...['--locale=C', ...(version >= 17 ? ['--locale-provider=builtin', '--builtin-locale=C.UTF-8'] : [])],
+    ...['--locale=C', ...(version >= 17 && locale !== 'C' ? ['--locale-provider=builtin', '--builtin-locale=C.UTF-8'] : [])],
     ...(version >= 17 && process.platform === 'linux' ? ['--sync-method=syncfs'] : []),
   ];
   await removeFromHome(home, directory);
-  // With this ctype, text search handles non-ASCII letters. Old systems lack it.
-  await runTool(files, [...command, '--lc-ctype=C.UTF-8'], signal).catch(() => runTool(files, command, signal));
+  // With the ctype C.UTF-8, text search handles non-ASCII letters. Old systems lack it.
+  await runTool(files, [...command, `--lc-ctype=${locale}`], signal).catch(() => runTool(files, command, signal));
 }
 
 export interface RestoreSource {

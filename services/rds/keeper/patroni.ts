@@ -3,58 +3,26 @@
  * REST API. Patroni keeps its state in Nuwa, as a ZooKeeper client (a "guest" of Nuwa) below GUESTS_PATH.
  */
 
-import { readFile } from 'node:fs/promises';
-import { request } from 'node:http';
-import { request as requestWithTls } from 'node:https';
-import { text } from 'node:stream/consumers';
-import { createSecureContext } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
-import { hasCode } from '../../base/errors.ts';
 import { createGuestSubtree, keepFollowing } from '../../nuwa/client.ts';
 import { GUESTS_PATH } from '../../nuwa/contract.ts';
 import { ADMIN, type Database, RdsError } from '../contract.ts';
 import { type PatroniInstance, patroniFile, patroniScopeOf, sharedSettings } from '../core/patroni-settings.ts';
 import { CA_FILE, CERTIFICATE_FILE, REPLICATOR } from '../core/postgres-settings.ts';
 import { passwordOf } from '../passwords.ts';
-import { startChild } from './child.ts';
 import { type Engine, type EngineStatus, type KeeperContext, SETTINGS_FILE } from './engine.ts';
 import { hasData, writePrivateFile } from './home.ts';
+import { createApiClient, PATRONI_FILE, PATRONI_USER, releaseLeaderLock, spawnPatroni } from './patroni-process.ts';
 import { HBA_FILE } from './private-postgres.ts';
-
-/**
- * Python launcher that protects Patroni's ZooKeeper nodes with an ACL for its password; Patroni sets ACLs only for certificates. The ZooKeeper port
- * is open to everyone, and writing those nodes would allow running commands as Postgres's user.
- */
-const LAUNCHER = `from kazoo.security import make_acl
-from patroni.__main__ import main
-from patroni.dcs import zookeeper
-
-zookeeper.make_acl = lambda scheme, credential, **rights: make_acl('auth', '', **rights)
-if __name__ == '__main__':
-    main()
-`;
-/**
- * A TCP timeout that standbys ask the primary to use. Without it, a checkpoint that drops a dead standby's slot blocks for a quarter of an hour on
- * the last message to that standby. It is not a server-wide setting, which would also disconnect clients that read slowly.
- */
-const REPLICATION_OPTIONS = '-c tcp_user_timeout=20000';
-const FILE = 'patroni.yml';
-const PATRONI_USER = 'feitian_patroni';
 
 /** Starts Patroni. Its ZooKeeper node `sync` names the standby that may take over (`successor`), and `leader` is the leader lock. */
 export async function startPatroni(context: KeeperContext, database: Database, bin: string): Promise<Engine> {
   const { home, node, nuwa, programs } = context;
-  const { python, packages } = await programs.patroni();
+  const program = await programs.patroni();
   const instance = await patroniInstanceOf(context, database, bin);
   await createGuestSubtree(nuwa, patroniScopeOf(database), instance.zookeeper.login);
-  await writePrivateFile(home, 'launch.py', LAUNCHER);
   let file = JSON.stringify(patroniFile(database, instance));
-  await writePrivateFile(home, FILE, file);
-  const child = startChild(context, [python, '-sB', home.at('launch.py'), home.at(FILE)], {
-    PYTHONPATH: packages,
-    PYTHONUTF8: '1',
-    PGOPTIONS: REPLICATION_OPTIONS,
-  });
+  const child = await spawnPatroni(context, program, file);
   let call = await createApiClient(instance);
   const stopWatching = new AbortController();
   let successor: string | undefined;
@@ -90,7 +58,7 @@ export async function startPatroni(context: KeeperContext, database: Database, b
     async apply(now, isPrimary) {
       const next = JSON.stringify(patroniFile(now, instance));
       if (next !== file) {
-        await writePrivateFile(home, FILE, next);
+        await writePrivateFile(home, PATRONI_FILE, next);
         await call('POST', '/reload', {});
         file = next;
       }
@@ -111,19 +79,7 @@ export async function startPatroni(context: KeeperContext, database: Database, b
       await child.ended;
     },
     kill: () => child.signal('SIGKILL'),
-    async resign() {
-      const path = `${GUESTS_PATH}/${patroniScopeOf(database)}/leader`;
-      try {
-        const { value, createRevision } = await nuwa.get(path);
-        if (Buffer.from(value).toString() === node)
-          await nuwa.transact([
-            { kind: 'check', path, createRevision },
-            { kind: 'delete', path },
-          ]);
-      } catch (error) {
-        if (!hasCode(error, 'NoNode', 'Conflict')) throw error;
-      }
-    },
+    resign: () => releaseLeaderLock(nuwa, patroniScopeOf(database), node),
   };
 }
 
@@ -147,18 +103,4 @@ async function patroniInstanceOf(
     hasData: await hasData(home, database.version),
     tls: tls && { certificateFile: home.at(CERTIFICATE_FILE), caFile: home.at(CA_FILE) },
   };
-}
-
-async function createApiClient({ api, passwords, tls }: PatroniInstance) {
-  const secureContext = tls && createSecureContext({ ca: await readFile(tls.caFile) });
-  const [send, scheme] = tls ? [requestWithTls, 'https'] : [request, 'http'];
-  return (method: string, path: string, body?: object): Promise<{ status: number; answer: string }> =>
-    new Promise((resolve, reject) => {
-      const options = { method, agent: false, auth: `patroni:${passwords.patroni}`, secureContext };
-      send(`${scheme}://${api.connect_address}${path}`, options, (response) => {
-        text(response).then((answer) => resolve({ status: response.statusCode!, answer }), reject);
-      })
-        .on('error', reject)
-        .end(body && JSON.stringify(body));
-    });
 }

@@ -7,7 +7,7 @@ import type { KeeperContext } from './engine.ts';
 import { writePrivateFile } from './home.ts';
 
 /** @returns what the copies contain now. Pass it as `installed` next time: the copies then stay if the originals are the same, or unusable. */
-export async function installCertificate({ home, tls }: KeeperContext, installed: string): Promise<string> {
+export async function installCertificate({ home, tls }: Pick<KeeperContext, 'home' | 'tls'>, installed: string): Promise<string> {
   if (!tls) return '';
   if (!tls.files || !tls.caFile)
     throw new RdsError('NotPossible', 'in a secure cluster, Tubo needs --rds-certificate, --rds-key and --ca-file; see docs/tls.md');

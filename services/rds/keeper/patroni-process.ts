@@ -1,0 +1,84 @@
+/** Starts and calls a Patroni process, for an instance of RDS or of the cluster's own database. */
+import { readFile } from 'node:fs/promises';
+import { request } from 'node:http';
+import { request as requestWithTls } from 'node:https';
+import { text } from 'node:stream/consumers';
+import { createSecureContext } from 'node:tls';
+import { hasCode } from '../../base/errors.ts';
+import { GUESTS_PATH, type NuwaClient } from '../../nuwa/contract.ts';
+import { type Child, type ChildContext, startChild } from './child.ts';
+import { writePrivateFile } from './home.ts';
+
+/**
+ * Python launcher that protects Patroni's ZooKeeper nodes with an ACL for its password; Patroni sets ACLs only for certificates. The ZooKeeper port
+ * is open to everyone, and writing those nodes would allow running commands as Postgres's user.
+ */
+const launcherWith = (patches: string): string => `from kazoo.security import make_acl
+from patroni.__main__ import main
+from patroni.dcs import zookeeper
+
+zookeeper.make_acl = lambda scheme, credential, **rights: make_acl('auth', '', **rights)
+${patches}
+if __name__ == '__main__':
+    main()
+`;
+/**
+ * A TCP timeout that standbys ask the primary to use. Without it, a checkpoint that drops a dead standby's slot blocks for a quarter of an hour on
+ * the last message to that standby. It is not a server-wide setting, which would also disconnect clients that read slowly.
+ */
+const REPLICATION_OPTIONS = '-c tcp_user_timeout=20000';
+export const PATRONI_FILE = 'patroni.yml';
+export const PATRONI_USER = 'feitian_patroni';
+
+/** `file` is Patroni's configuration. `patches` is Python code that runs before Patroni starts. */
+export async function spawnPatroni(
+  context: ChildContext,
+  { python, packages }: { python: string; packages: string },
+  file: string,
+  patches = '',
+): Promise<Child> {
+  const { home } = context;
+  await writePrivateFile(home, 'launch.py', launcherWith(patches));
+  await writePrivateFile(home, PATRONI_FILE, file);
+  return startChild(context, [python, '-sB', home.at('launch.py'), home.at(PATRONI_FILE)], {
+    PYTHONPATH: packages,
+    PYTHONUTF8: '1',
+    PGOPTIONS: REPLICATION_OPTIONS,
+  });
+}
+
+/** Lets a standby take over at once, if `node` holds the lock. Call it only after its Patroni and Postgres were killed. */
+export async function releaseLeaderLock(nuwa: NuwaClient, scope: string, node: string): Promise<void> {
+  const path = `${GUESTS_PATH}/${scope}/leader`;
+  try {
+    const { value, createRevision } = await nuwa.get(path);
+    if (Buffer.from(value).toString() === node)
+      await nuwa.transact([
+        { kind: 'check', path, createRevision },
+        { kind: 'delete', path },
+      ]);
+  } catch (error) {
+    if (!hasCode(error, 'NoNode', 'Conflict')) throw error;
+  }
+}
+
+interface ApiTarget {
+  api: { connect_address: string };
+  /** Only calls that change something need the password. */
+  passwords?: { patroni: string };
+  tls?: { caFile: string } | undefined;
+}
+
+export async function createApiClient({ api, passwords, tls }: ApiTarget, signal?: AbortSignal) {
+  const secureContext = tls && createSecureContext({ ca: await readFile(tls.caFile) });
+  const [send, scheme] = tls ? [requestWithTls, 'https'] : [request, 'http'];
+  return (method: string, path: string, body?: object): Promise<{ status: number; answer: string }> =>
+    new Promise((resolve, reject) => {
+      const options = { method, agent: false, auth: passwords && `patroni:${passwords.patroni}`, secureContext, signal };
+      send(`${scheme}://${api.connect_address}${path}`, options, (response) => {
+        text(response).then((answer) => resolve({ status: response.statusCode!, answer }), reject);
+      })
+        .on('error', reject)
+        .end(body && JSON.stringify(body));
+    });
+}
