@@ -23,7 +23,7 @@ import { reportMetrics } from './sample.ts';
 import { SETTINGS, zookeeperLogin } from './settings.ts';
 
 export const start: StartRole = async ({ cluster, nuwa: servers, identity }) => {
-  const log = createLogger('postgres');
+  const log = createLogger({ role: 'postgres' });
   const { layout, member } = host();
   const home = await takeHome(layout.dataOf('postgres'));
   const { nuwa, leave } = await joinCluster({ cluster, nuwa: servers, creator: `postgres/${member.name}`, identity, log });

@@ -12,6 +12,7 @@ import { routerRole } from '../../services/router/role.ts';
 import { shennongRole } from '../../services/shennong/role.ts';
 import { zhongkuiRole } from '../../services/zhongkui/role.ts';
 import { gateRole } from '../gate/role.ts';
+import { postgresRole } from '../postgres/role.ts';
 import { temporalRole } from '../temporal-server/role.ts';
 import { tuboRole } from './tubo-role.ts';
 import { workerRole } from './worker-role.ts';
@@ -19,6 +20,7 @@ import { workerRole } from './worker-role.ts';
 /** All roles, in the order in which a cluster starts them. */
 const ALL = [
   nuwaRole,
+  postgresRole,
   temporalRole,
   { ...panguMasterRole, load: async () => (await import('./pangu-master.ts')).start },
   panguChunkRole,

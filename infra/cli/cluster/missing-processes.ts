@@ -43,9 +43,10 @@ export async function describeMissingProcesses(
 /** Grace period for a process to register after it has become ready. */
 const REGISTRATION_GRACE_MS = 15_000;
 
-/** Ready processes that are not registered in Nuwa. `masters` and `node` run several roles. Postgres, Temporal and monitoring never register. */
+/** Ready processes that are not registered in Nuwa. `masters` and `node` run several roles. A local Postgres, Temporal and monitoring never register. */
 export function unregisteredProcesses(started: readonly ProcessStatus[], registered: readonly RegisteredProcess[]): ProcessStatus[] {
-  const registers = (role: string): boolean => isRoleName(role) || role === 'masters' || role === 'node';
+  const registers = (role: string): boolean =>
+    (isRoleName(role) && role !== 'postgres' && role !== 'temporal') || role === 'masters' || role === 'node';
   return started.filter(
     ({ role, pid, uptimeMs = 0 }) => registers(role) && uptimeMs > REGISTRATION_GRACE_MS && !registered.some((each) => each.pid === pid),
   );

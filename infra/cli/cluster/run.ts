@@ -12,6 +12,8 @@ import { checkUserAndPaths, collectUnitInputs, printOrInstall, type SystemdFlags
 
 /** After this time a role is considered stuck. Exit before a supervisor would kill the process. */
 const STOP_MS_MAX = 10_000;
+/** A primary hands over to a standby before it stops. */
+const POSTGRES_STOP_MS_MAX = 30_000;
 
 /** `feitian run`: runs roles in the foreground, or prints a systemd unit for them. Each role's settings become options of this command. */
 export function register(program: Command): void {
@@ -40,7 +42,7 @@ async function run(names: string[], flags: RoleFlags & SystemdFlags): Promise<vo
   const configs = await roleConfigs(roles, flags, process.env);
   if (flags.systemd) return await printOrInstall(unitFor(roles, configs, flags), flags);
   const log = createLogger({ role: roles.join('+'), ...(configs[0]?.node ? { node: configs[0].node.id } : {}) });
-  await runRoles({ roles, configs, start: startRole, stopMsMax: STOP_MS_MAX, log });
+  await runRoles({ roles, configs, start: startRole, stopMsMax: roles.includes('postgres') ? POSTGRES_STOP_MS_MAX : STOP_MS_MAX, log });
 }
 
 /** Builds the systemd unit. Flags become environment variables, so that no password appears on a command line. */
