@@ -88,6 +88,7 @@ async function create(setup: Setup): Promise<void> {
       (created) => created`create table feitian_versions as select '0' as schema, ${programs.version}::text as served`,
     );
     await update(temporary);
+    await withSql(withDatabase(url, temporary.name), (created) => created`update schema_version set db_name = ${name}`);
     await sql.unsafe(`alter database "${temporary.name}" rename to "${name}"`);
   });
 }

@@ -65,6 +65,8 @@ async function awaitServing(server: TiedProcess, { listen, tls }: ServerSettings
 function createLogRelay(log: Logger): (line: string) => void {
   const recent = new Map<string, { atMs: number; suppressed: number }>();
   return (line) => {
+    // A failed start lists all components of the server before its reason.
+    if (line.startsWith('[Fx]')) return;
     const { level, msg, ts: _ts, stacktrace: _stacktrace, ...fields } = tryOr(() => JSON.parse(line), undefined) ?? { msg: line };
     const source = fields['logging-call-at'];
     const last = recent.get(source);
