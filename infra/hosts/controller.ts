@@ -1,4 +1,4 @@
-/** Carries out the decisions of services/hosts/core/control.ts, and cleans up after removed hosts. The first control host that is up does this. */
+/** Carries out the decisions of services/hosts/core/control.ts, and revokes the keys of removed hosts. The first control host that is up does this. */
 import { systemClock } from '../../services/base/clock.ts';
 import { messageOf } from '../../services/base/errors.ts';
 import { startLoop } from '../../services/base/loop.ts';
@@ -7,7 +7,6 @@ import { type ControlStep, controlSteps } from '../../services/hosts/core/contro
 import { type Membership, newControlHost, readMembership, removal } from '../../services/hosts/membership.ts';
 import { callNuwaLeader, type NuwaServerClient } from '../connect/nuwa-group.ts';
 import type { AgentContext, AgentModule } from './agent-context.ts';
-import { forgetNode } from './dead-host.ts';
 import { controlOf } from './host.ts';
 import { revokeHost } from './keys/host-keys.ts';
 
@@ -16,10 +15,10 @@ const ROUND_MS = 3_000;
 export const controllerModule: AgentModule = (agent) => {
   const { log, signal } = agent;
   let downSinceMs = new Map<string, number>();
-  const [revoked, forgotten] = [new Set<string>(), new Set<string>()];
+  const revoked = new Set<string>();
 
   const round = async (): Promise<number> => {
-    const { nuwa, kuafu } = await agent.connected;
+    const { nuwa } = await agent.connected;
     if (!controlOf(agent.host) || agent.host.isFounding) return ROUND_MS;
     const membership = await readMembership(nuwa);
     const { members, alive, control } = membership;
@@ -40,10 +39,9 @@ export const controllerModule: AgentModule = (agent) => {
     }
     for (const member of await readRemoved(nuwa)) {
       // A host that is up needs its keys to learn of its removal, and to stop in good order.
-      if (alive.has(member.name) || forgotten.has(member.name)) continue;
-      if (!revoked.has(member.name)) await revokeHost(agent.host, nuwa, member);
+      if (alive.has(member.name) || revoked.has(member.name)) continue;
+      await revokeHost(agent.host, nuwa, member);
       revoked.add(member.name);
-      if (await forgetNode({ cluster: agent.host.cluster, nuwa, kuafu }, member.name)) forgotten.add(member.name);
     }
     return ROUND_MS;
   };

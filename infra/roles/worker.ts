@@ -42,6 +42,7 @@ import { startCleaningStepTables } from '../temporal/clean-step-tables.ts';
 import { connectClient } from '../temporal/connect.ts';
 import { connectWorker } from '../temporal/connect-worker.ts';
 import { startDailyOssWork } from '../temporal/daily-oss-work.ts';
+import { startForgettingRemovedHosts } from '../temporal/forget-removed-hosts.ts';
 import { startDatabaseMaintenance } from '../temporal/maintain-databases.ts';
 import { startGuestMaintenance } from '../temporal/maintain-guests.ts';
 import { runUntilStopped } from '../temporal/run-worker.ts';
@@ -148,6 +149,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const loops = [
     startDatabaseMaintenance({ nuwa: clusterConnection.nuwa, kuafu: clusterConnection.kuafu, pangu, client, log }),
     startGuestMaintenance({ nuwa: clusterConnection.nuwa, kuafu: clusterConnection.kuafu, dayuMaster, client, log }),
+    startForgettingRemovedHosts({ ...clusterConnection, client, log }, nodeServices.panguMaster),
     startRemedies({ shennong, client, log }),
     startDailyOssWork({ ossWork, client, log }),
     startWatchingInputs({ services, lineage: lineageClient(clusterConnection.kuafu, cluster), client, log }),

@@ -293,8 +293,6 @@ export const masterService = defineService('pangu-master', {
       response: z.object({ chunks: z.int() }),
       access: ADMIN,
     }),
-    /** Ends the wait for a missed node, so that its replicas are re-created now. Errors: EINVAL (the node is up). */
-    declareDead: idempotentMethod({ request: z.object({ node: nodeSchema }), access: ADMIN }),
     /** Removes a node that has left from the list of missing nodes. Errors: EINVAL (the node is up, or has replicas). */
     forgetNode: idempotentMethod({ request: z.object({ node: nodeSchema }), access: ADMIN }),
   },

@@ -15,6 +15,7 @@ import { abandon, commit } from './ops/commit.ts';
 import { confirmLogChunk } from './ops/confirm-log-chunk.ts';
 import { continueLog } from './ops/continue-log.ts';
 import { claimRepair, controlState, getRepairSettings, lacking, setRepairSettings } from './ops/control.ts';
+import { countLastReplicas } from './ops/count-last-replicas.ts';
 import { create } from './ops/create.ts';
 import { findChunk } from './ops/find-chunk.ts';
 import { fsckChunks, fsckFiles } from './ops/fsck.ts';
@@ -22,7 +23,6 @@ import { holdDeletions } from './ops/hold-deletions.ts';
 import { ledger } from './ops/ledger.ts';
 import { heldChunks, heldReplicas, underReplicated } from './ops/list-chunks.ts';
 import { locate } from './ops/locate.ts';
-import { countLastReplicas, declareDead } from './ops/lost-node.ts';
 import { mkdir } from './ops/mkdir.ts';
 import { open } from './ops/open.ts';
 import { openForWrite } from './ops/open-for-write.ts';
@@ -128,7 +128,6 @@ export function masterHandlers(context: MasterContext): ServiceHandlers<MasterCo
     underReplicated: handle(underReplicated),
     replicate: handle(replicate),
     countLastReplicas: handle(countLastReplicas),
-    declareDead: handle(declareDead),
     forgetNode: handle(forgetNode),
     ticketKeys: handle(getTicketKeys),
     ledger: handle(ledger),

@@ -41,8 +41,9 @@ export async function watchNodes(control: ControlContext): Promise<{ changed: bo
     const dead = await rows<{ id: string }>(tx, sql`update pangu.nodes set dead_at = now() where ${isOverdue} returning id`);
     const revived = back.filter((node) => node.dead).map(({ id }) => id);
     const died = dead.map(({ id }) => id);
-    await noteDeadNodes(tx, died, `down for ${deadAfterMs / 1000} s`);
+    await noteNodes(tx, 'nodeDead', died, `down for ${deadAfterMs / 1000} s`);
     await noteNodes(tx, 'nodeBack', revived, '');
+    await noteAvailability(tx, 'chunkUnavailable', died);
     await noteAvailability(tx, 'chunkAvailable', revived);
     return { dead: died, back: revived };
   });
@@ -58,11 +59,6 @@ const HOLDERS = sql`
     union all
     select (select r.node from pangu.replicas r where r.node > holder.node order by r.node limit 1) from holder where holder.node is not null
   )`;
-
-export async function noteDeadNodes(tx: Queryable, nodes: readonly string[], cause: string): Promise<void> {
-  await noteNodes(tx, 'nodeDead', nodes, cause);
-  await noteAvailability(tx, 'chunkUnavailable', nodes);
-}
 
 async function noteNodes(tx: Queryable, kind: 'nodeDead' | 'nodeBack', nodes: readonly string[], cause: string): Promise<void> {
   if (nodes.length === 0) return;
