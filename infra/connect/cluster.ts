@@ -16,7 +16,7 @@ export async function readClusterFile(dir: string): Promise<ClusterInfo> {
     return await readClusterInfo(dir);
   } catch (error) {
     if (error instanceof ClusterError) throw error;
-    const advice = hasHandWrittenClusterFile(dir) ? 'see "Use the cluster" in docs/operations.md' : '`feitian up` rewrites it';
+    const advice = hasHandWrittenClusterFile(dir) ? 'see "Use the cluster" in docs/roles-by-hand.md' : '`feitian up` rewrites it';
     throw new Error(`${dir}/cluster.json is damaged; ${advice}: ${messageOf(error)}`, { cause: error });
   }
 }

@@ -1,23 +1,24 @@
 /**
- * Generates the parts of the manual and of the compose file that derive from the code. Each part lies between the comments `generated: NAME` and
+ * Generates the parts of the manual that derive from the code. Each part lies between the comments `generated: NAME` and
  * `end`; the rest is written by hand. `npm run docs` rewrites them.
  */
 import { readFile } from 'node:fs/promises';
-import { ROLES } from '../roles/all.ts';
 import { describeCommands, type PagesByGroup } from './commands.ts';
-import { describeContainer } from './containers.ts';
 import { describeRoles, describeSettings } from './settings.ts';
 import { loadProgram, ROLE_FACTS, SETTINGS } from './sources.ts';
 
 const ROOT = new URL('../../', import.meta.url);
 
-const COMPOSE = 'infra/compose.yaml';
-
 const PAGES_BY_GROUP: PagesByGroup = {
+  agent: '[Deployment](deployment.md)',
+  init: '[Deployment](deployment.md)',
+  join: '[Deployment](deployment.md)',
+  leave: '[Deployment](deployment.md)',
+  token: '[Deployment](deployment.md)',
   app: '[Web apps](apps.md)',
   archive: '[Backup](backup.md#point-in-time-recovery)',
   backup: '[Backup](backup.md)',
-  'cluster-file': '[Operations](operations.md#7-use-the-cluster)',
+  'cluster-file': '[Roles by hand](roles-by-hand.md#7-use-the-cluster)',
   logs: '[Operations](operations.md#logs-and-load)',
   top: '[Operations](operations.md#logs-and-load)',
   dashboards: '[Operations](operations.md#dashboards-and-alert-rules-for-your-own-grafana)',
@@ -30,7 +31,7 @@ const PAGES_BY_GROUP: PagesByGroup = {
   job: '[Job document](job-document.md), [running jobs](running-jobs.md), [schedules](schedules.md)',
   secret: '[Secrets](secrets.md)',
   key: '[Security](security.md), [object storage](object-storage.md#access-keys)',
-  migrate: '[Operations](operations.md#3-connect-postgres-and-temporal)',
+  migrate: '[Roles by hand](roles-by-hand.md#3-connect-postgres-and-temporal)',
   nuwa: '[Coordination](coordination.md)',
   oss: '[Object storage](object-storage.md)',
   ots: '[Tables](tables.md)',
@@ -38,7 +39,7 @@ const PAGES_BY_GROUP: PagesByGroup = {
   restore: '[Backup](backup.md)',
   sql: '[SQL](sql.md)',
   rpc: '[Kuafu](design/kuafu.md)',
-  run: '[Operations](operations.md#multiple-hosts), [settings](configuration.md#settings-of-a-role)',
+  run: '[Roles by hand](roles-by-hand.md#multiple-hosts), [settings](configuration.md#settings-of-a-role)',
   up: '[Operations](operations.md#a-local-cluster)',
   work: '[Storage](storage.md)',
 };
@@ -53,16 +54,9 @@ export interface Page {
 
 export async function generatedPages(): Promise<Page[]> {
   const program = await loadProgram();
-  const compose = await readFile(new URL(COMPOSE, ROOT), 'utf8');
-  const [before, , after] = compose.split(/^.*<!-- (?:generated: roles|end) -->$/m);
-  const handWritten = `${before}${after}`;
-  const containers = [...ROLES.values()].filter(
-    ({ name, needs, isOptional }) => !needs.node && !isOptional && !handWritten.includes(`[run, ${name}]`),
-  );
   const parts: Record<string, Record<string, string>> = {
     'docs/command-line.md': { commands: describeCommands(program, PAGES_BY_GROUP) },
     'docs/configuration.md': { roles: describeRoles(ROLE_FACTS), settings: describeSettings(SETTINGS) },
-    [COMPOSE]: { roles: containers.map(describeContainer).join('\n\n') },
   };
   return Promise.all(
     Object.entries(parts).map(async ([name, byPartName]) => {

@@ -12,8 +12,8 @@ import type { ProcessIdentity, SecurityConfig } from '../zhongkui/contract.ts';
 import type { RevocationList } from '../zhongkui/revocations-contract.ts';
 
 /**
- * Configuration of a role: a service that a process is started for, with `feitian run <role> [<role>…]`. The local cluster, the compose file and a
- * real deployment differ only in which roles run where.
+ * Configuration of a role: a service that a process is started for, with `feitian run <role> [<role>…]`. A local cluster and a cluster of
+ * hosts differ only in which roles run where.
  */
 export interface RoleConfig {
   /** Name of the cluster, as in `pangu://<cluster>/…` and `nuwa://<cluster>/…`. */

@@ -7,10 +7,10 @@ import { lacksLinux } from '../helpers/requirements.ts';
 import { type Ended, startFeitian } from './feitian.ts';
 
 /**
- * Types the commands for many hosts in docs/operations.md. Hosts are addresses of the loopback here and directories below one of our own; a command that stays in
+ * Types the commands for many hosts in docs/roles-by-hand.md. Hosts are addresses of the loopback here and directories below one of our own; a command that stays in
  * the foreground stays until the end; a file is brought to its host where the text says so. Everything else is as it stands there.
  */
-const PAGE = new URL('../../docs/operations.md', import.meta.url);
+const PAGE = new URL('../../docs/roles-by-hand.md', import.meta.url);
 const HOSTS = { '10.77.0.1': '127.0.0.1', '10.77.0.2': '127.0.0.2', '10.77.0.3': '127.0.0.3', '10.77.0.11': '127.0.0.11' };
 const PORTS = ['20500', '20700', '2181'];
 
@@ -64,7 +64,7 @@ class Shell {
 }
 
 // Other systems have one address on the loopback.
-describe.skipIf(lacksLinux())('many hosts, as docs/operations.md describes them', () => {
+describe.skipIf(lacksLinux())('many hosts, as docs/roles-by-hand.md describes them', () => {
   let dir: string;
   let page: string;
   let put: (text: string) => string;

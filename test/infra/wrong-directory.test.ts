@@ -11,7 +11,7 @@ import { register as nuwa } from '../../infra/cli/nuwa/nuwa.ts';
 import { main as demo } from '../../infra/demo/main.ts';
 import { type Ran, runVerbs } from './cli-stage.ts';
 
-/** A cluster of many hosts, as docs/operations.md says to describe it. Nobody answers at its addresses. */
+/** A cluster of many hosts, as docs/roles-by-hand.md says to describe it. Nobody answers at its addresses. */
 const ELSEWHERE = JSON.stringify({
   name: 'local',
   temporal: { address: '127.0.0.1:1', namespace: 'default' },

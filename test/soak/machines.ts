@@ -1,4 +1,4 @@
-/** Follows docs/deployment.md on five hosts with systemd. Then each one is restarted, switched off and lost, and at the end everything is removed. */
+/** Follows docs/roles-by-hand.md on five hosts with systemd. Then each one is restarted, switched off and lost, and at the end everything is removed. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { chmod, cp, mkdtemp, readFile, rm } from 'node:fs/promises';
@@ -21,7 +21,7 @@ const SERVERS = '10.77.0.100';
 const TOKEN_MINUTES = 5;
 
 async function blocksOf(title: string): Promise<string[]> {
-  const page = await readFile(new URL('../../docs/deployment.md', import.meta.url), 'utf8');
+  const page = await readFile(new URL('../../docs/roles-by-hand.md', import.meta.url), 'utf8');
   const section = page.split(/^## /m).find((each) => each.startsWith(title))!;
   return [...section.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block]) => block!);
 }

@@ -87,7 +87,7 @@ async function fromEnvironment(dir: string, keyFile: string): Promise<ClusterInf
   const temporal = await temporalFromEnvironment(env, join(dir, 'tls'));
   const missing = REQUIRED_VARIABLES.filter((name) => (name === 'TEMPORAL_ADDRESS' ? !temporal : !env[name]));
   if (missing.length > 0)
-    throw new UsageError(`set ${missing.join(' and ')} as for the cluster's processes; see "Multiple hosts" in docs/operations.md`);
+    throw new UsageError(`set ${missing.join(' and ')} as for the cluster's processes; see "Multiple hosts" in docs/roles-by-hand.md`);
   const { FEITIAN_TLS_CERTIFICATE: certificate, FEITIAN_TLS_KEY: key, FEITIAN_TEMPORAL_UI: ui } = env;
   const tls = certificate && key ? { certificateFile: resolve(certificate), keyFile: resolve(key) } : undefined;
   const kuafu = env.FEITIAN_NUWA!.split(',').map((each) => `${tls ? 'tls://' : ''}${each.trim().replace(/^\w+:\/\//, '')}`);

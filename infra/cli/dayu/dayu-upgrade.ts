@@ -83,7 +83,7 @@ async function upgrade({ dir, json, check }: UpgradeOptions, signal: AbortSignal
 async function attachedStatus(dir: string): Promise<ClusterStatus> {
   const cluster = await attachCluster(dir);
   if (cluster.info.processes.length === 0)
-    throw new UsageError('nothing here supervises the processes of this cluster; docs/operations.md says how to upgrade many hosts');
+    throw new UsageError('nothing here supervises the processes of this cluster; docs/roles-by-hand.md says how to upgrade many hosts');
   return await cluster.status();
 }
 

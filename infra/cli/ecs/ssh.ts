@@ -24,7 +24,7 @@ export async function sshLoginOf({ nuwa, cluster }: ClusterConnection, name: str
   if (port === undefined) throw new Error(`no rule opens ssh of ${name}; add one with: feitian ecs allow outside ${name}:22`);
   const address = routerAddress(cluster, port);
   if (!address)
-    throw new Error('guests are reached through the router, and cluster.json names none; see "Use the cluster" in docs/operations.md');
+    throw new Error('guests are reached through the router, and cluster.json names none; see "Use the cluster" in docs/roles-by-hand.md');
   const keys = await readKeys(nuwa, guest.id);
   if (!keys) throw new Error(`${name} has not booted yet; see: feitian ecs status ${name}`);
   return { host: address.replace(/^\[?(.*?)\]?:\d+$/, '$1'), port, keys };

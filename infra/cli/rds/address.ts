@@ -11,7 +11,9 @@ import type { VerbOptions } from '../shared/verb.ts';
 
 export function routerHost({ router }: ClusterInfo): string {
   if (!router)
-    throw new Error('clients reach databases through the router, and cluster.json names none; see "Use the cluster" in docs/operations.md');
+    throw new Error(
+      'clients reach databases through the router, and cluster.json names none; see "Use the cluster" in docs/roles-by-hand.md',
+    );
   return router.http.slice(0, router.http.lastIndexOf(':'));
 }
 

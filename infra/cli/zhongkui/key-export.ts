@@ -26,7 +26,9 @@ export function registerExport(key: Command): void {
 async function exportKey(who: string, given: string, { dir }: VerbOptions): Promise<{ variables: Record<string, string> }> {
   const [layout, cluster, directory] = [clusterLayoutOf(dir), await readClusterFile(dir), resolve(given)];
   if (!cluster.secure || cluster.processes.length === 0)
-    throw new UsageError('this needs the directory of a cluster of "up --secure"; for others, see "Use the cluster" in docs/operations.md');
+    throw new UsageError(
+      'this needs the directory of a cluster of "up --secure"; for others, see "Use the cluster" in docs/roles-by-hand.md',
+    );
   const keys = keyDirectory(layout.keys);
   const key = await readKeyFile(keyFileOf(keys, who));
   if ((await keys.store.get(key.keyPair.fingerprint))?.revoked) throw new UsageError(`the key of ${who} was revoked`);
