@@ -8,6 +8,8 @@ import { clusterLayoutOf } from './layout.ts';
 /** `cluster.json`: the addresses of a running cluster. A public format, which other programs read. */
 const knownSchema = z.object({
   name: z.string(),
+  /** The addresses of the control hosts, in a cluster of `feitian init`. Each serves all the ports for users. */
+  hosts: z.array(z.string()).optional(),
   temporal: z.object({
     address: z.string(),
     namespace: z.string(),

@@ -1,3 +1,4 @@
+import { balancerRole } from '../../services/balancer/role.ts';
 import { dayuMasterRole } from '../../services/dayu/role.ts';
 import { ecsBridgeRole } from '../../services/ecs/role.ts';
 import { fuxiMasterRole } from '../../services/fuxi/role.ts';
@@ -37,6 +38,7 @@ const ALL = [
   gateRole,
   ecsBridgeRole,
   kuafuProxyRole,
+  { ...balancerRole, load: async () => (await import('./balancer.ts')).start },
 ] as const satisfies readonly Role[];
 export type RoleName = (typeof ALL)[number]['name'];
 

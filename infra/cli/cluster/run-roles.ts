@@ -34,7 +34,7 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
   if (proxy && !names.includes('kuafu-proxy')) useProxy(proxy);
   feedWatchdog(log);
   const creator = `feitian run ${roles.join(' ')}`;
-  const startsFirst = names.includes('nuwa') || names.includes('zhongkui');
+  const startsFirst = ['nuwa', 'zhongkui', 'balancer'].some((name) => names.includes(name));
   const hostTls = securityConfig?.tls ? await openHostTls(securityConfig.tls, { log }) : undefined;
   const security = securityConfig
     ? await openSecurity({ cluster, security: securityConfig, nuwa: nuwaServers, startsFirst, creator, dataDir, log })
