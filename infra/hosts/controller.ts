@@ -3,9 +3,11 @@ import { systemClock } from '../../services/base/clock.ts';
 import { messageOf } from '../../services/base/errors.ts';
 import { startLoop } from '../../services/base/loop.ts';
 import { nuwaAddress, readRemoved } from '../../services/hosts/client.ts';
+import type { ControlHost } from '../../services/hosts/contract.ts';
 import { type ControlStep, controlSteps } from '../../services/hosts/core/control.ts';
 import { type Membership, newControlHost, readMembership, removal } from '../../services/hosts/membership.ts';
 import { callNuwaLeader, type NuwaServerClient } from '../connect/nuwa-group.ts';
+import { readPostgresGroup } from '../postgres/group.ts';
 import type { AgentContext, AgentModule } from './agent-context.ts';
 import { controlOf } from './host.ts';
 import { revokeHost } from './keys/host-keys.ts';
@@ -53,11 +55,19 @@ async function onLeader<T>(agent: AgentContext, call: (leader: NuwaServerClient)
   return await callNuwaLeader((await agent.connected).kuafu, agent.host.control.map(nuwaAddress), call);
 }
 
+/** A host keeps its control roles while it may have the only copy of some commits. */
+async function assertDatabaseSpares({ host, connected }: AgentContext, control: ControlHost[], { name }: ControlHost): Promise<void> {
+  const { primary, members } = await readPostgresGroup({ ...host, control }, (await connected).nuwa);
+  if (primary === undefined) throw new Error('Postgres has no primary');
+  if (primary === name && !members.some((each) => each.name !== name && each.isSynchronous)) throw new Error('no standby can take over');
+}
+
 async function take(agent: AgentContext, { control, commit }: Membership, step: ControlStep): Promise<void> {
   const changeGroup = async (change: Parameters<NuwaServerClient['changeMembers']>[0]): Promise<void> => {
     await commit(control); // fails if the step was decided on outdated facts
     await onLeader(agent, (leader) => leader.changeMembers(change));
   };
+  if ((step.kind === 'dismiss' || step.kind === 'removeServer') && step.host) await assertDatabaseSpares(agent, control, step.host);
   switch (step.kind) {
     case 'appoint':
       return await commit([...control, newControlHost(step.member)]);

@@ -2,13 +2,13 @@
 import { z } from 'zod';
 
 /** One `Member` for each host, by its name. */
-export const MEMBERS_PATH = '/hosts/members';
+export const MEMBERS_PATH = '/dayu/hosts/members';
 /** The same for each host that was removed. Its name is never used again. */
-export const REMOVED_PATH = '/hosts/removed';
+export const REMOVED_PATH = '/dayu/hosts/removed';
 /** One ephemeral node for each running agent, by the name of its host. */
-export const ALIVE_PATH = '/hosts/alive';
+export const ALIVE_PATH = '/dayu/hosts/alive';
 /** The list of `ControlHost`s. */
-export const CONTROL_PATH = '/hosts/control';
+export const CONTROL_PATH = '/dayu/hosts/control';
 
 export const hostNameSchema = z
   .string()
