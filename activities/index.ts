@@ -22,12 +22,14 @@ import type { createDeploy } from './dayu/deploy.ts';
 import { createEndRollout } from './dayu/end-rollout.ts';
 import { createEndShrink } from './dayu/end-shrink.ts';
 import { createForgetNode } from './dayu/forget-node.ts';
+import { createIsNodeLost } from './dayu/is-node-lost.ts';
 import type { createLeaveTubo } from './dayu/leave-tubo.ts';
 import { createMendReplicas } from './dayu/mend-replicas.ts';
 import { createBalanceNode, createDrainNode } from './dayu/move-replicas.ts';
 import type { NodeServices } from './dayu/node-services.ts';
 import type { createObserve } from './dayu/observe.ts';
 import { createPlace } from './dayu/place.ts';
+import { createReassignInstances } from './dayu/reassign-instances.ts';
 import type { createRemoveApplication } from './dayu/remove-application.ts';
 import { createRemoveNode } from './dayu/remove-node.ts';
 import type { DayuServices } from './dayu/services.ts';
@@ -122,6 +124,8 @@ export function createActivities(
     beginRemoval: createBeginRemoval(services),
     beginRollout: createBeginRollout(services),
     place: createPlace(services),
+    isNodeLost: createIsNodeLost(services),
+    reassignInstances: createReassignInstances(services),
     splitRequests: createSplitRequests(services),
     endRollout: createEndRollout(services),
     planWork: createPlanWork(services),

@@ -14,13 +14,17 @@ export function createBeginRollout({ dayuMaster, dayuAgent, fuxiMaster }: DayuSe
     try {
       const stored = await dayuMaster.beginRollout(request, { timeoutMs: 6_000 });
       const input = { ...stored, placements: await findInstances(stored, dayuAgent) };
-      if (!input.wanted) return input;
-      const { assignment, missing } = await assign(input, input.wanted, fuxiMaster);
-      return { ...input, nodes: await withAssigned(input.nodes, Object.keys(assignment!), fuxiMaster), assignment, missing };
+      return await withAssignment(input, fuxiMaster);
     } catch (error) {
       throw explainDayu(error);
     }
   };
+}
+
+export async function withAssignment(input: PlannerInput, fuxiMaster: FuxiServices['fuxiMaster']): Promise<PlannerInput> {
+  if (!input.wanted) return input;
+  const { assignment, missing } = await assign(input, input.wanted, fuxiMaster);
+  return { ...input, nodes: await withAssigned(input.nodes, Object.keys(assignment!), fuxiMaster), assignment, missing };
 }
 
 /** Adds assigned nodes that Dayu does not know yet: Fuxi can learn slightly earlier than Dayu that a node is back. */

@@ -28,6 +28,8 @@ export interface RolloutPlay {
   /** Throws, or waits, to make an order fail or take its time. */
   onOrder?: (order: Order, signal: AbortSignal) => Promise<void> | void;
   begin?: Activities['beginRollout'];
+  /** Activities that only a rollout which loses a node calls. */
+  onLoss?: Pick<Activities, 'isNodeLost' | 'reassignInstances'>;
   /** A master to use instead of the stub. */
   master?: DayuServices['dayuMaster'];
   /** The agents that `master` calls. */
@@ -49,7 +51,7 @@ const fuxiMaster = { placeServices: async () => ({ nodes: {}, missing: {} }) };
 
 export async function playRollout<T>(
   { environment, nodes }: Stage,
-  { facts, onOrder, begin, master, agent: dayuAgent }: RolloutPlay,
+  { facts, onOrder, begin, onLoss, master, agent: dayuAgent }: RolloutPlay,
   act: (trace: RolloutTrace) => Promise<T>,
 ): Promise<{ result: T; trace: RolloutTrace }> {
   const trace: RolloutTrace = { orders: [], placed: [], ended: [], split: [], busiest: 0 };
@@ -92,7 +94,7 @@ export async function playRollout<T>(
   });
   const { nativeConnection: connection } = environment;
   const workers = await Promise.all([
-    Worker.create({ connection, taskQueue: FEITIAN_QUEUE, activities }),
+    Worker.create({ connection, taskQueue: FEITIAN_QUEUE, activities: { ...activities, ...onLoss } }),
     ...nodes.map((node) => Worker.create({ connection, taskQueue: tuboQueue(node), activities: agent(node) })),
   ]);
   const running = workers.map((worker) => worker.run());

@@ -3,6 +3,9 @@
  * gate: every node becomes healthy in time, and all nodes stay healthy for the bake time. If a gate fails, the changed nodes are rolled back, or the
  * rollout waits for a person. At the end, the application is unlocked and the outcome is recorded.
  *
+ * If Fuxi has chosen the nodes and one of them goes down, the rest is planned again without it. That happens only once, because the release may be
+ * what takes nodes down.
+ *
  * An abort or a rollback interrupts the rollout (`run.stop`), and `state.stopped` then says why. That is unrelated to stopping the application, which
  * a rollout with `rollout.stop` does; `plannerInput.stopped` says that the application was stopped before this rollout began.
  */
@@ -23,7 +26,9 @@ import type { Activities } from '../../activities/index.ts';
 import {
   DayuError,
   type Deployment,
+  isKeeperRole,
   NO_VERSION,
+  type Placement,
   type PlannerInput,
   type Rollout,
   type RolloutState as RolloutOutcome,
@@ -38,7 +43,7 @@ import { type Interruption, RolloutState } from '../../services/dayu/core/rollou
 import { ROLLOUT_METRICS } from '../../services/dayu/metrics.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { rootCauseOf } from '../root-cause.ts';
-import { activitiesOnNode, describeAgentFailure } from './agent-requests.ts';
+import { type AgentRequest, activitiesOnNode, describeAgentFailure, NodeDownError, requestUnlessDown } from './agent-requests.ts';
 import {
   abortUpdate,
   approveUpdate,
@@ -51,8 +56,8 @@ import {
 } from './messages.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
 
-const { beginRollout, place, splitRequests, endRollout } = proxyActivities<
-  Pick<Activities, 'beginRollout' | 'place' | 'splitRequests' | 'endRollout'>
+const { beginRollout, reassignInstances, place, splitRequests, endRollout } = proxyActivities<
+  Pick<Activities, 'beginRollout' | 'reassignInstances' | 'place' | 'splitRequests' | 'endRollout'>
 >({ startToCloseTimeout: '10 seconds', retry: { initialInterval: '200 milliseconds', maximumInterval: '3 seconds' } });
 
 /** Attempts to roll back a node, each with several activity retries. A lost node gets fewer: each takes a minute or more, and delays other nodes. */
@@ -97,6 +102,10 @@ class RolloutRun {
   readonly #runKey = { workflowId: workflowInfo().workflowId, runId: workflowInfo().runId };
   /** The plan's input, read under the application's lock: the nodes, what each ran before, and the new deployment. */
   #plannerInput: PlannerInput | undefined;
+  /** The placements as this rollout has changed them so far, by node. */
+  readonly #placements = new Map<string, Placement>();
+  readonly #downNodes = new Set<string>();
+  #hasReplanned = false;
   /** Every interruption cancels `#interruptible`. Only a rollback cancels `#deploying`: an abort must not leave a node half deployed. */
   #interruptible!: CancellationScope;
   #deploying!: CancellationScope;
@@ -158,10 +167,46 @@ class RolloutRun {
       if (this.state.stopped && isCancellation(error)) return;
       throw error;
     }
+    for (const placement of this.#plannerInput.placements) this.#placements.set(placement.node, placement);
     this.state.recordPlan(plan(rollout, this.#plannerInput));
     this.#showDetails();
-    for (const node of this.state.plan?.lost ?? [])
-      await this.#place(node, undefined, `${node} is down, and its instances start elsewhere`);
+    for (const node of this.state.plan?.lost ?? []) await this.#vacate(node);
+  }
+
+  /** Plans this wave and the later ones again, if it has failed only because nodes are down. @returns whether there is a new plan */
+  async #maybeReplan(wave: number): Promise<boolean> {
+    const { state } = this;
+    if (this.#hasReplanned || !state.outOfService().every((node) => this.#downNodes.has(node))) return false;
+    const first = this.#plannerInput!;
+    const unproven = state.nodesOf(wave);
+    const placements = [...this.#placements.values()].map((each) => (unproven.includes(each.node) ? { ...each, settled: false } : each));
+    const current = { ...first, placements, earlier: [...first.earlier, first.deployment] };
+    const input = await reassignInstances.executeWithOptions({ summary: 'choose other nodes' }, [current]);
+    if (state.stopped || Object.keys(input.assignment!).length === 0) return false;
+    const canary = state.plan!.waves.slice(wave - 1).flatMap(({ kind, steps }) => (kind === 'canary' ? steps : [])).length;
+    const rest = plan({ ...this.#rollout, canary, partly: true }, input);
+    this.#hasReplanned = true;
+    this.#plannerInput = { ...first, assignment: input.assignment };
+    state.replacePlan(rest);
+    for (const node of rest.lost ?? []) await this.#vacate(node);
+    return true;
+  }
+
+  #vacate(node: string): Promise<void> {
+    return this.#place(node, undefined, `${node} is down, and its instances start elsewhere`);
+  }
+
+  /** Databases and guests are moved only by their own workflows. */
+  async #request<T>(node: string, request: AgentRequest<T>): Promise<T> {
+    const { assignment, deployment } = this.#plannerInput!;
+    if (!assignment || Object.values(deployment.release.descriptor.roles).some(isKeeperRole)) return await request(activitiesOnNode(node));
+    this.#downNodes.delete(node);
+    try {
+      return await requestUnlessDown(node, request);
+    } catch (error) {
+      if (error instanceof NodeDownError) this.#downNodes.add(node);
+      throw error;
+    }
   }
 
   async #roll(): Promise<void> {
@@ -186,6 +231,12 @@ class RolloutRun {
       if (!state.stopped && state.gateFailure(wave) === undefined) await this.#bake(wave);
       const failure = state.gateFailure(wave);
       if (state.stopped || failure === undefined) return;
+      if (this.#downNodes.size > 0 && (await this.#maybeReplan(wave))) {
+        if (wave > state.plan!.waves.length) return this.#enter('baking');
+        await this.#limitTraffic(state.sharesAfter(wave)[0]);
+        continue;
+      }
+      if (state.stopped) return;
       if (this.#rollout.onFailure === 'rollback') return this.stop({ kind: 'gate', reason: failure });
       this.update(() => state.holdAt(failure));
       await condition(() => !state.paused);
@@ -223,13 +274,17 @@ class RolloutRun {
         await this.#place(node, deployment, `stopped by ${this.#runKey.workflowId}`);
       } else if (to === NO_VERSION) {
         const { application } = this.#rollout;
-        await this.#deploying.run(() => activitiesOnNode(node).removeApplication.executeWithOptions({ summary }, [{ application }]));
+        await this.#deploying.run(() =>
+          this.#request(node, (agent) => agent.removeApplication.executeWithOptions({ summary }, [{ application }])),
+        );
         await this.#place(node, undefined, why);
       } else {
         const deployment = this.#deploymentFor(node);
         await this.#place(node, deployment, why, { settled: false });
         await this.#deploying.run(() =>
-          activitiesOnNode(node).deploy.executeWithOptions({ summary }, [{ deployment, healthyWithinMs, ...restart, ...smokeTest }]),
+          this.#request(node, (agent) =>
+            agent.deploy.executeWithOptions({ summary }, [{ deployment, healthyWithinMs, ...restart, ...smokeTest }]),
+          ),
         );
         await this.#place(node, deployment, why);
       }
@@ -280,9 +335,9 @@ class RolloutRun {
     const watch = async (node: string): Promise<void> => {
       const summary = `${this.state.waveName(wave)}, ${node}: healthy for ${bakeMs / 1000} s`;
       try {
-        const instances = await activitiesOnNode(node).observe.executeWithOptions({ summary }, [
-          { application, ms: bakeMs, ...responseCheck },
-        ]);
+        const instances = await this.#request(node, (agent) =>
+          agent.observe.executeWithOptions({ summary }, [{ application, ms: bakeMs, ...responseCheck }]),
+        );
         this.state.noteAnswers(node, instances);
       } catch (error) {
         if (!isCancellation(error)) this.state.becomeFailed(node, describeAgentFailure(node, error));
@@ -298,7 +353,7 @@ class RolloutRun {
   async #conclude(): Promise<void> {
     const { state } = this;
     const { stopped } = state;
-    if (!stopped) return this.#enter(state.plan!.waves.length > 0 ? 'done' : 'unchanged');
+    if (!stopped) return this.#enter(state.plan!.waves.length > 0 || this.#hasReplanned ? 'done' : 'unchanged');
     if (stopped.kind === 'abort') return this.#enter('aborted', stopped.reason);
     const { application, version } = this.#rollout;
     this.#enter('rollingBack', stopped.reason);
@@ -341,19 +396,26 @@ class RolloutRun {
     const { application, gate } = this.#rollout;
     const { from, to } = this.state.step(node);
     const summary = `roll back, ${node}: ${to} → ${from ?? '(none)'}`;
-    const agent = activitiesOnNode(node);
     this.state.becomeRollingBack(node);
     this.#showDetails();
     for (let attempt = 1; ; attempt++) {
       try {
         const deployment = this.#previousDeployment(node);
         const request = deployment && this.#plannerInput!.stopped ? withoutInstances(deployment) : deployment;
-        if (request) await agent.deploy.executeWithOptions({ summary }, [{ deployment: request, healthyWithinMs: gate.healthyWithinMs }]);
-        else await agent.removeApplication.executeWithOptions({ summary }, [{ application }]);
+        await this.#request<unknown>(node, (agent) =>
+          request
+            ? agent.deploy.executeWithOptions({ summary }, [{ deployment: request, healthyWithinMs: gate.healthyWithinMs }])
+            : agent.removeApplication.executeWithOptions({ summary }, [{ application }]),
+        );
         await this.#place(node, deployment, `rolled back: ${oneLine(reason)}`);
         this.state.becomeRolledBack(node);
         return this.#showDetails();
       } catch (error) {
+        if (error instanceof NodeDownError) {
+          await this.#vacate(node);
+          this.state.forget(node);
+          return this.#showDetails();
+        }
         const failure = describeAgentFailure(node, error);
         if (attempt >= (failure.startsWith('NodeLost: ') ? ROLLBACK_TRIES_LOST : ROLLBACK_TRIES)) {
           this.state.becomeFailed(node, failure);
@@ -390,6 +452,8 @@ class RolloutRun {
       why: why.slice(0, WHY_LENGTH_MAX),
     };
     await place.executeWithOptions({ summary: `record: ${node} ${settled ? 'runs' : 'should run'} ${version ?? 'nothing'}` }, [request]);
+    if (version === undefined) this.#placements.delete(node);
+    else this.#placements.set(node, { ...request, version, sinceMs: Date.now() });
   }
 
   async #end(state: Exclude<RolloutOutcome, 'running'>, reason: string): Promise<void> {

@@ -20,7 +20,7 @@ import {
 } from '../contract.ts';
 
 const STEP_TRANSITIONS: Readonly<Record<StepState, readonly StepState[]>> = {
-  pending: ['deploying'],
+  pending: ['deploying', 'rollingBack'], // An earlier plan may have changed the node.
   deploying: ['healthy', 'failed'],
   healthy: ['failed', 'rollingBack'],
   failed: ['deploying', 'rollingBack'],
@@ -59,6 +59,8 @@ interface Step {
   message?: string;
   /** The step's failure is newer than the last start or resume, so nothing else may start. Resuming clears this, and the step is retried. */
   fresh?: boolean;
+  /** The version that an earlier plan has given the node. */
+  reached?: string;
 }
 
 export class RolloutState {
@@ -96,6 +98,30 @@ export class RolloutState {
     this.plan = plan;
     for (const [i, { steps }] of plan.waves.entries())
       for (const { node, ...step } of steps) this.#steps.set(node, { ...step, state: 'pending', wave: i + 1 });
+  }
+
+  /** Replaces the current wave and all later ones. A rollback still returns each node to what it ran before the rollout. */
+  replacePlan(rest: RolloutPlan): void {
+    const passed = this.plan!.waves.slice(0, this.#wave - 1);
+    for (const node of rest.lost ?? []) this.forget(node);
+    for (const [node, { state }] of this.#steps) if (state === 'pending') this.#steps.delete(node);
+    for (const [i, { steps }] of rest.waves.entries())
+      for (const { node, ...step } of steps) {
+        const { state, message: _, ...earlier } = this.#steps.get(node) ?? (step as Step);
+        const reached = state === 'healthy' ? { reached: earlier.to } : {};
+        this.#steps.set(node, { ...earlier, ...reached, to: step.to, state: 'pending', wave: this.#wave + i });
+      }
+    this.plan = {
+      ...rest,
+      waves: [...passed, ...rest.waves],
+      unchanged: rest.unchanged.filter((node) => !this.#steps.has(node)),
+      lost: [...(this.plan!.lost ?? []), ...(rest.lost ?? [])],
+    };
+  }
+
+  /** Leaves out a node that is down and has no placement any more. */
+  forget(node: string): void {
+    this.#steps.delete(node);
   }
 
   enter(phase: Phase, nowMs: number, reason?: string): void {
@@ -207,7 +233,7 @@ export class RolloutState {
 
   /** The nodes to roll back, in order: first those that are already out of service, then the most recently changed ones. */
   changed(): string[] {
-    const newestFirst = [...this.#changedNodes].reverse();
+    const newestFirst = this.#changedNodes.filter((node) => this.#steps.has(node)).reverse();
     const isFailed = (node: string): boolean => this.#step(node).state === 'failed';
     return [...newestFirst.filter(isFailed), ...newestFirst.filter((node) => !isFailed(node))];
   }
@@ -240,7 +266,7 @@ export class RolloutState {
   progress(): RolloutProgress {
     const { application, version } = this.#rollout;
     const nodes: RolloutProgress['nodes'] = {};
-    for (const [node, { fresh: _fresh, ...step }] of this.#steps) nodes[node] = step;
+    for (const [node, { fresh: _fresh, reached: _reached, ...step }] of this.#steps) nodes[node] = step;
     return {
       application,
       version,
@@ -259,8 +285,8 @@ export class RolloutState {
   result(): RolloutResult {
     const nodes: Record<string, string> = {};
     for (const node of this.plan?.unchanged ?? []) nodes[node] = this.#rollout.version;
-    for (const [node, { state, from, to }] of this.#steps) {
-      const runs = state === 'healthy' ? to : from;
+    for (const [node, { state, from, to, reached }] of this.#steps) {
+      const runs = state === 'healthy' ? to : (state === 'pending' && reached) || from;
       if (runs !== undefined && runs !== NO_VERSION) nodes[node] = runs;
     }
     const outcome = this.#phase as RolloutResult['outcome'];

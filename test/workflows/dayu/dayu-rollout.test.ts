@@ -3,7 +3,16 @@ import type { WorkflowFailedError } from '@temporalio/client';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RolloutDocument, RolloutPlan, RolloutProgress, RolloutResult } from '../../../services/dayu/contract.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
-import { factsOf, failing, type Order, playRollout, type RolloutTrace, untilCancelled } from '../../helpers/dayu-workflows.ts';
+import {
+  deploymentOf,
+  factsOf,
+  failing,
+  type Order,
+  playRollout,
+  type RolloutPlay,
+  type RolloutTrace,
+  untilCancelled,
+} from '../../helpers/dayu-workflows.ts';
 import { openStage, type Stage } from '../../helpers/fuxi-workflows.ts';
 
 const RACKS = { 'rack-a': ['node-1', 'node-2'], 'rack-b': ['node-3', 'node-4'] };
@@ -174,6 +183,25 @@ describe('dayuRollout', () => {
     expect(result.message).toMatch(/wave 2, node-2: StartFailed: boom; not rolled back: node-2: StorageFailed: the disk is gone$/);
     expect(deploys(trace).at(-1)).toBe('node-1 1.0.0');
     expect(trace.ended[0]!.state).toBe('failed');
+  });
+
+  it('continues without a node that is down, and can still return the others to what they ran', async () => {
+    const before = factsOf({ 'rack-a': ['node-1'], 'rack-b': ['down'] }, { from: '1.0.0', to: '2.0.0' });
+    const assignment = { 'node-1': { web: 1 }, down: { web: 1 } };
+    const onLoss: RolloutPlay['onLoss'] = {
+      isNodeLost: async (node) => node === 'down',
+      reassignInstances: async (input) => ({ ...input, nodes: facts.nodes, assignment: { 'node-1': { web: 2 }, 'node-3': { web: 1 } } }),
+    };
+    const begin: RolloutPlay['begin'] = async ({ rollout }) => ({ ...before, assignment, deployment: deploymentOf(rollout.version) });
+    const onOrder = bad('3.0.0', () => failing('StartFailed', 'no'), 'deploy', 'node-3');
+    const { result, trace } = await playRollout(stage, { begin, onLoss, onOrder }, async () => {
+      const [good, broken] = [await start(document()), await start(document({ version: '3.0.0' }))];
+      return { good: await good.result(), broken: await failureOf(broken.result()), id: broken.workflowId };
+    });
+    expect(result.good).toEqual({ outcome: 'done', nodes: { 'node-1': '2.0.0', 'node-3': '2.0.0' } });
+    expect(result.broken.type).toBe('RolledBack');
+    const placed = settled(trace).flatMap(({ workflowId, node, version = '-' }) => (workflowId === result.id ? `${node} ${version}` : []));
+    expect(placed).toEqual(['node-1 3.0.0', 'down -', 'node-1 3.0.0', 'node-3 -', 'node-1 1.0.0']);
   });
 
   it('does nothing when all targets run it already', async () => {
