@@ -10,7 +10,7 @@ const SUBNETS = 250;
 /** Waits for a line or for the death of the test, and removes the bridge `$1` and the directory `$2`. The logs stay unless the line is "all". */
 const CLEAN_UP = `read -r what || sleep 3
 for link in $(ls /sys/class/net | grep "^$1-") "$1"; do ip link del "$link"; done
-if [ "$what" = all ]; then rm -rf "$2"; else find "$2" -depth ! -path "$2/h?/logs/*" ! -path "$2/h?.log" -delete; fi`;
+if [ "$what" = all ]; then rm -rf "$2"; else find "$2" -depth ! -path "$2/h?/logs/*" ! -path "$2/h?.log" ! -name clients.log -delete; fi`;
 
 export const canCreateHosts = (): boolean =>
   spawnSync('unshare', ['--net', '--pid', '--fork', '--mount-proc', 'ip', 'link', 'add', 'type', 'bridge']).status === 0;
@@ -57,6 +57,15 @@ export class TestHosts {
     const args = await first!.init(...(flags.init ?? []));
     await Promise.all(others.map((host) => host.join(args, ...(flags.join ?? []))));
     return args;
+  }
+
+  /** Drops the packets between one host and the others. The test still reaches them all. @returns a function that ends this */
+  async partition(host: TestHost): Promise<() => Promise<unknown>> {
+    const others = this.all.filter((other) => other !== host && other.hasPower);
+    const bothWays = (command: string): Promise<unknown> =>
+      Promise.all(others.flatMap((other) => [host.shell(`${command} ${other.address}`), other.shell(`${command} ${host.address}`)]));
+    await bothWays('ip neighbour replace dev eth0 lladdr 02:00:00:00:00:ff to');
+    return () => bothWays('ip neighbour del dev eth0 to');
   }
 
   async remove({ keepsLogs = false } = {}): Promise<void> {

@@ -16,7 +16,7 @@ export const ip = (...args: string[]): string => execFileSync('ip', args, { enco
  * Process 1 of a host. It sends each signal that it reads to all processes of its namespace. It exits when its input closes, as it does when the test
  * dies, and then the kernel kills the others.
  */
-const INIT = `[ $$ = 1 ] && mount -t tmpfs tmpfs /dev/shm || exit 1
+const INIT = `[ $$ = 1 ] && mount -t tmpfs tmpfs /dev/shm && mount -t tmpfs -o X-mount.mkdir,mode=755 tmpfs /run/feitian || exit 1
 echo
 while read -r signal; do kill -s "$signal" -- -1; echo; done`;
 
@@ -55,6 +55,10 @@ export class TestHost {
     this.#bridge = bridge;
     this.#link = `${bridge}-${number}`;
     this.#mac = `02:00:00:00:00:${10 + number}`;
+  }
+
+  get hasPower(): boolean {
+    return this.#init !== undefined;
   }
 
   /** Leaves the host with a network and nothing running. */

@@ -2,7 +2,7 @@ import { createWriteStream, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { availableParallelism, tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { type CliOptions, MinimalReporter, type SerializedError, startVitest, type TestModule } from 'vitest/node';
-import { isClusterTest, OUTPUT_LOG, ROOT } from './suites.ts';
+import { isClusterTest, OUTPUT_LOG, ROOT, runsAlone } from './suites.ts';
 import type { FileResult } from './summary.ts';
 
 /** Tests wait for disks and timers a third of their time, so there is one more worker than there are cores. */
@@ -20,7 +20,7 @@ export async function runFiles(files: readonly string[], filters: string[], opti
   const missingFile = join(directory, 'missing');
   writeFileSync(missingFile, '');
   process.env.FEITIAN_TEST_MISSING = missingFile; // see test/helpers/requirements.ts
-  const clusters = files.filter(isClusterTest);
+  const clusters = files.filter((file) => isClusterTest(file) && !runsAlone(file));
   const others = files.filter((file) => !isClusterTest(file));
   const run = async (include: string[], maxWorkers: number, label: string): Promise<Omit<FileResult, 'missing'>[]> => {
     if (include.length === 0) return [];
@@ -34,6 +34,7 @@ export async function runFiles(files: readonly string[], filters: string[], opti
     const ofOthers = run(others, WORKERS, 'files');
     if (clusters.length > 1) await ofOthers;
     const results = await Promise.all([ofOthers, run(clusters, CLUSTER_WORKERS, 'cluster test files')]);
+    results.push(await run(files.filter(runsAlone), 1, 'files that run alone'));
     const missing = readFileSync(missingFile, 'utf8')
       .split('\n')
       .filter(Boolean)

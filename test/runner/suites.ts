@@ -19,6 +19,8 @@ export const SLOW_FILES: Readonly<Record<string, number>> = JSON.parse(readFileS
 /** Too long for `test:all`. `npm run soak` runs them. */
 const isSoakTest = (file: string): boolean => file.startsWith('test/soak/');
 export const isClusterTest = (file: string): boolean => file.startsWith('test/cluster/') || isSoakTest(file);
+/** It checks how fast three whole hosts recover, and needs all processors for that. */
+export const runsAlone = (file: string): boolean => file === 'test/cluster/hosts.test.ts';
 
 /** A filter is a part of a path. It selects slow files too, so that `npm test -- FILE` runs any file; a soak test needs `soak/` in it. */
 export function filesOf(suite: Suite, filters: readonly string[]): string[] {

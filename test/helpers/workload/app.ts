@@ -1,0 +1,96 @@
+/** An app that stores numbers in a bound database with standbys, while one rollout of it follows the other. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { cp, writeFile } from 'node:fs/promises';
+import { request } from 'node:https';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { PORTS } from '../../../services/hosts/contract.ts';
+import type { TestHost } from '../test-host.ts';
+import { type Clients, REQUEST_TIMEOUT_MS } from './clients.ts';
+import { Ledger, type Load } from './load.ts';
+
+const VERSIONS = ['v1', 'v2'];
+const SERVER = `import { createServer } from 'node:http';
+import postgres from './postgres/src/index.js';
+const sql = postgres(process.env.DATABASE_URL, { max: 3, onnotice() {} });
+const routes = {
+  version: async () => process.env.FEITIAN_VERSION,
+  create: () => sql\`create table if not exists numbers (id integer)\`,
+  add: (id) => sql\`insert into numbers values (\${id})\`,
+  list: async () => (await sql\`select id from numbers\`).map(({ id }) => id),
+};
+createServer(({ url }, response) => {
+  const [, route, id] = url.split('/');
+  routes[route](id).then((answer) => response.end(JSON.stringify(answer)), (error) => response.writeHead(500).end(String(error)));
+}).listen(process.env.PORT);`;
+
+async function pack(host: TestHost, version: string): Promise<void> {
+  const directory = join(host.dir, `../shop-${version}`);
+  const health = { http: { port: 'http', path: '/version' }, timeoutMs: REQUEST_TIMEOUT_MS };
+  const web = { command: ['node', 'server.mjs'], ports: { http: 0 }, instances: 2, health };
+  await cp(new URL('../../../node_modules/postgres', import.meta.url), join(directory, 'postgres'), { recursive: true });
+  await writeFile(join(directory, 'server.mjs'), SERVER);
+  await writeFile(join(directory, 'dayu.json'), JSON.stringify({ name: 'shop', version, roles: { web } }));
+  await host.feitian('dayu', 'pack', directory);
+}
+
+export async function appLoads(clients: Clients): Promise<Load[]> {
+  const first = clients.present[0]!;
+  const ledger = new Ledger();
+  let rollouts = 0;
+  let done = 0;
+  let current: Promise<void> | undefined;
+
+  /** The router never repeats a POST. */
+  async function post<T>({ address }: TestHost, path: string): Promise<T> {
+    const target = { host: address, port: PORTS.router, servername: '', ca: clients.ca, headers: { host: 'shop.localhost' } };
+    const sent = request({ ...target, path, method: 'POST', agent: false, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
+    const [response] = await once(sent.on('error', () => {}).end(), 'response');
+    if (response.statusCode !== 200) throw new Error(`${response.statusCode} ${await text(response)}`);
+    return JSON.parse(await text(response));
+  }
+
+  /** A rollout may fail when it loses a node. The next one then has the same version. */
+  async function rollOut(): Promise<void> {
+    const version = VERSIONS[done % VERSIONS.length];
+    const id = `shop-${++rollouts}`;
+    const result = await clients.execute('dayuRollout', id, { application: 'shop', version, gate: { bakeMs: 2_000 } });
+    if (result instanceof Error) throw new Error(`${id}: ${result.cause}`);
+    done++;
+  }
+
+  const step = (): Promise<void> => (current ??= rollOut().finally(() => (current = undefined)));
+  const verify = async (host: TestHost): Promise<number> => (await ledger.check(() => post(host, '/list'))).length;
+
+  await Promise.all([first.feitian('rds', 'create', 'orders', '--instances', '3'), ...VERSIONS.map((version) => pack(first, version))]);
+  await first.feitian('app', 'bind', 'shop', 'orders');
+  await step();
+  await post(first, '/create');
+  return [
+    {
+      name: 'app',
+      kind: 'requests',
+      pauseMs: 1_000,
+      async step(host) {
+        await ledger.write((id) => post(host, `/add/${id}`));
+        await verify(host);
+      },
+      verify,
+    },
+    {
+      name: 'rollouts',
+      kind: 'workflows',
+      pauseMs: 5_000,
+      step,
+      async verify(host) {
+        await step();
+        const before = rollouts;
+        const versions = await Promise.all([1, 2, 3, 4].map(() => post(host, '/version')));
+        if (rollouts !== before) throw new Error('the next rollout has begun');
+        assert.deepEqual(new Set(versions), new Set([VERSIONS[(done - 1) % VERSIONS.length]]));
+        return done;
+      },
+    },
+  ];
+}

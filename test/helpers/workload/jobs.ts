@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import type { Clients } from './clients.ts';
+import type { Load } from './load.ts';
+
+const Bucket = 'jobs';
+const ITEMS = [1, 2];
+
+/** The first task takes some seconds, so that faults hit it. The second reads its output from other nodes. */
+const documentOf = (id: number): object => ({
+  name: 'sum',
+  tasks: {
+    count: { run: { command: ['sh', '-c', `sleep 2; seq $(($FEITIAN_EACH_ITEM * 1000 + ${id}))`] }, forEach: ITEMS },
+    sum: { run: { command: ['awk', '{ sum += $1 } END { print sum }'] }, instances: 1, output: `oss://${Bucket}/${id}` },
+  },
+  pipes: [{ source: { accessPoint: 'count:output' }, destination: { accessPoint: 'sum:input' }, shuffle: 'hash' }],
+});
+
+const sumOf = (id: number): number => ITEMS.map((item) => item * 1000 + id).reduce((sum, last) => sum + (last * (last + 1)) / 2, 0);
+
+export async function jobsLoad(clients: Clients): Promise<Load> {
+  const jobs: Promise<void>[] = [];
+  await clients.s3(clients.present[0]!).createBucket({ Bucket });
+
+  async function run(id: number): Promise<void> {
+    const result = await clients.execute('fuxiJob', `sum-${id}`, documentOf(id));
+    if (result instanceof Error) assert.fail(`the job sum-${id} has failed: ${result.cause}`);
+  }
+
+  return {
+    name: 'jobs',
+    kind: 'workflows',
+    pauseMs: 2_000,
+    step() {
+      jobs.push(run(jobs.length));
+      return jobs.at(-1)!;
+    },
+    async verify(host) {
+      const { length } = await Promise.all(jobs);
+      const s3 = clients.s3(host);
+      for (let id = 0; id < length; id++) {
+        const { Body } = await s3.getObject({ Bucket, Key: `${id}/part-00000` });
+        assert.deepEqual({ id, output: await Body!.transformToString() }, { id, output: `${sumOf(id)}\n` });
+      }
+      return length;
+    },
+  };
+}
