@@ -14,7 +14,8 @@ export const jobInitSuite = (cluster: () => TestCluster) =>
     });
     afterAll(() => rm(directory, { recursive: true, force: true }));
 
-    it.concurrent.each(['python', 'typescript'])('%s runs as it is written', { timeout: 300_000 }, async (language) => {
+    // The test of docs/first-job.md runs the project in Python.
+    it.each(['typescript'])('%s runs as it is written', { timeout: 300_000 }, async (language) => {
       const project = join(directory, language);
       expect((await feitian(['job', 'init', project, '--language', language])).code).toBe(0);
       const { code, stderr } = await feitian(['job', 'submit', join(project, 'job.yaml'), '--wait'], { FEITIAN_DIR: cluster().dir });

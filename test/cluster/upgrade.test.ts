@@ -1,5 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { CreateBucketCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -11,7 +12,7 @@ import { type AnotherVersion, anotherVersion } from '../helpers/another-version.
 import { openCluster, resultOf, type TestCluster } from '../helpers/cluster.ts';
 import { eventually } from '../helpers/eventually.ts';
 import { pipelines } from '../helpers/pipelines.ts';
-import { pause, SteadyRequests } from '../helpers/steady-requests.ts';
+import { SteadyRequests } from '../helpers/steady-requests.ts';
 
 const PAGE = fileURLToPath(new URL('../../docs/design/new-service.md', import.meta.url));
 
@@ -24,6 +25,9 @@ async function shownFiles(): Promise<Record<string, string>> {
 
 /** Each of a dozen processes starts anew, one after the other. */
 const UPGRADE = { timeout: 900_000 };
+
+/** A restart takes a second or more, so each one still meets several writes. */
+const pause = (): Promise<void> => delay(200);
 
 let cluster: TestCluster;
 const versions: AnotherVersion[] = [];

@@ -74,23 +74,27 @@ describe.skipIf(lacks('promtool'))('alert rules, as Prometheus takes them', () =
 
   it.each(ALERT_CASES.map((each) => [`${each.alert} ${each.title}`, each] as const))('%s', async (_, each) => {
     const file = join(dir, `${each.alert}-${ALERT_CASES.indexOf(each)}.yaml`);
-    await writeFile(file, JSON.stringify(unitTest(each)));
+    await writeFile(file, JSON.stringify(await unitTest(each)));
     await runProgram('promtool', ['test', 'rules', file], { timeoutMs: PROMTOOL_MS_MAX });
   });
 
   it('are told apart from wrong expectations', async () => {
     const wrong = { ...ALERT_CASES[0]!, fires: [] };
     const file = join(dir, 'wrong.yaml');
-    await writeFile(file, JSON.stringify(unitTest(wrong)));
+    await writeFile(file, JSON.stringify(await unitTest(wrong)));
     await expect(runProgram('promtool', ['test', 'rules', file], { timeoutMs: PROMTOOL_MS_MAX })).rejects.toThrow();
   });
 });
 
-/** A file of unit tests as promtool reads it. */
-function unitTest({ alert, series, at, fires }: AlertCase): object {
+/** A file of unit tests as promtool reads it. It loads only the alert's own rule, because promtool evaluates each rule at each step. */
+async function unitTest({ alert, series, at, fires }: AlertCase): Promise<object> {
+  const all: { rules: { alert: string }[] }[] = JSON.parse(await readFile(rules, 'utf8')).groups;
+  const groups = all.flatMap((group) => group.rules.filter((rule) => rule.alert === alert).map((rule) => ({ ...group, rules: [rule] })));
+  const ownRule = join(dir, `${alert}.rules.yaml`);
+  await writeFile(ownRule, JSON.stringify({ groups }));
   const { severity } = ALERTS.find((each) => each.name === alert)!;
   return {
-    rule_files: [rules],
+    rule_files: [ownRule],
     evaluation_interval: '15s',
     tests: [
       {

@@ -1,11 +1,12 @@
 import { argumentsOf } from '../helpers/arguments.ts';
-import { testFile } from './test-file.ts';
+import { testFile, testRun } from './test-file.ts';
 
 /** `npm run soak -- <name> [--minutes N] [--seed S]`: repeats with fresh seeds until the time is up, and at least once. Exits with 1 at the first failure. */
 const SOAKS: Record<
   string,
-  () => Promise<{ run(options: { minutes: number; seed?: number; say: (line: string) => void }): void | Promise<void> }>
+  () => Promise<{ run(options: { minutes: number; seed?: number; faults: number; say: (line: string) => void }): void | Promise<void> }>
 > = {
+  'backup-page': testFile('backup-page'),
   cgroups: () => import('./cgroups.ts'),
   connections: () => import('./connections.ts'),
   'database-backups': testFile('database-backups'),
@@ -15,6 +16,7 @@ const SOAKS: Record<
   day: () => import('./day.ts'),
   ecs: testFile('ecs'),
   'for-each': testFile('for-each'),
+  hosts: () => import('./hosts.ts'),
   'kuafu-stall': () => import('./kuafu-stall.ts'),
   'like-postgres': () => import('./like-postgres.ts'),
   tls: testFile('tls'),
@@ -31,19 +33,25 @@ const SOAKS: Record<
   'rds-moves': () => import('./rds-moves.ts'),
   repairs: testFile('repairs'),
   'time-zones': () => import('./time-zones.ts'),
+  variants: testRun([], { FEITIAN_TEST_VARIANTS: 'on' }),
   verbs: testFile('verbs'),
   'web-ui': testFile('web-ui'),
 };
 
-const USAGE = `usage: npm run soak -- <name> [--minutes N] [--seed S]\n  names: ${Object.keys(SOAKS).join(', ')}`;
+const USAGE = `usage: npm run soak -- <name> [--minutes N] [--seed S]\n       npm run soak -- hosts [--faults N] [--seed S]\n  names: ${Object.keys(SOAKS).join(', ')}`;
 
-const { values, positionals } = argumentsOf(USAGE, { minutes: { type: 'string', default: '10' }, seed: { type: 'string' } });
+const { values, positionals } = argumentsOf(USAGE, {
+  minutes: { type: 'string', default: '10' },
+  seed: { type: 'string' },
+  faults: { type: 'string', default: '50' },
+});
 const load = SOAKS[positionals[0] ?? ''];
 const minutes = Number(values.minutes);
+const faults = Number(values.faults);
 const seed = values.seed === undefined ? undefined : Number(values.seed);
-if (!load || !(minutes > 0) || (seed !== undefined && !Number.isInteger(seed))) {
+if (!load || !(minutes > 0) || !(faults >= 1) || (seed !== undefined && !Number.isInteger(seed))) {
   console.error(USAGE);
   process.exit(2);
 }
-await (await load()).run({ minutes, seed, say: (line) => console.log(line) });
+await (await load()).run({ minutes, seed, faults, say: (line) => console.log(line) });
 process.exit(0);
