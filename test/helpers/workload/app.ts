@@ -10,6 +10,7 @@ import type { TestHost } from '../test-host.ts';
 import { type Clients, REQUEST_TIMEOUT_MS } from './clients.ts';
 import { Ledger, type Load } from './load.ts';
 
+export const DATABASE = 'orders';
 const VERSIONS = ['v1', 'v2'];
 const SERVER = `import { createServer } from 'node:http';
 import postgres from './postgres/src/index.js';
@@ -63,8 +64,8 @@ export async function appLoads(clients: Clients): Promise<Load[]> {
   const step = (): Promise<void> => (current ??= rollOut().finally(() => (current = undefined)));
   const verify = async (host: TestHost): Promise<number> => (await ledger.check(() => post(host, '/list'))).length;
 
-  await Promise.all([first.feitian('rds', 'create', 'orders', '--instances', '3'), ...VERSIONS.map((version) => pack(first, version))]);
-  await first.feitian('app', 'bind', 'shop', 'orders');
+  await Promise.all([first.feitian('rds', 'create', DATABASE, '--instances', '3'), ...VERSIONS.map((version) => pack(first, version))]);
+  await first.feitian('app', 'bind', 'shop', DATABASE);
   await step();
   await post(first, '/create');
   return [

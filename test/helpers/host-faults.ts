@@ -1,0 +1,130 @@
+/** Takes hosts of a cluster away under the workload. For test/cluster/hosts.test.ts and the soak `hosts`. */
+import assert from 'node:assert/strict';
+import { preparePostgresHost } from '../../infra/hosts/postgres.ts';
+import { prepareTemporalHost } from '../../infra/hosts/temporal.ts';
+import type { Random } from '../../services/base/random.ts';
+import { PORTS } from '../../services/hosts/contract.ts';
+import type { ClusterReport } from '../../services/hosts/status-contract.ts';
+import { eventually } from './eventually.ts';
+import type { TestHosts } from './hosts.ts';
+import type { TestHost } from './test-host.ts';
+import { DATABASE } from './workload/app.ts';
+import { type Figures, Workload } from './workload/workload.ts';
+
+export const FAULTS = ['kill', 'freeze', 'cut'] as const;
+export type Fault = (typeof FAULTS)[number];
+
+const RECOVERY_SECONDS_MAX = 60;
+const WHOLE_MS_MAX = 300_000;
+const STATUS_PAUSE_MS = 4_000;
+
+/** Each host offers more than its share of the processors, so that jobs fit beside the services. */
+export const HOST_FLAGS = ['--no-monitoring', '--cpu', '4', '--memory', '4096'];
+
+/** The hosts have no route to a package registry. */
+export async function fetchPrograms(): Promise<void> {
+  await Promise.all([preparePostgresHost(), prepareTemporalHost()]);
+}
+
+export function shuffled<T>(items: readonly T[], random: Random): T[] {
+  const rest = [...items];
+  return items.map(() => rest.splice(random.int(rest.length), 1)[0]!);
+}
+
+export async function reportOf(host: TestHost): Promise<ClusterReport> {
+  const { stdout, stderr } = await host.run(['status', '--json']);
+  assert.ok(stdout, stderr);
+  return JSON.parse(stdout);
+}
+
+/** Waits until the cluster and the workload's database survive the loss of a host. */
+export function untilWhole(host: TestHost): Promise<ClusterReport> {
+  const check = async (): Promise<ClusterReport> => {
+    const report = await reportOf(host);
+    const { survives, problems, exceptions } = report;
+    assert.ok(survives === 1 && !exceptions.some((each) => each.includes(DATABASE)), JSON.stringify({ survives, problems, exceptions }));
+    return report;
+  };
+  return eventually(check, WHOLE_MS_MAX, STATUS_PAUSE_MS);
+}
+
+export const lateOf = (seconds: Figures): [string, number][] => Object.entries(seconds).filter(([, each]) => each > RECOVERY_SECONDS_MAX);
+
+const describeFigures = (figures: Figures, unit = ''): string =>
+  Object.entries(figures)
+    .map(([name, figure]) => `${name} ${figure}${unit}`)
+    .join(', ');
+
+export class HostFaults {
+  readonly members: readonly TestHost[];
+  readonly workload: Workload;
+  readonly #hosts: TestHosts;
+  readonly #say: (line: string) => void;
+  #undo: (() => Promise<unknown>) | undefined;
+
+  private constructor(hosts: TestHosts, workload: Workload, say: (line: string) => void) {
+    this.members = [...hosts.all];
+    this.workload = workload;
+    this.#hosts = hosts;
+    this.#say = (line) => say(`${new Date().toISOString().slice(11, 19)} ${line}`);
+  }
+
+  static async start(hosts: TestHosts, say: (line: string) => void): Promise<HostFaults> {
+    await untilWhole(hosts.all[0]!);
+    return new HostFaults(hosts, await Workload.start([...hosts.all]), say);
+  }
+
+  /** Measures the recovery and verifies the data while the host is away. @returns the seconds of each load */
+  async takeAway(host: TestHost, fault: Fault): Promise<Figures> {
+    const { duties } = (await untilWhole(host)).hosts.find(({ address }) => address === host.address)!;
+    this.#say(`${fault} ${host.name} (${duties.join(', ')})`);
+    this.#undo = await this.#inflict(host, fault);
+    this.workload.use(this.members.filter((other) => other !== host));
+    return await this.#recover();
+  }
+
+  async bringBack(): Promise<void> {
+    await this.#undo!();
+    this.workload.use(this.members);
+  }
+
+  /** Each host comes back when the agent of the one before waits for the others, or runs. */
+  async losePower(order: readonly TestHost[]): Promise<void> {
+    await untilWhole(order[0]!);
+    this.#say(`all lose power, and boot in the order ${order.map(({ name }) => name).join(', ')}`);
+    for (const host of order) host.cut();
+    await Promise.all(order.map((host) => host.kill()));
+    for (const host of order) {
+      await host.boot();
+      await eventually(() => host.shell(`ss -ltnH 'sport = ${PORTS.nuwa}' | grep .`), WHOLE_MS_MAX, 500);
+    }
+    await this.#recover();
+  }
+
+  /** An empty host with the address of the dead one takes its place. */
+  async replace(dead: TestHost): Promise<void> {
+    await untilWhole(dead);
+    this.#say(`replace ${dead.name}`);
+    const others = this.members.filter((other) => other !== dead);
+    this.workload.use(others);
+    await dead.wipe();
+    const isNoticed = ({ isAvailable, hosts }: ClusterReport): boolean => isAvailable && hosts.some(({ state }) => state === 'down');
+    await eventually(async () => assert.ok(isNoticed(await reportOf(others[0]!))), WHOLE_MS_MAX, STATUS_PAUSE_MS);
+    const joinArgs = JSON.parse(await others[0]!.feitian('token', '--json')).join;
+    await dead.join(joinArgs, ...HOST_FLAGS, '--host', `${dead.name}-new`, '--replace', dead.name);
+    this.workload.use(this.members);
+  }
+
+  async #recover(): Promise<Figures> {
+    const seconds = await this.workload.recovery();
+    this.#say(`  answers after: ${describeFigures(seconds, ' s')}`);
+    this.#say(`  verified: ${describeFigures(await this.workload.verify())}`);
+    return seconds;
+  }
+
+  async #inflict(host: TestHost, fault: Fault): Promise<() => Promise<unknown>> {
+    if (fault === 'cut') return await this.#hosts.partition(host);
+    await host[fault]();
+    return () => (fault === 'kill' ? host.boot() : host.thaw());
+  }
+}
