@@ -36,6 +36,7 @@ import { checkExistingDatabase } from './existing-database.ts';
 import { checkExistingTemporal } from './existing-temporal.ts';
 import { copiedFrom, recordClusterPath } from './home-file.ts';
 import type { ClusterLayout } from './layout.ts';
+import { LAUNCH_ID_VARIABLE } from './leftovers.ts';
 import { type MonitoringUrls, prepareMonitoringProgram, startMonitoring } from './monitoring.ts';
 import { leaderLast } from './nuwa-group.ts';
 import {
