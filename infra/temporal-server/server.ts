@@ -21,6 +21,8 @@ import { startTied, type TiedProcess } from './tied-process.ts';
 import { watchServer } from './watchdog.ts';
 
 const RETRY_MS = 1_000;
+/** A server exits if another one writes the cluster's metadata at the same moment, or if Postgres fails during its start. */
+const FAILED_STARTS_MAX = 4;
 /** Enough to leave the ring, and within the 10 s that `feitian run` gives a role. */
 const STOP_GRACE_MS = 6_000;
 
@@ -59,14 +61,15 @@ async function tlsOf({ certificateFile, caFile }: TemporalSettings, { security }
 
 /** Waits for Postgres, which may come up later after a power failure. */
 async function startWatched(options: ServerOptions, signal: AbortSignal): Promise<TiedProcess> {
-  for (let tries = 0; ; tries++) {
+  for (let tries = 0, failures = 0; ; tries++) {
     try {
       const server = await startServerProcess(options, signal);
       void watchServer(server, options);
       return server;
     } catch (error) {
-      if (!isDatabaseUnavailable(error)) throw error;
-      if (tries % 30 === 0) options.log.warn({ error: messageOf(error) }, 'temporal.waiting_for_postgres');
+      const mayPass = (error as ClusterError).code === 'StartFailed' ? ++failures < FAILED_STARTS_MAX : isDatabaseUnavailable(error);
+      if (!mayPass) throw error;
+      if (tries % 30 === 0) options.log.warn({ error: messageOf(error) }, 'temporal.start_delayed');
       await delay(RETRY_MS, undefined, { signal });
     }
   }

@@ -4,6 +4,7 @@ import { cpus } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { WorkflowHandle } from '@temporalio/client';
 import temporal from '@temporalio/proto';
+import { withSql } from '../../infra/temporal-server/setup-lock.ts';
 import { inParallel } from '../../services/base/in-parallel.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { openCluster, resultOf, type TestCluster } from '../helpers/cluster.ts';
@@ -17,13 +18,21 @@ type Say = BenchOptions['say'];
 /**
  * What an idle cluster, small jobs and short instances cost. Beside them, as a measure of the host's speed: starts of Node and of `true`, two at a time.
  * `--only`: some of the parts below, or how many word counts to submit at once. With `together` among them, the cluster is one of `feitian up --together
- * --nuwa-servers 1`.
+ * --nuwa-servers 1`. With `real-temporal`, it has two production Temporal servers on Postgres. Without `--only`, both kinds of Temporal are measured.
  *
  * To profile a part: NODE_OPTIONS=--perf-basic-prof perf record -a -g -- npm run bench -- jobs --only modules; perf report --no-children
  */
-export async function run({ quick, say, only = 'idle,single,commands,modules,instances,mixed' }: BenchOptions): Promise<Row[]> {
+export async function run(options: BenchOptions): Promise<Row[]> {
+  const rows: Row[] = [];
+  for (const only of options.only ? [options.only] : ['idle,single,commands,modules,instances,mixed', 'real-temporal,idle,single,commands'])
+    for (const row of await runOnCluster(only, options))
+      rows.push(only.includes('real-temporal') ? { ...row, what: `with two Temporal servers: ${row.what}` } : row);
+  return rows;
+}
+
+async function runOnCluster(only: string, { quick, say }: BenchOptions): Promise<Row[]> {
   // As the README starts it.
-  const cluster = await openCluster(only.includes('together') ? {} : { together: false, nuwaServers: 3 });
+  const cluster = await openCluster(only.includes('together') ? {} : { together: false, nuwaServers: 3 }, only.includes('real-temporal'));
   const jobs = quick ? 20 : 100;
   const parts: Record<string, () => Promise<Row>> = {
     idle: () => idle(cluster, quick ? 10 : 30, say),
@@ -35,7 +44,7 @@ export async function run({ quick, say, only = 'idle,single,commands,modules,ins
   };
   try {
     await putInput(cluster);
-    const names = only.split(',').filter((name) => name !== 'together');
+    const names = only.split(',').filter((name) => name !== 'together' && name !== 'real-temporal');
     if (Number(only) > 0) return [await manyJobs(cluster, 'commands', Number(only), say)];
     const unknown = names.find((name) => !Object.hasOwn(parts, name));
     if (unknown) throw new Error(`there is no part ${unknown}; the parts are ${Object.keys(parts).join(', ')}`);
@@ -75,12 +84,17 @@ async function manyJobs(cluster: TestCluster, kind: 'commands' | 'modules', jobs
   say(`${jobs} word counts with ${kind} at once …`);
   const ended: WorkflowHandle[] = [];
   const seconds: number[] = [];
+  const before = await temporalWrites(cluster);
   const startedMs = performance.now();
   const runOne = async (): Promise<void> => {
     ended.push(await runJob(cluster, SMALL_JOBS[kind]()));
     seconds.push((performance.now() - startedMs) / 1_000);
   };
   const used = await msByPart(cluster, jobs, () => Promise.all(Array.from({ length: jobs }, runOne)));
+  const writes = Object.entries(await temporalWrites(cluster)).map(([name, sum]) => [
+    `Temporal's ${name} a job`,
+    (sum - before[name]!) / jobs,
+  ]);
   const events = (await ended[jobs >> 1]!.fetchHistory()).events!;
   const { EVENT_TYPE_WORKFLOW_TASK_COMPLETED } = temporal.temporal.api.enums.v1.EventType;
   return {
@@ -92,9 +106,23 @@ async function manyJobs(cluster: TestCluster, kind: 'commands' | 'modules', jobs
       'MiB of the process with the worker, at most': await peakMibOfWorker(cluster),
       'events of one': events.length,
       'workflow tasks of one': events.filter(({ eventType }) => eventType === EVENT_TYPE_WORKFLOW_TASK_COMPLETED).length,
+      ...Object.fromEntries(writes),
       ...figuresOf('processor ms a job', used),
     },
   };
+}
+
+/** Counters of the Postgres that only the production servers use. */
+async function temporalWrites({ realTemporal }: TestCluster): Promise<Record<string, number>> {
+  if (!realTemporal) return {};
+  const [counters] = await withSql(
+    realTemporal.databaseUrl,
+    (sql) => sql`
+    select txid_current()::float8 as "write transactions", (pg_current_wal_lsn() - '0/0')::float8 / 1024 as "KiB of WAL",
+      sum(pg_database_size(oid))::float8 / 1024 as "KiB stored"
+    from pg_database`,
+  );
+  return counters!;
 }
 
 /** As many jobs as a busy hour has, without its pauses: all kinds, from five users and quota groups, ten at a time. */

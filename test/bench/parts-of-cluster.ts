@@ -12,7 +12,7 @@ interface Process {
 }
 
 /** The processes of a local cluster on Linux, each with the role that has started it. The launcher is the parent of the roles. */
-function processesOf({ cluster }: TestCluster): Process[] {
+function processesOf({ cluster, realTemporal }: TestCluster): Process[] {
   const all = readdirSync('/proc').flatMap((name) => {
     try {
       const fields = statFields(readFileSync(`/proc/${Number(name)}/stat`, 'latin1')).map(Number);
@@ -23,12 +23,15 @@ function processesOf({ cluster }: TestCluster): Process[] {
     }
   });
   const roles = all.flatMap((each) =>
-    cluster.info.processes.filter(({ pid }) => pid === each.pid).map(({ role }) => ({ ...each, part: role })),
+    [...cluster.info.processes, ...(realTemporal?.processes ?? [])]
+      .filter(({ pid }) => pid === each.pid)
+      .map(({ role }) => ({ ...each, part: role })),
   );
   const found = [...roles];
   for (const { pid, part } of found)
     found.push(...all.filter(({ parent }) => parent === pid).map((each) => ({ ...each, part: startsPrograms(part) ? PROGRAMS : part })));
-  const launcher = all.filter(({ pid }) => pid === roles[0]?.parent && !found.some((each) => each.pid === pid));
+  const launched = roles.find(({ part }) => part === 'nuwa');
+  const launcher = all.filter(({ pid }) => pid === launched?.parent && !found.some((each) => each.pid === pid));
   return [...found, ...launcher.map((each) => ({ ...each, part: 'launcher' }))];
 }
 

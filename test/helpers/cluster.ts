@@ -19,6 +19,7 @@ import { joinCluster } from '../../services/nuwa/client.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import { createPangu } from '../../services/pangu/client.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
+import { type RealTemporal, startRealTemporal } from './real-temporal.ts';
 import { sortedLines } from './word-count.ts';
 
 /** A whole local cluster of real processes in a directory of its own, with clients of all it serves. With one Nuwa server unless told otherwise. */
@@ -26,6 +27,8 @@ export interface TestCluster {
   dir: string;
   cluster: ClusterHandle;
   temporal: Client;
+  /** Set with FEITIAN_TEST_TEMPORAL=real, which replaces the development server with two production servers. */
+  realTemporal?: RealTemporal;
   pangu: PanguClient;
   nuwa: NuwaClient;
   kuafu: KuafuClient;
@@ -37,11 +40,23 @@ export interface TestCluster {
 }
 
 /** By default, roles share processes as with `feitian up --together`, which halves the start time. Tests that kill or count single roles turn that off. */
-export async function openCluster(options: Partial<Parameters<typeof startCluster>[0]> = {}): Promise<TestCluster> {
+export async function openCluster(
+  options: Partial<Parameters<typeof startCluster>[0]> = {},
+  hasRealTemporal: boolean = process.env.FEITIAN_TEST_TEMPORAL === 'real',
+): Promise<TestCluster> {
   const dir = options.dir ?? (await mkdtemp(join(tmpdir(), 'feitian-test-')));
   // A cluster drops NODE_OPTIONS, but `perf` needs this one to name functions.
   const env = process.env.NODE_OPTIONS === '--perf-basic-prof' ? { NODE_OPTIONS: process.env.NODE_OPTIONS } : {};
-  const cluster = await startCluster({ nuwaServers: 1, together: true, env, ...options, dir, attached: true });
+  const realTemporal = hasRealTemporal ? await startRealTemporal() : undefined;
+  const started = await startCluster({
+    nuwaServers: 1,
+    together: true,
+    ...options,
+    env: { ...env, ...realTemporal?.env, ...options.env },
+    dir,
+    attached: true,
+  });
+  const cluster = realTemporal?.attach(started) ?? started;
   const { info } = cluster;
   const temporal = await connectClient(info.secure ? await temporalConfig(dir, info) : info.temporal);
   const member = await joinAsAdmin(info, 'test');
@@ -50,6 +65,7 @@ export async function openCluster(options: Partial<Parameters<typeof startCluste
     dir,
     cluster,
     temporal,
+    realTemporal,
     pangu,
     nuwa: member.nuwa,
     kuafu: member.kuafu,
@@ -67,6 +83,7 @@ export async function openCluster(options: Partial<Parameters<typeof startCluste
       await member.leave();
       await temporal.connection.close();
       await cluster.stop();
+      await realTemporal?.stop();
       if (options.dir) return;
       await deleteClusterData(dir);
       await rm(dir, { recursive: true, force: true }); // what the test put beside it
