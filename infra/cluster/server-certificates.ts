@@ -19,7 +19,7 @@ import { type OwnCertificate, readOwnCertificate, systemRoots } from './own-cert
 const LIFE_MS = 30 * DAY_MS;
 const RENEW_AFTER_MS = 7 * DAY_MS;
 const ADDRESSES = ['127.0.0.1', '::1'];
-const LOCAL_NAME = /^([a-z0-9_-]{1,63}\.){0,3}localhost$/i;
+export const LOCAL_NAME = /^([a-z0-9_-]{1,63}\.){0,3}localhost$/i;
 
 const readOrEmpty = (path: string): Promise<string> => readFile(path, 'utf8').catch(() => '');
 

@@ -65,7 +65,7 @@ class Agent {
   async start(): Promise<void> {
     const [log, { signal }, { layout, member, control }] = [this.#log, this.#stopping, this.#host];
     try {
-      await this.#step('keys and certificates', () => refreshKeys(this.#host, processesOf(this.#host)), signal);
+      await this.#step('keys and certificates', () => this.#renewKeys(), signal);
       await this.#processes.adopt(this.#inherited!, await allSpecs(this.#host));
       this.#inherited = undefined;
       if (this.#processes.record().length === 0)
@@ -138,12 +138,17 @@ class Agent {
       signal,
       connected: retryUntilSuccess(connect, { signal, backoff: RETRY, onFailure }).then((joined) => joined ?? new Promise<never>(() => {})),
       problems: () => this.#problems(),
-      update: (change) => (this.#updated = this.#updated.catch(() => {}).then(() => this.#update(change))),
+      update: (change) => this.#updateInTurn(change),
     };
     const implementations = (await Promise.all(AGENT_MODULES.map((start) => start(agent)))).flat();
     const address = agentAddress(member);
     await this.#step('its address', () => serve({ address, implementations, guard, cluster, log, allowsAnonymous: true }), signal);
     return agent;
+  }
+
+  #updateInTurn(change: Partial<HostFile>): Promise<void> {
+    this.#updated = this.#updated.catch(() => {}).then(() => this.#update(change));
+    return this.#updated;
   }
 
   async #update(change: Partial<HostFile>): Promise<void> {
@@ -157,8 +162,15 @@ class Agent {
     } else if ('control' in change || 'isFounding' in change) this.#replan();
   }
 
+  /** A host that was removed or dismissed while it was away learns that here, because Nuwa may refuse it. @returns a problem that can wait */
+  async #renewKeys(): Promise<string | undefined> {
+    const { problem, ...change } = await refreshKeys(this.#host, processesOf(this.#host));
+    if (change.isRemoved || change.control) await this.#updateInTurn(change);
+    return problem;
+  }
+
   async #refreshKeys(): Promise<void> {
-    this.#keysProblem = await refreshKeys(this.#host, processesOf(this.#host)).then(() => undefined, messageOf);
+    this.#keysProblem = await this.#renewKeys().catch(messageOf);
     if (this.#keysProblem) this.#log.warn({ reason: this.#keysProblem }, 'keys.not_renewed');
   }
 

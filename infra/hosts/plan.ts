@@ -7,7 +7,7 @@ import type { RoleName } from '../roles/all.ts';
 import { endpointsEnv } from './endpoints.ts';
 import { CLOSED_TO_PROGRAMS } from './firewall.ts';
 import { controlOf, type Host } from './host.ts';
-import { securityOf, zhongkuiEnv } from './keys/host-keys.ts';
+import { securityOf } from './keys/host-keys.ts';
 import { shennongEnv } from './monitoring.ts';
 import { databaseUrl, postgresEnv } from './postgres.ts';
 import { temporalClientEnv, temporalEnv } from './temporal.ts';
@@ -28,7 +28,6 @@ const PROCESSES: readonly HostProcess[] = [
   { name: 'nuwa', roles: ['nuwa'], after: 'nothing', env: nuwaEnv },
   { name: 'postgres', roles: ['postgres'], after: 'nuwa', env: postgresEnv },
   { name: 'balancer', roles: ['balancer'], after: 'nuwa', isOnEveryHost: true },
-  { name: 'zhongkui', roles: ['zhongkui'], after: 'nuwa', env: (host) => ({ ...listenEnv(host, PORTS.zhongkui), ...zhongkuiEnv(host) }) },
   { name: 'temporal', roles: ['temporal'], after: 'postgres', env: temporalEnv },
   { name: 'masters', roles: ['pangu-master', 'fuxi-master', 'dayu-master', 'worker', 'shennong'], after: 'temporal', env: shennongEnv },
   { name: 'frontends', roles: ['oss', 'ots', 'odps'], after: 'temporal', env: () => ({ UV_THREADPOOL_SIZE: `${SQL_THREADS}` }) },

@@ -1,5 +1,6 @@
+import { existsSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { acquireLock } from '../../services/base/file-lock.ts';
 import { ClusterError } from '../errors.ts';
@@ -10,8 +11,21 @@ const LOCK = 'changes.lock';
 const WAIT_MS_MAX = 60_000;
 const RETRY_MS = 20;
 
-/** Runs `change` while holding the lock. `change` must not lock the same directory again. Errors: KeysBusy, after a minute. */
+/** Marks the keys of a control host, which it shares with the others. */
+export const REPLICA_FILE = 'replica.json';
+
+export const areKeysShared = (directory: string): boolean =>
+  existsSync(join(directory, REPLICA_FILE)) && existsSync(join(dirname(directory), 'host.json'));
+
+/** Like `withLocalKeysLock`. On a control host it locks the whole cluster's keys, and returns when a majority has the change. */
 export async function withKeysLock<T>(directory: string, change: () => Promise<T>): Promise<T> {
+  if (!areKeysShared(directory)) return await withLocalKeysLock(directory, change);
+  const [{ readHost }, { changeHostKeys }] = await Promise.all([import('../hosts/host.ts'), import('../hosts/keys/command-keys.ts')]);
+  return await changeHostKeys(readHost(dirname(directory))!, change);
+}
+
+/** Runs `change` while holding the lock. `change` must not lock the same directory again. Errors: KeysBusy, after a minute. */
+export async function withLocalKeysLock<T>(directory: string, change: () => Promise<T>): Promise<T> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const path = join(directory, LOCK);
   const untilMs = performance.now() + WAIT_MS_MAX;

@@ -3,12 +3,12 @@ import { link, open, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
 /** Replaces a file atomically, through a synced temporary file: readers see the old or the new contents, even after a power failure. */
-export async function replaceFile(path: string, content: string, { mode = 0o600 }: { mode?: number } = {}): Promise<void> {
+export async function replaceFile(path: string, content: string | Uint8Array, { mode = 0o600 }: { mode?: number } = {}): Promise<void> {
   await writeViaTemporary(path, content, mode, (temporary) => rename(temporary, path));
 }
 
 /** Like `replaceFile`, but returns false if the file exists. Of several concurrent callers, only one gets true. */
-export async function createFile(path: string, content: string, { mode = 0o600 }: { mode?: number } = {}): Promise<boolean> {
+export async function createFile(path: string, content: string | Uint8Array, { mode = 0o600 }: { mode?: number } = {}): Promise<boolean> {
   try {
     await writeViaTemporary(path, content, mode, (temporary) => link(temporary, path));
     return true;
@@ -20,7 +20,7 @@ export async function createFile(path: string, content: string, { mode = 0o600 }
 
 async function writeViaTemporary(
   path: string,
-  content: string,
+  content: string | Uint8Array,
   mode: number,
   install: (temporary: string) => Promise<void>,
 ): Promise<void> {

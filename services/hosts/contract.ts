@@ -64,7 +64,6 @@ export const PORTS = {
   odps: 5433,
   agent: 7400,
   nuwa: 7401,
-  zhongkui: 7402,
 
   zookeeper: 7410,
   postgres: 7411,

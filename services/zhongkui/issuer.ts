@@ -11,6 +11,8 @@ import { signLink } from './tokens/sign-link.ts';
 export const TOKEN_TTL_MS_MAX = 400 * 86_400_000;
 
 export interface IssueOptions {
+  /** Tokens with the same id are revoked together. @default a new one */
+  readonly id?: string | undefined;
   /** The holder's name, such as `user/alice` or `service/pangu-master`. */
   readonly name: string;
   readonly holder: Pick<PublicKey, 'x' | 'fingerprint'>;
@@ -41,7 +43,7 @@ export async function issue({ cluster, keyPair, store }: Issuer, options: IssueO
       `the key ${holder.fingerprint} was revoked (${revoked.reason}): to replace it, use feitian key create`,
     );
   const { notBeforeSeconds, expiresAtSeconds } = validityPeriod(nowMs, ttlMs);
-  const id = newId();
+  const id = options.id ?? newId();
   const token = checkTokenLength(
     await signLink({ id, cluster, name, key: holder.x, capabilities, notBeforeSeconds, expiresAtSeconds }, keyPair),
   );

@@ -1,4 +1,4 @@
-import { createPrivateKey, randomBytes } from 'node:crypto';
+import { createPublicKey, randomBytes } from 'node:crypto';
 import { isIP } from 'node:net';
 import { CERTIFICATE_BACKDATE_MS } from '../core/authority-rotation.ts';
 import type { SigningRoot } from './authority.ts';
@@ -9,6 +9,7 @@ export interface SinglePurpose {
   purpose: 'server' | 'client';
   /** DNS names and IP addresses. */
   names: readonly string[];
+  /** The private or the public key. */
   keyPem: string;
   lifeMs: number;
 }
@@ -26,7 +27,7 @@ export async function issueSinglePurpose(
     subject: `CN=feitian ${purpose}`,
     notBefore: new Date(nowMs - CERTIFICATE_BACKDATE_MS),
     notAfter: new Date(nowMs + lifeMs),
-    publicKey: spkiOf(createPrivateKey(keyPem)) as never,
+    publicKey: spkiOf(createPublicKey(keyPem)) as never,
     signingKey: keys.privateKey,
     signingAlgorithm: ALGORITHM,
     extensions: [

@@ -82,7 +82,11 @@ const isOwn = (uid: number): boolean => process.geteuid === undefined || uid ===
  * Replaces a file atomically and syncs it to disk. `fresh`: only creates a new file, and fails with KeyExists otherwise. Errors: KeyUnsafe, if the path is
  * not a regular file.
  */
-export async function writePrivateFile(path: string, content: string, options: { fresh?: boolean; mode?: number } = {}): Promise<void> {
+export async function writePrivateFile(
+  path: string,
+  content: string | Uint8Array,
+  options: { fresh?: boolean; mode?: number } = {},
+): Promise<void> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   const { fresh = false, mode = 0o600 } = options;
   if (fresh) {

@@ -1,0 +1,86 @@
+/** The steps in the life of a host's keys, for the agent and the commands. README.md has the design. */
+import { join } from 'node:path';
+import { ignoreCodes } from '../../../services/base/errors.ts';
+import type { Admission, Applicant, Member } from '../../../services/hosts/contract.ts';
+import type { NuwaClient } from '../../../services/nuwa/contract.ts';
+import { openAuthority } from '../../../services/zhongkui/certificates/authority.ts';
+import { createKeyPair, ensureIssuer, keyDirectory, revoke, TOKEN_TTL_MS_MAX, writeKeyFile } from '../../../services/zhongkui/client.ts';
+import { ensureAccessKeys } from '../../cluster/access-keys.ts';
+import type { ClusterLayout } from '../../cluster/layout.ts';
+import { ensurePasswordFile } from '../../cluster/password-file.ts';
+import type { AgentContext } from '../agent-context.ts';
+import { hostClusterInfo } from '../endpoints.ts';
+import type { Host } from '../host.ts';
+import { databaseUrl } from '../postgres.ts';
+import { callControlHost } from './channel.ts';
+import { clusterKeyFile, digestOf, readClusterKey } from './cluster-key.ts';
+import { changeHostKeys } from './command-keys.ts';
+import { readFiles, removeFiles } from './files.ts';
+import { createInvitation, parseInvitation } from './invitation.ts';
+import { authorityDirectory } from './issue-certificates.ts';
+import { hostTokenId } from './issue-tokens.ts';
+import { ensureAdmin } from './maintain.ts';
+import { ensureEnrolment } from './own-keys.ts';
+import { readRecord, writeRecord } from './records.ts';
+import { readReplica, writeReplica } from './replica.ts';
+import { changeKeys } from './shared-keys.ts';
+
+export { keysModule } from './module.ts';
+export { securityOf } from './own-keys.ts';
+export { refreshKeys } from './refresh.ts';
+
+/** Replacing a host includes a check of the data that it had. */
+const ENROL_MS_MAX = 90_000;
+
+/** Creates what is missing on the first host. Restored keys stay, but the hosts and join tokens of their cluster are forgotten. */
+export async function createClusterKeys(host: Host): Promise<void> {
+  const { layout, cluster, member } = host;
+  const found = await readReplica(layout);
+  if (found?.id === member.id && found.version > 1) return;
+  await removeFiles(layout.dir, ['keys/hosts', 'keys/invitations', 'machine']);
+  await ensureIssuer(keyDirectory(layout.keys), cluster);
+  await ensureAdmin(host);
+  await openAuthority({ directory: authorityDirectory(host), cluster });
+  for (const file of [layout.httpTokenFile, join(layout.keys, 'grafana-password')]) await ensurePasswordFile(file);
+  await writeKeyFile(clusterKeyFile(layout), { keyPair: createKeyPair() }, { fresh: true }).catch(ignoreCodes('KeyExists'));
+  const { secret } = await ensureEnrolment(layout, (await readClusterKey(layout)).x);
+  await writeRecord(layout, 'hosts', member.id, { member, secretDigest: digestOf(secret) });
+  await writeReplica(layout, { id: member.id, version: 1, files: await readFiles(layout.dir) });
+}
+
+/** A token with which any number of hosts can join, at any control host. */
+export const createHostToken = (host: Host, { ttlMs }: { ttlMs: number }): Promise<string> =>
+  changeHostKeys(host, () => createInvitation(host.layout, { expiresAtMs: Date.now() + ttlMs }));
+
+/** Makes this host a member. Its secret is stored before the request, so the call can be repeated after any interruption. */
+export async function enrol(options: { layout: ClusterLayout; server: string; token: string; applicant: Applicant }): Promise<Admission> {
+  const { pin, invitation } = parseInvitation(options.token, 'host');
+  return await callControlHost(options.server, pin, async (server) => {
+    const { secret } = await ensureEnrolment(options.layout, pin);
+    return await server.enrol(
+      { invitation, secret, applicant: { ...options.applicant, clockMs: Date.now() } },
+      { timeoutMs: ENROL_MS_MAX },
+    );
+  });
+}
+
+export async function revokeHost({ layout }: Host, nuwa: NuwaClient, member: Member): Promise<void> {
+  const record = await readRecord(layout, 'hosts', member.id);
+  if (record?.isRemoved) return;
+  await revoke(nuwa, {
+    of: hostTokenId(member),
+    reason: `the host ${member.name} was removed`,
+    expiresAtMs: Date.now() + TOKEN_TTL_MS_MAX,
+  });
+  await changeKeys(layout, nuwa, async () => {
+    const current = await readRecord(layout, 'hosts', member.id);
+    if (current) await writeRecord(layout, 'hosts', member.id, { ...current, isRemoved: true });
+  });
+}
+
+export async function ensureAdminAccessKeys({ host, connected }: AgentContext): Promise<void> {
+  await changeKeys(host.layout, (await connected).nuwa, async () => {
+    await ensureAdmin(host);
+    await ensureAccessKeys(host.layout, { ...hostClusterInfo(host, []), postgres: { url: databaseUrl(host) } });
+  });
+}

@@ -1,0 +1,23 @@
+/** The tokens of `join` and `login`: `feitian-host.PIN.SECRET` and `feitian-login.PIN.SECRET`. The pin is the public half of the cluster key. */
+import { ZhongkuiError } from '../../../services/zhongkui/contract.ts';
+import type { ClusterLayout } from '../../cluster/layout.ts';
+import { newSecret, readClusterKey } from './cluster-key.ts';
+import { type Records, writeRecord } from './records.ts';
+
+/** The caller holds the lock of the shared keys. */
+export async function createInvitation(layout: ClusterLayout, invitation: Records['invitations']): Promise<string> {
+  const secret = newSecret();
+  await writeRecord(layout, 'invitations', secret, invitation);
+  return [invitation.user ? 'feitian-login' : 'feitian-host', (await readClusterKey(layout)).x, secret].join('.');
+}
+
+export function parseInvitation(text: string, kind: 'host' | 'login'): { pin: string; invitation: string } {
+  const [, found, pin, invitation] = /^feitian-(host|login)\.([\w-]{43})\.([\w-]{24})$/.exec(text.trim()) ?? [];
+  if (!pin || !invitation)
+    throw new ZhongkuiError(
+      'JoinRefused',
+      `this is not a valid token: it starts with feitian-${kind}; check that it was copied completely`,
+    );
+  if (found !== kind) throw new ZhongkuiError('JoinRefused', `this token is for "feitian ${found === 'host' ? 'join' : 'login'}"`);
+  return { pin, invitation };
+}

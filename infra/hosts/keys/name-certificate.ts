@@ -1,0 +1,23 @@
+import type { CertificatePair } from '../../../services/base/server-certificate.ts';
+import { newPrivateKeyPem } from '../../../services/zhongkui/certificates/encodings.ts';
+import { LOCAL_NAME } from '../../cluster/server-certificates.ts';
+import { controlOf, readHost } from '../host.ts';
+import { callAnyControlHost } from './channel.ts';
+import { publicPemOf } from './credentials.ts';
+import { issueForName } from './issue-certificates.ts';
+import { readOperatorCertificate } from './operator-certificate.ts';
+import { readEnrolment } from './own-keys.ts';
+
+/** The certificate that a host's servers show for a server name (SNI): the operator's, or a new one for a name such as `shop.localhost`. */
+export async function certificateForName(dir: string, name: string): Promise<CertificatePair | null> {
+  const host = readHost(dir)!;
+  const own = await readOperatorCertificate(host);
+  if (own?.leaf.checkHost(name)) return { cert: own.cert, key: own.key };
+  if (!LOCAL_NAME.test(name)) return null;
+  const key = own?.key ?? newPrivateKeyPem();
+  if (controlOf(host)) return { key, cert: await issueForName(host, name, key) };
+  const { pin, secret } = await readEnrolment(host.layout);
+  const request = { id: host.member.id, secret, name, publicKey: publicPemOf(key) };
+  const addresses = host.control.map(({ address }) => address);
+  return { key, cert: (await callAnyControlHost(addresses, pin, (server) => server.certifyName(request))).certificate };
+}
