@@ -51,6 +51,13 @@ const GROUPS: Record<string, Record<string, TopLevelCommand>> = {
     'cluster-file': { summary: 'write the cluster.json of a multi-host cluster', load: () => import('./cluster/cluster-file.ts') },
     migrate: { summary: 'create or update the tables in Postgres', load: () => import('./cluster/migrate.ts') },
   },
+  Hosts: {
+    init: { summary: 'create a cluster on its first host', load: () => import('./hosts/init.ts') },
+    join: { summary: 'add this host to a cluster', load: () => import('./hosts/join.ts') },
+    token: { summary: 'print the command with which a host joins', load: () => import('./hosts/token.ts') },
+    leave: { summary: 'remove a host', load: () => import('./hosts/leave.ts') },
+    agent: { summary: 'run this host in the foreground', load: () => import('./hosts/agent.ts') },
+  },
   Help: {
     completion: { summary: 'print a tab completion script for your shell', load: () => import('./completion/completion.ts') },
   },

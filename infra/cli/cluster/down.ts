@@ -4,6 +4,7 @@ import { attachCluster, deleteClusterData, stopCluster } from '../../cluster/lau
 import { clusterDirectory, clusterLayoutOf } from '../../cluster/layout.ts';
 import { hasHandWrittenClusterFile } from '../../cluster/written-by-hand.ts';
 import { temporalConfig } from '../../connect/temporal.ts';
+import { hostFileOf } from '../../hosts/host.ts';
 import { print, printJson, withNpxPrefix } from '../../terminal/action.ts';
 import { formatMs } from '../../terminal/units.ts';
 import { shutDownGuests } from '../ecs/local-guests.ts';
@@ -33,6 +34,8 @@ export function register(program: Command): void {
 async function down({ dir, json, deleteData = false }: Flags): Promise<void> {
   const startedMs = performance.now();
   const directory = clusterDirectory(dir);
+  if (existsSync(hostFileOf(directory)))
+    throw new Error(`${directory} has a host of a cluster: "systemctl stop feitian-host" stops it, and "feitian leave" removes it`);
   const jobs = await runningJobs(directory);
   if (jobs.length > 0) {
     const named = `${jobs.slice(0, JOBS_SHOWN_MAX).join(', ')}${jobs.length > JOBS_SHOWN_MAX ? ', …' : ''}`;
