@@ -1,0 +1,37 @@
+import { tryOr } from '../../services/base/errors.ts';
+import type { ClusterReport } from '../../services/hosts/status-contract.ts';
+import type { HeldIdentity } from '../../services/zhongkui/client.ts';
+import { type ClusterInfo, readClusterInfo } from '../cluster/cluster-file.ts';
+import { type Host, readHost } from '../hosts/host.ts';
+import { commandIdentity } from './identity.ts';
+import { withDirectRpc } from './nuwa-servers.ts';
+
+/** A cluster of hosts, as a command finds it on one of them or after `feitian login`. */
+export interface HostsCluster {
+  /** Absent on a host that has never reached Nuwa. */
+  info: ClusterInfo | undefined;
+  host: Host | undefined;
+  /** The control hosts, this one first. */
+  addresses: string[];
+}
+
+/** Undefined for any other kind of cluster. */
+export async function findHostsCluster(dir: string): Promise<HostsCluster | undefined> {
+  const [info, host] = [await readClusterInfo(dir).catch(() => undefined), tryOr(() => readHost(dir), undefined)];
+  const isOwn = (address: string): number => Number(address === host?.member.address);
+  const addresses = host?.control.map(({ address }) => address) ?? info?.hosts;
+  return addresses && { info, host, addresses: addresses.toSorted((a, b) => isOwn(b) - isOwn(a)) };
+}
+
+/** On a host without the administrator's key, a command uses that of the agent. */
+export async function hostsIdentity({ info, host }: HostsCluster): Promise<HeldIdentity | undefined> {
+  const identity = await commandIdentity(info);
+  if (identity || !host) return identity;
+  const { securityOf } = await import('../hosts/keys/host-keys.ts');
+  return await commandIdentity({ admin: { keyFile: securityOf(host, 'agent').identityFile }, tls: host.layout.machine });
+}
+
+export async function readClusterReport(cluster: HostsCluster): Promise<ClusterReport> {
+  const { askReport } = await import('../hosts/status/ask-report.ts');
+  return await withDirectRpc(await hostsIdentity(cluster), (kuafu) => askReport(kuafu, cluster.addresses));
+}
