@@ -26,6 +26,7 @@ export const TEMPORAL_SERVER_METRICS = {
   latencySeconds: { kind: 'histogram', name: 'service_latency', labels: ['operation', 'service_name'] },
   databaseRequests: { kind: 'counter', name: 'persistence_requests', labels: ['operation', 'service_name'] },
   databaseLatencySeconds: { kind: 'histogram', name: 'persistence_latency', labels: ['operation', 'service_name'] },
+  shards: { kind: 'gauge', name: 'numshards_gauge' },
   queueLatencySeconds: { kind: 'histogram', name: 'task_latency_queue', labels: ['operation', 'service_name'] },
 } as const satisfies ExternalMetrics;
 

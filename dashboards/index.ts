@@ -5,6 +5,7 @@ import { clientServiceDashboard, quotaPanel } from './client-service.ts';
 import { dayuDashboard } from './dayu.ts';
 import { ecsDashboard } from './ecs.ts';
 import { fuxiDashboard } from './fuxi.ts';
+import { hostsDashboard } from './hosts.ts';
 import { kuafuDashboard } from './kuafu.ts';
 import { nodesDashboard } from './nodes.ts';
 import { nuwaDashboard } from './nuwa.ts';
@@ -19,6 +20,7 @@ import { zhongkuiDashboard } from './zhongkui.ts';
 /** The builders of all Grafana dashboards, in the order of the menu. */
 export const DASHBOARDS: readonly ((settings: DashboardSettings) => Dashboard)[] = [
   overviewDashboard,
+  hostsDashboard,
   nodesDashboard,
   panguDashboard,
   fuxiDashboard,

@@ -16,8 +16,8 @@ export interface RemedyServices {
   shennong: Pick<ServiceClient<typeof shennongService>, 'firing'>;
   fuxiMaster: ServiceClient<typeof fuxiMasterService>;
   panguMaster: ServiceClient<MasterContract>;
-  /** The processes that the launcher of a local cluster runs. */
-  supervised: { has(host: string, pid: number): Promise<boolean>; kill(pid: number): Promise<void> };
+  /** The processes that the launcher of a local cluster or the agents of hosts run. */
+  supervised: { has(host: string, pid: number): Promise<boolean>; kill(pid: number, host?: string): Promise<void> };
 }
 
 const POLL_MS = 10_000;
@@ -50,6 +50,6 @@ export function createRemedyActivities({ shennong, fuxiMaster, panguMaster, supe
 
     drainSickNode: async (request: { node: string; reason: string }): Promise<void> => void (await fuxiMaster.drain(request)),
     retireDisk: async (request: { node: string; path: string }): Promise<void> => void (await panguMaster.retireDisk(request)),
-    killProcess: ({ pid }: { pid: number }): Promise<void> => supervised.kill(pid),
+    killProcess: ({ pid, host }: { pid: number; host?: string | undefined }): Promise<void> => supervised.kill(pid, host),
   };
 }

@@ -5,6 +5,7 @@ import { backupAlerts } from './backup.ts';
 import { dayuAlerts } from './dayu.ts';
 import { ecsAlerts } from './ecs.ts';
 import { fuxiAlerts } from './fuxi.ts';
+import { hostsAlerts } from './hosts.ts';
 import { nodeAlerts } from './nodes.ts';
 import { nuwaAlerts } from './nuwa.ts';
 import { odpsAlerts } from './odps.ts';
@@ -15,6 +16,7 @@ import { zhongkuiAlerts } from './zhongkui.ts';
 
 /** All alerts, in one group per subsystem. */
 export const ALERT_GROUPS: readonly AlertGroup[] = [
+  hostsAlerts,
   nodeAlerts,
   panguAlerts,
   fuxiAlerts,

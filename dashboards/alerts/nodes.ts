@@ -1,7 +1,7 @@
 import { TUBO_METRICS } from '../../services/fuxi/metrics.ts';
 import { NODE_METRICS, SHENNONG_METRICS } from '../../services/shennong/metrics.ts';
 import { ALERTMANAGER_METRICS, PROMETHEUS_METRICS } from '../external-metrics.ts';
-import { max, series, shareOf } from '../promql.ts';
+import { max, not, series, shareOf } from '../promql.ts';
 import type { AlertGroup } from './alert.ts';
 
 const FREE = series(NODE_METRICS.diskBytes, { kind: 'free' });
@@ -24,7 +24,8 @@ export const nodeAlerts: AlertGroup = {
     },
     {
       name: 'ProcessDown',
-      expression: `${series(PROMETHEUS_METRICS.up)} == 0`,
+      // A control host need not have Alertmanager. Where it is installed, the host's agent watches it.
+      expression: `${series(PROMETHEUS_METRICS.up)} == 0 unless ${series(PROMETHEUS_METRICS.up, { job: 'alertmanager', node: not('') })}`,
       for: '1m',
       severity: 'warning',
       summary: '{{ with $labels.role }}{{ . }}{{ else }}{{ $labels.job }}{{ end }} at {{ $labels.instance }} does not answer',

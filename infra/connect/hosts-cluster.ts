@@ -1,4 +1,4 @@
-import { tryOr } from '../../services/base/errors.ts';
+import { hasCode, messageOf, tryOr } from '../../services/base/errors.ts';
 import type { ClusterReport } from '../../services/hosts/status-contract.ts';
 import type { HeldIdentity } from '../../services/zhongkui/client.ts';
 import { type ClusterInfo, readClusterInfo } from '../cluster/cluster-file.ts';
@@ -31,7 +31,24 @@ export async function hostsIdentity({ info, host }: HostsCluster): Promise<HeldI
   return await commandIdentity({ admin: { keyFile: securityOf(host, 'agent').identityFile }, tls: host.layout.machine });
 }
 
+/** If no control host answers, the report says so. Errors: Unauthenticated, PermissionDenied. */
 export async function readClusterReport(cluster: HostsCluster): Promise<ClusterReport> {
   const { askReport } = await import('../hosts/status/ask-report.ts');
-  return await withDirectRpc(await hostsIdentity(cluster), (kuafu) => askReport(kuafu, cluster.addresses));
+  const identity = await hostsIdentity(cluster);
+  try {
+    return await withDirectRpc(identity, (kuafu) => askReport(kuafu, cluster.addresses));
+  } catch (error) {
+    if (hasCode(error, 'Unauthenticated', 'PermissionDenied')) throw error;
+    const advice = 'check the network, and on those hosts: systemctl status feitian-host, feitian logs agent';
+    const problems = [{ problem: messageOf(error), advice }];
+    return {
+      summary: 'the state of the cluster is unknown',
+      survives: 0,
+      survivesWanted: 0,
+      isAvailable: false,
+      hosts: [],
+      problems,
+      exceptions: [],
+    };
+  }
 }

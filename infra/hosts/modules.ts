@@ -1,6 +1,9 @@
 import { admit } from './admit.ts';
 import type { AgentModule } from './agent-context.ts';
+import { alertRecipientsModule } from './alert-recipients.ts';
 import { controllerModule } from './controller.ts';
 import { keysModule } from './keys/host-keys.ts';
+import { logsModule } from './logs/module.ts';
+import { statusModule } from './status/module.ts';
 
-export const AGENT_MODULES: readonly AgentModule[] = [keysModule(admit), controllerModule];
+export const AGENT_MODULES: readonly AgentModule[] = [keysModule(admit), controllerModule, statusModule, logsModule, alertRecipientsModule];

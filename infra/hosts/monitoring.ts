@@ -10,7 +10,7 @@ import { ensurePasswordFile } from '../cluster/password-file.ts';
 import { writePrivateFile } from '../cluster/private-file.ts';
 import type { ProcessSpec } from '../cluster/process-run.ts';
 import { hostPrometheusConfig, localAlertmanagerConfig } from '../prometheus/local.ts';
-import { NOTIFY_FILE, readAlertRecipients } from '../prometheus/notify.ts';
+import { type AlertRecipients, NOTIFY_FILE, readAlertRecipients } from '../prometheus/notify.ts';
 import { withPasswordCopy } from '../prometheus/smtp-password.ts';
 import { findMonitoring, grafanaHome, grafanaServer, type MonitoringProgram } from '../setup/monitoring.ts';
 import type { Environment } from '../temporal-config.ts';
@@ -41,11 +41,11 @@ export async function monitoringSpecs(host: Host, env: Environment): Promise<Pro
   return processes.flatMap((process) => (process ? monitoringSpec(host.layout, process) : []));
 }
 
-/** @returns the path of the configuration */
-export async function writeAlertmanagerConfig({ layout }: Host): Promise<string> {
+/** Without `given`, the recipients are those that Alertmanager has last accepted. @returns the path of the configuration */
+export async function writeAlertmanagerConfig({ layout }: Host, given?: AlertRecipients): Promise<string> {
   const directory = layout.dataOf('alertmanager');
   // A damaged file must not keep the host from starting. The agent writes it again from Nuwa.
-  const recipients = await readAlertRecipients(join(directory, NOTIFY_FILE)).catch(() => undefined);
+  const recipients = given ?? (await readAlertRecipients(join(directory, NOTIFY_FILE)).catch(() => undefined));
   const notify = recipients && withPasswordCopy(directory, recipients);
   const config = join(directory, 'alertmanager.yml');
   writePrivateFile(config, await localAlertmanagerConfig({ shennong: SHENNONG, httpTokenFile: layout.httpTokenFile, notify }));

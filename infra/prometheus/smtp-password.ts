@@ -8,17 +8,17 @@ import { type AlertRecipients, NOTIFY_FILE, readAlertRecipients } from './notify
 const POLL_MS = 10_000;
 
 /** Path of the copy in Alertmanager's directory. */
-const copyPath = (directory: string): string => join(directory, 'smtp-password');
+export const passwordCopyPath = (directory: string): string => join(directory, 'smtp-password');
 
 export function withPasswordCopy(directory: string, notify: AlertRecipients): AlertRecipients {
-  return notify.smtp?.passwordFile ? { ...notify, smtp: { ...notify.smtp, passwordFile: copyPath(directory) } } : notify;
+  return notify.smtp?.passwordFile ? { ...notify, smtp: { ...notify.smtp, passwordFile: passwordCopyPath(directory) } } : notify;
 }
 
 export async function copySmtpPassword(directory: string, { smtp }: AlertRecipients): Promise<void> {
-  if (!smtp?.passwordFile) return await rm(copyPath(directory), { force: true });
+  if (!smtp?.passwordFile) return await rm(passwordCopyPath(directory), { force: true });
   const password = (await readFile(smtp.passwordFile, 'utf8')).trim();
-  const copied = await readFile(copyPath(directory), 'utf8').catch(() => undefined);
-  if (password !== copied) writePrivateFile(copyPath(directory), password);
+  const copied = await readFile(passwordCopyPath(directory), 'utf8').catch(() => undefined);
+  if (password !== copied) writePrivateFile(passwordCopyPath(directory), password);
 }
 
 /** Keeps the copy up to date for as long as this process runs. While the password file is unreadable, the last copy stays in use. */

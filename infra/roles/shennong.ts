@@ -1,15 +1,23 @@
 import { serveAudit } from '../../services/audit/server.ts';
+import { PORTS } from '../../services/hosts/contract.ts';
 import { serveLineage } from '../../services/lineage/server.ts';
 import type { StartRole } from '../../services/roles/config-contract.ts';
 import type { ShennongSettings } from '../../services/shennong/role.ts';
 import { startShennong } from '../../services/shennong/server.ts';
+import { readHost } from '../hosts/host.ts';
 import { lineageStorage } from './lineage-storage.ts';
 
 /** Starts the role `shennong`, which also serves lineage and the audit log. */
 export const start: StartRole = async (config) =>
   startShennong(config, {
     workflows: await config.workflows!(),
+    prometheusReplicas: prometheusReplicas(process.env.FEITIAN_DIR),
     audit: (role, log) => serveAudit(role, config.cluster, log),
     lineage: (role, log) => serveLineage(role, lineageStorage, config.cluster, log),
     ...(config.settings as ShennongSettings | undefined),
   });
+
+function prometheusReplicas(dir: string | undefined): (() => string[]) | undefined {
+  if (!dir || !readHost(dir)) return undefined;
+  return () => readHost(dir)!.control.map(({ address }) => `http://${address}:${PORTS.prometheus}`);
+}

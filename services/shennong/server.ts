@@ -25,7 +25,7 @@ import { SHENNONG_METRICS } from './metrics.ts';
 import { events } from './ops/events.ts';
 import { routes } from './routes.ts';
 import { serveJobs } from './serve-jobs.ts';
-import { createAnomalyStore } from './store.ts';
+import { createAnomalyStore, createSharedAnomalyStore } from './store.ts';
 
 export interface ShennongPorts {
   workflows: WorkflowCounter & JobRunsPort;
@@ -37,6 +37,8 @@ export interface ShennongPorts {
   scrape?: string | undefined;
   /** Address of Prometheus, which is asked whether alerts have ended. Without it, their records end only when Alertmanager reports that. */
   prometheus?: string | undefined;
+  /** In a cluster of hosts: the addresses of the control hosts' Prometheus servers, which all send the same alerts. */
+  prometheusReplicas?: (() => string[]) | undefined;
   log?: Logger;
   /** Interval for counting workflows. @default 10_000 */
   countMs?: number;
@@ -50,7 +52,7 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
   return runRole(config, { service: SHENNONG_SERVICE, log }, async (role) => {
     const { nuwa, openDatabase, addCleanup } = role;
     const db = await openDatabase({ connectionsMax: 4 });
-    const store = createAnomalyStore(db);
+    const store = ports.prometheusReplicas ? createSharedAnomalyStore(db) : createAnomalyStore(db);
     const stopping = new AbortController();
     const following = { log, signal: stopping.signal };
     const hung = new HungProcesses();
@@ -68,7 +70,7 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
       return nuwa.get(teamPath(team)).then(() => team, ignoreCodes('NoNode'));
     };
     const jobs = serveJobs(db, config.cluster, await openSecretStore(nuwa), { jobRuns: ports.workflows, teamOfGroup }, metrics, timing);
-    const { prometheus } = ports;
+    const prometheus = ports.prometheus ?? ports.prometheusReplicas;
     const loops = Promise.all([
       counted.ended,
       jobs.ended,

@@ -11,6 +11,36 @@ export interface AnomalyStore {
   forget(olderThanMs: number): Promise<number>;
 }
 
+/** A sender that is frozen or cut off must not keep the lock. */
+const LOCK_IDLE_MAX = '5s';
+
+/**
+ * The store for several Prometheus servers with the same rules. Each reports its own start time for the same firing. So an alert that overlaps a
+ * record with the same labels belongs to that record.
+ */
+export function createSharedAnomalyStore(db: Database): AnomalyStore {
+  return {
+    ...createAnomalyStore(db),
+    record: (anomalies) =>
+      db.transaction(async (tx) => {
+        await tx.execute(
+          sql`select set_config('idle_in_transaction_session_timeout', ${LOCK_IDLE_MAX}, true), pg_advisory_xact_lock(hashtext('shennong.anomalies'))`,
+        );
+        const changed: Anomaly[] = [];
+        for (const anomaly of anomalies) {
+          const { fingerprint, startsAtMs, endsAtMs = null } = anomaly;
+          const [same] = await select(
+            tx,
+            sql`where fingerprint = ${fingerprint} and coalesce(ends_at > to_timestamp(${startsAtMs}::float8 / 1000), true)
+              and coalesce(starts_at <= to_timestamp(${endsAtMs}::float8 / 1000), true) order by starts_at desc limit 1`,
+          );
+          changed.push(...(await createAnomalyStore(tx).record([{ ...anomaly, startsAtMs: Math.round(same?.startsAtMs ?? startsAtMs) }])));
+        }
+        return changed;
+      }),
+  };
+}
+
 export function createAnomalyStore(db: Database): AnomalyStore {
   return {
     async record(anomalies) {

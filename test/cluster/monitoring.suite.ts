@@ -139,7 +139,8 @@ export const monitoringSuite = (cluster: () => TestCluster) =>
       });
       const coveredBy = (quiet: Quiet) => all.filter((each) => isCovered(each, quiet));
       expect(QUIET_QUERIES.filter((quiet) => coveredBy(quiet).length === 0)).toEqual([]);
-      const mayBeEmpty = new Set(QUIET_QUERIES.flatMap(coveredBy));
+      // Only the agents of hosts report to the dashboard Hosts.
+      const mayBeEmpty = new Set([...QUIET_QUERIES.flatMap(coveredBy), ...all.filter(({ dashboard }) => dashboard === 'Hosts')]);
       let left = all;
       const empty = async (): Promise<string[]> => {
         const found: typeof all = [];

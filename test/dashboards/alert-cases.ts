@@ -1,4 +1,5 @@
 import { ECS_ALERT_CASES } from './ecs-alert-cases.ts';
+import { HOSTS_ALERT_CASES } from './hosts-alert-cases.ts';
 
 /** When each alert fires and when it is silent, as `promtool test rules` plays it: series with a value every 15 s, and what fires at a given time. */
 export interface AlertCase {
@@ -662,4 +663,5 @@ export const ALERT_CASES: readonly AlertCase[] = [
     fires: [],
   },
   ...ECS_ALERT_CASES,
+  ...HOSTS_ALERT_CASES,
 ];

@@ -26,7 +26,23 @@ interface Drawn {
   }[];
 }
 
-const NAMES = ['overview', 'nodes', 'pangu', 'fuxi', 'nuwa', 'kuafu', 'zhongkui', 'dayu', 'oss', 'ots', 'odps', 'rds', 'ecs', 'temporal'];
+const NAMES = [
+  'overview',
+  'hosts',
+  'nodes',
+  'pangu',
+  'fuxi',
+  'nuwa',
+  'kuafu',
+  'zhongkui',
+  'dayu',
+  'oss',
+  'ots',
+  'odps',
+  'rds',
+  'ecs',
+  'temporal',
+];
 
 let out: string;
 const drawn = new Map<string, Drawn>();

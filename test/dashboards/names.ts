@@ -1,13 +1,16 @@
 import { BACKUP_METRICS } from '../../services/backup/metrics.ts';
+import { BALANCER_METRICS } from '../../services/balancer/metrics.ts';
 import { DAYU_AGENT_METRICS, DAYU_MASTER_METRICS, ROLLOUT_METRICS } from '../../services/dayu/metrics.ts';
 import { GUEST_METRICS, GUEST_RECORD_METRICS } from '../../services/ecs/metrics.ts';
 import { FUXI_MASTER_METRICS, JOB_METRICS, TUBO_METRICS } from '../../services/fuxi/metrics.ts';
+import { HOSTS_METRICS } from '../../services/hosts/metrics.ts';
 import { KUAFU_METRICS } from '../../services/kuafu/metrics.ts';
 import { NUWA_METRICS } from '../../services/nuwa/metrics.ts';
 import { ODPS_METRICS } from '../../services/odps/metrics.ts';
 import { OSS_METRICS } from '../../services/oss/metrics.ts';
 import { OTS_METRICS } from '../../services/ots/metrics.ts';
 import { PANGU_CHUNK_METRICS, PANGU_HEALING_METRICS, PANGU_MASTER_METRICS, PANGU_SCRUB_METRICS } from '../../services/pangu/metrics.ts';
+import { POSTGRES_METRICS } from '../../services/postgres/metrics.ts';
 import { DATABASE_METRICS, KEEPER_METRICS } from '../../services/rds/metrics.ts';
 import { ROUTER_METRICS } from '../../services/router/metrics.ts';
 import { NODE_METRICS, SHENNONG_METRICS } from '../../services/shennong/metrics.ts';
@@ -23,6 +26,9 @@ const ALL = [
   FUXI_MASTER_METRICS,
   JOB_METRICS,
   TUBO_METRICS,
+  HOSTS_METRICS,
+  BALANCER_METRICS,
+  POSTGRES_METRICS,
   KUAFU_METRICS,
   NUWA_METRICS,
   ODPS_METRICS,

@@ -64,7 +64,7 @@ export async function shennongRemedy(document: unknown): Promise<RemedyProgress>
       if (!isApproved) return enter('left', isApproved === false ? `aborted: ${text}` : 'the alert has ended');
     }
     enter('mending', text);
-    return enter('done', `${text}${await applyRemedy(action)}`);
+    return enter('done', `${text}${await applyRemedy(action, target)}`);
   } catch (error) {
     enter(isCancellation(error) ? 'left' : 'failed', isCancellation(error) ? `cancelled: ${progress.text}` : rootCauseOf(error).message);
     throw rootFailureOf(error);
@@ -78,9 +78,9 @@ async function untilAlertEnds(target: RemedyTarget, orUntil: () => boolean): Pro
 }
 
 /** Carries out the action. @returns a suffix for the plan's text */
-async function applyRemedy(action: Exclude<RemedyPlan['action'], { kind: 'none' }>): Promise<string> {
+async function applyRemedy(action: Exclude<RemedyPlan['action'], { kind: 'none' }>, target: RemedyTarget): Promise<string> {
   const { workflowId } = workflowInfo();
-  if (action.kind === 'restart') await shortActivities.killProcess({ pid: action.pid });
+  if (action.kind === 'restart') await shortActivities.killProcess({ pid: action.pid, ...('host' in target && { host: target.host }) });
   else if (action.kind === 'retireDisk') await shortActivities.retireDisk({ node: action.node, path: action.path });
   else if (action.kind === 'drainJobs') await shortActivities.drainSickNode({ node: action.node, reason: `it is sick, see ${workflowId}` });
   else if (action.kind === 'drainFiles')

@@ -48,13 +48,22 @@ async function printLogs(names: readonly string[], options: Options, signal: Abo
   const cluster = await findHostsCluster(dir);
   if (cluster) {
     const { printHostsLogs } = await import('./hosts-logs.ts');
-    await printHostsLogs(cluster, { names, hosts: host?.split(',') ?? [], sinceMs, job, followMs: follow ? POLL_EVERY_MS : undefined, signal }, print);
+    await printHostsLogs(
+      cluster,
+      { names, hosts: host?.split(',') ?? [], sinceMs, job, followMs: follow ? POLL_EVERY_MS : undefined, signal },
+      print,
+    );
   } else for await (const line of localLines(names, options, sinceMs, signal)) await print(line);
   if (count === 0 && !follow && !signal.aborted)
     say(`no line${job === undefined ? '' : ` names ${job}`}${sinceMs > 0 ? ` since ${formatTime(sinceMs)}` : ''}`);
 }
 
-async function* localLines(given: readonly string[], { dir, job, follow, host }: Options, sinceMs: number, signal: AbortSignal): AsyncGenerator<LogLine> {
+async function* localLines(
+  given: readonly string[],
+  { dir, job, follow, host }: Options,
+  sinceMs: number,
+  signal: AbortSignal,
+): AsyncGenerator<LogLine> {
   if (host !== undefined) throw new UsageError('--host is for a cluster that "feitian init" has made');
   const { logs } = clusterLayoutOf(dir);
   if (hasHandWrittenClusterFile(dir))
@@ -79,7 +88,9 @@ async function* localLines(given: readonly string[], { dir, job, follow, host }:
 
 /** The logs that may hold a role's lines. With `feitian up --together`, roles share a process and its log, named `masters` or `node`. */
 const withSharedLog = (name: string): string[] =>
-  isRoleName(name) && name !== 'nuwa' && name !== 'zhongkui' ? [name, roleOf(name).needs.node ? 'node' : 'masters'] : [name];
+  isRoleName(name) && !['nuwa', 'zhongkui', 'postgres', 'temporal'].includes(name)
+    ? [name, roleOf(name).needs.node ? 'node' : 'masters']
+    : [name];
 
 function describe({ host, process, atMs, text }: LogLine): string {
   const head = `${formatTime(atMs)}.${String(atMs % 1_000).padStart(3, '0')} ${(host ? `${host} ${process}` : process).padEnd(18)}`;

@@ -7,6 +7,8 @@ import { type MetricsEndpoint, startMetricsEndpoint } from '../../../services/sh
 import { bypassProxyFor } from '../../cluster/foreign-settings.ts';
 import type { ProcessMessage } from '../../cluster/process-run.ts';
 import { clientAddresses } from '../../cluster/registered-processes.ts';
+import { readHost } from '../../hosts/host.ts';
+import { answerLivenessProbes } from '../../hosts/status/liveness.ts';
 import { openHostTls, renewThroughNuwa } from '../../security/host-tls.ts';
 import { openSecurity } from '../../security/process-security.ts';
 import { keepTokenFresh } from '../../security/renew-token.ts';
@@ -33,6 +35,8 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
   // The proxy itself connects directly.
   if (proxy && !names.includes('kuafu-proxy')) useProxy(proxy);
   feedWatchdog(log);
+  const host = process.send && process.env.FEITIAN_DIR ? readHost(process.env.FEITIAN_DIR) : undefined;
+  if (host) await answerLivenessProbes(host.layout.dir).catch((error) => log.warn({ error }, 'liveness.unserved'));
   const creator = `feitian run ${roles.join(' ')}`;
   const startsFirst = ['nuwa', 'zhongkui', 'balancer'].some((name) => names.includes(name));
   const hostTls = securityConfig?.tls ? await openHostTls(securityConfig.tls, { log }) : undefined;
@@ -99,7 +103,7 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
     nuwa: addresses,
     client: security && (() => security.followAt(addresses)),
     role: roles.join('+'),
-    attributes: { version: VERSION, ...clientAddresses(roles, configs) },
+    attributes: { version: VERSION, ...(host && { host: host.member.name }), ...clientAddresses(roles, configs) },
     log,
   });
 }

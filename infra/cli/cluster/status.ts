@@ -10,10 +10,12 @@ import { type RegisteredProcess, registeredProcesses } from '../../cluster/regis
 import { describeUnprotected } from '../../cluster/unprotected.ts';
 import { hasHandWrittenClusterFile } from '../../cluster/written-by-hand.ts';
 import { type ClusterConnection, withClusterConnection } from '../../connect/cluster.ts';
+import { findHostsCluster } from '../../connect/hosts-cluster.ts';
 import { commandIdentity } from '../../connect/identity.ts';
 import { askNuwaServers, type GroupView, groupViewOf, viewAsJson } from '../../connect/nuwa-group.ts';
 import { asAddress, withDirectRpc } from '../../connect/nuwa-servers.ts';
 import { withNpxPrefix } from '../../terminal/action.ts';
+import { type ResultWithText, resultWithText, textOf } from '../../terminal/answer.ts';
 import { colors as pc } from '../../terminal/colors.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatMs, formatTime } from '../../terminal/units.ts';
@@ -24,15 +26,22 @@ import { type VerbOptions, verb } from '../shared/verb.ts';
 import { describeMissingProcesses, describeUnregistered, unregisteredProcesses } from './missing-processes.ts';
 import { shownAddresses } from './shown-addresses.ts';
 
-/** `feitian status`: asks a local cluster's launcher for its processes. A multi-host cluster has no launcher, so Nuwa is asked instead. */
+/** `feitian status`: asks a local cluster's launcher for its processes. For roles that were started by hand, Nuwa is asked instead. */
 export function register(program: Command): void {
   verb(
     program,
     'status',
-    'show the processes and addresses of the cluster, and what should run and does not; exit code 1 if it is not running, if its launcher hangs, or if it rejects the key of a process or of this command',
+    'show the processes and addresses of the cluster, what should run and does not, and how many hosts may fail; exit code 1 if it is not running, if its launcher hangs, or if it rejects the key of a process or of this command',
     'feitian status',
     'feitian status --json',
-  ).answer(status, statusPage);
+  ).answer(anyStatus, textOf);
+}
+
+async function anyStatus(options: VerbOptions): Promise<ResultWithText> {
+  const hosts = await findHostsCluster(options.dir);
+  if (hosts) return await (await import('./hosts-status.ts')).hostsStatus(options.dir, hosts);
+  const found = await status(options);
+  return resultWithText(statusPage(found), found);
 }
 
 async function status({ dir }: VerbOptions) {

@@ -4,15 +4,18 @@ import { shellWords } from '../../../services/base/shell-words.ts';
 import { childrenOf } from '../../../services/dayu/client.ts';
 import { DAYU_MASTER_SERVICE } from '../../../services/dayu/contract.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
+import type { ClusterReport } from '../../../services/hosts/status-contract.ts';
 import { SERVICES_PATH } from '../../../services/nuwa/contract.ts';
 import { LEDGER_LIMIT_MAX } from '../../../services/pangu/repair-contract.ts';
 import { EVENTS_MAX } from '../../../services/shennong/contract.ts';
+import { coveringCapability } from '../../../services/zhongkui/client.ts';
 import { readRestoreRecord } from '../../backup/restored-file.ts';
 import { ownDatabaseUrl } from '../../cluster/database-url.ts';
 import { attachCluster } from '../../cluster/launch.ts';
 import { processName } from '../../cluster/process-run.ts';
 import { hasHandWrittenClusterFile } from '../../cluster/written-by-hand.ts';
 import { type ClusterConnection, withClusterConnection } from '../../connect/cluster.ts';
+import { type HostsCluster, hostsIdentity, readClusterReport } from '../../connect/hosts-cluster.ts';
 import { panguMasterOf } from '../../connect/pangu-master.ts';
 import { shennongOf } from '../../connect/shennong.ts';
 import { withTemporal } from '../../connect/temporal.ts';
@@ -25,6 +28,7 @@ import { allStatuses as machineStatuses } from '../ecs/status.ts';
 import { fuxiMasterOf } from '../fuxi/pool-view.ts';
 import { scheduleProblems } from '../fuxi/schedule-health.ts';
 import { allStatuses } from '../rds/status.ts';
+import { abandonAfter } from '../shared/abandon.ts';
 import { checkOwnPostgres } from './postgres-health.ts';
 
 export interface HealthProblem {
@@ -33,6 +37,7 @@ export interface HealthProblem {
 }
 
 const CALL_OPTIONS = { timeoutMs: 5_000 };
+const HOSTS_CHECKS_MS_MAX = 8_000;
 const FULL_FRACTION = 0.95;
 const DAY_MS = 86_400_000;
 /** A running worker polls its Temporal task queue at least once a minute. */
@@ -42,7 +47,29 @@ const problemWithCommand = (problem: string, command: string): HealthProblem => 
 
 export async function findProblems(dir: string): Promise<HealthProblem[]> {
   const stopped = await checkProcesses(dir);
-  if (stopped.length > 0) return stopped;
+  return stopped.length > 0 ? stopped : await checkServices(dir, orUnknown);
+}
+
+/** The report of the control hosts, and the other checks as far as the key's rights go. */
+export async function findHostsProblems(dir: string, cluster: HostsCluster): Promise<ClusterReport> {
+  const identity = await hostsIdentity(cluster);
+  const reporting = readClusterReport(cluster);
+  const isAdmin = cluster.info && identity && coveringCapability(identity.grant.capabilities, 'admin', `dayu://${cluster.info.name}/`);
+  const ifAllowed = (error: unknown): HealthProblem[] => {
+    const isRefused = isWrappedRefusal(error) || hasCode(error, 'PermissionDenied', 'Unauthenticated');
+    if (isAdmin || !isRefused) throw error;
+    return [];
+  };
+  const bounded: typeof orUnknown = (what, checking) =>
+    orUnknown(what, abandonAfter(HOSTS_CHECKS_MS_MAX, checking.catch(ifAllowed), reporting));
+  const [report, others] = await Promise.all([reporting, checkServices(dir, bounded)]);
+  return { ...report, problems: [...report.problems, ...others] };
+}
+
+async function checkServices(
+  dir: string,
+  orUnknown: (what: string, checking: Promise<HealthProblem[]>) => Promise<HealthProblem[]>,
+): Promise<HealthProblem[]> {
   const checkDatabases = async (connection: ClusterConnection): Promise<HealthProblem[]> =>
     (await allStatuses(connection, dir)).flatMap(({ name, problems }) =>
       problems.map(({ problem, advice }) => ({ problem: `the database ${name}: ${problem}`, advice })),

@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
+import { findHostsCluster } from '../../connect/hosts-cluster.ts';
 import { withNpxPrefix } from '../../terminal/action.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
-import { findProblems, type HealthProblem } from './health-checks.ts';
+import { findHostsProblems, findProblems, type HealthProblem } from './health-checks.ts';
 
 /** `feitian health`: runs all health checks, and prints the first problem with advice, or all of them. */
 export function register(program: Command): void {
@@ -15,14 +16,33 @@ export function register(program: Command): void {
   )
     .option('--all', 'one line for each problem')
     .answer(
-      async ({ dir }: VerbOptions & { all?: boolean }) => {
-        const problems = await findProblems(dir);
-        return { isWell: problems.length === 0, problems };
-      },
-      ({ problems }, { all }) => withNpxPrefix(verdict(problems, all)),
+      health,
+      ({ summary, problems }, { all }) => withNpxPrefix(withSummary(verdict(problems, all), summary)),
       ({ isWell }) => isWell,
     );
 }
+
+interface Health {
+  isWell: boolean;
+  problems: HealthProblem[];
+  /** These three only in a cluster of hosts. */
+  summary?: string;
+  survives?: number;
+  exceptions?: string[];
+}
+
+async function health({ dir }: VerbOptions & { all?: boolean }): Promise<Health> {
+  const cluster = await findHostsCluster(dir);
+  if (cluster) {
+    const { problems, summary, survives, exceptions } = await findHostsProblems(dir, cluster);
+    const note = survives > 0 && exceptions.length > 0 ? ', with exceptions that "feitian status" lists' : '';
+    return { isWell: problems.length === 0, problems, summary: summary + note, survives, exceptions };
+  }
+  const problems = await findProblems(dir);
+  return { isWell: problems.length === 0, problems };
+}
+
+const withSummary = (text: string, summary: string | undefined): string => (summary === undefined ? text : `${summary}: ${text}`);
 
 function verdict(problems: readonly HealthProblem[], all = false): string {
   const [first, ...others] = problems.map(({ problem, advice }) => sanitizeLine(`${problem}; ${advice}`.replaceAll(/\s+/g, ' ')));

@@ -7,6 +7,7 @@ import { type Delivery, SMTPS_PORT } from '../../../services/shennong/jobs-contr
 import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { writePrivateFile } from '../../cluster/private-file.ts';
 import { readClusterFile } from '../../connect/cluster.ts';
+import { findHostsCluster } from '../../connect/hosts-cluster.ts';
 import {
   type AlertmanagerConfig,
   type AlertRecipients,
@@ -70,6 +71,8 @@ function parseServer(smtp: string): { host: string; user?: string } {
 
 /** Sets the recipients of alerts, now and for later starts of the cluster, and sends them a test message. */
 export async function setNotify(dir: string, notify: AlertRecipients): Promise<TestMessage[]> {
+  const hosts = await findHostsCluster(dir);
+  if (hosts) return await (await import('./hosts-notify.ts')).setHostsNotify(dir, hosts, notify);
   const { alertmanager, name } = await readClusterFile(dir);
   if (!alertmanager) throw new Error('this cluster runs no Alertmanager; for one of your own, set up receivers in its alertmanager.yml');
   const directory = clusterLayoutOf(dir).dataOf('alertmanager');

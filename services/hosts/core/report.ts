@@ -33,7 +33,11 @@ export function clusterReport(seen: Observations): ClusterReport {
     .filter(({ isUnreplicated }) => isUnreplicated)
     .map(({ nodes, chunks }) => ({ what: `${quantity(chunks, 'chunk')} of files with one replica`, hosts: nodes, needed: 1 }));
   const down = hosts.filter(({ status }) => !status).length;
-  const verdict = !isAvailable ? 'the cluster is not available' : unknown.length > 0 ? 'unknown whether it survives the loss of one' : describeSurvival(survives, down);
+  const verdict = !isAvailable
+    ? 'the cluster is not available'
+    : unknown.length > 0
+      ? 'unknown whether it survives the loss of one'
+      : describeSurvival(survives, down);
   return {
     summary: `${quantity(hosts.length, 'host')}${down > 0 ? `, ${down} down` : ''}; ${verdict}`,
     survives,
@@ -52,12 +56,12 @@ export function clusterReport(seen: Observations): ClusterReport {
 
 /** The report without the names of other teams' things, and without the hosts' paths and error messages. */
 export function reportForMembers(report: ClusterReport): ClusterReport {
-  const { summary, hosts, survives, survivesWanted, isAvailable, exceptions } = report;
+  const { hosts, survives, survivesWanted, isAvailable, exceptions } = report;
   const isWell = isAvailable && survives >= survivesWanted && hosts.every(({ state }) => state !== 'down');
   return {
     ...report,
     hosts: hosts.map(({ status: _, ...host }) => ({ ...host, stopRisks: host.stopRisks.length > 0 ? ['the cluster needs it'] : [] })),
-    problems: isWell ? [] : [{ problem: summary, advice: 'tell the administrator' }],
+    problems: isWell ? [] : [{ problem: 'a host is down, or a part of the cluster lacks redundancy', advice: 'tell the administrator' }],
     exceptions: exceptions.length > 0 ? ['files, databases and services that have too few replicas or instances'] : [],
   };
 }
@@ -84,11 +88,17 @@ function dutiesOf(name: string, { nuwa, postgres }: Observations): string[] {
 function downFinding({ name, address, isControl, reason }: ObservedHost, { hosts, nuwa }: Observations): Finding {
   const problem = `the host ${name} (${address}) does not answer${reason ? `: ${reason}` : ''}`;
   if (nuwa.leader === undefined)
-    return { problem, advice: 'bring it back: no host can join or leave without a majority of the control hosts. If they are lost, restore a backup' };
+    return {
+      problem,
+      advice: 'bring it back: no host can join or leave without a majority of the control hosts. If they are lost, restore a backup',
+    };
   const hasSpare = hosts.some((each) => !each.isControl && !each.isLeaving && each.status);
   const move = isControl && hasSpare ? 'its control roles move to a spare host after 5 minutes. ' : '';
   const replace = `run "feitian token", and on a new host "feitian join … --replace ${name}"`;
-  return { problem, advice: `${move}${move ? 'Bring' : 'bring'} it back. If it is lost, ${replace}; or remove it: feitian leave ${name} --dead` };
+  return {
+    problem,
+    advice: `${move}${move ? 'Bring' : 'bring'} it back. If it is lost, ${replace}; or remove it: feitian leave ${name} --dead`,
+  };
 }
 
 function hostFindings({ name, isControl, status, clockSkewMs = 0 }: ObservedHost, { temporal, postgres }: Observations): Finding[] {
@@ -98,12 +108,15 @@ function hostFindings({ name, isControl, status, clockSkewMs = 0 }: ObservedHost
   const add = (problem: string, advice: string): void => void found.push({ problem: `${name}: ${problem}`, advice });
   const logs = `see: feitian logs --host ${name}`;
   for (const problem of problems) add(problem, logs);
-  for (const process of processes.filter(({ state }) => state === 'silent')) add(`${process.name} does not answer`, 'its agent restarts it after a minute');
+  for (const process of processes.filter(({ state }) => state === 'silent'))
+    add(`${process.name} does not answer`, 'its agent restarts it after a minute');
   if (found.length === 0 && isControl && postgres) {
-    if (postgres.primary !== name && !postgres.standbys.some(({ host }) => host === name)) add('its Postgres does not follow the primary', `${logs} postgres`);
+    if (postgres.primary !== name && !postgres.standbys.some(({ host }) => host === name))
+      add('its Postgres does not follow the primary', `${logs} postgres`);
     if (!temporal.includes(name)) add('its Temporal server fails the health check', `${logs} temporal`);
   }
-  if (clockSkewMs > CLOCK_SKEW_MS_MAX) add(`its clock differs from that of a control host by ${Math.round(clockSkewMs / 1_000)} s`, 'run NTP on all hosts');
+  if (clockSkewMs > CLOCK_SKEW_MS_MAX)
+    add(`its clock differs from that of a control host by ${Math.round(clockSkewMs / 1_000)} s`, 'run NTP on all hosts');
   if (disk.freeBytes < FREE_SHARE_MIN * disk.totalBytes) add(`its disk has only ${formatBytes(disk.freeBytes)} free`, 'free space there');
   return found;
 }

@@ -37,12 +37,22 @@ export interface Workload extends Omit<Requirement, 'advice'> {
   isReplicated: boolean;
 }
 
+export interface ObservedPostgres {
+  primary: string;
+  /** Those that stream. `isSynchronous`: it confirms commits, and may take over. */
+  standbys: { host: string; isSynchronous: boolean }[];
+  /** With fewer standbys, commits wait. */
+  standbysMin: number;
+  /** A failover needs so many synchronous standbys, because only then one of them certainly has every commit. */
+  failoverMin: number;
+}
+
 export interface Observations {
   hosts: ObservedHost[];
   /** `current`: the hosts of the voters that follow the leader and have caught up. */
   nuwa: { leader?: string | undefined; voters: number; current: string[] };
-  /** Absent without a primary. `isSynchronous`: it has every commit, and may take over. `standbysMin`: with fewer, commits wait. */
-  postgres?: { primary: string; standbys: { host: string; isSynchronous: boolean; lagBytes: number }[]; standbysMin: number } | undefined;
+  /** Absent without a primary. */
+  postgres?: ObservedPostgres | undefined;
   /** The hosts whose Temporal server passes its health check. */
   temporal: string[];
   chunks: ChunkGroup[];
@@ -52,7 +62,21 @@ export interface Observations {
 }
 
 /** Besides Nuwa, Postgres and Temporal, the cluster needs each of these on some host. */
-export const NEEDED_ROLES = ['zhongkui', 'pangu-master', 'fuxi-master', 'dayu-master', 'worker', 'shennong', 'oss', 'ots', 'odps', 'gate', 'router', 'pangu-chunk', 'tubo'] as const;
+export const NEEDED_ROLES = [
+  'zhongkui',
+  'pangu-master',
+  'fuxi-master',
+  'dayu-master',
+  'worker',
+  'shennong',
+  'oss',
+  'ots',
+  'odps',
+  'gate',
+  'router',
+  'pangu-chunk',
+  'tubo',
+] as const;
 /** All other roles reach Postgres or Temporal through the balancer of their host. */
 const WITHOUT_BALANCER: readonly string[] = ['balancer', 'nuwa', 'postgres', 'zhongkui', 'router', 'pangu-chunk'];
 
@@ -65,7 +89,12 @@ export function hostsWithRole(hosts: readonly ObservedHost[], role: string): str
   return hosts.filter((host) => runs(host, role) && (WITHOUT_BALANCER.includes(role) || runs(host, 'balancer'))).map(({ name }) => name);
 }
 
-export function serviceRequirements({ hosts, nuwa, postgres, temporal }: Pick<Observations, 'hosts' | 'nuwa' | 'postgres' | 'temporal'>): Requirement[] {
+export function serviceRequirements({
+  hosts,
+  nuwa,
+  postgres,
+  temporal,
+}: Pick<Observations, 'hosts' | 'nuwa' | 'postgres' | 'temporal'>): Requirement[] {
   const ofRole = (role: string, what: string, working: readonly string[], needed = 1): Requirement => ({
     what,
     hosts: hostsWithRole(hosts, role).filter((name) => working.includes(name)),
@@ -73,8 +102,8 @@ export function serviceRequirements({ hosts, nuwa, postgres, temporal }: Pick<Ob
     advice: `if that lasts, see: feitian logs ${role}`,
   });
   const primary = postgres ? [postgres.primary] : [];
-  const { standbys = [], standbysMin = 0 } = postgres ?? {};
-  const synchronous = standbys.filter(({ isSynchronous }) => isSynchronous);
+  const { standbys = [], standbysMin = 0, failoverMin = 1 } = postgres ?? {};
+  const synchronous = standbys.filter(({ host, isSynchronous }) => isSynchronous && hostsWithRole(hosts, 'postgres').includes(host));
   const streaming = [...primary, ...standbys.map(({ host }) => host)];
   // Roles that share a process fail together, and are reported together.
   const rolesByHosts = new Map<string, string[]>();
@@ -84,7 +113,9 @@ export function serviceRequirements({ hosts, nuwa, postgres, temporal }: Pick<Ob
   }
   return [
     ofRole('nuwa', 'a Nuwa voter that is in step with a leader', nuwa.current, Math.floor(nuwa.voters / 2) + 1),
-    ofRole('postgres', 'a Postgres primary or synchronous standby', [...primary, ...synchronous.map(({ host }) => host)]),
+    synchronous.length < failoverMin
+      ? ofRole('postgres', `the primary of Postgres${postgres ? ', and no standby can take over' : ''}`, primary)
+      : ofRole('postgres', 'a Postgres primary or synchronous standby', [...primary, ...synchronous.map(({ host }) => host)], failoverMin),
     ...(standbysMin > 0 ? [ofRole('postgres', 'a Postgres server that can confirm commits', streaming, 1 + standbysMin)] : []),
     ofRole('temporal', 'a healthy Temporal server', temporal),
     ...[...rolesByHosts.values()].map((roles) => ({
@@ -97,7 +128,10 @@ export function serviceRequirements({ hosts, nuwa, postgres, temporal }: Pick<Ob
 }
 
 export const chunkRequirement = ({ nodes, chunks }: ChunkGroup): Requirement => ({
-  what: nodes.length > 1 ? `a replica of a chunk, one of ${quantity(chunks, 'chunk')} with so few` : `a replica of ${quantity(chunks, 'chunk')}`,
+  what:
+    nodes.length > 1
+      ? `a replica of a chunk, one of ${quantity(chunks, 'chunk')} with so few`
+      : `a replica of ${quantity(chunks, 'chunk')}`,
   hosts: nodes,
   needed: 1,
   advice: `${nodes.length > 0 ? 'Pangu adds missing replicas by itself; ' : ''}to list the files: feitian fs fsck`,

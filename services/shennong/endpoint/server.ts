@@ -80,7 +80,7 @@ export function startMetricsEndpoint(options: MetricsEndpointOptions): MetricsEn
       address: `http://${address}`,
       ...(node ? { node: node.id, rack: node.rack } : {}),
       pid: process.pid,
-      attributes: { ...options.attributes, role, host: hostname() },
+      attributes: { host: hostname(), ...options.attributes, role },
     });
   };
 

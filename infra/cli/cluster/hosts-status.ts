@@ -1,0 +1,91 @@
+/** `feitian status` in a cluster of hosts. */
+import { hasCode, messageOf } from '../../../services/base/errors.ts';
+import { PORTS } from '../../../services/hosts/contract.ts';
+import type { HostReport } from '../../../services/hosts/status-contract.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
+import { type HostsCluster, readClusterReport } from '../../connect/hosts-cluster.ts';
+import { withNpxPrefix } from '../../terminal/action.ts';
+import { type ResultWithText, resultWithText } from '../../terminal/answer.ts';
+import { colors as pc } from '../../terminal/colors.ts';
+import { sanitizeLine } from '../../terminal/sanitize.ts';
+import { renderTable, right } from '../../terminal/table.ts';
+import { formatBytes } from '../../terminal/units.ts';
+import { describeStillPaused } from '../backup/paused-view.ts';
+import { describeMissingServices } from '../dayu/missing-services.ts';
+import { abandonAfter } from '../shared/abandon.ts';
+import { shownAddresses } from './shown-addresses.ts';
+
+const DETAILS_MS_MAX = 6_000;
+/** `--json` has all. */
+const EXCEPTIONS_SHOWN_MAX = 10;
+
+export async function hostsStatus(dir: string, cluster: HostsCluster): Promise<ResultWithText> {
+  const { info } = cluster;
+  const reporting = readClusterReport(cluster);
+  const details = (what: string, lines: Promise<string[]>): Promise<string[]> =>
+    abandonAfter(DETAILS_MS_MAX, lines, reporting).catch((error) =>
+      hasCode(error, 'PermissionDenied', 'Unauthenticated') ? [] : [`the state of ${what} is unknown: ${messageOf(error)}`],
+    );
+  const [report, missing, paused] = await Promise.all([
+    reporting,
+    details(
+      'the services',
+      withClusterConnection(dir, (connection) => describeMissingServices(connection, dir)),
+    ),
+    details('paused work', describeStillPaused(dir)),
+  ]);
+  const { summary, hosts, problems, exceptions, survives, survivesWanted, isAvailable } = report;
+  if (!isAvailable) process.exitCode = 1;
+
+  const colour = !isAvailable ? pc.red : survives < survivesWanted ? pc.yellow : pc.green;
+  const more = exceptions.length - EXCEPTIONS_SHOWN_MAX;
+  const head = [
+    colour(summary),
+    ...exceptions.slice(0, EXCEPTIONS_SHOWN_MAX).map((each) => `  except: ${sanitizeLine(each)}`),
+    ...(more > 0 ? [`  and ${more} more: feitian status --json`] : []),
+    ...(isAvailable && hosts.length < 3 ? ['three hosts survive the loss of one; to add a host: feitian token'] : []),
+  ];
+  const addresses = [
+    ...(info
+      ? [
+          { label: 'Web UI', text: info.temporal.ui },
+          { label: 'Temporal', text: `${info.temporal.address} (namespace ${info.temporal.namespace})` },
+          ...shownAddresses(info),
+          { label: 'CA file', text: info.temporal.ca },
+        ]
+      : []),
+    { label: 'Grafana', text: tunnelTo(hosts, 'grafana') },
+    { label: 'Prometheus', text: tunnelTo(hosts, 'prometheus') },
+    { label: 'Alerts', text: tunnelTo(hosts, 'alertmanager') },
+  ].flatMap(({ label, text }) => (text ? `${label.padEnd(10)} ${text}` : []));
+  const warnings = [...problems.map(({ problem, advice }) => `${problem}; ${advice}`), ...missing, ...paused];
+  const parts = [head, hosts.length > 0 ? [hostsTable(hosts)] : [], addresses, warnings.map((line) => pc.yellow(sanitizeLine(line)))];
+  const text = parts
+    .filter((lines) => lines.length > 0)
+    .map((lines) => lines.join('\n'))
+    .join('\n\n');
+  return resultWithText(withNpxPrefix(text), { ...info, dir, ...report, missing, paused });
+}
+
+const hostsTable = (hosts: readonly HostReport[]): string =>
+  renderTable(
+    ['host', 'address', { title: 'state', coloured: true }, 'version', right('free'), 'roles'],
+    hosts.map(({ name, address, state, status, isControl, duties }) => [
+      name,
+      address,
+      (state === 'up' ? pc.green : state === 'down' ? pc.red : pc.yellow)(state),
+      status?.version ?? '',
+      status ? formatBytes(status.disk.freeBytes) : '',
+      [isControl ? 'control' : 'node', ...duties].join(', '),
+    ]),
+  );
+
+/** These programs show everything to whoever reaches them, so their ports are closed to all but the hosts. */
+function tunnelTo(hosts: readonly HostReport[], program: 'grafana' | 'prometheus' | 'alertmanager'): string | undefined {
+  const host = hosts.find(({ status }) => status?.processes.some(({ name, state }) => name === program && state === 'ready'));
+  const port = PORTS[program];
+  return (
+    host &&
+    `http://localhost:${port} after: ssh -L ${port}:${program === 'grafana' ? '127.0.0.1' : host.address}:${port} root@${host.address}`
+  );
+}

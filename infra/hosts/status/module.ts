@@ -1,0 +1,69 @@
+import { statfs } from 'node:fs/promises';
+import { systemClock } from '../../../services/base/clock.ts';
+import { startLoop } from '../../../services/base/loop.ts';
+import { nuwaAddress } from '../../../services/hosts/client.ts';
+import { clusterReport, reportForMembers } from '../../../services/hosts/core/report.ts';
+import { hostStatusService } from '../../../services/hosts/status-contract.ts';
+import { KuafuError } from '../../../services/kuafu/contract.ts';
+import { callerMay } from '../../../services/kuafu/guard-contract.ts';
+import { implement } from '../../../services/kuafu/server.ts';
+import { startMetricsEndpoint } from '../../../services/shennong/endpoint/server.ts';
+import { VERSION } from '../../version.ts';
+import type { AgentModule } from '../agent-context.ts';
+import { controlOf } from '../host.ts';
+import { createLocalProcesses, WATCHDOG_INTERVAL_MS } from './local-processes.ts';
+import { createObserver } from './observe.ts';
+import { createHostsMetrics } from './report-metrics.ts';
+
+const METRICS_MS = 10_000;
+/** In a large cluster, a control host asks at most 50 agents a second for its metrics. */
+const METRICS_MS_PER_HOST = 20;
+/** Counting replicas for the metrics takes at most a twentieth of the time. */
+const PAUSE_FACTOR = 20;
+
+/** Answers `feitian status`, exports the same facts as metrics, and restarts hung processes. */
+export const statusModule: AgentModule = (agent) => {
+  const { log, signal } = agent;
+  const { layout, member, cluster, control, program } = agent.host;
+  const timing = { log, signal, clock: systemClock };
+  const processes = createLocalProcesses(agent.supervisor, layout.dir, log);
+  const observer = createObserver(agent);
+  startLoop({ ...timing, name: 'processes.probe', intervalMs: WATCHDOG_INTERVAL_MS, round: processes.watchdogRound });
+
+  const setMetrics = createHostsMetrics();
+  const round = async (): Promise<number> => {
+    const seen = controlOf(agent.host) && (await observer.observe());
+    setMetrics(seen);
+    return Math.max(METRICS_MS, METRICS_MS_PER_HOST * (seen?.hosts.length ?? 0), PAUSE_FACTOR * (seen?.queryMs ?? 0));
+  };
+  startLoop({ ...timing, name: 'hosts.observe', intervalMs: METRICS_MS, round });
+  const endpoint = startMetricsEndpoint({
+    cluster,
+    log,
+    role: 'agent',
+    listen: `${member.address}:0`,
+    nuwa: control.map(nuwaAddress),
+    client: async () => (await agent.connected).nuwa,
+    node: { id: member.name, rack: member.rack },
+    attributes: { version: VERSION, host: member.name },
+    httpTokenFile: layout.httpTokenFile,
+  });
+  signal.addEventListener('abort', () => void endpoint.stop());
+
+  return [
+    implement(hostStatusService, {
+      async status() {
+        const [listed, { bavail, blocks, bsize }] = await Promise.all([processes.list(), statfs(layout.dir)]);
+        const disk = { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+        return { name: member.name, version: VERSION, program, processes: listed, problems: agent.problems(), clockMs: Date.now(), disk };
+      },
+      hosts: observer.listHosts,
+      async report(_, { caller }) {
+        if (!controlOf(agent.host)) throw new KuafuError('Unavailable', `${member.name} is not a control host`);
+        const report = clusterReport(await observer.observe());
+        return callerMay(caller, 'read', `dayu://${cluster}/`) ? report : reportForMembers(report);
+      },
+      killHung: ({ pid }) => processes.killHung(pid).then(() => ({})),
+    }),
+  ];
+};
