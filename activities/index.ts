@@ -54,7 +54,7 @@ import { createReadFacts } from './fuxi/read-facts.ts';
 import { createReadRows } from './fuxi/read-rows.ts';
 import { createScheduleActivities, type ScheduleServices } from './fuxi/read-schedule.ts';
 import { createRecordJob } from './fuxi/record-job.ts';
-import type { createRunBatch } from './fuxi/run-batch.ts';
+import type { createResumeBatch, createRunBatch } from './fuxi/run-batch.ts';
 import type { FuxiServices } from './fuxi/services.ts';
 import { createPlanQuery } from './odps/plan-query.ts';
 import type { OdpsServices } from './odps/services.ts';
@@ -158,6 +158,7 @@ export type Activities = ReturnType<typeof createActivities>;
 /** Activities on the task queue `tubo:<node>`. They run on that node. */
 export interface NodeActivities {
   runBatch: ReturnType<typeof createRunBatch>;
+  resumeBatch: ReturnType<typeof createResumeBatch>;
   leaveTubo: ReturnType<typeof createLeaveTubo>;
   deploy: ReturnType<typeof createDeploy>;
   removeApplication: ReturnType<typeof createRemoveApplication>;

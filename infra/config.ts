@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { CertificatePair, ServerTls } from '../services/base/server-certificate.ts';
 import type { RoleConfig } from '../services/roles/config-contract.ts';
@@ -7,6 +8,7 @@ import { readRestoreRecord } from './backup/restored-file.ts';
 import { callLauncher } from './cluster/control.ts';
 import { clusterLayoutOf } from './cluster/layout.ts';
 import { ClusterError } from './errors.ts';
+import { hostFileOf } from './hosts/host.ts';
 import { type RoleName, roleOf } from './roles/all.ts';
 import { COMMON_SETTINGS, endpointSettings } from './settings.ts';
 import { type Environment, temporalFromEnvironment } from './temporal-config.ts';
@@ -45,6 +47,10 @@ export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, 
 
   const dataDir = resolve(common.data);
   const temporal = await temporalFromEnvironment(env, join(dataDir, 'tls'));
+  if (env.FEITIAN_DIR && existsSync(hostFileOf(env.FEITIAN_DIR))) {
+    if (temporal) temporal.failsOver = true;
+    if (nuwaServer) nuwaServer.announcesMembers = true;
+  }
   const need = (what: keyof RoleNeeds, isGiven: boolean, variable: string): void => {
     const requiringRoles = roles.filter((role) => roleOf(role).needs[what]).join(', ');
     if (requiringRoles && !isGiven) problems.push(`${variable} is required by ${requiringRoles}`);
@@ -150,6 +156,11 @@ function endpointOf(
 function withLauncherNames(files: ServerTls, dir: string | undefined): ServerTls {
   const layout = dir ? clusterLayoutOf(dir) : undefined;
   if (files.certificateFile !== layout?.certificates.endpoints) return files;
+  if (existsSync(hostFileOf(layout.dir)))
+    return {
+      ...files,
+      certificateFor: async (name) => (await import('./hosts/keys/name-certificate.ts')).certificateForName(layout.dir, name),
+    };
   return {
     ...files,
     certificateFor: (name) => callLauncher(layout.controlSocket, { method: 'certificateFor', name }) as Promise<CertificatePair | null>,

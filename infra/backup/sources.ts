@@ -2,6 +2,7 @@
  * Gives the backup activities of a worker the functions that save each part of a cluster: Postgres, Temporal, Nuwa and the configuration. A part that
  * cannot be saved from here is recorded as `LeftOut`, with the reason.
  */
+
 import { createReadStream } from 'node:fs';
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,6 +14,7 @@ import type { LeftOut, Parts } from '../../services/backup/core/manifest.ts';
 import { openDatabase } from '../../services/base/database.ts';
 import { hasCode } from '../../services/base/errors.ts';
 import type { KuafuClient } from '../../services/kuafu/contract.ts';
+import { currentServers } from '../../services/nuwa/client.ts';
 import { databaseMark } from '../../services/pangu/master/chunks/storage-parts.ts';
 import { callLauncher } from '../cluster/control.ts';
 import { type ClusterLayout, clusterLayoutOf } from '../cluster/layout.ts';
@@ -94,7 +96,7 @@ async function saveTemporal({ directory, stoppedMs }: TemporalCopy, { store, pre
 }
 
 async function saveNuwa({ kuafu, nuwa, scratch }: SourceOptions, { store, prefixOf }: PartTarget): Promise<Parts['nuwa']> {
-  const { address } = snapshotSource(groupViewOf(await askNuwaServers(kuafu, nuwa)));
+  const { address } = snapshotSource(groupViewOf(await askNuwaServers(kuafu, currentServers(nuwa))));
   await mkdir(scratch, { recursive: true, mode: 0o700 });
   const path = join(scratch, 'nuwa.snapshot');
   try {

@@ -40,13 +40,19 @@ async function withRightsOfKey(client: Client, dir: string, cluster: ClusterInfo
 export async function temporalConfig(dir: string, cluster: ClusterInfo): Promise<TemporalConfig> {
   const { address, namespace, ca } = cluster.temporal;
   const fromEnvironment = await temporalFromEnvironment(process.env, join(dir, 'tls'));
-  const config: TemporalConfig = fromEnvironment?.address === address ? { ...fromEnvironment, namespace } : { address, namespace };
+  const { hosts } = cluster;
+  const at = (host: string): string => `${host}${address.slice(address.lastIndexOf(':'))}`;
+  const gateHosts = hosts?.toSorted((a, b) => Number(at(b) === address) - Number(at(a) === address));
+  const server = { address, namespace, ...(gateHosts && { gateHosts, failsOver: true }) };
+  // A user's variables may have been printed on another host of the cluster.
+  const isOurs = [address, ...(hosts ? [...hosts, 'localhost'].map(at) : [])].includes(fromEnvironment?.address ?? '');
+  const config: TemporalConfig = isOurs ? { ...fromEnvironment, ...server } : server;
   if (!cluster.secure) return config;
   const tls = ca ? { caFile: ca } : config.tls || true;
   // A command uses one key for all services, but a key that the user has named wins over the administrator's.
   const isApiKeyUsed = config.apiKey !== undefined && !process.env.FEITIAN_IDENTITY;
   const principal = isApiKeyUsed ? undefined : await (await import('./principal.ts')).commandPrincipal(cluster);
-  return principal ? { address, namespace, tls, renewApiKey: () => apiKeyOf(principal.identity, cluster.name) } : { ...config, tls };
+  return principal ? { ...server, tls, renewApiKey: () => apiKeyOf(principal.identity, cluster.name) } : { ...config, tls };
 }
 
 /** URL of the workflow list in Temporal's Web UI; `undefined` if the Web UI's address is unknown. */

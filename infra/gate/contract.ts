@@ -15,6 +15,9 @@ export const STATUS = {
   Unauthenticated: 16,
 } as const;
 
+/** Answers 200 without a key, or 503 while the gate cannot reach Nuwa. */
+export const HEALTH_PATH = '/feitian/health';
+
 /** A failed call: the gate's own refusal, or Temporal's answer. */
 export class GateError extends Error {
   readonly code: number;

@@ -1,6 +1,8 @@
 /** One call through the gate: applies the method's guard, and sends what the guard lets pass to Temporal. */
+
 import { type Client, isGrpcServiceError } from '@temporalio/client';
 import type { AuditLog } from '../../services/audit/contract.ts';
+import { isDatabaseUnavailable } from '../../services/base/database.ts';
 import { hasCode, messageOf } from '../../services/base/errors.ts';
 import { userOfIdentity } from '../../services/fuxi/core/job-user.ts';
 import { RunFinder } from '../temporal/find-runs.ts';
@@ -104,6 +106,8 @@ const reportTo =
 function asGateError(error: unknown): GateError {
   if (error instanceof GateError) return error;
   if (hasCode(error, 'PermissionDenied')) return new GateError(STATUS.PermissionDenied, error.reason);
+  if (isDatabaseUnavailable(error)) return new GateError(STATUS.Unavailable, "the gate can't reach Postgres now");
+  if (hasCode(error, 'Unavailable', 'DeadlineExceeded')) return new GateError(STATUS.Unavailable, error.reason);
   if (!isGrpcServiceError(error)) return new GateError(STATUS.Internal, messageOf(error));
   return new GateError(error.code, error.details, error.metadata.get('grpc-status-details-bin')[0] as Buffer | undefined);
 }

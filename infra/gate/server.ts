@@ -1,4 +1,5 @@
 import { createHmac } from 'node:crypto';
+import type { RequestListener } from 'node:http';
 import { countRevokedKeys, createFindKey, ensureClusterKey, findRights, keyOfOwner } from '../../services/access-keys/client.ts';
 import { systemClock } from '../../services/base/clock.ts';
 import { createLogger } from '../../services/base/log.ts';
@@ -8,6 +9,7 @@ import { runRole } from '../../services/roles/client.ts';
 import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
 import { lazyClient } from '../temporal/connect.ts';
 import type { KeySources } from './authors.ts';
+import { HEALTH_PATH } from './contract.ts';
 import { startEndingRevokedWork } from './end-revoked-work.ts';
 import { createGate } from './gate.ts';
 import type { GateSettings } from './role.ts';
@@ -50,12 +52,17 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
       secret: createHmac('sha256', clusterKey).update('the gate').digest(),
     });
     const serveWeb = createWebHandler(gate, { ui: settings.temporalUi, cluster, settings, audit, log });
+    const onRequest: RequestListener = (request, response) => {
+      if (isGrpc(request)) void serveGrpc(gate, request, response);
+      else if (request.url === HEALTH_PATH) response.writeHead(nuwa.session.state === 'live' ? 200 : 503).end();
+      else void serveWeb(request, response);
+    };
     const endpoints: Endpoint[] = [];
     addCleanup(() => Promise.all([...endpoints.map((each) => each.stop()), stopping.abort()]));
     for (const listen of [endpoint.listen, settings.uiListen].filter((each) => each !== undefined))
       endpoints.push(
         await serveEndpoint({ listen, tls, http2: true, headerBytesMax: HEADER_BYTES_MAX, onPortTaken }, (server) =>
-          server.on('request', (request, response) => (isGrpc(request) ? serveGrpc(gate, request, response) : serveWeb(request, response))),
+          server.on('request', onRequest),
         ),
       );
     const ending = startEndingRevokedWork({ keys, client: upstream, countRevokedKeys: () => countRevokedKeys(db), log });

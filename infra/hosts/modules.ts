@@ -4,6 +4,14 @@ import { alertRecipientsModule } from './alert-recipients.ts';
 import { controllerModule } from './controller.ts';
 import { keysModule } from './keys/host-keys.ts';
 import { logsModule } from './logs/module.ts';
+import { releaseLocksModule } from './release-locks.ts';
 import { statusModule } from './status/module.ts';
 
-export const AGENT_MODULES: readonly AgentModule[] = [keysModule(admit), controllerModule, statusModule, logsModule, alertRecipientsModule];
+export const AGENT_MODULES: readonly AgentModule[] = [
+  keysModule(admit),
+  releaseLocksModule,
+  controllerModule,
+  statusModule,
+  logsModule,
+  alertRecipientsModule,
+];

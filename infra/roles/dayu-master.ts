@@ -5,12 +5,16 @@ import { REGION } from '../../services/ots/core/describe.ts';
 import type { StartRole } from '../../services/roles/config-contract.ts';
 import type { Endpoints } from '../../services/secrets/contract.ts';
 import { registeredProcesses } from '../cluster/registered-processes.ts';
+import { LOOPBACK, storageEndpoints } from '../hosts/endpoints.ts';
+import { readHost } from '../hosts/host.ts';
 
 /** Starts the role `dayu-master`, whose secret store tells jobs where databases, buckets and tables are. */
 export const start: StartRole = async (config) =>
   startDayuMaster(config, { workflows: await config.workflows!(), findEndpoints: (nuwa) => findEndpoints(nuwa, config.isSecure) });
 
 async function findEndpoints(nuwa: NuwaClient, databasesHaveTls = false): Promise<Endpoints> {
+  const host = process.env.FEITIAN_DIR && readHost(process.env.FEITIAN_DIR);
+  if (host) return { routerHost: LOOPBACK, databasesHaveTls, ...storageEndpoints(host, LOOPBACK) };
   const processes = await registeredProcesses(nuwa);
   const [router, oss, ots] = ['router', 'oss', 'ots'].map((role) => processes.find(({ addresses }) => addresses[role])?.addresses[role]);
   const urlOf = ({ address, hasTls }: { address: string; hasTls: boolean }): string => `${hasTls ? 'https' : 'http'}://${address}`;

@@ -3,7 +3,8 @@ import { createDeploy } from '../../activities/dayu/deploy.ts';
 import { createLeaveTubo } from '../../activities/dayu/leave-tubo.ts';
 import { createObserve } from '../../activities/dayu/observe.ts';
 import { createRemoveApplication } from '../../activities/dayu/remove-application.ts';
-import { createRunBatch } from '../../activities/fuxi/run-batch.ts';
+import { KeptBatches } from '../../activities/fuxi/kept-batches.ts';
+import { createResumeBatch, createRunBatch } from '../../activities/fuxi/run-batch.ts';
 import { withHeartbeats } from '../../activities/heartbeats.ts';
 import type { NodeActivities } from '../../activities/index.ts';
 import { createPrepareDatabaseNode, createRejectedDatabaseParameters } from '../../activities/rds/prepare-node.ts';
@@ -51,8 +52,10 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const agent = await startDayuAgent(config, { onUse, closed, gate });
   tubo = await startTubo(config, { workflows, closed });
   if (used) tubo.leaveToServices(used);
+  const batches = new KeptBatches(tubo, workflows.isRunning);
   const activities: NodeActivities = {
-    runBatch: createRunBatch(tubo),
+    runBatch: createRunBatch(batches),
+    resumeBatch: createResumeBatch(batches),
     deploy: createDeploy(agent),
     removeApplication: createRemoveApplication(agent),
     observe: createObserve(agent),

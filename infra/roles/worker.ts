@@ -50,6 +50,7 @@ import { runUntilStopped } from '../temporal/run-worker.ts';
 import { isRunning, runStatus } from '../temporal/running-workflows.ts';
 import { prepareRuntime } from '../temporal/runtime.ts';
 import { readScheduleFields } from '../temporal/schedule-fields.ts';
+import { shortHeartbeats } from '../temporal/short-heartbeats.ts';
 import { startRemedies } from '../temporal/start-remedies.ts';
 import { traceActivities } from '../temporal/trace.ts';
 import { startWantedRepairs } from '../temporal/wanted-repairs.ts';
@@ -190,7 +191,7 @@ function createWorker(
     taskQueue: FEITIAN_QUEUE,
     workflowBundle,
     activities,
-    interceptors: { activity: [traceActivities, checkStamp(keys)] },
+    interceptors: { activity: [traceActivities, shortHeartbeats, checkStamp(keys)] },
     // Two of these pollers take new workflows, and the others poll the sticky queue of workflows that already run here, so in a burst the first jobs
     // end before the last ones begin. There must be more executions than pollers, because a waiting poll occupies a slot.
     maxConcurrentWorkflowTaskPolls: 10,

@@ -1,4 +1,5 @@
 /** Opens Temporal clients from a `TemporalConfig`, with its TLS files and API key. */
+
 import { readFile } from 'node:fs/promises';
 import { Client, Connection, type ConnectionOptions } from '@temporalio/client';
 import { backoffMs } from '../../services/base/backoff.ts';
@@ -7,9 +8,11 @@ import { messageOf } from '../../services/base/errors.ts';
 import { systemRandom } from '../../services/base/random.ts';
 import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import { STATUS } from '../gate/contract.ts';
+import { retryFailover } from './retry-failover.ts';
 
 /** How long to wait for a server that is starting. Once connected, clients and workers (connect-worker.ts) reconnect by themselves. */
 const WAIT_MS = 30_000;
+const FAILOVER_WAIT_MS = 60_000;
 
 const CLOUD = /\.(tmprl\.cloud|temporal\.io)(:\d+)?$/;
 
@@ -45,27 +48,43 @@ export async function lazyClient(config: TemporalConfig): Promise<Client> {
 }
 
 export async function connectClient(config: TemporalConfig): Promise<Client> {
-  const connection = await connectWithRetry(config, async () =>
-    Connection.connect({ ...(await clientOptions(config)), connectTimeout: '5 seconds' }),
-  );
+  const connection = await connectWithRetry(config, async () => {
+    const retries = config.failsOver ? { interceptors: [retryFailover] } : {};
+    const opened = Connection.lazy({ ...(await clientOptions(config)), ...retries, connectTimeout: '5 seconds' });
+    await opened.ensureConnected().catch(async (error) => {
+      await opened.close();
+      throw error;
+    });
+    return opened;
+  });
   return new Client({ connection, namespace: config.namespace });
 }
 
-export async function connectWithRetry<T>({ address }: TemporalConfig, connect: () => Promise<T>): Promise<T> {
-  const untilMs = systemClock.monotonicMs() + WAIT_MS;
+export async function connectWithRetry<T>({ address, gateHosts, failsOver }: TemporalConfig, connect: () => Promise<T>): Promise<T> {
+  const untilMs = systemClock.monotonicMs() + (failsOver ? FAILOVER_WAIT_MS : WAIT_MS);
   for (let attempt = 1; ; attempt++) {
     try {
       return await connect();
     } catch (error) {
       if (isKeyRefused(error)) throw error;
       if (systemClock.monotonicMs() > untilMs)
-        throw new Error(`no Temporal server answers at ${address}: ${messageOf(error)}`, { cause: error });
+        throw new Error(`no Temporal server answers at ${gateHosts?.join(', ') ?? address}: ${messageOf(error)}`, { cause: error });
       await systemClock.sleep(backoffMs(attempt, systemRandom, { firstMs: 100, maxMs: 2_000 }));
     }
   }
 }
 
-export async function connectionOptions({ address, renewApiKey, apiKey = renewApiKey?.(), tls }: TemporalConfig) {
+/** The certificates of all gates have the name `localhost`. */
+async function throughBalancer(config: TemporalConfig): Promise<TemporalConfig> {
+  const { address, gateHosts, tls } = config;
+  if (!gateHosts) return config;
+  const { balanceGates } = await import('./balance-gates.ts');
+  const balanced = await balanceGates(gateHosts, Number(address.split(':').at(-1)));
+  return { ...config, address: balanced, tls: { ...(typeof tls === 'object' && tls), serverName: 'localhost' } };
+}
+
+export async function connectionOptions(config: TemporalConfig) {
+  const { address, renewApiKey, apiKey = renewApiKey?.(), tls } = await throughBalancer(config);
   const base = { address, ...(apiKey === undefined ? {} : { apiKey }) };
   if (tls === undefined || typeof tls === 'boolean') return tls === undefined ? base : { ...base, tls };
   const { certFile, keyFile, caFile, serverName } = tls;

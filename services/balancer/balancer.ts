@@ -18,10 +18,8 @@ export interface BalancerOptions {
   policy: Policy;
   createCheck(host: string): HealthCheck;
   onCut?(reason: 'demoted' | 'silent' | 'no_target', connections: number): void;
-  /** Whether its connections let the process exit, for a balancer in the process of its client. */
-  isUnref?: boolean;
-  /** @default TICK_MS */
-  tickMs?: number;
+  /** For a balancer in its client's process: it does nothing without connections, so that the process can exit. */
+  isEmbedded?: boolean;
   log: Logger;
 }
 
@@ -36,13 +34,14 @@ export class Balancer {
   readonly #upstreams = new Map<string, Upstream>();
   #target: Upstream | undefined;
   #timer: NodeJS.Timeout | undefined;
+  #clients = 0;
   #ticks = 0;
   #usedAtTick = 0;
   #isClosed = false;
 
   constructor(options: BalancerOptions) {
     this.#options = options;
-    if (options.isUnref) this.listener.unref();
+    if (options.isEmbedded) this.listener.unref();
   }
 
   get status(): { target: string | undefined; lacksTarget: boolean; connections: [host: string, count: number][] } {
@@ -72,11 +71,18 @@ export class Balancer {
   }
 
   #accept(client: Socket): void {
-    if (this.#options.isUnref) client.unref();
-    client.on('error', () => {}).once('close', () => this.#held.delete(client));
+    this.#clients++;
+    client
+      .on('error', () => {})
+      .once('close', () => {
+        this.#held.delete(client);
+        if (--this.#clients === 0 && this.#options.isEmbedded) this.#stopChecking();
+      });
+    // Otherwise a frozen server would keep the connection half-open.
+    if (this.#options.isEmbedded) client.unref().once('end', () => client.destroy());
     this.#usedAtTick = this.#ticks;
     if (!this.#timer) {
-      this.#timer = setInterval(() => this.#tick(), this.#options.tickMs ?? TICK_MS).unref();
+      this.#timer = setInterval(() => this.#tick(), TICK_MS).unref();
       for (const upstream of this.#listed) void upstream.check();
     }
     if (this.#target) void this.#forward(client, this.#target, this.#ticks);
@@ -84,12 +90,12 @@ export class Balancer {
   }
 
   async #forward(client: Socket, upstream: Upstream, arrivalTick: number): Promise<void> {
-    const { port, isUnref, tickMs = TICK_MS } = this.#options;
+    const { port } = this.#options;
     const socket = connect({ host: upstream.host, port, ...TCP_OPTIONS });
-    if (isUnref) socket.unref();
+    if (this.#options.isEmbedded) socket.unref();
     upstream.sockets.add(socket);
     socket.on('error', () => {}).once('close', () => upstream.sockets.delete(socket));
-    const signal = AbortSignal.timeout(TICKS.suspect * tickMs);
+    const signal = AbortSignal.timeout(TICKS.suspect * TICK_MS);
     try {
       await once(socket, 'connect', { signal });
       if (client.destroyed) socket.destroy();

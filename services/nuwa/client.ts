@@ -24,6 +24,7 @@ import { listAllChildren } from './client/list.ts';
 import { RegistrationKeeper, type RegistrationPort } from './client/registration.ts';
 import { nuwaResolver } from './client/resolver.ts';
 import { connectServers, type NuwaRpc } from './client/rpc.ts';
+import { noteServers } from './client/server-list.ts';
 import { encodeServiceInfo } from './client/service-info.ts';
 import { ClientSession } from './client/session-keeper.ts';
 import { type OpenSession, Sessions } from './client/sessions.ts';
@@ -60,6 +61,7 @@ export { followService, type ServiceInstance } from './client/follow-service.ts'
 export { createGuestSubtree } from './client/guests.ts';
 export { keepFollowing } from './client/keep-following.ts';
 export { nuwaResolver } from './client/resolver.ts';
+export { currentServers } from './client/server-list.ts';
 export { ensureSharedKey, readSharedKey } from './client/shared-key.ts';
 
 export interface ConnectOptions {
@@ -102,7 +104,7 @@ export async function connectNuwa(options: ConnectOptions): Promise<NuwaClient> 
   let client: Client | undefined;
   const { rpc, kuafu } = connectServers({ addresses, cluster, identity, log, onSuspect: () => client?.serverSuspected() });
   const openSession = async (signal?: AbortSignal): Promise<ClientSession> => {
-    const session = new ClientSession({ rpc, ttlMs, creator, log });
+    const session = new ClientSession({ rpc, ttlMs, creator, log, onServers: (servers) => noteServers(addresses, servers) });
     await session.open(timeoutMs, signal);
     return session;
   };

@@ -135,6 +135,8 @@ export const TRANSACTION_BYTES_MAX = 2 * VALUE_BYTES_MAX;
 
 const sessionId = z.string().min(1).max(128);
 const revision = z.number().int().nonnegative();
+/** `servers`: the addresses of the group's members, if the server announces them. */
+const sessionReply = z.object({ revision, servers: z.array(z.string()).optional() });
 
 /** Identifies a change, so that a retry is applied only once. `settled`: the client has the replies to all requests below this number. */
 const requestId = { session: sessionId, request: z.number().int().positive(), settled: z.number().int().nonnegative() };
@@ -215,11 +217,11 @@ export const nuwaService = defineService('nuwa', {
         ttlMs: z.number().int().min(SESSION_TTL_MS_MIN).max(SESSION_TTL_MS_MAX),
         creator: z.string().max(255),
       }),
-      response: z.object({ revision }),
+      response: sessionReply,
       access: 'identified',
     }),
     /** Renews the session for its full TTL. Errors: NoSession. */
-    keepAlive: idempotentMethod({ request: z.object({ session: sessionId }), response: z.object({ revision }), access: 'identified' }),
+    keepAlive: idempotentMethod({ request: z.object({ session: sessionId }), response: sessionReply, access: 'identified' }),
     closeSession: idempotentMethod({ request: z.object({ session: sessionId }), response: z.object({ revision }), access: 'identified' }),
     create: idempotentMethod({
       request: z.object({ ...requestId, path: z.string(), value: bytes, ...createOptions }),

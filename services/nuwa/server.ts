@@ -85,6 +85,7 @@ export async function startNuwa(
   const founder = new GroupBootstrapper({ cluster, id, initialConfig, birth: storage.birth, clock, identity, log });
   let zookeeperListener: RetryingListener | undefined;
   const nuwa: NuwaContext = { group, watchers, clock, founder, answers: new AnswerThrottle(), zookeeper: () => zookeeperListener };
+  if (nuwaServer?.announcesMembers) nuwa.announcedServers = () => group.config.members.map(({ address }) => address);
   const receiver: PeerReceiver = {
     cluster,
     id,

@@ -6,10 +6,21 @@ import type { Database } from './contract.ts';
 export interface Login {
   database: Database;
   host: string;
+  /** In a cluster of hosts: several hosts with a router, for clients that can try one after the other. */
+  hosts?: readonly string[] | undefined;
   user: string;
   password: string;
   /** Set in a secure cluster. Programs on the nodes need no `caFile`, because their environment names it. */
   tls?: { caFile?: string | undefined } | undefined;
+}
+
+/** How long libpq waits for one of several hosts. Without a limit, it would wait for a frozen one for ever. */
+export const CONNECT_TIMEOUT_SECONDS = '5';
+
+/** A URL with all hosts, which libpq understands, but not every client. */
+export function failoverUrl(login: Login, port = login.database.port): string {
+  const { host, hosts = [host], tls } = login;
+  return `${connectionUrl({ ...login, host: hosts.join(`:${port},`) }, port)}${tls ? '&' : '?'}connect_timeout=${CONNECT_TIMEOUT_SECONDS}`;
 }
 
 export function connectionUrl({ database, host, user, password, tls }: Login, port = database.port): string {

@@ -1,4 +1,5 @@
 import type { KuafuClient } from '../kuafu/contract.ts';
+import { currentServers } from '../nuwa/client.ts';
 import { nuwaService } from '../nuwa/contract.ts';
 import { RdsError } from './contract.ts';
 
@@ -20,7 +21,7 @@ export async function zookeeperAddresses(
     const address = status ? status.zookeeper?.replace(/^(0\.0\.0\.0|\[::\])(?=:)/, new URL(server).hostname) : known[server];
     return address === undefined ? [] : [[server, address]];
   };
-  const found = (await Promise.all(servers.map(ask))).flat();
+  const found = (await Promise.all(currentServers(servers).map(ask))).flat();
   if (found.length > 0) return Object.fromEntries(found);
   if (isSilent) throw new Error('Nuwa does not answer');
   throw new RdsError('ProgramMissing', "several instances need Nuwa's ZooKeeper port; start its servers with --zookeeper");

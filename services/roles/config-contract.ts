@@ -43,6 +43,8 @@ export interface RoleConfig {
     zookeeper?: string;
     /** Lease reads save a round trip, but need clocks that run at nearly the same rate. Set it on all servers of the group or none. @default false */
     leaseReads?: boolean;
+    /** Makes clients use the members' addresses in place of the ones that they were given. @default false */
+    announcesMembers?: boolean;
   };
   /** Address of this host's kuafu-proxy, `unix:///path`, through which all other roles send their calls. @default no proxy */
   proxy?: string;
@@ -96,6 +98,10 @@ export interface RoleConfig {
 export interface TemporalConfig {
   address: string;
   namespace: string;
+  /** Hosts that all have a gate at the port of `address`, in order of preference. */
+  gateHosts?: readonly string[];
+  /** Whether another server takes over from a lost one, so that calls should wait for that. */
+  failsOver?: boolean;
   apiKey?: string;
   /** Makes a new API key, for one that expires. Connections call it regularly. */
   renewApiKey?: () => string;

@@ -30,7 +30,11 @@ const LIMITS = {
   retry: { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' },
 } as const;
 const { measureBuild } = proxyActivities<Activities>(LIMITS);
-const { planBuild, registerBuild, planRelease } = proxyActivities<Activities>({ startToCloseTimeout: '60 seconds', retry: LIMITS.retry });
+const { planBuild, registerBuild, planRelease } = proxyActivities<Activities>({
+  startToCloseTimeout: '60 seconds',
+  heartbeatTimeout: '15 seconds',
+  retry: LIMITS.retry,
+});
 /** Runs a `release` command that an older version has planned beside an instance. Not retried, because the command may have done half of its work. */
 const { releaseBeside } = proxyActivities<Activities>({ ...LIMITS, retry: { maximumAttempts: 1 } });
 

@@ -29,6 +29,7 @@ import { logAndIgnore, TaskMasterRunner, type TaskMasterRunnerInput, type TaskOw
 
 const READ_OPTIONS = {
   startToCloseTimeout: '1 minute',
+  heartbeatTimeout: '15 seconds',
   retry: { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' },
 } as const;
 

@@ -32,6 +32,7 @@ export async function waitForPrerequisites(job: Job): Promise<EarlierRun[]> {
   const { timeoutMs } = job.after!;
   const { checkAfter } = proxyActivities<Activities>({
     startToCloseTimeout: '1 minute',
+    heartbeatTimeout: '15 seconds',
     scheduleToCloseTimeout: timeoutMs,
     retry: { initialInterval: '1 second', maximumInterval: '15 seconds' },
   });

@@ -3,6 +3,7 @@
  * class acts: one activity per batch of attempts on the task queue of the node's Tubo, and an `exchange` activity, which tells FuxiMaster what the
  * task wants and holds. It runs in the job's workflow, or in a child workflow (fuxi-task.ts).
  */
+
 import {
   ActivityCancellationType,
   ActivityFailure,
@@ -42,6 +43,7 @@ import type { ContainersLostSignal, Exchange, GiveBackSignal, GrantSignal } from
 import { rootCauseOf } from '../root-cause.ts';
 import type { Control, InputsRepaired, ShuffleLostSignal } from './messages.ts';
 import { countMetric } from './metrics.ts';
+import { resumeAfter } from './resume-batch.ts';
 import { runStep, type StepQueue } from './short-steps.ts';
 
 export interface TaskMasterRunnerInput {
@@ -95,6 +97,8 @@ export function failedTaskOf(error: unknown): FailedTask | undefined {
 const HEARTBEAT_TIMEOUT_MS = 8_000;
 /** A live Tubo starts a batch at once, because the container is free. So a longer wait means that the node is lost. */
 const START_TIMEOUT_MS = 15_000;
+/** After an outage of Temporal, Tubo may need this long to poll again. FuxiMaster reports a dead node sooner. */
+const RESUME_TIMEOUT_MS = 30_000;
 
 export const EXCHANGE_OPTIONS = {
   startToCloseTimeout: '10 seconds',
@@ -333,7 +337,7 @@ export class TaskMasterRunner {
     const { job, task, settings, restartsAsOne, instances, sideInputs, output } = this.#input;
     const { workflowId, runId } = workflowInfo();
     const { node } = batch.container;
-    const { runBatch } = proxyActivities<NodeActivities>({
+    const { runBatch, resumeBatch } = proxyActivities<NodeActivities>({
       taskQueue: tuboQueue(node),
       startToCloseTimeout: '30 days',
       scheduleToStartTimeout: START_TIMEOUT_MS,
@@ -363,8 +367,12 @@ export class TaskMasterRunner {
       attempts: batch.attempts,
       budgetMs: BATCH_BUDGET_MS,
     };
+    const summary = this.#summary(batch);
+    const resume = () => resumeBatch.executeWithOptions({ summary, scheduleToStartTimeout: RESUME_TIMEOUT_MS }, [request]);
     try {
-      const result: BatchResult = await scope.run(() => runBatch.executeWithOptions({ summary: this.#summary(batch) }, [request]));
+      const result: BatchResult = await scope.run(() =>
+        runBatch.executeWithOptions({ summary }, [request]).catch((error) => resumeAfter(error, resume)),
+      );
       this.master.finish(batch.id, result.results, Date.now());
     } catch (error) {
       this.#batchFailed(batch, error);

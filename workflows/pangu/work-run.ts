@@ -21,7 +21,11 @@ import { LongWork } from '../long-work.ts';
 
 const RETRY = { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' } as const;
 
-export const shortActivities = proxyActivities<Activities>({ startToCloseTimeout: '60 seconds', retry: RETRY });
+export const shortActivities = proxyActivities<Activities>({
+  startToCloseTimeout: '60 seconds',
+  heartbeatTimeout: '15 seconds',
+  retry: RETRY,
+});
 /** For the activities that run steps. A cancelled step still returns what it has copied, so the workflow waits for it to end. */
 export const stepActivities = proxyActivities<Activities>({
   startToCloseTimeout: '1 day',

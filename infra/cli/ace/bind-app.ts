@@ -1,4 +1,5 @@
 /** `feitian app bind`: gives an app a database, a service, a bucket, a table or a secret. URLs point to the router, so instances may move. */
+
 import { hasCode, ignoreCodes, messageOf } from '../../../services/base/errors.ts';
 import { dayuBindingsService } from '../../../services/dayu/bindings-contract.ts';
 import { type Application, DAYU_MASTER_SERVICE } from '../../../services/dayu/contract.ts';
@@ -6,6 +7,7 @@ import { connectionUrl, DatabaseRecords } from '../../../services/rds/client.ts'
 import { bindingSchema, DATABASE_VARIABLE } from '../../../services/secrets/contract.ts';
 import { type ClusterConnection, withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
+import { seenFromNodes } from '../../connect/from-nodes.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
 import { databaseLogin } from '../rds/address.ts';
 import type { VerbOptions } from '../shared/verb.ts';
@@ -91,7 +93,7 @@ async function bindAndRestart(
 ): Promise<void> {
   const { before, text, fields } = await withClusterConnection(options.dir, async (connection) => {
     const found = await requireApp(connection, app);
-    return { before: found, ...(await bind(connection, found)) };
+    return { before: found, ...(await bind({ ...connection, cluster: seenFromNodes(connection.cluster) }, found)) };
   });
   if (options.json) printJson({ application: app, ...fields });
   else print(text);

@@ -1,4 +1,5 @@
 /** For `feitian job trace`: reconstructs from a job's workflow histories which attempt ran where and when. A batch is one `runBatch` activity. */
+import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '@temporalio/client';
 import type { AttemptResult, BatchRequest, BatchResult, PartialSignal } from '../../../services/fuxi/contract.ts';
 
@@ -81,15 +82,18 @@ export function attemptsIn(events: readonly HistoryEvent[]): TracedAttempt[] {
         results: [],
         released: new Set(),
       });
+    const request = scheduled?.activityType?.name === 'resumeBatch' && firstPayload<BatchRequest>(scheduled.input);
+    const resumed = request && [...batches.values()].findLast((each) => isDeepStrictEqual(each.request, request));
+    if (resumed) batches.set(String(event.eventId), Object.assign(resumed, { endMs: undefined }));
     const batch = started && batchOf(started.scheduledEventId);
-    if (batch) batch.startMs = atMs;
+    if (batch) batch.startMs ??= atMs;
     if (completed) end(completed.scheduledEventId, atMs, firstPayload(completed.result));
     if (failed) end(failed.scheduledEventId, atMs, firstPayload(failed.failure?.applicationFailureInfo?.details));
     if (cancelled) end(cancelled.scheduledEventId, atMs, firstPayload(cancelled.details));
     if (event.activityTaskTimedOutEventAttributes) end(event.activityTaskTimedOutEventAttributes.scheduledEventId, atMs);
     if (signaled?.signalName === 'partial') applyPartialResults(batches, firstPayload<PartialSignal>(signaled.input)!);
   }
-  return [...batches.values()].flatMap(attemptsOf);
+  return [...new Set(batches.values())].flatMap(attemptsOf);
 }
 
 /** Applies the signal with which a running batch reports early results, and the instances that it gave back unstarted (`released`). */

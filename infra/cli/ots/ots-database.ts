@@ -9,6 +9,7 @@ import {
 } from '../../../services/ots/location-contract.ts';
 import { parseTargetTime, TARGET_TIME_EXAMPLES } from '../../backup/archive/parse-target-time.ts';
 import { type ClusterConnection, onCluster } from '../../connect/cluster.ts';
+import { seenFromNodes } from '../../connect/from-nodes.ts';
 import { withOts } from '../../connect/ots.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { routerHost } from '../rds/address.ts';
@@ -40,7 +41,7 @@ export function registerDatabase(ots: Command): void {
   )
     .option('--database <name>', 'keep them in this database of "feitian rds", in its schema ots')
     .addOption(new Option('--own', "keep them in the cluster's own database, as at first").conflicts('database'))
-    .option('--router <host>', 'where the frontends reach a router (default: as in cluster.json)')
+    .option('--router <host>', 'where the frontends reach a router (default: as in cluster.json, or that of their own host after init)')
     .option('--force', 'switch also if the present database was removed, and go on without its tables')
     .run(onCluster, use, statusText, ({ problems }) => problems.length === 0);
 }
@@ -54,7 +55,7 @@ function use({ cluster, kuafu }: ClusterConnection, { database, own, router, for
     if (force) throw new UsageError('--force needs --database or --own');
     return service.status({}, { timeoutMs: SWITCH_MS_MAX });
   }
-  const location = tablesLocationSchema.safeParse(own ? null : { database, router: router ?? routerHost(cluster) });
+  const location = tablesLocationSchema.safeParse(own ? null : { database, router: router ?? routerHost(seenFromNodes(cluster)) });
   if (!location.success)
     throw new UsageError(location.error.issues.map(({ path, message }) => `--${path.join('.')} ${message}`).join('; '));
   return service.use({ place: location.data, force }, { timeoutMs: SWITCH_MS_MAX });

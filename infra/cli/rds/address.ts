@@ -1,8 +1,10 @@
 /** Builds the connection URLs and password files of an RDS database. Clients connect through the router. */
+
 import { existsSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { connectionUrl, DatabaseRecords, type Login, passwordOf, readKey } from '../../../services/rds/client.ts';
 import { ADMIN } from '../../../services/rds/contract.ts';
+import { failoverUrl } from '../../../services/rds/login.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { writePrivateFile } from '../../cluster/private-file.ts';
 import type { ClusterConnection } from '../../connect/cluster.ts';
@@ -27,7 +29,7 @@ export async function databaseLogin(connection: ClusterConnection, name: string,
     ? (await teamsOf(connection).databasePassword({ database: name, user })).password
     : passwordOf(await readKey(nuwa, database.id), database, user);
   const tls = cluster.secure ? { caFile: cluster.temporal.ca } : undefined;
-  return { database, host: routerHost(cluster), tls, user, password };
+  return { database, host: routerHost(cluster), hosts: cluster.hosts, tls, user, password };
 }
 
 export interface Address {
@@ -43,12 +45,13 @@ export const passwordPath = (dir: string, database: string, user: string): strin
   join(passwordsDirectory(dir, database), `${user}.password`);
 
 /** Builds the connection URLs. Also writes the password file if `--json` prints its path, or if it already exists. */
-export function databaseAddress(login: Login, { dir, json }: VerbOptions): Address {
+export function databaseAddress(login: Login, { dir, json, allHosts }: VerbOptions & { allHosts?: boolean }): Address {
   const { database, user, password } = login;
   const passwordFile = passwordPath(dir, database.name, user);
   if (json || existsSync(passwordFile)) {
     mkdirSync(passwordsDirectory(dir, database.name), { recursive: true, mode: 0o700 });
     writePrivateFile(passwordFile, password);
   }
-  return { name: database.name, url: connectionUrl(login), readUrl: connectionUrl(login, database.readPort), passwordFile };
+  const urlOf = allHosts ? failoverUrl : connectionUrl;
+  return { name: database.name, url: urlOf(login), readUrl: urlOf(login, database.readPort), passwordFile };
 }

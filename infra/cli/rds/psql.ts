@@ -2,16 +2,22 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Login } from '../../../services/rds/client.ts';
 import { VERSION_DEFAULT } from '../../../services/rds/contract.ts';
+import { CONNECT_TIMEOUT_SECONDS } from '../../../services/rds/login.ts';
 import { databasePrograms } from '../../setup/database-programs.ts';
 import { onPath } from '../../setup/on-path.ts';
 import { say } from '../../terminal/action.ts';
 
 /** Runs psql with the password in its environment, which unlike the command line only this user can read. @returns psql's exit code */
-export async function runPsql({ database, host, user, password, tls }: Login, port: number, args: readonly string[]): Promise<number> {
+export async function runPsql(
+  { database, host, hosts, user, password, tls }: Login,
+  port: number,
+  args: readonly string[],
+): Promise<number> {
   const { PGHOSTADDR: _address, PGSERVICE: _service, PGSSLMODE: _mode, ...inherited } = process.env;
   const env = {
+    ...(hosts && { PGCONNECT_TIMEOUT: CONNECT_TIMEOUT_SECONDS }),
     ...inherited,
-    PGHOST: host.replace(/^\[(.*)\]$/, '$1'),
+    PGHOST: hosts?.join() ?? host.replace(/^\[(.*)\]$/, '$1'),
     PGPORT: String(port),
     PGUSER: user,
     PGPASSWORD: password,

@@ -52,6 +52,7 @@ export function register(program: Command): void {
     'feitian rds url shop',
     'feitian rds url shop --read --user report',
   )
+    .option('--all-hosts', 'name all control hosts, so that psql and other clients of libpq survive the loss of one')
     .option('--user <name>', 'the user; postgres is the superuser (default: the owner)')
     .option('--read', 'the address for reads from standbys')
     .run(

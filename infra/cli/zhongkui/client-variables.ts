@@ -1,6 +1,8 @@
 /** The environment variables with which other programs use an access key. */
+
 import type { KeyPair } from '../../../services/access-keys/contract.ts';
 import { shellWord } from '../../../services/base/shell-words.ts';
+import { CONNECT_TIMEOUT_SECONDS } from '../../../services/rds/login.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 
 type Variables = Record<string, string>;
@@ -12,7 +14,7 @@ export const postgresTlsVariables = ({ secure, temporal: { ca } }: ClusterInfo):
   secure ? { PGSSLMODE: 'verify-full', PGSSLROOTCERT: ca ?? 'system' } : {};
 
 export function clientVariables(cluster: ClusterInfo, { accessKeyId, secretAccessKey }: KeyPair): Variables {
-  const { oss, sql, temporal, secure } = cluster;
+  const { oss, sql, temporal, secure, hosts } = cluster;
   const [, host = '', port = ''] = /^\[?(.*?)\]?:(\d+)$/.exec(sql?.address ?? '') ?? [];
   return {
     TEMPORAL_ADDRESS: temporal.address,
@@ -24,6 +26,7 @@ export function clientVariables(cluster: ClusterInfo, { accessKeyId, secretAcces
     AWS_SECRET_ACCESS_KEY: secretAccessKey,
     ...awsTlsVariables(cluster),
     ...(sql && { PGHOST: host, PGPORT: port, PGDATABASE: 'feitian', PGUSER: accessKeyId, PGPASSWORD: secretAccessKey }),
+    ...(sql && hosts && { PGHOST: hosts.join(), PGCONNECT_TIMEOUT: CONNECT_TIMEOUT_SECONDS }),
     ...postgresTlsVariables(cluster),
   };
 }

@@ -5,9 +5,11 @@
  * Registry entries in Nuwa normally vanish with their process. So that callers see no gap during a restart, `detach` gives the entries a TTL instead,
  * and the next agent makes them ephemeral again with `reclaimEntry`.
  */
+
 import { createLogger, type Logger } from '../../base/log.ts';
 import { TUBO_SERVICE } from '../../fuxi/contract.ts';
 import { implement } from '../../kuafu/server.ts';
+import { currentServers } from '../../nuwa/client.ts';
 import { SERVICES_PATH } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
 import type { RoleConfig, TemporalConfig } from '../../roles/config-contract.ts';
@@ -57,11 +59,15 @@ export async function startDayuAgent(config: RoleConfig, options: AgentStartOpti
         node: node.id,
         rack: node.rack,
         cluster,
-        nuwa: servers,
+        get nuwa(): string[] {
+          return currentServers(servers);
+        },
         host,
         caFile: config.caFile,
         own: process.env,
-        builtIn: builtInLaunchOf(ownConfig, process.env, options.gate),
+        get builtIn() {
+          return builtInLaunchOf({ ...ownConfig, nuwa: currentServers(servers) }, process.env, options.gate);
+        },
       };
       const { onUse } = options;
       const tuboEntry = `${SERVICES_PATH}/${TUBO_SERVICE}/${node.id}`;

@@ -11,6 +11,7 @@ import { createLogger, type Logger } from '../../base/log.ts';
 import { parseAddress } from '../../kuafu/client.ts';
 import { implement } from '../../kuafu/server.ts';
 import { Libraries } from '../../libraries/client.ts';
+import { currentServers } from '../../nuwa/client.ts';
 import type { Registration } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
 import type { RoleConfig } from '../../roles/config-contract.ts';
@@ -57,6 +58,8 @@ export interface Tubo {
   /** Address for Kuafu calls. */
   readonly address: string;
   runBatch(request: BatchRequest, control: BatchControl): Promise<BatchResult>;
+  /** The id of its session in Nuwa, unless that is in jeopardy or has expired. */
+  liveSession(): string | undefined;
   /** Reports the resources that services use on the node, so that FuxiMaster does not grant them to jobs. */
   leaveToServices(use: ServicesUsage): void;
   /**
@@ -144,7 +147,14 @@ export async function startTubo(
             // The counter keeps directories unique: a container can be reused under another id, and its first id can then appear again.
             const directory = join(directories.containers, `${escapeFileName(id)}.${++created}`);
             const own = sandbox?.next(containers.users());
-            const shared = { cluster, node: node.id, nuwa: config.nuwa, tls, programs, sharedDirectories: config.sharedDirectories ?? [] };
+            const shared = {
+              cluster,
+              node: node.id,
+              nuwa: currentServers(config.nuwa),
+              tls,
+              programs,
+              sharedDirectories: config.sharedDirectories ?? [],
+            };
             const env = { ...passedEnvironment(process.env), ...toEnvironment({ ...shared, directory, ...(own ? { sandbox: own } : {}) }) };
             return new Container({
               directory,
@@ -233,6 +243,7 @@ export async function startTubo(
             if (own !== node.id) throw new FuxiError('UnknownContainer', `container ${id} is on ${own}, but this is ${node.id}`);
             return containers.run(request, control);
           },
+          liveSession: () => (nuwa.session.state === 'live' ? nuwa.session.id : undefined),
           leaveToServices(services: ServicesUsage) {
             liveAttributes.services = services;
             updateRegistration();

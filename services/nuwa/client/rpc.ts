@@ -4,6 +4,7 @@ import { createKuafuClient } from '../../kuafu/client.ts';
 import type { KuafuClient, ServiceClient } from '../../kuafu/contract.ts';
 import type { Identity } from '../../kuafu/guard-contract.ts';
 import { nuwaService } from '../contract.ts';
+import { currentServers } from './server-list.ts';
 
 export type NuwaRpc = ServiceClient<typeof nuwaService>;
 
@@ -17,7 +18,7 @@ export const TRY_TIMEOUT_MS = 2_500;
 export const SILENCE_MS = 600;
 
 /**
- * Creates the RPC client for a fixed list of Nuwa servers. Kuafu fails over between them and repeats a call, with the same request number, until its
+ * Creates the RPC client for a group of Nuwa servers. Kuafu fails over between them and repeats a call, with the same request number, until its
  * deadline. A client stays with one server while that server answers and can write, to keep connections few. `onSuspect` is called when a call failed
  * and is retried on another server.
  */
@@ -32,8 +33,8 @@ export function connectServers(options: {
   kuafu: KuafuClient;
 } {
   const { onSuspect = () => {} } = options;
-  const addresses = options.addresses.map((address) => (address.includes('://') ? address : `tcp://${address}`));
-  const resolver = { resolve: async () => addresses, suspect: onSuspect };
+  const withScheme = (address: string): string => (address.includes('://') ? address : `tcp://${address}`);
+  const resolver = { resolve: async () => currentServers(options.addresses).map(withScheme), suspect: onSuspect };
   const kuafu = createKuafuClient({ resolver, identity: options.identity, log: options.log, silenceMs: SILENCE_MS });
   // Codes in `elsewhere` move on to the next address. `Unimplemented` does, because another process may have taken the port of a server that moved.
   const service = { pick: 'one', tryTimeoutMs: TRY_TIMEOUT_MS, elsewhere: ['Unwritable', 'Unimplemented'] } as const;

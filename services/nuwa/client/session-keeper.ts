@@ -28,6 +28,7 @@ export class ClientSession implements NuwaSession {
   readonly #creator: string;
   readonly #log: Logger;
   readonly #clock: Clock;
+  readonly #onServers: ((servers: string[] | undefined) => void) | undefined;
   readonly #stopping = new AbortController();
   readonly #ended = new AbortController();
   readonly #listeners = new Set<(state: NuwaSession['state']) => void>();
@@ -35,7 +36,15 @@ export class ClientSession implements NuwaSession {
   /** When the last answered keep-alive was sent. The server renewed the session at that time or later. */
   #renewedAtMs = 0;
 
-  constructor(options: { rpc: NuwaRpc; ttlMs: number; creator: string; log: Logger; clock?: Clock }) {
+  constructor(options: {
+    rpc: NuwaRpc;
+    ttlMs: number;
+    creator: string;
+    log: Logger;
+    clock?: Clock;
+    onServers?(servers: string[] | undefined): void;
+  }) {
+    this.#onServers = options.onServers;
     this.ttlMs = options.ttlMs;
     this.#rpc = options.rpc;
     this.#creator = options.creator;
@@ -62,7 +71,8 @@ export class ClientSession implements NuwaSession {
   }
 
   async open(timeoutMs: number, signal?: AbortSignal): Promise<void> {
-    await this.#rpc.openSession({ session: this.id, ttlMs: this.ttlMs, creator: this.#creator }, { timeoutMs, signal });
+    const { servers } = await this.#rpc.openSession({ session: this.id, ttlMs: this.ttlMs, creator: this.#creator }, { timeoutMs, signal });
+    this.#onServers?.(servers);
     this.#renewedAtMs = this.#clock.monotonicMs();
     void this.#keepAlive();
   }
@@ -117,7 +127,8 @@ export class ClientSession implements NuwaSession {
       if (signal.aborted || this.#state === 'expired') return;
       const sentAtMs = this.#clock.monotonicMs();
       try {
-        await this.#rpc.keepAlive({ session: this.id }, { timeoutMs: thirdMs, tryTimeoutMs, patient, signal });
+        const { servers } = await this.#rpc.keepAlive({ session: this.id }, { timeoutMs: thirdMs, tryTimeoutMs, patient, signal });
+        this.#onServers?.(servers);
         this.#renewedAtMs = sentAtMs;
         unansweredSinceMs = undefined;
         this.#become('live');

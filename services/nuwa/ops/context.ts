@@ -17,6 +17,8 @@ import type { AnswerThrottle } from './answer-throttle.ts';
  * `answers` spreads replies over turns of the event loop, so that a burst of them does not delay Raft's heartbeats.
  */
 export interface NuwaContext {
+  /** The addresses that clients should use from now on, if the server announces any. */
+  announcedServers?(): string[];
   readonly group: Group;
   readonly watchers: Watchers;
   readonly clock: Clock;

@@ -25,14 +25,14 @@ export function createNuwaHandlers(nuwa: NuwaContext): ServiceHandlers<typeof nu
   return {
     async openSession({ session, ttlMs, creator }, { caller }) {
       const { revision } = await submitCommand(nuwa, { kind: 'openSession', session, ttlMs, creator, ...holderOf(caller) });
-      return { revision };
+      return { revision, servers: nuwa.announcedServers?.() };
     },
     async keepAlive({ session }, { caller }) {
       const pendingCheck = assertOwnSession(nuwa, session, caller);
       if (pendingCheck) await pendingCheck;
       return await new Promise((resolve, reject) => {
         group.keepAlive(session, (lives) => {
-          if (lives) resolve({ revision: group.state.revision });
+          if (lives) resolve({ revision: group.state.revision, servers: nuwa.announcedServers?.() });
           else
             reject(
               lives === undefined ? groupUnreachableError(group) : new NuwaError('NoSession', `session ${session} is unknown or expired`),

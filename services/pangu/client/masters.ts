@@ -4,10 +4,10 @@ import { PanguError } from '../contract.ts';
 import { MASTER_SERVICE, type MasterContract, masterService } from '../master-contract.ts';
 
 /**
- * How long Kuafu retries a call to Pangu's masters; every call is safe to repeat. A killed master is back, or removed from Nuwa's list, within a
- * third of this time.
+ * How long Kuafu retries a call to Pangu's masters; every call is safe to repeat. A failover of their Postgres takes about half of this
+ * time.
  */
-export const MASTER_TIMEOUT_MS = 30_000;
+export const MASTER_TIMEOUT_MS = 60_000;
 
 export type Masters = ServiceClient<MasterContract>;
 

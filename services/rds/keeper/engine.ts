@@ -21,6 +21,7 @@ export interface KeeperContext extends ChildContext {
   nuwa: NuwaClient;
   /** Addresses of Nuwa for ZooKeeper clients. */
   zookeeper(): Promise<string[]>;
+  nuwaServers(): readonly string[];
   log: Logger;
 }
 

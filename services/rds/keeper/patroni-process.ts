@@ -11,12 +11,17 @@ import { writePrivateFile } from './home.ts';
 
 /**
  * Python launcher that protects Patroni's ZooKeeper nodes with an ACL for its password; Patroni sets ACLs only for certificates. The ZooKeeper port
- * is open to everyone, and writing those nodes would allow running commands as Postgres's user.
+ * is open to everyone, and writing those nodes would allow running commands as Postgres's user. It also makes a reload take new addresses.
  */
 const launcherWith = (patches: string): string => `from kazoo.security import make_acl
 from patroni.__main__ import main
 from patroni.dcs import zookeeper
 
+def reload_config(self, config, original=zookeeper.ZooKeeper.reload_config):
+    self._client.set_hosts(config['zookeeper']['hosts'])
+    original(self, config)
+
+zookeeper.ZooKeeper.reload_config = reload_config
 zookeeper.make_acl = lambda scheme, credential, **rights: make_acl('auth', '', **rights)
 ${patches}
 if __name__ == '__main__':

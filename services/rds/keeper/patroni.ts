@@ -4,6 +4,8 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
+import { systemClock } from '../../base/clock.ts';
+import { startLoop } from '../../base/loop.ts';
 import { createGuestSubtree, keepFollowing } from '../../nuwa/client.ts';
 import { GUESTS_PATH } from '../../nuwa/contract.ts';
 import { ADMIN, type Database, RdsError } from '../contract.ts';
@@ -15,11 +17,15 @@ import { hasData, writePrivateFile } from './home.ts';
 import { createApiClient, PATRONI_FILE, PATRONI_USER, releaseLeaderLock, spawnPatroni } from './patroni-process.ts';
 import { HBA_FILE } from './private-postgres.ts';
 
+/** How often Patroni's ZooKeeper addresses are compared with Nuwa's members. */
+const SERVERS_CHECK_MS = 5_000;
+
 /** Starts Patroni. Its ZooKeeper node `sync` names the standby that may take over (`successor`), and `leader` is the leader lock. */
 export async function startPatroni(context: KeeperContext, database: Database, bin: string): Promise<Engine> {
   const { home, node, nuwa, programs } = context;
   const program = await programs.patroni();
-  const instance = await patroniInstanceOf(context, database, bin);
+  let servers = context.nuwaServers();
+  let instance = await patroniInstanceOf(context, database, bin);
   await createGuestSubtree(nuwa, patroniScopeOf(database), instance.zookeeper.login);
   let file = JSON.stringify(patroniFile(database, instance));
   const child = await spawnPatroni(context, program, file);
@@ -40,6 +46,32 @@ export async function startPatroni(context: KeeperContext, database: Database, b
     onError: (error) => context.log.warn({ error }, 'patroni.not_followed'),
   });
   void child.ended.then(() => stopWatching.abort());
+  let latest = database;
+  let reloading = Promise.resolve();
+  const rewriteFile = async (): Promise<void> => {
+    const next = JSON.stringify(patroniFile(latest, instance));
+    if (next === file) return;
+    await writePrivateFile(home, PATRONI_FILE, next);
+    await call('POST', '/reload', {});
+    file = next;
+  };
+  const reload = (): Promise<void> => (reloading = reloading.then(rewriteFile, rewriteFile));
+  const round = async (): Promise<void> => {
+    const current = context.nuwaServers();
+    if (isDeepStrictEqual(current, servers)) return;
+    const hosts = await context.zookeeper();
+    instance = { ...instance, zookeeper: { ...instance.zookeeper, hosts } };
+    await reload();
+    if (hosts.length === current.length) servers = current;
+  };
+  startLoop({
+    name: 'patroni.servers',
+    intervalMs: SERVERS_CHECK_MS,
+    signal: stopWatching.signal,
+    clock: systemClock,
+    log: context.log,
+    round,
+  });
   const command = async (method: string, path: string, body: object): Promise<void> => {
     const { status, answer } = await call(method, path, body);
     if (status !== 200) throw new RdsError('NotPossible', `Patroni says: ${answer}`);
@@ -56,12 +88,8 @@ export async function startPatroni(context: KeeperContext, database: Database, b
       return { isLeader: status === 200, successor, isCopying: state === 'creating replica', needsRestart, ...problem };
     },
     async apply(now, isPrimary) {
-      const next = JSON.stringify(patroniFile(now, instance));
-      if (next !== file) {
-        await writePrivateFile(home, PATRONI_FILE, next);
-        await call('POST', '/reload', {});
-        file = next;
-      }
+      latest = now;
+      await reload();
       if (!isPrimary) return;
       const { status, answer } = await call('GET', '/config');
       if (status !== 200 || !isDeepStrictEqual(JSON.parse(answer), sharedSettings(now)))

@@ -4,6 +4,7 @@
  * `logIsGone`) is copied again. The process ends if the record cannot be read, or if the guard dies: the watchdog process that kills Postgres when
  * the keeper exits.
  */
+
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,7 +13,7 @@ import { reachableHost } from '../../base/reachable-host.ts';
 import { KILL_AFTER_HEADER } from '../../dayu/contract.ts';
 import { serveHealthCheck } from '../../keepers/client.ts';
 import { type KeeperStart, keeperName } from '../../keepers/contract.ts';
-import { keepFollowing } from '../../nuwa/client.ts';
+import { currentServers, keepFollowing } from '../../nuwa/client.ts';
 import type { FollowUpdate } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
 import type { RoleConfig, RunningRole } from '../../roles/config-contract.ts';
@@ -52,6 +53,7 @@ export async function startKeeper(config: RoleConfig, start: KeeperStart & { pro
         ports: { postgres: Number(env.PORT_POSTGRES), patroni: Number(env.PORT_PATRONI), pool: Number(env.PORT_POOL) },
         key: await readKey(nuwa, id),
         tls: config.isSecure ? { files: config.rdsTls, caFile: config.caFile } : undefined,
+        nuwaServers: () => currentServers(config.nuwa),
         async zookeeper() {
           const found = await zookeeperAddresses(
             kuafu,

@@ -2,7 +2,9 @@ import type { ApplicationFailure, CancelledFailure } from '@temporalio/common';
 import { MockActivityEnvironment } from '@temporalio/testing';
 import { DefaultLogger } from '@temporalio/worker';
 import { expect, test } from 'vitest';
-import { type BatchRunner, createRunBatch } from '../../../../activities/fuxi/run-batch.ts';
+import { type BatchRunner, KeptBatches } from '../../../../activities/fuxi/kept-batches.ts';
+import { createResumeBatch, createRunBatch } from '../../../../activities/fuxi/run-batch.ts';
+import { ManualClock } from '../../../../services/base/clock.ts';
 import type { AttemptResult, BatchRequest, BatchResult, FuxiError } from '../../../../services/fuxi/contract.ts';
 
 const quiet = () => new MockActivityEnvironment({}, { logger: new DefaultLogger('ERROR') });
@@ -27,7 +29,7 @@ const failed = (instance: number, message: string, attempt = 1): AttemptResult =
   message,
 });
 
-const runs = (runBatch: BatchRunner['runBatch']) => createRunBatch({ node: 'node-3', runBatch });
+const runs = (runBatch: BatchRunner['runBatch']) => createRunBatch(new KeptBatches({ runBatch, liveSession: () => 's' }, async () => true));
 const failureOf = (run: Promise<unknown>): Promise<unknown> =>
   run.then(
     () => {
@@ -103,4 +105,46 @@ test('a worker that shuts down gives the batch up and reports what ran as lost w
     message: 'map 0, attempt 1 on node-3: NodeLost: its Tubo is stopping',
     details: [{ results: [{ code: 'NodeLost' }] }],
   });
+});
+
+/** A running batch whose activity has timed out, while Temporal does not answer. */
+async function timedOutBatch() {
+  const clock = new ManualClock();
+  const world: { session?: string; isRunning?: boolean; finish?(result: BatchResult): void } = { session: 's' };
+  const runner: BatchRunner = { runBatch: () => new Promise((resolve) => (world.finish = resolve)), liveSession: () => world.session };
+  const batches = new KeptBatches(runner, async () => world.isRunning ?? Promise.reject(new Error('no answer')), clock);
+  const first = quiet();
+  const ended = failureOf(first.run(createRunBatch(batches), request));
+  first.cancel('TIMED_OUT');
+  await ended;
+  const { signal } = batches.find(request)!.abort;
+  const pass = async (seconds: number): Promise<void> => {
+    for (let i = 0; i < seconds; i++) await Promise.all([clock.advance(1_000), new Promise(setImmediate)]);
+  };
+  return { world, signal, pass, resume: () => quiet().run(createResumeBatch(batches), request) };
+}
+
+test.each([true, false])('a batch outlasts an outage of Temporal, and is resumed (ended meanwhile: %s)', async (hasEnded) => {
+  const { world, signal, pass, resume } = await timedOutBatch();
+  if (hasEnded) world.finish!({ results: [done(0)] });
+  await pass(100);
+  const resumed = resume();
+  await pass(200);
+  world.finish!({ results: [done(0)] });
+  expect(await resumed).toEqual({ results: [done(0)] });
+  expect(signal.aborted).toBe(false);
+});
+
+test.each([
+  ['its workflow has ended', { isRunning: false }, 2],
+  ['its node was given up', { session: 'later' }, 2],
+  ['its node is cut off', { session: undefined }, 5],
+  ['its TaskMaster does not want it', { isRunning: true }, 48],
+  ['Temporal stays away', {}, 181],
+])('a batch without an activity is killed when %s', async (_, change, seconds) => {
+  const { world, signal, pass, resume } = await timedOutBatch();
+  Object.assign(world, change);
+  await pass(seconds);
+  expect(signal.aborted).toBe(true);
+  await expect(resume()).rejects.toMatchObject({ type: 'NodeLost' });
 });
