@@ -62,9 +62,9 @@ async function assertDatabaseSpares({ host, connected }: AgentContext, control: 
   if (primary === name && !members.some((each) => each.name !== name && each.isSynchronous)) throw new Error('no standby can take over');
 }
 
-async function take(agent: AgentContext, { control, commit }: Membership, step: ControlStep): Promise<void> {
+async function take(agent: AgentContext, { control, commit, assertCurrent }: Membership, step: ControlStep): Promise<void> {
   const changeGroup = async (change: Parameters<NuwaServerClient['changeMembers']>[0]): Promise<void> => {
-    await commit(control); // fails if the step was decided on outdated facts
+    await assertCurrent();
     await onLeader(agent, (leader) => leader.changeMembers(change));
   };
   if ((step.kind === 'dismiss' || step.kind === 'removeServer') && step.host) await assertDatabaseSpares(agent, control, step.host);

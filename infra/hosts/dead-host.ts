@@ -11,15 +11,15 @@ interface Connection {
   kuafu: KuafuClient;
 }
 
-/** The check before a dead host is removed. Also fails while the cluster's own database has no primary, whose newest commits it may have. */
-export async function assertNothingOnlyOn(connection: Connection, node: string): Promise<void> {
+/** The check before a dead host is removed. Even with `force`, it fails while the cluster's own database has no primary, whose newest commits it may have. */
+export async function assertNothingOnlyOn(connection: Connection, node: string, { force = false } = {}): Promise<void> {
   const master = connection.kuafu.service(masterService, `nuwa://${connection.cluster}/${MASTER_SERVICE}/`);
   const { chunks } = await master.countLastReplicas({ node });
   const atRisk = chunks > 0 ? [`${quantity(chunks, 'chunk')} of files ("feitian fs fsck" names them)`] : [];
   for (const database of await new DatabaseRecords(connection.nuwa).list())
     if (database.nodes.includes(node) && !primaryOf(await new Keepers(connection).instances(database)))
       atRisk.push(`the newest commits of the database ${database.name}`);
-  if (atRisk.length > 0)
+  if (atRisk.length > 0 && !force)
     throw new Error(
       `${node} may have the only copy of ${atRisk.join(', and of ')}. Bring it back if you can. If its disks are lost, "feitian leave ${node} --dead --force" gives that data up`,
     );

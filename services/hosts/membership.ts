@@ -10,6 +10,8 @@ export interface Membership {
   control: ControlHost[];
   /** Errors: BadVersion, if the membership has changed since it was read. */
   commit(control: readonly ControlHost[], ...operations: Operation[]): Promise<void>;
+  /** Errors: Conflict, in the same case. */
+  assertCurrent(): Promise<unknown>;
 }
 
 export async function readMembership(nuwa: NuwaClient): Promise<Membership> {
@@ -19,6 +21,7 @@ export async function readMembership(nuwa: NuwaClient): Promise<Membership> {
     members,
     alive,
     control: controlHostSchema.array().parse(decode(node)),
+    assertCurrent: () => nuwa.transact([{ kind: 'check', path: CONTROL_PATH, version: node.version }]),
     async commit(control, ...operations) {
       await nuwa.transact([{ kind: 'set', path: CONTROL_PATH, value: encode(control), version: node.version }, ...operations]);
     },

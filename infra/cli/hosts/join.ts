@@ -1,8 +1,11 @@
 import { lookup } from 'node:dns/promises';
+import { setTimeout as delay } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
+import { withClusterConnection } from '../../connect/cluster.ts';
 import { controlOf, type Host, readHost, writeHost } from '../../hosts/host.ts';
 import { enrol } from '../../hosts/keys/host-keys.ts';
 import { addressToward } from '../../hosts/preflight.ts';
+import { askReport } from '../../hosts/status/ask-report.ts';
 import { print, UsageError } from '../../terminal/action.ts';
 import { VERSION } from '../../version.ts';
 import { defaultHostName, type HostFlags, hostVerb, parseName } from './host-options.ts';
@@ -10,6 +13,9 @@ import { prepareNewHost, reconfigure } from './prepare-host.ts';
 import { runHost } from './run-host.ts';
 
 type Flags = HostFlags & { token?: string; replace?: string };
+
+const CATCH_UP_MS_MAX = 30_000;
+const POLL_MS = 2_000;
 
 export function register(program: Command): void {
   hostVerb(
@@ -34,12 +40,24 @@ async function join(target: string, flags: Flags): Promise<void> {
       `${flags.dir} already has a host of a cluster whose control hosts are ${existing.control.map(({ address }) => address).join(', ')}`,
     );
   const host = existing ? await reconfigure(existing, flags) : await enter(server, flags);
-  await runHost(host, flags, () => {
+  await runHost(host, flags, async () => {
     const { name, address } = host.member;
     const isControl = controlOf(readHost(flags.dir)!) !== undefined;
-    const text = `${name} is ready, as ${isControl ? 'a control host' : 'a node'}. "feitian status" shows what the cluster survives.`;
+    const text = `${name} is ready, as ${isControl ? 'a control host' : 'a node'}. ${await awaitRedundancy(flags.dir)}`;
     print(flags.json ? JSON.stringify({ host: name, address, control: isControl }) : text);
   });
+}
+
+/** Gives the new copies of the cluster's state a moment to catch up. @returns what the cluster survives then */
+async function awaitRedundancy(dir: string): Promise<string> {
+  const untilMs = performance.now() + CATCH_UP_MS_MAX;
+  return await withClusterConnection(dir, async ({ cluster, kuafu }) => {
+    for (; ; await delay(POLL_MS)) {
+      const { summary, survives, hosts } = await askReport(kuafu, cluster.hosts!);
+      if (survives > 0 || hosts.filter(({ state }) => state !== 'down').length < 3 || performance.now() > untilMs)
+        return `The cluster: ${summary}.`;
+    }
+  }).catch(() => '"feitian status" shows what the cluster survives.');
 }
 
 async function enter(server: string, flags: Flags): Promise<Host> {

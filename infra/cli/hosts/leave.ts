@@ -43,7 +43,7 @@ async function leave(connection: ClusterConnection, given: string | undefined, f
   if (!member) throw new Error(`the cluster has no host ${name}; it has ${members.map((each) => each.name).join(', ')}`);
   if (flags.dead) {
     if (alive.has(name)) throw new Error(`${name} is running; without --dead, its data moves to other hosts first`);
-    if (!flags.force) await assertNothingOnlyOn({ ...connection, cluster: cluster.name }, name);
+    await assertNothingOnlyOn({ ...connection, cluster: cluster.name }, name, flags);
     await commit(
       control.filter((each) => each.name !== name),
       ...removal(member),

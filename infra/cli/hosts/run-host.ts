@@ -58,20 +58,22 @@ async function installUnit({ layout: { dir }, variables }: Host): Promise<void> 
 }
 
 async function awaitReady({ layout }: Host, noProgressMsMax: number): Promise<void> {
-  const firstSeenMs = new Map<string, number>();
+  let sinceMs = new Map<string, number>();
+  let progressAtMs = performance.now();
   const shown = new Set<string>();
   for (; ; await delay(POLL_MS)) {
     const [agent, record] = [await lockHolder(agentLockOf(layout.dir)), readAgentRecord(layout.dir)];
     const problems = record && record.pid === agent?.pid ? record.problems : [`the agent is starting; see ${layout.logOf('agent')}`];
     if (problems.length === 0) return;
     const nowMs = performance.now();
-    for (const problem of problems) {
-      if (!firstSeenMs.has(problem)) firstSeenMs.set(problem, nowMs);
-      if (shown.has(problem) || nowMs - firstSeenMs.get(problem)! < SHOW_AFTER_MS) continue;
+    sinceMs = new Map(problems.map((problem) => [problem, sinceMs.get(problem) ?? nowMs]));
+    for (const [problem, ms] of sinceMs) {
+      if (shown.has(problem) || nowMs - ms < SHOW_AFTER_MS) continue;
       shown.add(problem);
+      progressAtMs = nowMs;
       say(problem);
     }
-    if (nowMs - Math.max(...firstSeenMs.values()) > noProgressMsMax)
+    if (nowMs - progressAtMs > noProgressMsMax)
       throw new Error(`the host is not ready yet: ${problems.join('; ')}. It keeps trying; run this command again to wait for it`);
   }
 }
