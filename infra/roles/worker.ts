@@ -32,7 +32,7 @@ import { createBackupSources } from '../backup/sources.ts';
 import { launcherProcesses } from '../cluster/launcher-processes.ts';
 import type { KeySources } from '../gate/authors.ts';
 import { checkStamp } from '../gate/check-stamp.ts';
-import { readHost, readHost } from '../hosts/host.ts';
+import { readHost } from '../hosts/host.ts';
 import { agentProcesses } from '../hosts/status/agent-processes.ts';
 import { startCleaningEndedJobs } from '../temporal/clean-ended-jobs.ts';
 import { startCleaningFailedJobs } from '../temporal/clean-failed-jobs.ts';
@@ -123,7 +123,10 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
       fieldsOf: (scheduleId, timezone) => readScheduleFields(client, scheduleId, timezone),
       hasStarted: async (workflowId) => (await runStatus(client, workflowId)) !== undefined,
     },
-    supervised: process.env.FEITIAN_DIR && readHost(process.env.FEITIAN_DIR) ? agentProcesses(clusterConnection) : launcherProcesses(process.env.FEITIAN_DIR),
+    supervised:
+      process.env.FEITIAN_DIR && readHost(process.env.FEITIAN_DIR)
+        ? agentProcesses(clusterConnection)
+        : launcherProcesses(process.env.FEITIAN_DIR),
     backupSources,
     flushDatabaseLogs: () => flushDatabaseWal({ ...clusterConnection, log }),
     withClonedDisks: (set, readTables) => withClonedDisks({ ...clusterConnection, pangu, log }, set, readTables),
