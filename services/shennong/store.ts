@@ -32,7 +32,7 @@ export function createSharedAnomalyStore(db: Database): AnomalyStore {
           const [same] = await select(
             tx,
             sql`where fingerprint = ${fingerprint} and coalesce(ends_at > to_timestamp(${startsAtMs}::float8 / 1000), true)
-              and coalesce(starts_at <= to_timestamp(${endsAtMs}::float8 / 1000), true) order by starts_at desc limit 1`,
+              and coalesce(starts_at <= to_timestamp(${endsAtMs}::float8 / 1000), true) order by starts_at limit 1`,
           );
           changed.push(...(await createAnomalyStore(tx).record([{ ...anomaly, startsAtMs: Math.round(same?.startsAtMs ?? startsAtMs) }])));
         }

@@ -63,7 +63,6 @@ export interface Observations {
 
 /** Besides Nuwa, Postgres and Temporal, the cluster needs each of these on some host. */
 export const NEEDED_ROLES = [
-  'zhongkui',
   'pangu-master',
   'fuxi-master',
   'dayu-master',
@@ -78,7 +77,7 @@ export const NEEDED_ROLES = [
   'tubo',
 ] as const;
 /** All other roles reach Postgres or Temporal through the balancer of their host. */
-const WITHOUT_BALANCER: readonly string[] = ['balancer', 'nuwa', 'postgres', 'zhongkui', 'router', 'pangu-chunk'];
+const WITHOUT_BALANCER: readonly string[] = ['balancer', 'nuwa', 'postgres', 'router', 'pangu-chunk'];
 
 /** How many of its hosts may fail. Negative if it is not met now. */
 export const spareOf = ({ hosts, needed }: Pick<Requirement, 'hosts' | 'needed'>): number => hosts.length - needed;

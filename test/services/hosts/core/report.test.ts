@@ -64,9 +64,7 @@ function worksWithout({ hosts, nuwa, postgres, temporal, chunks }: Observations,
           .status?.processes.filter(({ state }) => state === 'ready')
           .map((each) => each.name) ?? [];
       return (
-        !lost.includes(name) &&
-        ready.includes(role) &&
-        (/^(nuwa|postgres|zhongkui|router|pangu-chunk)$/.test(role) || ready.includes('balancer'))
+        !lost.includes(name) && ready.includes(role) && (/^(nuwa|postgres|router|pangu-chunk)$/.test(role) || ready.includes('balancer'))
       );
     };
   if (2 * nuwa.current.filter(runs('nuwa')).length <= nuwa.voters) return false;
