@@ -44,6 +44,7 @@ const GROUPS: Record<string, Record<string, TopLevelCommand>> = {
     logs: { summary: 'print the logs of a local cluster', load: () => import('./cluster/logs.ts') },
     events: { summary: 'list alerts and failed jobs; set up notifications', load: () => import('./shennong/events.ts') },
     work: { summary: 'watch, pause or cancel long-running work', load: () => import('./cluster/work.ts') },
+    login: { summary: 'set up this computer to use a cluster of hosts', load: () => import('./zhongkui/login.ts') },
     key: { summary: 'manage keys and access rights', load: () => import('./zhongkui/key.ts') },
     audit: { summary: 'who did what, and what was refused', load: () => import('./audit/audit.ts') },
     dashboards: { summary: 'export Grafana dashboards and alert rules', load: () => import('./shennong/dashboards.ts') },

@@ -55,6 +55,7 @@ export interface ClusterLayout {
 }
 
 export const DIR_DEFAULT = '.feitian';
+export const HOST_DIR_DEFAULT = '/var/lib/feitian/host';
 
 /** All entries that a cluster creates in its directory, including one directory per role. */
 const OWN_ENTRIES: ReadonlySet<string> = new Set([

@@ -6,7 +6,7 @@ import { replaceFile } from '../../services/base/replace-file.ts';
 import { type ControlHost, controlHostSchema, memberSchema } from '../../services/hosts/contract.ts';
 import { type ClusterLayout, clusterLayoutOf } from '../cluster/layout.ts';
 
-export const HOST_DIR_DEFAULT = '/var/lib/feitian/host';
+export { HOST_DIR_DEFAULT } from '../cluster/layout.ts';
 
 const hostFileSchema = z.looseObject({
   cluster: z.string(),

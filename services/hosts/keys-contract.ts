@@ -43,6 +43,22 @@ const renewalSchema = z.object({
 });
 export type Renewal = z.infer<typeof renewalSchema>;
 
+/** The first call has the `invitation`, which binds `secret` to a user's key. `publicKey` is for the client certificate. */
+const loginRequestSchema = z.object({ invitation: secret.optional(), secret, publicKey: pem });
+export type LoginRequest = z.infer<typeof loginRequestSchema>;
+
+const loginAnswerSchema = z.object({
+  address: z.string(),
+  keyFile: z.string(),
+  certificate: z.string(),
+  roots: z.array(z.string()),
+  operatorRoot: z.string().optional(),
+  /** The text of `cluster.json`. */
+  cluster: z.string(),
+  accessKey: z.object({ accessKeyId: z.string(), secretAccessKey: z.string() }).optional(),
+});
+export type LoginAnswer = z.infer<typeof loginAnswerSchema>;
+
 export const hostKeysService = defineService('host-keys', {
   errors: ZhongkuiError,
   methods: {
@@ -66,6 +82,8 @@ export const hostKeysService = defineService('host-keys', {
       response: z.object({ renewal: renewalSchema, files: filesSchema, control: z.array(controlHostSchema) }),
       access: 'open',
     }),
+    /** All that a user's computer needs. Errors: JoinRefused, TokenRevoked. */
+    login: idempotentMethod({ request: loginRequestSchema, response: loginAnswerSchema, access: 'open' }),
     /** A certificate for a name such as `shop.localhost`. */
     certifyName: idempotentMethod({
       request: z.object({ ...hostLogin, name: z.string().max(253), publicKey: pem }),

@@ -241,6 +241,7 @@ export const WITHOUT_ROW: Readonly<Record<string, readonly string[]>> = {
   "needs the cluster's directory": [
     'key export',
     'key reissue',
+    'key invite',
     'up',
     'down',
     'launch',
@@ -263,7 +264,7 @@ export const WITHOUT_ROW: Readonly<Record<string, readonly string[]>> = {
     'key roles',
     'key join-token',
   ],
-  'needs a backup, a join token or the password of Postgres': ['restore', 'key join', 'migrate'],
+  'needs a backup, a join token or the password of Postgres': ['restore', 'key join', 'login', 'migrate'],
   "needs the settings and key of one of the cluster's processes": [
     'run',
     'cluster-file',

@@ -8,7 +8,7 @@ import { hostFileOf } from '../../hosts/host.ts';
 import { print, printJson, withNpxPrefix } from '../../terminal/action.ts';
 import { formatMs } from '../../terminal/units.ts';
 import { shutDownGuests } from '../ecs/local-guests.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { localVerb, type VerbOptions } from '../shared/verb.ts';
 
 interface Flags extends VerbOptions {
   deleteData?: boolean;
@@ -20,7 +20,7 @@ const JOBS_SHOWN_MAX = 10;
 
 /** `feitian down`: stops the local cluster. `hasHandWrittenClusterFile` detects the cluster.json of a multi-host cluster, which it cannot stop. */
 export function register(program: Command): void {
-  verb(
+  localVerb(
     program,
     'down',
     'stop the local cluster, and check that none of its processes are left',

@@ -1,6 +1,7 @@
 /** Defines the subcommands ("verbs") of `feitian` on top of commander, with the options `--dir` and `--json`. */
 import { Command, Option } from 'commander';
-import { findCluster } from '../../connect/find-cluster.ts';
+import { findAnyCluster, findCluster } from '../../connect/find-cluster.ts';
+import { keepLoginFresh } from '../../connect/fresh-login.ts';
 import { type AnswerOn, type ArgsAfter, answer, type Run, type RunOn, type Show } from '../../terminal/answer.ts';
 
 export const DIRECTORY_DEFAULT = '.feitian';
@@ -24,6 +25,15 @@ export class Verb extends Command {
 
 /** Defines a command with `--dir` and `--json`, and with examples at the end of its help. */
 export function verb(parent: Command, usage: string, description: string, ...examples: string[]): Verb {
+  const directory = `${DIRECTORY_DEFAULT}, here or in a directory above; else this host's or your login's`;
+  return verbWithDirectory(parent, usage, description, examples, directory).hook('preAction', async (_, command) => {
+    if (command.getOptionValueSource('dir') === 'default') command.setOptionValue('dir', findAnyCluster(DIRECTORY_DEFAULT));
+    await keepLoginFresh(command.getOptionValue('dir'));
+  });
+}
+
+/** Like `verb`, but never falls back to this host's cluster or to a login. */
+export function localVerb(parent: Command, usage: string, description: string, ...examples: string[]): Verb {
   return verbWithDirectory(parent, usage, description, examples, `${DIRECTORY_DEFAULT}, here or in a directory above`).hook(
     'preAction',
     (_, command) => {

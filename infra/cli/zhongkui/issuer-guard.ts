@@ -6,6 +6,7 @@
 import { hasCode } from '../../../services/base/errors.ts';
 import { type IssuedRecord, type KeyDirectory, keyDirectory, readTrustFile, type TrustedKey } from '../../../services/zhongkui/client.ts';
 import { REPLACED } from '../../../services/zhongkui/core/revocation.ts';
+import { areKeysShared } from '../../security/keys-lock.ts';
 import { keyViews } from './key-view.ts';
 
 /** Why revoking the key with this fingerprint would lock others out, or undefined. A trusted key with `untilMs` is a previous issuer key. */
@@ -20,7 +21,9 @@ export async function issuerRevocationWarning(keys: KeyDirectory, of: string, no
     `${of} is the ${trusted.untilMs === undefined ? 'current' : 'previous'} key of the issuer. Revoking it ends every token that it signed${names === '' ? '' : `: ${names}`}.`,
     'Within half a minute all processes would refuse each other and all users. Replace the key first:',
     ...(trusted.untilMs === undefined ? ['  feitian key rotate issuer            makes a new key; both are valid for a while'] : []),
-    '  feitian down, then feitian up        gives new tokens to all; on many hosts, run feitian key roles again and copy the files',
+    areKeysShared(keys.path)
+      ? '  feitian key grant NAME …             gives a user a new token'
+      : '  feitian down, then feitian up        gives new tokens to all; on many hosts, run feitian key roles again and copy the files',
     `  feitian key revoke ${of.startsWith('-') ? '-- ' : ''}${of}`,
     '--force revokes it anyway. To recover from that, use the same three commands.',
   ].join('\n');

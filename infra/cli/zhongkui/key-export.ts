@@ -25,7 +25,7 @@ export function registerExport(key: Command): void {
 
 async function exportKey(who: string, given: string, { dir }: VerbOptions): Promise<{ variables: Record<string, string> }> {
   const [layout, cluster, directory] = [clusterLayoutOf(dir), await readClusterFile(dir), resolve(given)];
-  if (!cluster.secure || cluster.processes.length === 0)
+  if (!cluster.secure || (cluster.processes.length === 0 && !cluster.hosts))
     throw new UsageError(
       'this needs the directory of a cluster of "up --secure"; for others, see "Use the cluster" in docs/roles-by-hand.md',
     );

@@ -34,7 +34,7 @@ async function reissue(who: string, { dir }: VerbOptions): Promise<{ variables: 
     throw new Error(
       `${owner.name} has an access key. Revoke it first, which ends the work that was started with it: feitian key sql revoke ${existing}`,
     );
-  const variables = await withClusterConnection(dir, (connection) => createAccessKey(connection, { owner, team, file }));
+  const variables = await withClusterConnection(dir, (connection) => createAccessKey(connection, keys, { owner, team, file }));
   await grant();
   return { variables };
 }

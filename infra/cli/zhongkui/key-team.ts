@@ -1,5 +1,5 @@
 /** `feitian key create NAME --team TEAM`: sets up the team if it is new, and gives a key and an access key the team's rights. */
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import type { AccessKey, KeyOwner } from '../../../services/access-keys/contract.ts';
 import { ignoreCodes, messageOf } from '../../../services/base/errors.ts';
@@ -19,14 +19,18 @@ import {
   writeKeyFile,
 } from '../../../services/zhongkui/client.ts';
 import { teamPath } from '../../../services/zhongkui/owners-contract.ts';
+import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { type ClusterConnection, usePangu, withClusterConnection } from '../../connect/cluster.ts';
 import { ossOf } from '../../connect/oss.ts';
-import { withKeysLock } from '../../security/keys-lock.ts';
+import { memberTokenId } from '../../hosts/keys/issue-tokens.ts';
+import { writeRecord } from '../../hosts/keys/records.ts';
+import { areKeysShared, withKeysLock } from '../../security/keys-lock.ts';
 import { memberRights, teamDirectory } from '../../security/teams.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { type ResultWithText, resultWithText } from '../../terminal/answer.ts';
 import { formatTime } from '../../terminal/units.ts';
 import { clientVariables, exportLines } from './client-variables.ts';
+import { describeLogin, inviteUser } from './key-invite.ts';
 
 const TTL_MS = 30 * DAY_MS;
 
@@ -50,7 +54,8 @@ interface NewMember {
 export async function createMember(dir: string, keys: KeyDirectory, { name, team, file, store }: NewMember): Promise<ResultWithText> {
   const label = labelOf(name);
   if (!/^[\w.@-]{1,64}$/.test(label)) throw new UsageError(`the name of a member has 1 to 64 letters, digits and . _ @ -, unlike ${label}`);
-  const issuer = await openIssuer(keys);
+  await openIssuer(keys);
+  const canLogIn = isSharedKey(keys, name, file);
   return await withClusterConnection(dir, async (connection) => {
     const { cluster } = connection;
     await setUpTeam(connection, team);
@@ -59,21 +64,25 @@ export async function createMember(dir: string, keys: KeyDirectory, { name, team
     await store(keyPair);
     const capabilities = memberRights(team, cluster.name);
     try {
-      const { token, expiresAtMs } = await withKeysLock(keys.path, () =>
-        issue(issuer, { name, holder: keyPair, capabilities, ttlMs: TTL_MS }),
-      );
-      await writeKeyFile(file, { keyPair, token });
-      const variables = await createAccessKey(connection, { owner: { name, key: fingerprint }, team, file });
+      const { expiresAtMs } = await withKeysLock(keys.path, async () => {
+        const id = canLogIn ? memberTokenId(fingerprint) : undefined;
+        const issued = await issue(await openIssuer(keys), { id, name, holder: keyPair, capabilities, ttlMs: TTL_MS });
+        await writeKeyFile(file, { keyPair, token: issued.token });
+        return issued;
+      });
+      const variables = await createAccessKey(connection, keys, { owner: { name, key: fingerprint }, team, file });
+      const login = canLogIn ? await inviteUser(dir, name) : undefined;
       const rights = capabilities.map(formatCapability);
       const lines = [
         `# ${name} is a member of ${team}, and may until ${formatTime(expiresAtMs)}:`,
         ...rights.map((each) => `#   ${each}`),
         cluster.oss
-          ? '# The secret is shown only this once.'
+          ? `# ${canLogIn ? 'These variables are for this host.' : 'The secret is shown only this once.'}`
           : '# cluster.json names no S3 endpoint, so there is no bucket and no access key.',
         ...exportLines(variables),
+        ...(login ? describeLogin(login).map((line) => `# ${line}`) : []),
       ];
-      return resultWithText(lines.join('\n'), { name, fingerprint, file, team, rights, expiresAtMs, variables });
+      return resultWithText(lines.join('\n'), { name, fingerprint, file, team, rights, expiresAtMs, variables, login });
     } catch (cause) {
       const advice = `Make it again after: ${shellWords(['feitian', 'key', 'revoke', resolve(file)])}`;
       throw new Error(`the key of ${name} is incomplete: ${messageOf(cause)}. ${advice}`, { cause });
@@ -84,12 +93,20 @@ export async function createMember(dir: string, keys: KeyDirectory, { name, team
 /** @returns all variables of the member */
 export async function createAccessKey(
   connection: ClusterConnection,
+  keys: KeyDirectory,
   { owner, team, file }: { owner: KeyOwner; team: string; file: string },
 ): Promise<Record<string, string>> {
   const { cluster } = connection;
   const request = { name: labelOf(owner.name), capabilities: memberRights(team, cluster.name) as AccessKey['capabilities'], owner };
-  return { FEITIAN_IDENTITY: resolve(file), ...(cluster.oss && clientVariables(cluster, await ossOf(connection).createKey(request))) };
+  const pair = cluster.oss && (await ossOf(connection).createKey(request));
+  if (pair && isSharedKey(keys, owner.name, file))
+    await withKeysLock(keys.path, () => writeRecord(clusterLayoutOf(dirname(keys.path)), 'access-keys', owner.name, pair));
+  return { FEITIAN_IDENTITY: resolve(file), ...(pair && clientVariables(cluster, pair)) };
 }
+
+/** Whether all control hosts have the key, and so can hand it to a login. */
+const isSharedKey = (keys: KeyDirectory, name: string, file: string): boolean =>
+  areKeysShared(keys.path) && resolve(file) === resolve(keys.fileOf(name));
 
 const labelOf = (name: string): string => name.slice(name.indexOf('/') + 1);
 

@@ -24,10 +24,11 @@ import {
 } from '../../../services/zhongkui/client.ts';
 import type { Capability } from '../../../services/zhongkui/contract.ts';
 import { ADMIN } from '../../../services/zhongkui/key-directory.ts';
-import { withKeysLock } from '../../security/keys-lock.ts';
+import { readHost } from '../../hosts/host.ts';
+import { areKeysShared, withKeysLock } from '../../security/keys-lock.ts';
 import { readCapability } from '../../security/read-capability.ts';
 import { memberRights, teamOf } from '../../security/teams.ts';
-import { say, UsageError } from '../../terminal/action.ts';
+import { action, say, UsageError } from '../../terminal/action.ts';
 import { type ResultWithText, resultWithText, textOf } from '../../terminal/answer.ts';
 import { readTextInput } from '../../terminal/read-input.ts';
 import { formatTime } from '../../terminal/units.ts';
@@ -39,6 +40,8 @@ import { grantAccessKey } from './grant-access-key.ts';
 import { issuerRevocationWarning, REPLACED, trustedKeys } from './issuer-guard.ts';
 import { registerAdmin } from './key-admin.ts';
 import { registerExport } from './key-export.ts';
+import { assertHostsSurvive, assertIssuerOverlap, prepareKeys, rotateAuthority } from './key-hosts.ts';
+import { registerInvite } from './key-invite.ts';
 import { registerJoin } from './key-join.ts';
 import { FORCE_OPTION, isStdout, writeKeyOutput } from './key-out.ts';
 import { registerReissue } from './key-reissue.ts';
@@ -63,6 +66,7 @@ export function register(program: Command): void {
   registerAdmin(key);
   registerExport(key);
   registerReissue(key);
+  registerInvite(key);
 
   verb(
     key,
@@ -120,7 +124,7 @@ export function register(program: Command): void {
   nuwaVerb(
     key,
     'rotate <who>',
-    'replace a key by a new one with the same rights. Running processes load it without a restart. The old key is revoked after --overlap',
+    'replace a key by a new one with the same rights. Running processes load it without a restart. The old key is revoked after --overlap. On hosts, `authority` is the root of the certificates',
     'feitian key rotate service/backup --overlap 10m',
     'feitian key rotate issuer --overlap 30d',
   )
@@ -150,6 +154,12 @@ export function register(program: Command): void {
   )
     .option('--public', 'print the public key in PEM, which you can give to others')
     .answer(show, describeShown);
+
+  for (const command of key.commands)
+    command.hook('preAction', async () => {
+      await action(prepareKeys)(command);
+      if (process.exitCode) process.exit();
+    });
 }
 
 async function create(
@@ -162,7 +172,7 @@ async function create(
   const keys = keysOf(options);
   if (who === 'issuer') {
     const found = existsSync(keys.issuerFile);
-    const { cluster, keyPair } = await withKeysLock(keys.path, () => ensureIssuer(keys, options.cluster));
+    const { cluster, keyPair } = await withKeysLock(keys.path, () => ensureIssuer(keys, readHost(options.dir)?.cluster ?? options.cluster));
     const { fingerprint } = keyPair;
     const { issuerFile: file, trustFile } = keys;
     const text = `issuer of cluster ${cluster}${found ? ', unchanged' : ''}\n${fingerprint}\n${file}\nservers trust it through ${trustFile}`;
@@ -253,8 +263,10 @@ async function installToken(who: string, source: string, options: VerbOptions) {
 async function rotate(who: string, options: NuwaOptions & { overlap?: number }): Promise<ResultWithText> {
   const keys = keysOf(options);
   const nowMs = Date.now();
+  if (who === 'authority' && areKeysShared(keys.path)) return await rotateAuthority(readHost(options.dir)!, options.overlap);
   if (who === 'issuer') {
     const untilMs = nowMs + (options.overlap ?? 30 * DAY_MS);
+    assertIssuerOverlap(keys, untilMs - nowMs);
     const { issuer, previous } = await withKeysLock(keys.path, () => rotateIssuer(keys, untilMs - nowMs, nowMs));
     const { fingerprint } = issuer.keyPair;
     const text = `issuer: ${fingerprint}\ntokens signed by ${previous.fingerprint} stay valid until ${formatTime(untilMs)}`;
@@ -276,6 +288,7 @@ async function revokeVerb(who: string, options: NuwaOptions & { reason: string; 
   const keys = keysOf(options);
   const nowMs = Date.now();
   const targets = await revocationTargets(keys, who, nowMs);
+  for (const { of } of targets) await assertHostsSurvive(keys, of, nowMs);
   for (const { of } of options.force ? [] : targets) {
     const warning = (await issuerRevocationWarning(keys, of, nowMs)) ?? (await lockoutWarning(options.dir, of));
     if (warning !== undefined) throw new Error(warning);
@@ -338,7 +351,7 @@ function describeShown(shown: Awaited<ReturnType<typeof show>>): string {
 const keysOf = ({ dir }: VerbOptions): KeyDirectory => keyDirectory(join(dir, 'keys'));
 
 /** The directory whose lock protects a key file, so that two changes to the same key run one after the other. */
-const lockDirectoryOf = (keys: KeyDirectory, who: string): string => (isPath(who) ? dirname(who) : keys.path);
+const lockDirectoryOf = (keys: KeyDirectory, who: string): string => (isPath(who) && !areKeysShared(keys.path) ? dirname(who) : keys.path);
 
 async function readKeyAndToken(path: string): Promise<{ keyPair: Awaited<ReturnType<typeof readKeyFile>>['keyPair']; token: string }> {
   const { keyPair, token } = await readKeyFile(path);

@@ -2,6 +2,7 @@
 import { ADMIN, decodeToken } from '../../../services/zhongkui/client.ts';
 import { readClusterFile } from '../../connect/cluster.ts';
 import { commandIdentity } from '../../connect/identity.ts';
+import { readHost } from '../../hosts/host.ts';
 
 /** Returns why revoking `revokedId` (a key's fingerprint or a token id) would lock the caller out, or undefined if it would not. */
 export async function lockoutWarning(dir: string, revokedId: string): Promise<string | undefined> {
@@ -15,7 +16,7 @@ export async function lockoutWarning(dir: string, revokedId: string): Promise<st
     ...(wasIssued
       ? ['To replace it by a new key with the same rights instead:', `  feitian key rotate ${file || 'admin'} --overlap 1m`]
       : []),
-    `--force revokes it anyway. To recover from that: ${recoveryCommands(identity.name)}`,
+    `--force revokes it anyway. To recover from that: ${identity.name === ADMIN && readHost(dir) ? 'wait a minute for a new key' : recoveryCommands(identity.name)}`,
   ].join('\n');
 }
 

@@ -35,19 +35,25 @@ export const runsOnNodes = ({ roles }: { roles: readonly string[] }): boolean =>
 /** All tokens of a host have this id. So one revocation ends them all, whichever control host has issued them, and whenever. */
 export const hostTokenId = ({ id }: Member): string => tokenIdOf('host', id);
 
+/** Marks the token of `key create --team`, which a login renews. One of `key grant` ends when the administrator said it would. */
+export const memberTokenId = (fingerprint: string): string => `member-${fingerprint}`;
+
 /** A control host issues its own tokens. Any other host gets only the rights of a node. */
 export async function issueTokens(host: Host, member: Member, { processes }: Holdings): Promise<Pick<Renewal, 'tokens' | 'revoked'>> {
   const keys = keyDirectory(host.layout.keys);
   const { cluster, keyPair } = await openIssuer(keys);
   const isOwn = member.id === host.member.id;
   const agentRights = isOwn ? adminGrants(cluster) : combinedRoleGrants(NODE_ROLES, cluster);
+  // A host that was dismissed gives up the administrator's rights.
+  const hasExcess = (held: readonly Capability[], wanted: readonly Capability[]): boolean =>
+    isOwn ? !allowsAll(wanted, held) : isNarrower({ resource: `zhongkui://${cluster}/`, operations: ['admin'] }, held);
   const result: Pick<Renewal, 'tokens' | 'revoked'> = { tokens: {}, revoked: [] };
   for (const { name, roles, current, publicKey } of isOwn ? processes : processes.filter(runsOnNodes)) {
     const holder = parsePublicKey(publicKey);
     const capabilities = name === AGENT ? agentRights : combinedRoleGrants(roles.filter(isRoleName), cluster);
     const wanted = { id: hostTokenId(member), name: `service/${member.name}/${name}`, holder, capabilities, ttlMs: TOKEN_TTL_MS };
     if ((await keys.store.get(holder.fingerprint))?.revoked) result.revoked.push(name);
-    else if (!current || (await isTokenDue(keys, current, capabilities)) || (isOwn && !allowsAll(capabilities, rightsOf(current))))
+    else if (!current || (await isTokenDue(keys, current, capabilities)) || hasExcess(rightsOf(current), capabilities))
       result.tokens[name] = (await issue({ cluster, keyPair }, wanted)).token;
   }
   return result;

@@ -19,6 +19,7 @@ import { digestOf, readClusterKey } from './cluster-key.ts';
 import { ON_ALL_HOSTS, readFiles } from './files.ts';
 import { issueCertificates, issueForName } from './issue-certificates.ts';
 import { issueTokens } from './issue-tokens.ts';
+import { answerLogin } from './login-server.ts';
 import { maintainKeys } from './maintain.ts';
 import { readRecord, writeRecord } from './records.ts';
 import { readReplica, replicaFile } from './replica.ts';
@@ -49,6 +50,7 @@ export const keysModule =
           return { signature: signProof(await readClusterKey(layout), nonce, raw) };
         },
         enrol: (request) => enrol(agent, admit, request).catch(asRefusal),
+        login: async (request) => answerLogin(agent.host, (await agent.connected).nuwa, request).catch(asRefusal),
         async replica(request) {
           const member = await authenticate(agent, request);
           const current = await askNuwa(agent, readControlHosts);

@@ -15,12 +15,13 @@ export interface Records {
   invitations: {
     expiresAtMs: number;
     user?: Records['logins'];
-    accessKey?: { accessKeyId: string; secretAccessKey: string } | undefined;
     /** The digest of the secret of the login that has used it. */
     usedBy?: string;
   };
   /** By the secret of the user's computer. */
   logins: { name: string; fingerprint: string };
+  /** By the name of a team's member. */
+  'access-keys': { accessKeyId: string; secretAccessKey: string };
 }
 
 const fileOf = ({ keys }: ClusterLayout, kind: keyof Records, key: string): string => join(keys, kind, `${digestOf(key)}.json`);

@@ -1,5 +1,6 @@
 /** A control host's copy of the shared files. `keys/replica.json` has the last committed version, and the files themselves are written from it. */
 import { join } from 'node:path';
+import { tryOr } from '../../../services/base/errors.ts';
 import { type Replica, replicaSchema } from '../../../services/hosts/keys-contract.ts';
 import { writePrivateFile } from '../../../services/zhongkui/keys/private-file.ts';
 import type { ClusterLayout } from '../../cluster/layout.ts';
@@ -8,9 +9,10 @@ import { ON_CONTROL_HOSTS, pathsOnlyIn, readText, removeFiles, writeFiles } from
 
 export const replicaFile = ({ keys }: ClusterLayout): string => join(keys, REPLICA_FILE);
 
+/** A damaged copy counts as missing, so that the host fetches another's. */
 export async function readReplica(layout: ClusterLayout): Promise<Replica | undefined> {
   const text = await readText(replicaFile(layout));
-  return text === undefined ? undefined : replicaSchema.parse(JSON.parse(text));
+  return tryOr(() => replicaSchema.parse(JSON.parse(text!)), undefined);
 }
 
 export const writeReplica = (layout: ClusterLayout, replica: Replica): Promise<void> =>

@@ -14,7 +14,7 @@ import { pathsOnlyIn, readFiles, removeFiles } from './files.ts';
 import { checkOut, installReplica, readReplica, writeReplica } from './replica.ts';
 
 /** Only administrators may write below /zhongkui. */
-export const SHARED_KEYS_PATH = '/zhongkui/keys';
+const SHARED_KEYS_PATH = '/zhongkui/keys';
 const LOCK_PATH = '/zhongkui/keys-lock';
 const LOCK_WAIT_MS_MAX = 60_000;
 /** Keeps the first upload, which may have all keys of a restored cluster, within the limits of a transaction. */
@@ -73,7 +73,7 @@ export async function changeKeys<T>(layout: ClusterLayout, nuwa: NuwaClient, cha
       }
     });
   } finally {
-    await lock.release().catch(() => {}); // it also ends with the session
+    await lock.release();
   }
 }
 
