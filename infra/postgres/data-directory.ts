@@ -15,6 +15,7 @@ import { ClusterError } from '../errors.ts';
 import type { Host } from '../hosts/host.ts';
 import { OWNER, POSTGRES_VERSION, postgresPassword } from '../hosts/postgres.ts';
 import { readPatroniNode } from './group.ts';
+import { LOGIN_BARRIER } from './login-barrier.ts';
 import { SETTINGS } from './settings.ts';
 
 const NEW = `${POSTGRES_VERSION}.new`;
@@ -55,13 +56,15 @@ export async function prepareDataDirectory(context: ChildContext & { bin: string
 async function createDatabase(files: DataDirectory, { layout }: Host): Promise<void> {
   const password = (user: string): string => `password '${verifierOf(postgresPassword(layout, user))}'`;
   await runInitdb(files, POSTGRES_VERSION, 'C');
-  await withPrivatePostgres(files, SETTINGS, (socket) =>
-    withSql(socket, async (sql) => {
+  await withPrivatePostgres(files, SETTINGS, async (socket) => {
+    // Every new database inherits it from the template.
+    await withSql(socket, (sql) => sql.unsafe(LOGIN_BARRIER), 'template1');
+    await withSql(socket, async (sql) => {
       await sql.unsafe(`alter role ${ADMIN} ${password(ADMIN)}`);
       await sql.unsafe(`create role ${REPLICATOR} login replication ${password(REPLICATOR)}`);
       await sql.unsafe(`create role ${OWNER} login superuser ${password(OWNER)}`);
       await sql.unsafe(`create database ${OWNER} owner ${OWNER}`);
-    }),
-  );
+    });
+  });
   await commitDataDirectory(files, POSTGRES_VERSION);
 }

@@ -22,6 +22,7 @@ import { installCertificate } from '../../services/rds/keeper/tls.ts';
 import { Watchdog } from '../../services/rds/keeper/watchdog.ts';
 import type { Host } from '../hosts/host.ts';
 import { POSTGRES_VERSION, postgresPassword } from '../hosts/postgres.ts';
+import { dropLostSlots, endBlockingSessions } from './absent-hosts.ts';
 import { askPatroni, readPatroniNode, readPostgresGroup, SCOPE } from './group.ts';
 import { type InstanceSample, takeSample } from './sample.ts';
 import { PATRONI_PATCHES, patroniFile, sharedSettings } from './settings.ts';
@@ -92,8 +93,9 @@ export class Instance {
       void startLoop({ name: `postgres.${name}`, intervalMs: POLL_MS.serving, firstMs: 0, signal, clock: systemClock, log, round });
     every('poll', () => this.#poll());
     every('reload', () => this.#reload());
-    every('replication', () => (this.isPrimary ? this.#steerGroup() : this.#maybeCloneAgain()));
-    every('probe', () => probeDisk(home).then(() => this.#watchdog.heartbeat('the disk')));
+    every('replication', (): Promise<void> => (this.isPrimary ? this.#steerGroup() : this.#maybeCloneAgain()));
+    every('release', () => this.#releaseAbsentHosts());
+    every('probe', (): Promise<void> => probeDisk(home).then(() => this.#watchdog.heartbeat('the disk')));
     const why = await Promise.race([
       child.ended.then(() => child.failure('Patroni has ended').reason),
       home.lost.then(() => 'the guard of Postgres was killed'),
@@ -178,6 +180,15 @@ export class Instance {
     if (isDeepStrictEqual(current, sharedSettings(replication))) return;
     await this.#call('PUT', '/config', sharedSettings(replication));
     log.info(replication, 'postgres.replication_changed');
+  }
+
+  async #releaseAbsentHosts(): Promise<void> {
+    if (!this.isPrimary) return;
+    await withSql(this.#socket, async (sql) => {
+      const addresses = await endBlockingSessions(sql, this.#self.member.address);
+      if (addresses.length > 0) this.#context.log.warn({ addresses }, 'postgres.sessions_ended');
+      await dropLostSlots(sql);
+    });
   }
 
   /** Replaces the data of a standby that cannot catch up or cannot start. */

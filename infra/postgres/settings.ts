@@ -32,11 +32,13 @@ export const SETTINGS: Settings = {
   max_logical_replication_workers: '0',
   // Nothing reads from standbys, and the slot of a dead one would hold up vacuum.
   hot_standby_feedback: 'off',
+  // Logins to a restarted primary wait until a standby has reconnected.
+  wal_retrieve_retry_interval: '2s',
   jit: 'off',
   io_method: 'sync',
   // Recovery makes commits visible that no standby has. Patroni restarts Postgres instead, and as the primary only if it still has the lock.
   restart_after_crash: 'off',
-  // The sessions of a dead host release their locks after 15 s instead of two hours.
+  // The sessions of a dead host end after 15 s instead of two hours.
   tcp_keepalives_idle: '6',
   tcp_keepalives_interval: '3',
   tcp_keepalives_count: '3',
@@ -49,10 +51,16 @@ export const sharedSettings = ({ count, isStrict }: Replication): object => ({
   retry_timeout: 9,
   synchronous_mode: 'quorum',
   synchronous_node_count: count,
+  // A former primary that was not rewound yet can have the longest WAL, but lacks the commits of its successor.
+  check_timeline: true,
 });
 
-/** Makes Patroni take new ZooKeeper addresses at a reload, try them in the given order, and verify the certificates of other members. */
+/**
+ * Makes Patroni take new ZooKeeper addresses at a reload, try them in the given order, and verify the certificates of other members. And a primary
+ * that is cut off stops at once: a clean shutdown ends its sessions one by one, and shows the unreplicated commits of the first to the last.
+ */
 export const PATRONI_PATCHES = `from functools import partial
+from patroni.ha import Ha
 from patroni.request import PatroniRequest
 
 def reload_config(self, config, original=zookeeper.ZooKeeper.reload_config):
@@ -62,6 +70,12 @@ def reload_config(self, config, original=zookeeper.ZooKeeper.reload_config):
 def init_request(self, config, insecure=None, original=PatroniRequest.__init__):
     original(self, config, False)
 
+def demote(self, mode, original=Ha.demote):
+    if mode == 'offline':
+        self.state_handler.stop('immediate', checkpoint=False)
+    return original(self, mode)
+
+Ha.demote = demote
 zookeeper.KazooClient = partial(zookeeper.KazooClient, randomize_hosts=False)
 zookeeper.ZooKeeper.reload_config = reload_config
 PatroniRequest.__init__ = init_request
