@@ -56,6 +56,8 @@ import { createScheduleActivities, type ScheduleServices } from './fuxi/read-sch
 import { createRecordJob } from './fuxi/record-job.ts';
 import type { createResumeBatch, createRunBatch } from './fuxi/run-batch.ts';
 import type { FuxiServices } from './fuxi/services.ts';
+import { createUpgradeActivities } from './hosts/index.ts';
+import type { UpgradeServices } from './hosts/services.ts';
 import { createPlanQuery } from './odps/plan-query.ts';
 import type { OdpsServices } from './odps/services.ts';
 import { createOssStep } from './oss/oss-step.ts';
@@ -84,7 +86,8 @@ export function createActivities(
     OdpsServices &
     RdsServices &
     EcsServices &
-    RemedyServices,
+    RemedyServices &
+    UpgradeServices,
 ) {
   return {
     planJob: createPlanJob(services),
@@ -151,6 +154,7 @@ export function createActivities(
     ...createRdsActivities(services),
     ...createEcsActivities(services),
     ...createRemedyActivities(services),
+    ...createUpgradeActivities(services),
   };
 }
 export type Activities = ReturnType<typeof createActivities>;

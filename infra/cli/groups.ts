@@ -43,6 +43,7 @@ const GROUPS: Record<string, Record<string, TopLevelCommand>> = {
     top: { summary: 'show live resource usage', load: () => import('./shennong/top.ts') },
     logs: { summary: 'print the logs of a local cluster', load: () => import('./cluster/logs.ts') },
     events: { summary: 'list alerts and failed jobs; set up notifications', load: () => import('./shennong/events.ts') },
+    upgrade: { summary: 'upgrade the running cluster, or go back', load: () => import('./hosts/upgrade.ts') },
     work: { summary: 'watch, pause or cancel long-running work', load: () => import('./cluster/work.ts') },
     login: { summary: 'set up this computer to use a cluster of hosts', load: () => import('./zhongkui/login.ts') },
     key: { summary: 'manage keys and access rights', load: () => import('./zhongkui/key.ts') },
@@ -64,6 +65,7 @@ const GROUPS: Record<string, Record<string, TopLevelCommand>> = {
   },
   Hidden: {
     launch: { load: () => import('./cluster/launch.ts') },
+    'upgrade-task': { load: () => import('./hosts/upgrade-task.ts') },
     'compile-workflows': { load: () => import('./cluster/compile-workflows.ts') },
   },
 };

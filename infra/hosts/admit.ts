@@ -4,6 +4,7 @@ import type { Admission, Applicant } from '../../services/hosts/contract.ts';
 import { judgeApplicant } from '../../services/hosts/core/admission.ts';
 import { controlHostsWanted } from '../../services/hosts/core/control.ts';
 import { addition, newControlHost, readMembership, removal } from '../../services/hosts/membership.ts';
+import { assertNoUpgrade } from '../../services/hosts/upgrade-record.ts';
 import { VERSION } from '../version.ts';
 import type { AgentContext } from './agent-context.ts';
 import { assertNothingOnlyOn } from './dead-host.ts';
@@ -18,6 +19,7 @@ export async function admit(applicant: Applicant, { connected, host: { cluster }
     if ('refusal' in verdict) throw new Error(verdict.refusal);
     const { member, isNew, replaced } = verdict;
     if (!isNew) return { cluster, member, control: before };
+    await assertNoUpgrade(nuwa);
     if (replaced) await assertNothingOnlyOn({ cluster, nuwa, kuafu }, replaced.name);
     const control = before.filter(({ name }) => name !== replaced?.name);
     if (control.length < controlHostsWanted(members.length)) control.push(newControlHost(member));

@@ -156,7 +156,7 @@ class Agent {
     await writeHost({ ...before, ...change });
     this.#host = { ...before, ...change };
     if (change.isRemoved) void this.stop();
-    else if (this.#host.program !== before.program) {
+    else if ('program' in change) {
       this.#wait('the agent is restarting with another program');
       setTimeout(() => process.exit(0), EXIT_DELAY_MS);
     } else if ('control' in change || 'isFounding' in change) this.#replan();

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { replaceFile } from '../../services/base/replace-file.ts';
 import { type ControlHost, controlHostSchema, memberSchema } from '../../services/hosts/contract.ts';
+import { trialSchema } from '../../services/hosts/upgrade-contract.ts';
 import { type ClusterLayout, clusterLayoutOf } from '../cluster/layout.ts';
 
 export { HOST_DIR_DEFAULT } from '../cluster/layout.ts';
@@ -20,6 +21,7 @@ const hostFileSchema = z.looseObject({
   joinedThrough: z.string().optional(),
   /** The entry point of the copy of Feitian that the host runs. */
   program: z.string(),
+  trial: trialSchema.optional(),
   /** The operator's settings for the host's roles, such as FEITIAN_CPU. */
   variables: z.record(z.string(), z.string()),
   monitoring: z.boolean(),

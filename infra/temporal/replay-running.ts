@@ -10,6 +10,8 @@ import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import { workflowBundle } from '../workflow-bundle.ts';
 import { OPEN_WORKFLOWS_QUERY } from './running-workflows.ts';
 
+const FAILURES_SHOWN = 10;
+
 export interface ReplayReport {
   workflows: number;
   failures: { workflowId: string; runId: string; reason: string }[];
@@ -25,6 +27,11 @@ export async function replayRunning(client: Client, signal: AbortSignal): Promis
   }
   signal.throwIfAborted();
   return replayed;
+}
+
+export function describeReplayFailures(failures: ReplayReport['failures']): string {
+  const list = failures.slice(0, FAILURES_SHOWN).map(({ workflowId, runId, reason }) => `  ${workflowId} (${runId}): ${reason}`);
+  return [...list, ...(failures.length > list.length ? [`  and ${failures.length - list.length} more`] : [])].join('\n');
 }
 
 async function* histories(client: Client, signal: AbortSignal): AsyncGenerator<HistoryAndWorkflowId> {

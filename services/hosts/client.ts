@@ -13,6 +13,8 @@ import {
   REMOVED_PATH,
 } from './contract.ts';
 
+export { changeUpgradeRecord, readUpgradeRecord } from './upgrade-record.ts';
+
 type Reader = Pick<NuwaClient, 'get' | 'list'>;
 
 export const decode = ({ value }: NuwaNode): unknown => JSON.parse(Buffer.from(value).toString());

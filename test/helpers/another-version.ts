@@ -8,6 +8,8 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const SOURCES = ['activities', 'dashboards', 'infra', 'services', 'workflows', 'package.json'];
 
 export interface AnotherVersion {
+  /** Its entry point. */
+  program: string;
   /** Runs its `feitian` command. */
   feitian(...args: string[]): Promise<{ code: number; stdout: string; stderr: string }>;
   remove(): Promise<void>;
@@ -37,11 +39,13 @@ export async function anotherVersion(
     await mkdir(dirname(join(directory, file)), { recursive: true });
     await writeFile(join(directory, file), text);
   }
+  const program = join(directory, 'infra/bin/feitian.mjs');
   return {
+    program,
     feitian: (...args) =>
       new Promise((resolve) => {
         const env = { ...process.env, NO_COLOR: '1' };
-        const child = execFile(process.execPath, [join(directory, 'infra/bin/feitian.mjs'), ...args], { env }, (_, stdout, stderr) =>
+        const child = execFile(process.execPath, [program, ...args], { env }, (_, stdout, stderr) =>
           resolve({ code: child.exitCode ?? -1, stdout, stderr }),
         );
       }),

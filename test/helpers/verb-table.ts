@@ -252,6 +252,8 @@ export const WITHOUT_ROW: Readonly<Record<string, readonly string[]>> = {
     'leave',
     'logs',
     'dayu upgrade',
+    'upgrade',
+    'upgrade-task',
     'archive start',
     'archive stop',
     'archive run',

@@ -4,6 +4,7 @@ import { STEPS_SIGNAL } from '../../services/fuxi/core/pipelines.ts';
 import type * as workflows from '../index.ts';
 import { type Declaration, inputOf, type Messages } from './needs.ts';
 import {
+  administrator,
   adminOf,
   backups,
   bucket,
@@ -50,6 +51,12 @@ export const DECLARATIONS: Readonly<Record<keyof typeof workflows, Declaration>>
   aceCron: { ...service('run', ownCluster), messages: NONE },
   acePush: { ...push, messages: PROGRESS },
   clusterBackup: { ...backups, messages: LONG_WORK },
+  clusterUpgrade: {
+    start: administrator,
+    see: administrator,
+    control: administrator,
+    messages: { query: NODES.query, update: NODES.update },
+  },
   dayuExpand: { ...nodes, messages: NODES },
   dayuRemove: { ...service('run', keptService), messages: PROGRESS },
   dayuRollout: { ...service('run', rolloutOptions), messages: ROLLOUT },

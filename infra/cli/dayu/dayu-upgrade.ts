@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { whileUpgrading } from '../../../services/dayu/client.ts';
 import { isAdministrator } from '../../../workflows/rights/needs.ts';
 import { attachCluster, type ClusterStatus, upgradeCluster } from '../../cluster/launch.ts';
-import { withClusterConnection } from '../../connect/cluster.ts';
+import { readClusterFile, withClusterConnection } from '../../connect/cluster.ts';
 import { instancesOf } from '../../connect/dayu.ts';
 import { commandPrincipal } from '../../connect/principal.ts';
 import { withTemporal } from '../../connect/temporal.ts';
@@ -17,7 +17,6 @@ import { type VerbOptions, verb } from '../shared/verb.ts';
 import { waitForServiceRecovery } from './service-recovery.ts';
 
 const THIS_PROGRAM = fileURLToPath(new URL('../../bin/feitian.mjs', import.meta.url));
-const FAILURES_SHOWN = 10;
 /** Long enough to replace a lost service instance, even if the first attempt fails. */
 const SERVICE_RECOVERY_MS_MAX = 120_000;
 
@@ -36,8 +35,10 @@ export function registerUpgrade(dayu: Command): void {
   )
     .option('--check', 'change nothing: only check that this version can continue the workflows that are running; works with every cluster')
     .addHelpText('after', '\nIf a process of this version does not become ready, the cluster goes back to the version that it ran before.')
-    .answer((options: UpgradeOptions) => untilInterrupted((signal) => upgrade(options, signal)));
+    .answer(upgradeLocalCluster);
 }
+
+export const upgradeLocalCluster = (options: UpgradeOptions): Promise<void> => untilInterrupted((signal) => upgrade(options, signal));
 
 async function upgrade({ dir, json, check }: UpgradeOptions, signal: AbortSignal): Promise<void> {
   const startedMs = performance.now();
@@ -81,6 +82,7 @@ async function upgrade({ dir, json, check }: UpgradeOptions, signal: AbortSignal
 }
 
 async function attachedStatus(dir: string): Promise<ClusterStatus> {
+  if ((await readClusterFile(dir)).hosts) throw new UsageError('to upgrade a cluster of hosts, run on a control host: feitian upgrade');
   const cluster = await attachCluster(dir);
   if (cluster.info.processes.length === 0)
     throw new UsageError('nothing here supervises the processes of this cluster; docs/roles-by-hand.md says how to upgrade many hosts');
@@ -107,18 +109,15 @@ function upgradableVersion({ state, version, program }: ClusterStatus): string {
 async function replayWorkflows(dir: string, say: (text: string) => void, signal: AbortSignal): Promise<number> {
   if (!(await areWorkflowsCompiled())) say(`compiling the workflows of ${VERSION}`);
   say(`checking whether ${VERSION} can continue the running workflows`);
-  const { replayRunning } = await import('../../temporal/replay-running.ts');
+  const { describeReplayFailures, replayRunning } = await import('../../temporal/replay-running.ts');
   const { workflows, failures } = await withTemporal(dir, async (client, cluster) => {
     const principal = await commandPrincipal(cluster);
     if (principal && !isAdministrator(principal))
       throw new Error(`PermissionDenied: ${principal.name} may not see all workflows, so this check needs the administrator's key`);
     return await replayRunning(client, signal);
   });
-  if (failures.length > 0) {
-    const list = failures.slice(0, FAILURES_SHOWN).map(({ workflowId, runId, reason }) => `  ${workflowId} (${runId}): ${reason}`);
-    const more = failures.length > list.length ? [`  and ${failures.length - list.length} more`] : [];
-    throw new Error([`${VERSION} cannot continue these workflows, so nothing was changed:`, ...list, ...more].join('\n'));
-  }
+  if (failures.length > 0)
+    throw new Error(`${VERSION} cannot continue these workflows, so nothing was changed:\n${describeReplayFailures(failures)}`);
   say(`${VERSION} can continue all ${workflows} running workflows`);
   return workflows;
 }

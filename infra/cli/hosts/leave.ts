@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { NODES_WORKFLOWS } from '../../../services/dayu/nodes-contract.ts';
 import { readMember, readRemoved } from '../../../services/hosts/client.ts';
 import { readMembership, removal } from '../../../services/hosts/membership.ts';
+import { assertNoUpgrade } from '../../../services/hosts/upgrade-record.ts';
 import { type ClusterConnection, onCluster } from '../../connect/cluster.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { assertNothingOnlyOn } from '../../hosts/dead-host.ts';
@@ -41,6 +42,7 @@ async function leave(connection: ClusterConnection, given: string | undefined, f
   const { members, alive, control, commit } = await readMembership(nuwa);
   const member = members.find((each) => each.name === name);
   if (!member) throw new Error(`the cluster has no host ${name}; it has ${members.map((each) => each.name).join(', ')}`);
+  await assertNoUpgrade(nuwa);
   if (flags.dead) {
     if (alive.has(name)) throw new Error(`${name} is running; without --dead, its data moves to other hosts first`);
     await assertNothingOnlyOn({ ...connection, cluster: cluster.name }, name, flags);

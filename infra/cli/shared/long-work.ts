@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { WorkflowHandle } from '@temporalio/client';
 import { BACKUP_WORKFLOW, type BackupProgress, type BackupResult } from '../../../services/backup/contract.ts';
 import { NODES_WORKFLOWS, type NodesProgress, type NodesResult } from '../../../services/dayu/nodes-contract.ts';
+import { UPGRADE_WORKFLOW } from '../../../services/hosts/upgrade-contract.ts';
 import { OSS_WORKFLOWS, type OssWorkProgress } from '../../../services/oss/work-contract.ts';
 import { OTS_WORKFLOWS, type OtsWorkProgress } from '../../../services/ots/work-contract.ts';
 import { PANGU_WORKFLOWS, type WorkPlan, type WorkProgress, type WorkResult } from '../../../services/pangu/work-contract.ts';
@@ -15,6 +16,7 @@ import { createWaitAndReport, type WaitStrategy } from '../../temporal/start-wor
 import { createDisplay, LineDisplay, type ProgressDisplay } from '../../terminal/progress-display.ts';
 import { backupLine, describeBackup } from '../backup/backup-view.ts';
 import { describeNodes, nodeBars, nodesProgressLine } from '../dayu/nodes-view.ts';
+import { UPGRADE_WORK } from '../hosts/upgrade-view.ts';
 import { describeOssWork, ossWorkLine } from '../oss/oss-work-view.ts';
 import { describeOtsWork, otsWorkLine } from '../ots/ots-work-view.ts';
 import { describeWork, workBar, workLine } from '../pangu/work-view.ts';
@@ -90,6 +92,7 @@ export const LONG_WORK: ReadonlyMap<string, LongWorkKind> = new Map([
   ...Object.values(PANGU_WORKFLOWS).map((type) => [type, PANGU_WORK] as const),
   ...Object.values(NODES_WORKFLOWS).map((type) => [type, NODES_WORK] as const),
   [BACKUP_WORKFLOW, BACKUP_WORK],
+  [UPGRADE_WORKFLOW, UPGRADE_WORK],
   ...Object.values(OSS_WORKFLOWS).map((type) => [type, OSS_WORK] as const),
   ...Object.values(OTS_WORKFLOWS).map((type) => [type, OTS_WORK] as const),
 ]);

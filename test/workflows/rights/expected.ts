@@ -49,7 +49,7 @@ const ROWS: Row[] = [
   ['ossImport', { bucket: 'sales' }, 'administrator', 'member', 'member'],
   ['ossLifecycle', { bucket: 'sales' }, 'administrator', 'member', 'administrator'],
   ['otsAddIndex otsExpire otsExport otsImport otsRestore', { table: 'sales' }, 'cluster', 'member', 'member'],
-  ['clusterBackup dayuExpand dayuShrink ossCompact', { bucket: 'sales' }, 'administrator', 'administrator', 'administrator'],
+  ['clusterBackup clusterUpgrade dayuExpand dayuShrink ossCompact', { bucket: 'sales' }, 'administrator', 'administrator', 'administrator'],
   ['panguBalance panguDrain panguRepair', {}, 'administrator', 'administrator', 'administrator'],
   ['shennongRemedy', {}, 'cluster', 'administrator', 'administrator'],
 ];

@@ -1,0 +1,83 @@
+import type { Client } from '@temporalio/client';
+import { type Command, Option } from 'commander';
+import { TRIAL_MS_DEFAULT, TRIAL_MS_MIN, UPGRADE_ID, UPGRADE_WORKFLOW } from '../../../services/hosts/upgrade-contract.ts';
+import { readClusterFile } from '../../connect/cluster.ts';
+import { type Temporal, withTemporal } from '../../connect/temporal.ts';
+import { controlOf, readHost } from '../../hosts/host.ts';
+import { idOfProgram, installProgram } from '../../hosts/programs.ts';
+import { sendUpdate } from '../../temporal/follow-workflow.ts';
+import { hasEnded, runStatus, workflowInputOf } from '../../temporal/running-workflows.ts';
+import { startAndFollow, startWorkflow } from '../../temporal/start-workflow.ts';
+import { say, UsageError } from '../../terminal/action.ts';
+import { upgradeLocalCluster } from '../dayu/dayu-upgrade.ts';
+import { durationOption } from '../shared/arguments.ts';
+import { userName } from '../shared/user-name.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+import { followUpgrade, UPGRADE_WORK } from './upgrade-view.ts';
+
+interface Flags extends VerbOptions {
+  check?: true;
+  rollback?: true;
+  irreversible?: true;
+  force?: true;
+  timeout?: number;
+}
+
+export function register(program: Command): void {
+  verb(
+    program,
+    'upgrade',
+    'upgrade the running cluster to the version of Feitian that runs this command, one host at a time',
+    'feitian upgrade --check',
+    'feitian upgrade',
+    'feitian upgrade --rollback',
+  )
+    .option('--check', 'restart nothing: only make the checks, and print the plan')
+    .option('--rollback', 'go back to the previous version; an upgrade that is running turns back')
+    .addOption(new Option('--irreversible', 'accept that the previous version cannot read the data afterwards').conflicts('rollback'))
+    .option('--force', 'also if hosts are unhealthy, or the cluster cannot spare them; it may then stop answering')
+    .addOption(durationOption('--timeout <time>', `how long each host may take to become healthy (default: ${TRIAL_MS_DEFAULT / 60_000}m)`))
+    .addHelpText('after', '\nIf a host does not become healthy, all go back to the version that they ran before.')
+    .answer(upgrade);
+}
+
+async function upgrade(flags: Flags): Promise<void> {
+  const { dir, check, rollback, irreversible, force, timeout: timeoutMs } = flags;
+  if (timeoutMs !== undefined && timeoutMs < TRIAL_MS_MIN) throw new UsageError(`--timeout must be at least ${TRIAL_MS_MIN / 1_000}s`);
+  if (!(await readClusterFile(dir)).hosts) {
+    if (rollback) throw new UsageError('this cluster keeps no copy of its previous version; run "feitian upgrade" of that version');
+    if (irreversible || force || timeoutMs)
+      throw new UsageError('--irreversible, --force and --timeout need a cluster that "feitian init" has made');
+    return await upgradeLocalCluster(flags);
+  }
+  if (await withTemporal(dir, (client, cluster) => abortIfRunning({ client, cluster }, flags))) return;
+  const start = async (client: Client): ReturnType<typeof startWorkflow> => {
+    const document = { to: rollback ? 'previous' : await installHere(dir), user: userName(), check, irreversible, force, timeoutMs };
+    const handle = await startWorkflow(client, UPGRADE_WORKFLOW, UPGRADE_ID, document);
+    say(`this goes on after Ctrl-C; "feitian work watch ${UPGRADE_ID}" shows it again`);
+    return handle;
+  };
+  await startAndFollow({ ...flags, watch: true }, start, UPGRADE_WORK);
+}
+
+async function installHere(dir: string): Promise<string> {
+  const host = readHost(dir);
+  if (!host || !controlOf(host))
+    throw new UsageError('install the new version on a control host, and run this command there; "feitian status" lists them');
+  return idOfProgram(await installProgram(host.layout));
+}
+
+/** Only a plain `--rollback` is allowed during an upgrade. @returns whether one was running */
+async function abortIfRunning(temporal: Temporal, flags: Flags): Promise<boolean> {
+  const { client } = temporal;
+  if (hasEnded(await runStatus(client, UPGRADE_ID))) return false;
+  const handle = client.workflow.getHandle(UPGRADE_ID);
+  const running = (await workflowInputOf(client, await handle.describe())) as { to: string; check?: boolean };
+  if (!flags.rollback || flags.check || flags.force || flags.timeout || running.check || running.to === 'previous')
+    throw new Error(
+      `an upgrade is running. Follow it with "feitian work watch ${UPGRADE_ID}", or stop it with "feitian work cancel ${UPGRADE_ID}"`,
+    );
+  await sendUpdate(handle, 'abort');
+  await followUpgrade('rolled-back')(handle, { id: UPGRADE_ID }, { ...flags, watch: true }, temporal);
+  return true;
+}

@@ -1,0 +1,35 @@
+/** What this version of Feitian declares to an upgrade. */
+import { readFileSync } from 'node:fs';
+import type { Release } from '../../../services/hosts/upgrade-contract.ts';
+import { TEMPORAL_VERSIONS } from '../../temporal-server/versions.ts';
+import { POSTGRES_VERSION } from '../postgres.ts';
+
+/**
+ * Raise `writes` with any change that the previous release would misread or refuse. Raise `reads` one release earlier: then old and new hosts
+ * understand each other during the upgrade, and there is a way back. A new kind of data begins with `writes: 0`.
+ */
+export const DATA_FORMATS: Release['formats'] = {
+  /** Rows in Postgres. A migration that only adds needs no new format. */
+  tables: { writes: 1, reads: 1 },
+  /** Its log, its snapshots, and the records that services keep in it. */
+  nuwa: { writes: 1, reads: 1 },
+  /** Chunks on disks. */
+  pangu: { writes: 1, reads: 1 },
+  /** Shuffle files and kept outputs. */
+  fuxi: { writes: 1, reads: 1 },
+  /** The other files in a host's directory, such as keys and `host.json`. */
+  host: { writes: 1, reads: 1 },
+};
+
+export function thisRelease(id: string): Release {
+  const { engines } = JSON.parse(readFileSync(new URL('../../../package.json', import.meta.url), 'utf8'));
+  const libc = readFileSync('/proc/self/maps', 'utf8').includes('ld-musl') ? 'musl' : 'glibc';
+  return {
+    id,
+    platform: `${process.platform}-${process.arch}-${libc}`,
+    nodeMin: engines.node.replace('>=', ''),
+    formats: DATA_FORMATS,
+    temporal: [...TEMPORAL_VERSIONS],
+    postgresMajor: POSTGRES_VERSION,
+  };
+}

@@ -1,0 +1,45 @@
+/** What the program of a release does on a host that still runs another one. Each task can be repeated, and can run on two hosts at once. */
+import { messageOf } from '../../../services/base/errors.ts';
+import { silentLogger } from '../../../services/base/log.ts';
+import type { Task } from '../../../services/hosts/upgrade-contract.ts';
+import { migrateDatabase } from '../../database.ts';
+import { ensureServerPrograms } from '../../setup/temporal-server.ts';
+import { prepareDatabases } from '../../temporal-server/databases.ts';
+import { workflowBundle } from '../../workflow-bundle.ts';
+import { controlOf, type Host } from '../host.ts';
+import { databaseUrl, preparePostgresHost } from '../postgres.ts';
+import { prepareTemporalHost, temporalClientConfig } from '../temporal.ts';
+import type { Answer } from './run-task.ts';
+
+export async function performTask(host: Host, task: Task): Promise<Answer> {
+  switch (task.kind) {
+    case 'prepare':
+      return await prepare(host, task.temporal).catch((error) => ({ refusal: messageOf(error) }));
+    case 'replay':
+      return await replay(host);
+    case 'migrate':
+      await migrateDatabase(databaseUrl(host));
+      return {};
+    case 'schema':
+      await prepareDatabases(databaseUrl(host), await ensureServerPrograms(task.temporal));
+      return {};
+  }
+}
+
+/** Every host gets all programs, because any may become a control host. */
+async function prepare(host: Host, temporal: readonly string[]): Promise<Answer> {
+  await preparePostgresHost();
+  await prepareTemporalHost();
+  for (const version of temporal) await ensureServerPrograms(version);
+  if (controlOf(host)) await workflowBundle(silentLogger);
+  return {};
+}
+
+async function replay(host: Host): Promise<Answer> {
+  const { connectClient } = await import('../../temporal/connect.ts');
+  const { describeReplayFailures, replayRunning } = await import('../../temporal/replay-running.ts');
+  const client = await connectClient(temporalClientConfig(host));
+  const { failures } = await replayRunning(client, new AbortController().signal).finally(() => client.connection.close());
+  if (failures.length === 0) return {};
+  return { refusal: `that version cannot continue these workflows. Let them end, or cancel them:\n${describeReplayFailures(failures)}` };
+}
