@@ -1,4 +1,5 @@
-import { hasCode, messageOf, tryOr } from '../../services/base/errors.ts';
+import { tryOr } from '../../services/base/errors.ts';
+import { outageReport } from '../../services/hosts/core/report.ts';
 import type { ClusterReport } from '../../services/hosts/status-contract.ts';
 import type { HeldIdentity } from '../../services/zhongkui/client.ts';
 import { type ClusterInfo, readClusterInfo } from '../cluster/cluster-file.ts';
@@ -23,32 +24,26 @@ export async function findHostsCluster(dir: string): Promise<HostsCluster | unde
   return addresses && { info, host, addresses: addresses.toSorted((a, b) => isOwn(b) - isOwn(a)) };
 }
 
-/** On a host without the administrator's key, a command uses that of the agent. */
+/** On a host without the administrator's key, a command uses that of the node. */
 export async function hostsIdentity({ info, host }: HostsCluster): Promise<HeldIdentity | undefined> {
   const identity = await commandIdentity(info);
   if (identity || !host) return identity;
   const { securityOf } = await import('../hosts/keys/host-keys.ts');
-  return await commandIdentity({ admin: { keyFile: securityOf(host, 'agent').identityFile }, tls: host.layout.machine });
+  return await commandIdentity({ admin: { keyFile: securityOf(host, 'node').identityFile }, tls: host.layout.machine });
 }
 
 /** If no control host answers, the report says so. Errors: Unauthenticated, PermissionDenied. */
 export async function readClusterReport(cluster: HostsCluster): Promise<ClusterReport> {
-  const { askReport } = await import('../hosts/status/ask-report.ts');
+  const { askReport, NoControlHost } = await import('../hosts/status/ask-report.ts');
   const identity = await hostsIdentity(cluster);
   try {
     return await withDirectRpc(identity, (kuafu) => askReport(kuafu, cluster.addresses));
   } catch (error) {
-    if (hasCode(error, 'Unauthenticated', 'PermissionDenied')) throw error;
-    const advice = 'check the network, and on those hosts: systemctl status feitian-host, feitian logs agent';
-    const problems = [{ problem: messageOf(error), advice }];
-    return {
-      summary: 'the state of the cluster is unknown',
-      survives: 0,
-      survivesWanted: 0,
-      isAvailable: false,
-      hosts: [],
-      problems,
-      exceptions: [],
-    };
+    if (!(error instanceof NoControlHost)) throw error;
+    return outageReport(
+      cluster.host?.control ?? cluster.addresses.map((address) => ({ name: address, address })),
+      error.withoutNuwa,
+      error.message,
+    );
   }
 }

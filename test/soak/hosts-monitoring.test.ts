@@ -109,7 +109,7 @@ describe.skipIf(isSkipped)('monitored hosts', { timeout: 600_000 }, () => {
     for (const verb of ['status', 'health'])
       expect
         .soft(await shown(h3, verb))
-        .toMatchObject({ code: 1, stdout: expect.stringContaining('3 hosts, 2 down; the cluster is not available') });
+        .toMatchObject({ code: 1, stdout: expect.stringContaining('3 control hosts, 2 down; the cluster is not available') });
     await h2.powerOn();
     expect((await shown(h2, 'logs', 'agent', '--since', '1h')).stdout).toMatch(/h2 agent +info host.started/);
   });

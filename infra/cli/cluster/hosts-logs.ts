@@ -8,7 +8,7 @@ import { type LogLine, matchesName } from '../../cluster/read-logs.ts';
 import { type HostsCluster, hostsIdentity } from '../../connect/hosts-cluster.ts';
 import { withDirectRpc } from '../../connect/nuwa-servers.ts';
 import { type LogSource, type MergeOptions, mergeLogs } from '../../hosts/logs/merge.ts';
-import { askControlHosts, statusClientOf } from '../../hosts/status/ask-report.ts';
+import { askControlHosts, isKeyRefused, statusClientOf } from '../../hosts/status/ask-report.ts';
 import { isRoleName } from '../../roles/all.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
@@ -26,7 +26,11 @@ const FIRST_PAGE_MS = 60_000;
 
 const warn = (text: string): void => void process.stderr.write(`feitian: ${sanitizeLine(text)}\n`);
 
-export async function printHostsLogs(cluster: HostsCluster, options: HostsLogsOptions, print: (line: LogLine) => Promise<void>): Promise<void> {
+export async function printHostsLogs(
+  cluster: HostsCluster,
+  options: HostsLogsOptions,
+  print: (line: LogLine) => Promise<void>,
+): Promise<void> {
   const { host: own } = cluster;
   const { sinceMs, job, followMs, signal } = options;
   const identity = await hostsIdentity(cluster).catch((error) => {
@@ -78,7 +82,12 @@ async function listHosts(kuafu: KuafuClient, { addresses, host: own }: HostsClus
     (address, signal) => statusClientOf(kuafu, address).hosts({}, { timeoutMs: PROBE_MS + 1_000, signal }),
     ({ isCurrent }) => isCurrent,
   ).catch((error) => {
-    if (hasCode(error, 'PermissionDenied')) throw new Error("only the administrator may read the cluster's logs; for those of your jobs: feitian job logs", { cause: error });
+    if (own && isKeyRefused(error)) {
+      warn("these are only this host's logs: those of the others need the administrator's key, which the control hosts have");
+      return [{ hosts: [], isCurrent: true }];
+    }
+    if (hasCode(error, 'PermissionDenied'))
+      throw new Error("only the administrator may read the cluster's logs; for those of your jobs: feitian job logs", { cause: error });
     if (!own) throw error;
     return [{ hosts: own.control, isCurrent: false }];
   });

@@ -4,6 +4,7 @@ import { PORTS } from '../../../services/hosts/contract.ts';
 import type { HostReport } from '../../../services/hosts/status-contract.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { type HostsCluster, readClusterReport } from '../../connect/hosts-cluster.ts';
+import { commandIdentity } from '../../connect/identity.ts';
 import { withNpxPrefix } from '../../terminal/action.ts';
 import { type ResultWithText, resultWithText } from '../../terminal/answer.ts';
 import { colors as pc } from '../../terminal/colors.ts';
@@ -21,6 +22,7 @@ const EXCEPTIONS_SHOWN_MAX = 10;
 
 export async function hostsStatus(dir: string, cluster: HostsCluster): Promise<ResultWithText> {
   const { info } = cluster;
+  const hasKey = (await commandIdentity(info)) !== undefined;
   const reporting = readClusterReport(cluster);
   const details = (what: string, lines: Promise<string[]>): Promise<string[]> =>
     abandonAfter(DETAILS_MS_MAX, lines, reporting).catch((error) =>
@@ -30,7 +32,7 @@ export async function hostsStatus(dir: string, cluster: HostsCluster): Promise<R
     reporting,
     details(
       'the services',
-      withClusterConnection(dir, (connection) => describeMissingServices(connection, dir)),
+      hasKey ? withClusterConnection(dir, (connection) => describeMissingServices(connection, dir)) : Promise.resolve([]),
     ),
     details('paused work', describeStillPaused(dir)),
   ]);
@@ -59,7 +61,7 @@ export async function hostsStatus(dir: string, cluster: HostsCluster): Promise<R
     { label: 'Alerts', text: tunnelTo(hosts, 'alertmanager') },
   ].flatMap(({ label, text }) => (text ? `${label.padEnd(10)} ${text}` : []));
   const warnings = [...problems.map(({ problem, advice }) => `${problem}; ${advice}`), ...missing, ...paused];
-  const parts = [head, hosts.length > 0 ? [hostsTable(hosts)] : [], addresses, warnings.map((line) => pc.yellow(sanitizeLine(line)))];
+  const parts = [head, [hostsTable(hosts)], addresses, warnings.map((line) => pc.yellow(sanitizeLine(line)))];
   const text = parts
     .filter((lines) => lines.length > 0)
     .map((lines) => lines.join('\n'))

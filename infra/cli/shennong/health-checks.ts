@@ -15,7 +15,8 @@ import { attachCluster } from '../../cluster/launch.ts';
 import { processName } from '../../cluster/process-run.ts';
 import { hasHandWrittenClusterFile } from '../../cluster/written-by-hand.ts';
 import { type ClusterConnection, withClusterConnection } from '../../connect/cluster.ts';
-import { type HostsCluster, hostsIdentity, readClusterReport } from '../../connect/hosts-cluster.ts';
+import { type HostsCluster, readClusterReport } from '../../connect/hosts-cluster.ts';
+import { commandIdentity } from '../../connect/identity.ts';
 import { panguMasterOf } from '../../connect/pangu-master.ts';
 import { shennongOf } from '../../connect/shennong.ts';
 import { withTemporal } from '../../connect/temporal.ts';
@@ -51,8 +52,8 @@ export async function findProblems(dir: string): Promise<HealthProblem[]> {
 }
 
 /** The report of the control hosts, and the other checks as far as the key's rights go. */
-export async function findHostsProblems(dir: string, cluster: HostsCluster): Promise<ClusterReport> {
-  const identity = await hostsIdentity(cluster);
+export async function findHostsProblems(dir: string, cluster: HostsCluster): Promise<ClusterReport & { isPartial: boolean }> {
+  const identity = await commandIdentity(cluster.info);
   const reporting = readClusterReport(cluster);
   const isAdmin = cluster.info && identity && coveringCapability(identity.grant.capabilities, 'admin', `dayu://${cluster.info.name}/`);
   const ifAllowed = (error: unknown): HealthProblem[] => {
@@ -62,8 +63,8 @@ export async function findHostsProblems(dir: string, cluster: HostsCluster): Pro
   };
   const bounded: typeof orUnknown = (what, checking) =>
     orUnknown(what, abandonAfter(HOSTS_CHECKS_MS_MAX, checking.catch(ifAllowed), reporting));
-  const [report, others] = await Promise.all([reporting, checkServices(dir, bounded)]);
-  return { ...report, problems: [...report.problems, ...others] };
+  const [report, others] = await Promise.all([reporting, identity ? checkServices(dir, bounded) : []]);
+  return { ...report, isPartial: !isAdmin, problems: [...report.problems, ...others] };
 }
 
 async function checkServices(

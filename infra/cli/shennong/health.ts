@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { findHostsCluster } from '../../connect/hosts-cluster.ts';
-import { withNpxPrefix } from '../../terminal/action.ts';
+import { say, withNpxPrefix } from '../../terminal/action.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { findHostsProblems, findProblems, type HealthProblem } from './health-checks.ts';
@@ -34,7 +34,8 @@ interface Health {
 async function health({ dir }: VerbOptions & { all?: boolean }): Promise<Health> {
   const cluster = await findHostsCluster(dir);
   if (cluster) {
-    const { problems, summary, survives, exceptions } = await findHostsProblems(dir, cluster);
+    const { problems, summary, survives, exceptions, isPartial } = await findHostsProblems(dir, cluster);
+    if (isPartial) say("the checks that need the administrator's key were left out");
     const note = survives > 0 && exceptions.length > 0 ? ', with exceptions that "feitian status" lists' : '';
     return { isWell: problems.length === 0, problems, summary: summary + note, survives, exceptions };
   }

@@ -1,8 +1,9 @@
 /** Merges the logs of several hosts by time. A host that stops answering holds up the others only once, and later continues where it stopped. */
-import { hasCode } from '../../../services/base/errors.ts';
+
 import { pause } from '../../../services/base/pause.ts';
 import type { LogCursor, LogPage } from '../../../services/hosts/logs-contract.ts';
 import type { LogLine } from '../../cluster/read-logs.ts';
+import { isKeyRefused } from '../status/ask-report.ts';
 
 export interface LogSource {
   host: string;
@@ -37,7 +38,7 @@ export async function* mergeLogs(sources: readonly LogSource[], options: MergeOp
       if (feed.isSilent) onBack(feed.host);
       feed.isSilent = false;
     } catch (error) {
-      if (hasCode(error, 'Unauthenticated', 'PermissionDenied')) refusal = error;
+      if (isKeyRefused(error)) refusal = error;
       if (!feed.isSilent && !signal.aborted) onSilent(feed.host, error);
       feed.isSilent = true;
     }

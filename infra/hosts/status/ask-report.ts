@@ -11,6 +11,20 @@ const HEDGE_MS = 500;
 /** A report has two rounds of probes. */
 const REPORT_MS = 2 * PROBE_MS + 2_000;
 
+/** After 30 seconds without Nuwa, an agent can't know which keys are revoked, and refuses all of them. */
+const isWithoutNuwa = (error: unknown): boolean => hasCode(error, 'Unauthenticated') && error.details.cause === 'RevocationsStale';
+export const isKeyRefused = (error: unknown): boolean => hasCode(error, 'Unauthenticated', 'PermissionDenied') && !isWithoutNuwa(error);
+
+export class NoControlHost extends Error {
+  /** The addresses of the agents that run, but reach no majority in Nuwa. */
+  readonly withoutNuwa: string[];
+
+  constructor(addresses: readonly string[], errors: readonly unknown[]) {
+    super(`no control host answers (${addresses.join(', ')}): ${messageOf(errors[0])}`);
+    this.withoutNuwa = addresses.filter((_, index) => isWithoutNuwa(errors[index]));
+  }
+}
+
 export const statusClientOf = (kuafu: KuafuClient, address: string): Agent => kuafu.service(hostStatusService, agentAddress({ address }));
 
 /** Asks the control hosts at these IP addresses how the cluster is now. Needs no Nuwa. Fails if none answers. */
@@ -47,8 +61,5 @@ export async function askControlHosts<T>(
   const answers = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
   if (answers.length > 0) return done.signal.aborted ? answers.filter(isFinal) : answers;
   const errors = results.map((result) => (result as PromiseRejectedResult).reason);
-  throw (
-    errors.find((error) => hasCode(error, 'Unauthenticated', 'PermissionDenied')) ??
-    new Error(`no control host answers (${addresses.join(', ')}): ${messageOf(errors[0])}`)
-  );
+  throw errors.find(isKeyRefused) ?? new NoControlHost(addresses, errors);
 }

@@ -1,11 +1,14 @@
 /** Decides how many failures a cluster survives now, which hosts may stop, and what the operator should do. */
 import { formatBytes, quantity } from '../../base/units.ts';
-import type { ClusterReport, Finding, HostReport } from '../status-contract.ts';
+import type { ClusterReport, Finding, HostAddress, HostReport } from '../status-contract.ts';
 import { chunkRequirement, type Observations, type ObservedHost, type Requirement, serviceRequirements, spareOf } from './requirements.ts';
 
 /** Temporal's timers and the merged logs rely on the hosts' clocks. */
 const CLOCK_SKEW_MS_MAX = 2_000;
 const FREE_SHARE_MIN = 0.05;
+
+const WITHOUT_MAJORITY =
+  'bring it back: no host can join or leave without a majority of the control hosts. If they are lost, restore a backup';
 
 type Rule = Omit<Requirement, 'advice'>;
 
@@ -54,6 +57,37 @@ export function clusterReport(seen: Observations): ClusterReport {
   };
 }
 
+/** The report if no control host gives one. `withoutNuwa`: the addresses of those that run, but reach no majority. */
+export function outageReport(control: readonly HostAddress[], withoutNuwa: readonly string[], reason: string): ClusterReport {
+  const down = control.filter(({ address }) => !withoutNuwa.includes(address));
+  const problems =
+    withoutNuwa.length === 0
+      ? [{ problem: reason, advice: 'check the network, and on those hosts: systemctl status feitian-host, feitian logs agent' }]
+      : [
+          ...down.map(({ name }) => ({ problem: `the host ${name} does not answer`, advice: WITHOUT_MAJORITY })),
+          {
+            problem: `no majority of Nuwa can be reached from ${withoutNuwa.join(', ')}`,
+            advice: 'check the network, and there: feitian logs nuwa',
+          },
+        ];
+  return {
+    summary: `${quantity(control.length, 'control host')}, ${down.length} down; the cluster is not available from here`,
+    survives: 0,
+    survivesWanted: Math.floor((control.length - 1) / 2),
+    isAvailable: false,
+    hosts: control.map(({ name, address }) => ({
+      name,
+      address,
+      isControl: true,
+      state: withoutNuwa.includes(address) ? 'troubled' : 'down',
+      duties: [],
+      stopRisks: ['the state of the cluster is unknown'],
+    })),
+    problems,
+    exceptions: [],
+  };
+}
+
 /** The report without the names of other teams' things, and without the hosts' paths and error messages. */
 export function reportForMembers(report: ClusterReport): ClusterReport {
   const { hosts, survives, survivesWanted, isAvailable, exceptions } = report;
@@ -87,11 +121,7 @@ function dutiesOf(name: string, { nuwa, postgres }: Observations): string[] {
 
 function downFinding({ name, address, isControl, reason }: ObservedHost, { hosts, nuwa }: Observations): Finding {
   const problem = `the host ${name} (${address}) does not answer${reason ? `: ${reason}` : ''}`;
-  if (nuwa.leader === undefined)
-    return {
-      problem,
-      advice: 'bring it back: no host can join or leave without a majority of the control hosts. If they are lost, restore a backup',
-    };
+  if (nuwa.leader === undefined) return { problem, advice: WITHOUT_MAJORITY };
   const hasSpare = hosts.some((each) => !each.isControl && !each.isLeaving && each.status);
   const move = isControl && hasSpare ? 'its control roles move to a spare host after 5 minutes. ' : '';
   const replace = `run "feitian token", and on a new host "feitian join … --replace ${name}"`;
