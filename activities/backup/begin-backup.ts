@@ -41,6 +41,10 @@ export function createBeginBackup({ backupSources, isRunning, nuwa }: BackupServ
         await store.clearAbandoned(Date.now());
         for (const { set: other, manifest } of await findSets(store)) if (!manifest && other !== set) await removeSet(store, other);
         await writeJson(store, begunFile(set), { begunAt: new Date().toISOString() } satisfies Begun);
+        await backupSources.assertShared?.(to, begunFile(set)).catch(async (error) => {
+          await removeSet(store, set);
+          throw error;
+        });
       } catch (error) {
         throw explainBegin(error);
       }
@@ -54,6 +58,7 @@ export function createBeginBackup({ backupSources, isRunning, nuwa }: BackupServ
  */
 async function assertMounted(store: BackupStore, to: string, last: LastBackup | undefined): Promise<void> {
   if (last?.goodAtMs === undefined || last.to !== to || (await store.has(OWNER_FILE))) return;
-  const hint = 'Is its disk mounted? If its backups are lost for good, use --take-over to start again';
+  const hint =
+    'Is its disk mounted? With several hosts, all control hosts must share it. If its backups are lost for good, use --take-over to start again';
   throw new BackupError('BadStore', `${to} had backups, but is empty now. ${hint}`);
 }

@@ -23,6 +23,8 @@ export interface BackupSources {
   storage(): Promise<string>;
   /** The id of the backup that this cluster was restored from, if any. */
   restoredFrom(): Promise<string | undefined>;
+  /** Checks that the other workers see the new file `name` in the store `to`. Errors: BadStore. */
+  assertShared?(to: string, name: string): Promise<void>;
   /** One function per step, which saves the parts of that step. An interrupted function is called again. */
   readonly save: { readonly [Step in SaveStep]: (target: PartTarget) => Promise<Pick<Parts, (typeof SAVE_STEPS)[Step][number]>> };
 }

@@ -1,10 +1,10 @@
 /** The launcher's part of a backup: copies the SQLite database of its Temporal server, and takes a Postgres snapshot at the same instant. */
 import { mkdtemp, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { connectForBackup, prepareTransaction } from '../../services/archive/connect.ts';
 import type { ClusterLayout } from '../cluster/layout.ts';
 import type { Supervisor } from '../cluster/supervisor.ts';
 import { copyWhileSuspended } from './copy-stopped.ts';
+import { prepareSnapshot } from './export-snapshot.ts';
 
 /** The database and its write-ahead log. SQLite recreates the third file, `-shm` (https://sqlite.org/walformat.html). */
 export const TEMPORAL_FILES = ['temporal.db', 'temporal.db-wal'] as const;
@@ -59,27 +59,3 @@ async function copyExclusively(supervisor: Supervisor, layout: ClusterLayout, da
 
 /** How long the exporting transaction stays open. The caller must import the snapshot within this time. */
 const SNAPSHOT_MS = 60_000;
-
-/** Connects in advance, so that taking the snapshot needs only two short statements. */
-async function prepareSnapshot(databaseUrl: string): Promise<{ take(): Promise<string>; end(): void }> {
-  const client = connectForBackup(databaseUrl);
-  const end = (): void => void client.end({ timeout: 0 }).catch(() => {});
-  try {
-    await client`select 1`;
-  } catch (error) {
-    end();
-    throw error;
-  }
-  const take = (): Promise<string> =>
-    new Promise((resolve, reject) => {
-      const transaction = client.begin('isolation level repeatable read read only', async (sql) => {
-        const [exported] = await sql<{ snapshot: string }[]>`select pg_export_snapshot() as snapshot`;
-        await prepareTransaction(sql); // an idle-in-transaction timeout would end the snapshot
-        resolve(exported!.snapshot);
-        // Keep the transaction open until the connection closes.
-        await new Promise(() => {});
-      });
-      transaction.catch(reject);
-    });
-  return { take, end };
-}

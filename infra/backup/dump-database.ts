@@ -33,44 +33,62 @@ export async function dumpDatabase(
   prefix: string,
   options: { snapshot?: string | undefined; onTable?: (progress: DumpProgress) => void | Promise<void> } = {},
 ): Promise<Parts['postgres']> {
+  return await inSnapshot(url, options.snapshot, async (sql) => {
+    const [server] = await sql<{ at: Date; version: string }[]>`select now() as at, current_setting('server_version') as version`;
+    const migrated = await migratedTo(sql);
+    if (migrated === undefined) throw new ClusterError('BadConfig', 'the database has no tables of Feitian');
+    const shapes = await tableShapes(sql, readMigrations().schemas);
+    const tables = await dumpTables(sql, shapes, store, prefix, options.onTable);
+    let count = 0;
+    const file = await storeLines(
+      store,
+      `${prefix}chunks.jsonl.gz`,
+      counted(chunksToSave(sql), () => count++),
+    );
+    return {
+      takenAt: server!.at.toISOString(),
+      serverVersion: server!.version,
+      migratedTo: migrated,
+      tables,
+      sequences: await readSequences(sql, readMigrations().schemas),
+      chunks: { file, count },
+    };
+  });
+}
+
+/** Runs `read` in one read-only transaction, which sees the exported snapshot if one is given. */
+export async function inSnapshot<T>(url: string, snapshot: string | undefined, read: (sql: Sql) => Promise<T>): Promise<T> {
   const client = connectForBackup(url);
   try {
-    return await client.begin('isolation level repeatable read read only', async (sql) => {
+    return (await client.begin('isolation level repeatable read read only', async (sql) => {
       // Must be the first statement. It accepts no parameters, so the id, which comes from Postgres, is inlined.
-      if (options.snapshot !== undefined) await sql.unsafe(`set transaction snapshot ${quoted(options.snapshot)}`);
+      if (snapshot !== undefined) await sql.unsafe(`set transaction snapshot ${quoted(snapshot)}`);
       await prepareTransaction(sql);
-      const [server] = await sql<{ at: Date; version: string }[]>`select now() as at, current_setting('server_version') as version`;
-      const migrated = await migratedTo(sql);
-      if (migrated === undefined) throw new ClusterError('BadConfig', 'the database has no tables of Feitian');
-      const shapes = await tableShapes(sql, readMigrations().schemas);
-      // Prevents changes to the table definitions during the dump.
-      await sql.unsafe(`lock table ${shapes.map(qualifiedName).join(', ')} in access share mode`);
-      const tables: TableDump[] = [];
-      for (const shape of shapes) {
-        const counter = new RowCounter();
-        const content = gzipped(readTable(sql, shape, counter));
-        const file = await storeFile(store, `${prefix}${shape.schema}.${shape.name}.copy.gz`, content);
-        tables.push({ ...shape, ...counter.count, file });
-        await options.onTable?.({ table: `${shape.schema}.${shape.name}`, rows: counter.count.rows });
-      }
-      let count = 0;
-      const file = await storeLines(
-        store,
-        `${prefix}chunks.jsonl.gz`,
-        counted(chunksToSave(sql), () => count++),
-      );
-      return {
-        takenAt: server!.at.toISOString(),
-        serverVersion: server!.version,
-        migratedTo: migrated,
-        tables,
-        sequences: await readSequences(sql, readMigrations().schemas),
-        chunks: { file, count },
-      };
-    });
+      return await read(sql);
+    })) as T;
   } finally {
     await client.end({ timeout: 5 });
   }
+}
+
+export async function dumpTables(
+  sql: Sql,
+  shapes: readonly TableShape[],
+  store: BackupStore,
+  prefix: string,
+  onTable?: (progress: DumpProgress) => void | Promise<void>,
+): Promise<TableDump[]> {
+  // Prevents changes to the table definitions during the dump.
+  await sql.unsafe(`lock table ${shapes.map(qualifiedName).join(', ')} in access share mode`);
+  const tables: TableDump[] = [];
+  for (const shape of shapes) {
+    const counter = new RowCounter();
+    const content = gzipped(readTable(sql, shape, counter));
+    const file = await storeFile(store, `${prefix}${shape.schema}.${shape.name}.copy.gz`, content);
+    tables.push({ ...shape, ...counter.count, file });
+    await onTable?.({ table: `${shape.schema}.${shape.name}`, rows: counter.count.rows });
+  }
+  return tables;
 }
 
 /** The Pangu chunks that the dumped tables refer to, and that the backup must therefore copy. */
@@ -102,7 +120,7 @@ export const qualifiedName = ({ schema, name }: { schema: string; name: string }
 export const columnList = ({ columns }: Pick<TableShape, 'columns'>): string => columns.map(({ name }) => quotedName(name)).join(', ');
 
 /** All tables of these schemas, with their writable columns. */
-async function tableShapes(sql: Sql, schemas: readonly string[]): Promise<TableShape[]> {
+export async function tableShapes(sql: Sql, schemas: readonly string[]): Promise<TableShape[]> {
   const found = await sql<{ schema: string; name: string; columns: TableShape['columns'] }[]>`
     select n.nspname as schema, c.relname as name,
       json_agg(json_build_object('name', a.attname, 'type', format_type(a.atttypid, a.atttypmod)) order by a.attnum) as columns
@@ -115,7 +133,7 @@ async function tableShapes(sql: Sql, schemas: readonly string[]): Promise<TableS
 }
 
 /** Sequences are not transactional. They are read after the tables, so each is at least as high as the numbers in the rows. */
-async function readSequences(sql: Sql, schemas: readonly string[]): Promise<DatabaseDump['sequences']> {
+export async function readSequences(sql: Sql, schemas: readonly string[]): Promise<DatabaseDump['sequences']> {
   const found = await sql<{ schema: string; name: string }[]>`
     select n.nspname as schema, c.relname as name from pg_class c join pg_namespace n on n.oid = c.relnamespace
     where c.relkind = 'S' and n.nspname in ${sql(schemas as string[])} order by 1, 2`;

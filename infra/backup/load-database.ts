@@ -28,8 +28,7 @@ export async function loadDatabase(
   options: { migrations?: Migrations; checkTables?: boolean; onTable?: (progress: DumpProgress) => void } = {},
 ): Promise<void> {
   const migrations = options.migrations ?? readMigrations();
-  if (dump.migratedTo > migrations.newest)
-    throw new ClusterError('BadConfig', 'the backup comes from a newer version of Feitian; restore it with that version or a later one');
+  assertLoadable(dump, migrations);
   const client = connectForBackup(url);
   try {
     await client.begin(async (sql) => {
@@ -49,15 +48,24 @@ export async function loadDatabase(
           options.onTable?.({ table: `${table.schema}.${table.name}`, rows: table.rows });
         }
       });
-      for (const { schema, name, value, called } of dump.sequences) {
-        await sql.unsafe(`create sequence if not exists ${qualifiedName({ schema, name })}`);
-        await sql`select setval(${qualifiedName({ schema, name })}::regclass, ${value}::bigint, ${called})`;
-      }
+      await loadSequences(sql, dump.sequences);
       await applyMigrations(sql, after);
       await sql`analyze`;
     });
   } finally {
     await client.end({ timeout: 5 });
+  }
+}
+
+export function assertLoadable({ migratedTo }: DatabaseDump, { newest }: Migrations = readMigrations()): void {
+  if (migratedTo > newest)
+    throw new ClusterError('BadConfig', 'the backup comes from a newer version of Feitian; restore it with that version or a later one');
+}
+
+export async function loadSequences(sql: Sql, sequences: DatabaseDump['sequences']): Promise<void> {
+  for (const { schema, name, value, called } of sequences) {
+    await sql.unsafe(`create sequence if not exists ${qualifiedName({ schema, name })}`);
+    await sql`select setval(${qualifiedName({ schema, name })}::regclass, ${value}::bigint, ${called})`;
   }
 }
 

@@ -32,14 +32,21 @@ export interface PauseOutcome extends PausedWork {
   unpausable: string[];
 }
 
-/** Pauses everything. `startedAtMs` is the server's start: its schedules begin to catch up at once, so runs that they started since are deleted. */
-export async function pauseWork(client: Client, startedAtMs: number): Promise<PauseOutcome> {
+/**
+ * Pauses everything. `startedAtMs` is the server's start: its schedules begin to catch up at once, so runs that they started since are deleted.
+ * A server with several shards needs its own `awaitLists`.
+ */
+export async function pauseWork(
+  client: Client,
+  startedAtMs: number,
+  awaitLists: (client: Client) => Promise<void> = untilListsAreCurrent,
+): Promise<PauseOutcome> {
   const unpausable: string[] = [];
   const seen = new Set<string>();
   // The server may have been starting a child workflow or a scheduled run, so repeat until nothing new appears.
   for (let previousCount = -1; previousCount < seen.size; ) {
     previousCount = seen.size;
-    await untilListsAreCurrent(client);
+    await awaitLists(client);
     for (const { scheduleId } of await toArray(client.schedule.list())) {
       if (seen.has(scheduleId)) continue;
       seen.add(scheduleId);
@@ -60,26 +67,40 @@ export async function pauseWork(client: Client, startedAtMs: number): Promise<Pa
   return { ...(await pausedWork(client)), unpausable };
 }
 
-/**
- * Recreates the schedule, paused. A plain pause would keep the runs buffered behind a running workflow, and start them on resume. A schedule that a
- * user had paused keeps its note, so it is not resumed with the others.
- */
+/** Recreates the schedule, paused. A plain pause would keep the runs buffered behind a running workflow, and start them on resume. */
 async function pauseSchedule(client: Client, scheduleId: string): Promise<void> {
-  const { workflowService } = client;
   const { namespace } = client.options;
+  const definition = await pausedDefinition(client, scheduleId);
+  if (!definition) return;
+  await client.workflowService.deleteSchedule({ namespace, scheduleId });
+  await client.workflowService.createSchedule({ ...definition, namespace });
+}
+
+export type ScheduleDefinition = Parameters<Client['workflowService']['createSchedule']>[0];
+
+/** The request that creates a paused copy of a schedule. One that a user had paused keeps its note, so it is not resumed with the others. */
+export async function pausedDefinition(
+  { workflowService, options: { namespace } }: Client,
+  scheduleId: string,
+): Promise<ScheduleDefinition | undefined> {
   const described = await workflowService.describeSchedule({ namespace, scheduleId }).catch((error) => {
     if (error.code !== NOT_FOUND) throw error; // it was removed just before the backup
   });
-  if (!described?.schedule) return;
+  if (!described?.schedule) return undefined;
   const { schedule, memo, searchAttributes } = described;
   if (!schedule.state?.paused) schedule.state = { ...schedule.state, paused: true, notes: PAUSE_REASON };
   const action = schedule.action?.startWorkflow;
   const document = action?.workflowType?.name === BACKUP_WORKFLOW ? action.input?.payloads?.[0] : undefined;
   // Drop `takeOver` from a backup schedule: only a person may let the restored copy claim the original's backup store.
   if (document) document.data = Buffer.from(JSON.stringify({ ...JSON.parse(Buffer.from(document.data!).toString()), takeOver: undefined }));
-  await workflowService.deleteSchedule({ namespace, scheduleId });
-  await workflowService.createSchedule({ namespace, scheduleId, schedule, memo, searchAttributes, requestId: randomUUID() });
+  return { scheduleId, schedule, memo, searchAttributes, requestId: randomUUID() };
 }
+
+/** Whether a restored cluster starts workflows of this type by itself when it needs them. */
+export const isHousekeeping = (type: string): boolean => [...CONTINUED, ...TERMINATED, MARKER].includes(type);
+
+export const isCatchUpRun = ({ startTime, searchAttributes }: Omit<WorkflowExecutionInfo, 'raw'>, startedAtMs: number): boolean =>
+  startTime.getTime() >= startedAtMs && Boolean(searchAttributes.TemporalScheduledById);
 
 /** Terminates or deletes the workflow if the copy does not need it. @returns the workflow, if it must be paused */
 async function triageWorkflow(
@@ -94,15 +115,14 @@ async function triageWorkflow(
   // The backup workflow that saved this state keeps running: it finds that its backup is complete, and releases what it holds.
   if (type === BACKUP_WORKFLOW && description.raw.pendingActivities?.some(({ activityType }) => activityType?.name === 'saveParts'))
     return undefined;
-  if (description.startTime.getTime() >= startedAtMs && description.searchAttributes.TemporalScheduledById)
-    await deleteWorkflow(client, description);
+  if (isCatchUpRun(description, startedAtMs)) await deleteWorkflow(client, description);
   else if (TERMINATED.includes(type)) await handle.terminate(TERMINATION_REASON).catch(ignoreNotFound);
   else return description;
   return undefined;
 }
 
-/** Temporal updates its visibility store from a queue. Once a newly started marker workflow is listed, all earlier changes have left that queue. */
-async function untilListsAreCurrent(client: Client): Promise<void> {
+/** Temporal updates its visibility store from a queue for each shard. With one shard, all earlier changes are listed once a new workflow is. */
+export async function untilListsAreCurrent(client: Client): Promise<void> {
   const workflowId = `restore-${randomUUID()}`;
   const { firstExecutionRunId: runId } = await client.workflow.start(MARKER, { workflowId, taskQueue: workflowId });
   const untilMs = performance.now() + VISIBILITY_TIMEOUT_MS;

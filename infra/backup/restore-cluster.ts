@@ -13,10 +13,11 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { assertStore, BackupError, findSets, gunzipped, openStore } from '../../services/backup/client.ts';
+import { assertStore, BackupError, findSets, openStore } from '../../services/backup/client.ts';
 import type { BackupStore } from '../../services/backup/contract.ts';
 import { isLeftOut, type Manifest } from '../../services/backup/core/manifest.ts';
 import { lockHolder } from '../../services/base/file-lock.ts';
+import { shellWord } from '../../services/base/shell-words.ts';
 import { quantity } from '../../services/base/units.ts';
 import { acceptPartsAtNextStart } from '../cluster/check-parts.ts';
 import { keepOutOfGit } from '../cluster/ignore-file.ts';
@@ -31,13 +32,14 @@ import { migrateDatabase } from '../database.ts';
 import { ClusterError } from '../errors.ts';
 import { describeRestored, planPointInTimeRestore, restoreToPointInTime } from './archive/restore.ts';
 import { TEMPORAL_FILES } from './copy-temporal.ts';
+import { checkTemporalDump } from './hosts/temporal-dump.ts';
 import { assertNoTables, loadDatabase } from './load-database.ts';
 import { type PauseOutcome, pauseWork } from './pause-work.ts';
 import { restoreFiles } from './restore-files.ts';
 import { restoreNuwa } from './restore-nuwa.ts';
 import { RESTORING_DIR, writeRestoreRecord } from './restored-file.ts';
 import { withRestoreDatabase } from './scratch-postgres.ts';
-import { withScratchTemporal } from './scratch-temporal.ts';
+import { unpackTemporalFiles, withScratchTemporal } from './scratch-temporal.ts';
 import { copyFromStore } from './write-stored.ts';
 
 export interface RestoreOptions {
@@ -51,7 +53,7 @@ export interface RestoreOptions {
   targetTime?: number | 'latest' | undefined;
   /** Use this Postgres instead of the cluster's own. `feitian up` also needs it, in FEITIAN_DATABASE_URL. */
   databaseUrl?: string | undefined;
-  /** Read the tables again after loading and compare them. @default false */
+  /** Read the tables again after loading and compare them, to verify a backup. Only then may it be a backup of hosts. @default false */
   checkTables?: boolean;
   /** Continue without chunks that are damaged in the backup. @default false: that is an error */
   skipDamaged?: boolean;
@@ -97,6 +99,11 @@ export async function restoreCluster(options: RestoreOptions): Promise<{ manifes
   const { from, set, dir, onStep, targetTime, databaseUrl } = options;
   const store = openStore(from);
   const manifest = await chooseBackup(store, set, targetTime);
+  if ('databases' in manifest.parts.temporal && !options.checkTables)
+    throw new ClusterError(
+      'BadConfig',
+      `this is a backup of hosts, whose workflows a local cluster cannot read. Restore it on one host or more: feitian init --address IP --restore ${shellWord(from)}`,
+    );
   if (targetTime !== undefined) {
     if (databaseUrl !== undefined)
       throw new ClusterError('BadConfig', "a point-in-time restore works only with the cluster's own database");
@@ -120,7 +127,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<{ manifes
   acceptPartsAtNextStart(clusterLayoutOf(dir));
   const paused: PauseOutcome | undefined = await readFile(join(scratch, PAUSED_FILE), 'utf8').then(JSON.parse, () => undefined);
   const usesWorkflowPause = paused !== undefined && paused.workflows.length > 0;
-  writeRestoreRecord(dir, { set: manifest.set, from, at: new Date().toISOString(), expiryPaused: true, usesWorkflowPause });
+  await writeRestoreRecord(dir, { set: manifest.set, from, at: new Date().toISOString(), expiryPaused: true, usesWorkflowPause });
   await rm(scratch, { recursive: true, force: true });
   return { manifest, paused };
 }
@@ -169,7 +176,7 @@ async function doneSteps(dir: string, stateFile: string, set: string): Promise<s
 /** An operator may have mounted empty disks for parts of the new cluster. */
 const isEmptyDisk = async (path: string): Promise<boolean> => (await isMountPoint(path)) && (await listDirectory(path)).length === 0;
 
-async function restoreConfiguration({ store, manifest, dir, scratch }: RestoreContext): Promise<string> {
+export async function restoreConfiguration({ store, manifest, dir, scratch }: RestoreContext): Promise<string> {
   const { configuration } = manifest.parts;
   await keepOutOfGit(dir);
   for (const path of [clusterLayoutOf(dir).logs, clusterLayoutOf(dir).keys]) await mkdir(path, { recursive: true, mode: 0o700 });
@@ -187,13 +194,11 @@ async function restoreTemporal({ store, manifest, dir, scratch }: RestoreContext
   const home = join(dir, 'temporal');
   await removeTree(home);
   if (isLeftOut(temporal)) return temporal.leftOut;
+  if ('databases' in temporal) return await checkTemporalDump(store, temporal);
   await mkdir(home, { recursive: true, mode: 0o700 });
   // A directory with a new name, because the server of a killed restore may still be closing its files.
   const work = await mkdtemp(join(home, 'restoring-'));
-  for (const file of temporal.files) {
-    const name = file.name.slice(file.name.lastIndexOf('/') + 1).replace(/\.gz$/, '');
-    await copyFromStore(store, file, join(work, name), gunzipped);
-  }
+  await unpackTemporalFiles(store, temporal.files, work);
   // This host's clock can be behind the original's.
   const startedAtMs = Math.max(Date.now(), Date.parse(manifest.endedAt));
   const paused = await withScratchTemporal(work, clusterLayoutOf(dir).logOf('temporal'), (client) => {

@@ -8,7 +8,7 @@ import { BackupError, readLines } from '../../services/backup/client.ts';
 import { isLeftOut } from '../../services/backup/core/manifest.ts';
 import { openDatabase, type Queryable, rows } from '../../services/base/database.ts';
 import { quantity } from '../../services/base/units.ts';
-import { restoreChunks } from '../../services/pangu/chunk/restore/restore-chunks.ts';
+import { type PutChunksOptions, restoreChunks } from '../../services/pangu/chunk/restore/restore-chunks.ts';
 import type { StoredChunk } from '../../services/pangu/client.ts';
 import { adaptRestoredPanguTables } from '../../services/pangu/master/restore/adapt-restored-tables.ts';
 import { locateChunksToRestore } from '../../services/pangu/master/restore/chunks-to-restore.ts';
@@ -21,8 +21,11 @@ import { withRestoreDatabase } from './scratch-postgres.ts';
 
 const PROGRESS_INTERVAL_MS = 5_000;
 
-/** Errors: Damaged, after all intact chunks were written. */
-export async function restoreFiles({ store, manifest, dir, databaseUrl, skipDamaged, onChunks }: RestoreContext): Promise<string> {
+/** `targets`: the nodes' disks, if they are not those of a local cluster. Errors: Damaged, after all intact chunks were written. */
+export async function restoreFiles(
+  { store, manifest, dir, databaseUrl, skipDamaged, onChunks }: RestoreContext,
+  targets?: PutChunksOptions['nodes'],
+): Promise<string> {
   const layout = clusterLayoutOf(dir);
   const { files } = manifest.parts;
   async function* storedChunks(): AsyncIterable<StoredChunk> {
@@ -39,7 +42,7 @@ export async function restoreFiles({ store, manifest, dir, databaseUrl, skipDama
         guestsWithoutClone.length > 0
           ? `; the disks of these guests may be damaged if they ran during the backup: ${guestsWithoutClone.join(', ')}`
           : '';
-      const nodes = (await nodesOf(layout, db)).map(({ id }) => ({ node: id, dataDir: layout.dataOf('pangu-chunk', id) }));
+      const nodes = targets ?? (await nodesOf(layout, db)).map(({ id }) => ({ node: id, dataDir: layout.dataOf('pangu-chunk', id) }));
       let chunks = 0;
       const damaged: string[] = [];
       let nextProgressMs = performance.now() + PROGRESS_INTERVAL_MS;
@@ -57,10 +60,7 @@ export async function restoreFiles({ store, manifest, dir, databaseUrl, skipDama
       }
       const damageNote = `${quantity(damaged.length, 'chunk of the backup is', 'chunks of the backup are')} damaged, such as ${damaged[0]}`;
       if (damaged.length > 0 && !skipDamaged)
-        throw new BackupError(
-          'Damaged',
-          `${damageNote}. An older backup may have them; feitian restore --skip-damaged continues without them`,
-        );
+        throw new BackupError('Damaged', `${damageNote}. An older backup may have them; --skip-damaged continues without them`);
       return `${damaged.length > 0 ? `${damageNote}; ` : ''}${quantity(chunks, 'chunk')}, ${formatBytes(files.bytes)}, to ${quantity(nodes.length, 'node')}${tornWarning}`;
     } finally {
       await close();
@@ -78,7 +78,7 @@ async function dropOldClusterAlerts(db: Queryable): Promise<void> {
 }
 
 /**
- * The nodes of the saved configuration. If the backup has no configuration, as for multi-host clusters, the nodes that have chunks become the nodes
+ * The nodes of the saved configuration. If the backup has none, as for multi-host clusters, the nodes that have chunks become the nodes
  * of the local cluster.
  */
 async function nodesOf({ nodesFile }: ClusterLayout, db: Queryable): Promise<ClusterNodes> {

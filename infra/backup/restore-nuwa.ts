@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { applyBatch } from '../../services/nuwa/core/tree/apply.ts';
-import type { Command } from '../../services/nuwa/core/tree/command.ts';
+import type { Change, Command } from '../../services/nuwa/core/tree/command.ts';
+import type { TreeState } from '../../services/nuwa/core/tree/state.ts';
 import { restoreServerFiles } from '../../services/nuwa/log/restore.ts';
 import { loadSnapshot, readSnapshotMetadata, writeSnapshot } from '../../services/nuwa/log/snapshot-file.ts';
 import { clusterLayoutOf } from '../cluster/layout.ts';
@@ -46,13 +47,23 @@ export async function restoreNuwa({ store, manifest, dir, scratch, secure }: Res
 /**
  * Copies the snapshot `file` to `<dir>/<name>` with all sessions expired, as one more entry after the snapshot's Raft log position (`mark`).
  * Otherwise the original cluster's sessions and registered addresses would live on until their TTL, and for some seconds the new cluster would call
- * the old one, which may still run and accepts the same keys.
+ * the old one, which may still run and accepts the same keys. `changesOf` gives further changes to the tree.
  */
-export async function endSessions(file: string, dir: string, name: string): Promise<void> {
+export async function endSessions(
+  file: string,
+  dir: string,
+  name: string,
+  changesOf: (state: TreeState) => Change[] = () => [],
+): Promise<void> {
   const { mark, state, events } = await loadSnapshot(file);
   const index = mark.index + 1;
   const closeCommands = [...state.sessions.keys()].sort().map((session): Command => ({ kind: 'closeSession', session, why: 'expired' }));
-  const applied = applyBatch(state, closeCommands, { index, nowMs: Date.now() });
+  const session = 'restore';
+  const writes = changesOf(state).map((change): Command => ({ ...change, session, request: 0, settled: 0 }));
+  const open: Command = { kind: 'openSession', session, ttlMs: 10_000, creator: session };
+  const inSession: Command[] = writes.length > 0 ? [open, ...writes, { kind: 'closeSession', session, why: 'closed' }] : [];
+  const applied = applyBatch(state, [...inSession, ...closeCommands], { index, nowMs: Date.now() });
+  for (const { reply } of applied) if (reply.kind === 'refused') throw new Error(`Nuwa's tree cannot be adapted: ${reply.reason}`);
   const closeEvents = applied.flatMap((each) => each.events);
   await writeSnapshot(dir, name, { mark: { ...mark, index }, state, events: [...events, ...closeEvents] });
 }

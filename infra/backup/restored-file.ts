@@ -9,13 +9,13 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { ignoreErrno } from '../../services/base/errno.ts';
-import { writePrivateFile } from '../cluster/private-file.ts';
+import { replaceFile } from '../../services/base/replace-file.ts';
 import { ClusterError } from '../errors.ts';
 
 export const RESTORING_DIR = 'restoring';
 const RESTORE_RECORD_FILE = 'restored.json';
 
-const restoredSchema = z.object({
+export const restoredSchema = z.object({
   set: z.string(),
   from: z.string(),
   at: z.iso.datetime(),
@@ -23,13 +23,13 @@ const restoredSchema = z.object({
   /** The backup had paused workflows, so Temporal's pause feature must be enabled to resume them. */
   usesWorkflowPause: z.boolean().optional(),
 });
-type RestoreRecord = z.output<typeof restoredSchema>;
+export type RestoreRecord = z.output<typeof restoredSchema>;
 
-export function writeRestoreRecord(dir: string, restored: RestoreRecord): void {
-  writePrivateFile(join(dir, RESTORE_RECORD_FILE), `${JSON.stringify(restored, undefined, 2)}\n`);
+export async function writeRestoreRecord(dir: string, restored: RestoreRecord): Promise<void> {
+  await replaceFile(join(dir, RESTORE_RECORD_FILE), `${JSON.stringify(restored, undefined, 2)}\n`);
 }
 
-/** Undefined if the cluster was not restored. Only a local cluster has a directory. */
+/** Undefined if the cluster was not restored. Roles that were started by hand have no directory. */
 export async function readRestoreRecord(dir: string | undefined): Promise<RestoreRecord | undefined> {
   if (!dir) return undefined;
   const text = await readFile(join(dir, RESTORE_RECORD_FILE), 'utf8').catch(ignoreErrno('ENOENT'));
@@ -41,12 +41,8 @@ export async function isExpiryPaused(dir: string | undefined): Promise<boolean> 
   return (await readRestoreRecord(dir))?.expiryPaused === true;
 }
 
-export async function resumeExpiry(dir: string): Promise<void> {
-  writeRestoreRecord(dir, { ...(await readRestoreRecord(dir))!, expiryPaused: false });
-}
-
 /** Errors: BadConfig. */
-export function assertNotRestoring(dir: string): void {
+export function assertNotRestoring(dir: string, verb = 'restore'): void {
   if (existsSync(join(dir, RESTORING_DIR)))
-    throw new ClusterError('BadConfig', `a restore into ${dir} was interrupted: run the same "feitian restore" again to continue`);
+    throw new ClusterError('BadConfig', `a restore into ${dir} was interrupted: run the same "feitian ${verb}" again to continue`);
 }

@@ -1,13 +1,22 @@
 /** Starts a temporary Temporal server on restored files, which ends with this process. No worker knows its port, so no workflow makes progress. */
-import { join } from 'node:path';
+
+import { basename, join } from 'node:path';
 import type { Client } from '@temporalio/client';
+import { gunzipped } from '../../services/backup/client.ts';
+import type { BackupStore } from '../../services/backup/contract.ts';
+import type { StoredFile } from '../../services/backup/core/manifest.ts';
 import { freePort } from '../cluster/ports.ts';
 import { awaitTemporal, markedNamespace, temporalCommand, WITH_WORKFLOW_PAUSE } from '../cluster/temporal.ts';
 import { ClusterError } from '../errors.ts';
 import { ensureTemporalCli } from '../setup/temporal.ts';
 import { startGuarded } from './guarded-process.ts';
+import { copyFromStore } from './write-stored.ts';
 
 const START_MS_MAX = 120_000;
+
+export async function unpackTemporalFiles(store: BackupStore, files: readonly StoredFile[], home: string): Promise<void> {
+  for (const file of files) await copyFromStore(store, file, join(home, basename(file.name, '.gz')), gunzipped);
+}
 
 /** Runs `work` with a client of the cluster's namespace (`markedNamespace`). The database is in `home`. Errors: NoTemporal, StartFailed. */
 export async function withScratchTemporal<T>(home: string, logFile: string, work: (client: Client) => Promise<T>): Promise<T> {

@@ -19,14 +19,18 @@ import { databaseMark } from '../../services/pangu/master/chunks/storage-parts.t
 import { callLauncher } from '../cluster/control.ts';
 import { type ClusterLayout, clusterLayoutOf } from '../cluster/layout.ts';
 import { askNuwaServers, groupViewOf, snapshotSource } from '../connect/nuwa-group.ts';
+import { readHost } from '../hosts/host.ts';
 import type { TemporalCopy } from './copy-temporal.ts';
 import { dumpDatabase } from './dump-database.ts';
+import { assertSharedStore } from './hosts/shared-store.ts';
+import { withSnapshots } from './hosts/snapshots.ts';
+import { dumpTemporal } from './hosts/temporal-dump.ts';
 import { readRestoreRecord } from './restored-file.ts';
 import { saveSnapshot } from './save-nuwa-snapshot.ts';
 
 export interface SourceOptions {
   cluster: string;
-  /** Directory of the local cluster; undefined in a multi-host deployment. */
+  /** Directory of the local cluster or of the host; undefined if the worker was started by hand. */
   dir: string | undefined;
   databaseUrl: string | undefined;
   kuafu: KuafuClient;
@@ -36,6 +40,7 @@ export interface SourceOptions {
 
 export function createBackupSources(options: SourceOptions): BackupSources {
   const layout = options.dir === undefined ? undefined : clusterLayoutOf(options.dir);
+  const isOnHost = layout !== undefined && readHost(layout.dir) !== undefined;
   const databaseUrl = (): string => {
     if (options.databaseUrl !== undefined) return options.databaseUrl;
     throw badConfig('the worker has no database to back up: set FEITIAN_DATABASE_URL (--database) for the role worker');
@@ -44,10 +49,13 @@ export function createBackupSources(options: SourceOptions): BackupSources {
     cluster: options.cluster,
     storage: () => storageId(databaseUrl()),
     restoredFrom: async () => layout && (await readRestoreRecord(layout.dir))?.set,
+    ...(isOnHost && { assertShared: (to, name) => assertSharedStore(readHost(layout.dir)!, options.kuafu, to, name) }),
     save: {
-      databases: (target) => saveDatabases(layout, databaseUrl(), target),
+      databases: (target) => (isOnHost ? saveHostDatabases(databaseUrl(), target) : saveDatabases(layout, databaseUrl(), target)),
       nuwa: async (target) => ({ nuwa: await saveNuwa(options, target) }),
-      configuration: async (target) => ({ configuration: await saveConfiguration(layout, target) }),
+      configuration: async (target) => ({
+        configuration: await saveConfiguration(layout, isOnHost ? HOST_CONFIGURATION : CONFIGURATION, target),
+      }),
     },
   };
 }
@@ -59,6 +67,13 @@ async function storageId(url: string): Promise<string> {
   } finally {
     await close();
   }
+}
+
+function saveHostDatabases(url: string, { store, prefixOf }: PartTarget): Promise<Pick<Parts, 'temporal' | 'postgres'>> {
+  return withSnapshots(url, async (snapshots) => ({
+    postgres: await dumpDatabase(url, store, prefixOf('postgres'), { snapshot: snapshots.ids.feitian }),
+    temporal: await dumpTemporal(url, snapshots, store, prefixOf('temporal')),
+  }));
 }
 
 /** Temporal is copied first, and a short-lived Postgres snapshot is taken meanwhile. So Postgres is dumped before Temporal's copy is stored. */
@@ -109,13 +124,18 @@ async function saveNuwa({ kuafu, nuwa, scratch }: SourceOptions, { store, prefix
 
 /** Files in a cluster's directory that cannot be recreated. */
 const CONFIGURATION = ['keys', 'machine', 'zhongkui', 'nodes.json', 'nuwa.json'];
+const HOST_CONFIGURATION = ['keys', 'zhongkui'];
 
-async function saveConfiguration(layout: ClusterLayout | undefined, { store, prefixOf }: PartTarget): Promise<Parts['configuration']> {
+async function saveConfiguration(
+  layout: ClusterLayout | undefined,
+  wanted: readonly string[],
+  { store, prefixOf }: PartTarget,
+): Promise<Parts['configuration']> {
   if (!layout) return leftOutWithoutLocalCluster('keys', 'them');
   const entries = await readdir(layout.dir);
-  const paths = CONFIGURATION.filter((name) => entries.includes(name));
+  const paths = wanted.filter((name) => entries.includes(name));
   // Leave out lock files: they belong to running processes.
-  const archive = create({ cwd: layout.dir, gzip: true, filter: (path) => !path.endsWith('.lock') }, paths);
+  const archive = create({ cwd: layout.dir, gzip: true, filter: (path) => !/\.lock(\.\d+)?$/.test(path) }, paths);
   return { file: await storeFile(store, `${prefixOf('configuration')}configuration.tar.gz`, archive as AsyncIterable<Uint8Array>), paths };
 }
 

@@ -1,3 +1,4 @@
+import { backupModule } from '../backup/hosts/agent-module.ts';
 import { admit } from './admit.ts';
 import type { AgentModule } from './agent-context.ts';
 import { alertRecipientsModule } from './alert-recipients.ts';
@@ -13,5 +14,6 @@ export const AGENT_MODULES: readonly AgentModule[] = [
   controllerModule,
   statusModule,
   logsModule,
+  backupModule,
   alertRecipientsModule,
 ];

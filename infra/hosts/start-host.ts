@@ -2,6 +2,7 @@
  * Starts a host's processes in order. It runs at each start of the agent and after each change of the control hosts, so every step can be repeated.
  * A step waits for a service of the cluster, and not for this host's instance of it: a host with a broken Postgres still runs all else.
  */
+
 import { chmod, mkdir, readdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ignoreErrno } from '../../services/base/errno.ts';
@@ -10,6 +11,7 @@ import { runProgram } from '../../services/base/run-program.ts';
 import { encode } from '../../services/hosts/client.ts';
 import { CONTROL_PATH } from '../../services/hosts/contract.ts';
 import { addition } from '../../services/hosts/membership.ts';
+import { passRestore } from '../backup/hosts/agent-module.ts';
 import { ownEnvironment } from '../cluster/own-environment.ts';
 import type { ProcessSpec } from '../cluster/process-run.ts';
 import { registerSearchAttributes } from '../cluster/temporal.ts';
@@ -65,6 +67,7 @@ export async function startHost({ agent, processes, signal, step }: Start): Prom
     );
   await startAfter('nuwa');
   if (isControl) await step('the workflows to compile', () => compileWorkflows(host));
+  await step('a restore', () => passRestore(agent));
   if (isControl) await step('Postgres', () => migrateDatabase(databaseUrl(host)));
   await startAfter('postgres');
   await step('Temporal', async () => registerSearchAttributes((await temporalFromEnvironment(temporalClientEnv(host), host.layout.keys))!));

@@ -2,8 +2,10 @@
  * Lists, resumes and terminates the schedules and workflows that the restore of a backup has paused. Temporal itself holds that state, so the Web UI
  * shows and changes it too. The pause reason distinguishes them from those that a user has paused.
  */
+
 import { randomUUID } from 'node:crypto';
 import type { Client } from '@temporalio/client';
+import { stampOf } from './find-runs.ts';
 import { OPEN_WORKFLOWS_QUERY } from './running-workflows.ts';
 
 /** Reason for terminating a workflow during or after a restore. Such a job counts as cancelled, so no failure notification is sent. */
@@ -73,6 +75,12 @@ async function pausedWorkflows(client: Client): Promise<PausedWorkflow[]> {
 export async function resumeSchedule({ workflowService, options: { namespace } }: Client, scheduleId: string): Promise<void> {
   // Not through a handle, which would decode and encode the arguments of other clients' workflows.
   const { schedule } = await workflowService.describeSchedule({ namespace, scheduleId });
+  // The gate makes whoever updates a schedule its author, and a member's schedule must not get the administrator's rights.
+  const stamp = stampOf(schedule!.action?.startWorkflow);
+  if (stamp && !(stamp.grant && stamp.name === 'user/admin')) {
+    await workflowService.patchSchedule({ namespace, scheduleId, patch: { unpause: 'resumed after a restore' }, requestId: randomUUID() });
+    return;
+  }
   const state = { ...schedule!.state, paused: false, notes: '' };
   await workflowService.updateSchedule({ namespace, scheduleId, schedule: { ...schedule, state }, requestId: randomUUID() });
 }

@@ -21,6 +21,7 @@ const SOAKS: Record<
   'kuafu-stall': () => import('./kuafu-stall.ts'),
   'like-postgres': () => import('./like-postgres.ts'),
   tls: testFile('tls'),
+  'host-backup': testFile('host-backup'),
   'lost-site': testFile('lost-site'),
   machines: () => import('./machines.ts'),
   'member-tutorials': testFile('member-tutorials'),

@@ -4,10 +4,11 @@ import { describeRanges, mergeSpans, spansOf } from '../../../services/archive/s
 import { readSeries } from '../../../services/archive/stored-series.ts';
 import { openStore, storeAddress } from '../../../services/backup/client.ts';
 import { runArchiver } from '../../backup/archive/archiver-process.ts';
+import { readClusterInfo } from '../../cluster/cluster-file.ts';
 import { callLauncher } from '../../cluster/control.ts';
 import { attachCluster } from '../../cluster/launch.ts';
 import { clusterLayoutOf } from '../../cluster/layout.ts';
-import { SilentFailure } from '../../terminal/action.ts';
+import { SilentFailure, UsageError } from '../../terminal/action.ts';
 import { durationOption } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { describeArchive, readArchive } from './archive-view.ts';
@@ -35,7 +36,7 @@ export function register(program: Command): void {
 
   verb(archive, 'stop', 'stop archiving; the archive stays', 'feitian archive stop').answer(
     async ({ dir }: VerbOptions) => {
-      await callLauncher(clusterLayoutOf((await attachCluster(dir)).dir).controlSocket, { method: 'archive' });
+      await callLauncher(clusterLayoutOf((await attachLocalCluster(dir)).dir).controlSocket, { method: 'archive' });
       return { archive: null };
     },
     () => 'the database is no longer archived; the archive stays',
@@ -55,8 +56,16 @@ export function register(program: Command): void {
   });
 }
 
+async function attachLocalCluster(dir: string): ReturnType<typeof attachCluster> {
+  if ((await readClusterInfo(dir).catch(() => undefined))?.hosts)
+    throw new UsageError(
+      'a cluster of hosts has no archive: its database has a copy on each control host. To be able to go back in time, take frequent backups: feitian backup STORE --every 1h --keep 48',
+    );
+  return await attachCluster(dir);
+}
+
 async function startArchiving(directory: string, { dir, keep: keepMs }: VerbOptions & { keep: number }) {
-  const cluster = await attachCluster(dir);
+  const cluster = await attachLocalCluster(dir);
   await callLauncher(clusterLayoutOf(cluster.dir).controlSocket, { method: 'archive', directory: storeAddress(directory), keepMs });
   for (;;) {
     const archive = await readArchive(cluster.dir);

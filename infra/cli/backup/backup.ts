@@ -57,7 +57,8 @@ export function register(program: Command): void {
       'after',
       `
 The store is a directory that the worker can write to, or s3://BUCKET/PREFIX. For a service that is not Amazon's, add ?endpoint=https://storage.example:9000.
-The worker takes the access key from ~/.aws/credentials, or from the environment of "feitian up".
+The worker takes the access key from ~/.aws/credentials, or from the environment of "feitian up", "init" or "join".
+Every control host has a worker, so all of them must mount the same directory, or have an access key.
 A backup holds keys: keep it as safe as the cluster.`,
     )
     .action((location: string, options: BackupOptions, command: Command) => actionOf(options)(location, options, command));

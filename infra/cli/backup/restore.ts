@@ -2,13 +2,16 @@ import { basename, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { openStore, storeAddress } from '../../../services/backup/client.ts';
 import { isLeftOut } from '../../../services/backup/core/manifest.ts';
+import { ignoreErrno } from '../../../services/base/errno.ts';
 import { shellWord } from '../../../services/base/shell-words.ts';
 import { parseTargetTime, TARGET_TIME_EXAMPLES } from '../../backup/archive/parse-target-time.ts';
 import { describeRestored, restoreToPointInTime } from '../../backup/archive/restore.ts';
 import { loadTableBeside } from '../../backup/load-table.ts';
 import { chooseBackup, restoreCluster, restoreLostDatabase } from '../../backup/restore-cluster.ts';
 import { restoreFile } from '../../backup/restore-file.ts';
+import { ownDatabaseUrl } from '../../cluster/database-url.ts';
 import { readClusterFile } from '../../connect/cluster.ts';
+import { controlOf, readHost } from '../../hosts/host.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { type ResultWithText, resultWithText, textOf } from '../../terminal/answer.ts';
 import { formatBytes, formatCount, quantity } from '../../terminal/units.ts';
@@ -57,7 +60,8 @@ export function register(program: Command): void {
     .addHelpText(
       'after',
       `
-After an interruption, run the same command again to continue. If FEITIAN_DATABASE_URL is set, the tables go into that database, which must be empty; set it for "feitian up" too.`,
+After an interruption, run the same command again to continue. If FEITIAN_DATABASE_URL is set, the tables go into that database, which must be empty; set it for "feitian up" too.
+To restore into a cluster of hosts, use "feitian init --restore".`,
     )
     .answer(restore, textOf);
 }
@@ -67,6 +71,10 @@ async function restore(location: string, flags: RestoreFlags): Promise<ResultWit
   if (flags.secure && (flags.table ?? flags.file ?? flags.database)) throw new UsageError('--secure is for the restore of a whole cluster');
   if (flags.table !== undefined) return await restoreTable(from, flags.table, flags);
   if (flags.file !== undefined) return await restoreOneFile(from, flags.file, flags);
+  if (readHost(flags.dir))
+    throw new UsageError(
+      `${flags.dir} belongs to a cluster of hosts, into which only --file and --table restore. A lost copy of its database comes back from the other control hosts. To restore everything, run on an empty host: feitian init --address IP --restore ${shellWord(from)}`,
+    );
   const restoreTime = flags.to === undefined ? undefined : parseRestoreTime(flags.to);
   if (flags.database && process.env.FEITIAN_DATABASE_URL)
     throw new UsageError(
@@ -115,10 +123,18 @@ async function restoreTable(from: string, table: string, { dir, backup, as }: Re
   const found = tables.find(({ schema, name }) => `${schema}.${name}` === table);
   if (!found)
     throw new UsageError(`the backup has no table ${table}; it has ${tables.map(({ schema, name }) => `${schema}.${name}`).join(', ')}`);
-  const { postgres } = await readClusterFile(dir);
-  const target = await loadTableBeside(postgres.url, store, found, as);
+  const target = await loadTableBeside(await runningDatabaseUrl(dir), store, found, as);
   const text = `${target}: ${quantity(found.rows, 'row')} of ${table} as they were at ${manifest.parts.postgres.takenAt}`;
   return resultWithText(text, { set: manifest.set, table: target, rows: found.rows });
+}
+
+async function runningDatabaseUrl(dir: string): Promise<string> {
+  const cluster = await readClusterFile(dir);
+  const host = readHost(dir);
+  if (host && controlOf(host)) return (await import('../../hosts/postgres.ts')).databaseUrl(host);
+  if (cluster.hosts) throw new UsageError(`only a control host reaches the database; run this on ${cluster.hosts.join(' or ')}`);
+  // An external database has no password among the cluster's keys.
+  return (await ownDatabaseUrl(dir, cluster).catch(ignoreErrno('ENOENT'))) ?? cluster.postgres.url;
 }
 
 async function restoreOneFile(from: string, path: string, { backup, to }: RestoreFlags): Promise<ResultWithText> {

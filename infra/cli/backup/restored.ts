@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
-import { isExpiryPaused, resumeExpiry } from '../../backup/restored-file.ts';
 import { onTemporal, type Temporal } from '../../connect/temporal.ts';
 import { pausedWork, resumeSchedule, resumeWorkflow, terminateWorkflow } from '../../temporal/paused-work.ts';
 import { say, UsageError, withNpxPrefix } from '../../terminal/action.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { isExpiryPaused, resumeExpiry } from './expiry.ts';
 import { describeExpiry, describePaused, EXPIRY, SKIPPED_RUNS_NOTICE } from './paused-view.ts';
 
 const NOTHING = 'nothing is paused by a restore';

@@ -1,6 +1,7 @@
 import { lookup } from 'node:dns/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
+import { assertNotRestoring } from '../../backup/restored-file.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { controlOf, type Host, readHost, writeHost } from '../../hosts/host.ts';
 import { enrol } from '../../hosts/keys/host-keys.ts';
@@ -34,6 +35,7 @@ async function join(target: string, flags: Flags): Promise<void> {
   const { address: server } = await lookup(target, 4).catch(() => {
     throw new UsageError(`${target} has no IPv4 address; give the address of a control host, without a port`);
   });
+  assertNotRestoring(flags.dir, 'init --restore');
   const existing = readHost(flags.dir);
   if (existing && !existing.isRemoved && ![existing.joinedThrough, ...existing.control.map(({ address }) => address)].includes(server))
     throw new Error(

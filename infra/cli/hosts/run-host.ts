@@ -22,17 +22,31 @@ const NO_PROGRESS_MS_MAX = 10 * 60_000;
 const UNIT_VARIABLES =
   /^(PATH|HOME|LANG|XDG_CACHE_HOME|FEITIAN_LOG_LEVEL|NODE_EXTRA_CA_CERTS|SSL_CERT_FILE|(https?|no)_proxy|(AWS|PIP|UV)_\w+)$/i;
 
-export async function runHost(host: Host, { foreground }: HostFlags, report: () => Promise<void> | void): Promise<void> {
+/** `fill` runs beside the starting agent, which waits for it. If it fails in the foreground, the host stops. */
+export async function runHost(
+  host: Host,
+  { foreground }: HostFlags,
+  report: () => Promise<void> | void,
+  fill: (host: Host) => Promise<void> = async () => {},
+): Promise<void> {
   const { dir } = host.layout;
   const isRunning = (await lockHolder(keeperLockOf(dir))) !== undefined;
   say(isRunning ? `${host.member.name} is already running` : `starting ${host.member.name}; its logs are in ${host.layout.logs}`);
   if (foreground && !isRunning) {
-    awaitReady(host, Number.POSITIVE_INFINITY)
+    fill(host)
+      .catch((error) => {
+        say(`feitian: ${messageOf(error)}`);
+        process.once('exit', () => (process.exitCode = 1));
+        process.kill(process.pid, 'SIGTERM');
+        return new Promise(() => {});
+      })
+      .then(() => awaitReady(host, Number.POSITIVE_INFINITY))
       .then(report)
       .catch((error) => say(`feitian: ${messageOf(error)}`));
     return await runInForeground(dir);
   }
   if (!isRunning) await installUnit(host);
+  await fill(host);
   await awaitReady(host, NO_PROGRESS_MS_MAX);
   await report();
 }

@@ -41,13 +41,26 @@ export const databaseDumpSchema = z.object({
 });
 export type DatabaseDump = z.output<typeof databaseDumpSchema>;
 
+const tablesDumpSchema = databaseDumpSchema.pick({ tables: true, sequences: true });
+export type TablesDump = z.output<typeof tablesDumpSchema>;
+
+/** Temporal's databases in a cluster of hosts. `version` is that of the server that their schema is for. */
+const temporalDumpSchema = z.object({
+  version: z.string().regex(/^\d+\.\d+\.\d+$/),
+  databases: z.object({ temporal: tablesDumpSchema, visibility: tablesDumpSchema }),
+  stoppedMs: count,
+});
+export type TemporalDump = z.output<typeof temporalDumpSchema>;
+
+export const tablesOf = ({ databases }: TemporalDump): TableDump[] => Object.values(databases).flatMap(({ tables }) => tables);
+
 /** A part that this cluster does not have, or that is backed up separately. `leftOut` is the reason. */
 const leftOutSchema = z.object({ leftOut: z.string() });
 export type LeftOut = z.output<typeof leftOutSchema>;
 
 export const partSchemas = {
-  /** The SQLite files of Temporal's development server, compressed with gzip. */
-  temporal: z.union([z.object({ files: z.array(storedFileSchema), stoppedMs: count }), leftOutSchema]),
+  /** The SQLite files of Temporal's development server, compressed with gzip, or the tables of the real server. */
+  temporal: z.union([z.object({ files: z.array(storedFileSchema), stoppedMs: count }), temporalDumpSchema, leftOutSchema]),
   /** A snapshot in the format of `feitian nuwa snapshot`. */
   nuwa: z.object({ file: storedFileSchema, index: count, term: count }),
   /** `chunks`: the chunks that the tables reference, one line of JSON each, compressed with gzip. */
@@ -82,21 +95,17 @@ export const isLeftOut = (part: object): part is LeftOut => 'leftOut' in part;
 
 /** All files of a set except the manifest itself and the chunks, which are shared by several sets. */
 export function filesOf({ parts: { temporal, nuwa, postgres, configuration, files } }: Manifest): StoredFile[] {
-  return [
-    ...(isLeftOut(temporal) ? [] : temporal.files),
-    nuwa.file,
-    ...postgres.tables.map(({ file }) => file),
-    postgres.chunks.file,
-    ...(isLeftOut(configuration) ? [] : [configuration.file]),
-    ...(isLeftOut(files) ? [] : files.indexes),
-  ];
+  return [...[temporal, nuwa, postgres, configuration].flatMap(filesOfPart), ...(isLeftOut(files) ? [] : files.indexes)];
 }
 
-export function bytesOf(part: Parts[keyof Parts]): number {
-  if ('leftOut' in part) return 0;
-  const files = 'tables' in part ? [...part.tables.map(({ file }) => file), part.chunks.file] : 'files' in part ? part.files : [part.file];
-  return files.reduce((sum, { bytes }) => sum + bytes, 0);
+function filesOfPart(part: Parts[keyof Parts]): StoredFile[] {
+  if ('leftOut' in part) return [];
+  if ('tables' in part) return [...part.tables.map(({ file }) => file), part.chunks.file];
+  if ('databases' in part) return tablesOf(part).map(({ file }) => file);
+  return 'files' in part ? part.files : [part.file];
 }
+
+export const bytesOf = (part: Parts[keyof Parts]): number => filesOfPart(part).reduce((sum, { bytes }) => sum + bytes, 0);
 
 /** Describes a part in one line for users. */
 export function summaryOf(part: Parts[keyof Parts]): string {
