@@ -15,6 +15,7 @@ import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { writePrivateFile } from '../../cluster/private-file.ts';
 import { type RegisteredProcess, registeredProcesses } from '../../cluster/registered-processes.ts';
 import { commandIdentity } from '../../connect/identity.ts';
+import { hostFileOf } from '../../hosts/host.ts';
 import { ROLES } from '../../roles/all.ts';
 import { temporalFromEnvironment } from '../../temporal-config.ts';
 import { say, UsageError } from '../../terminal/action.ts';
@@ -49,6 +50,10 @@ async function writeClusterFile({ dir, key, gate, gateUi, ca }: Flags): Promise<
   const layout = clusterLayoutOf(dir);
   if (existsSync(layout.homeFile))
     throw new UsageError(`${layout.dir} has a local cluster, whose cluster.json "feitian up" writes; choose another --dir`);
+  if (existsSync(hostFileOf(layout.dir)))
+    throw new UsageError(
+      `${layout.dir} is the directory of a host, whose agent writes its cluster.json; on other computers, use "feitian login"`,
+    );
   if (gate !== undefined && !/^[^/]+:\d+$/.test(gate)) throw new UsageError(`--gate must be host:port, not ${gate}`);
   if (ca !== undefined && !existsSync(ca)) throw new UsageError(`there is no file ${ca}`);
   const baseInfo = await fromEnvironment(layout.dir, resolve(key ?? layout.adminKey));
