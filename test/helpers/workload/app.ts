@@ -23,17 +23,16 @@ const routes = {
 };
 createServer(({ url }, response) => {
   const [, route, id] = url.split('/');
-  routes[route](id).then((answer) => response.end(JSON.stringify(answer)), (error) => response.writeHead(500).end(String(error)));
+  routes[route || 'version'](id).then((answer) => response.end(JSON.stringify(answer)), (error) => response.writeHead(500).end(String(error)));
 }).listen(process.env.PORT);`;
 
-async function pack(host: TestHost, version: string): Promise<void> {
-  const directory = join(host.dir, `../shop-${version}`);
-  const health = { http: { port: 'http', path: '/version' }, timeoutMs: REQUEST_TIMEOUT_MS };
-  const web = { command: ['node', 'server.mjs'], ports: { http: 0 }, instances: 2, health };
+/** The hosts reach no registry, so the app contains its one library. */
+async function pushVersions(host: TestHost): Promise<void> {
+  const directory = join(host.dir, '../shop');
   await cp(new URL('../../../node_modules/postgres', import.meta.url), join(directory, 'postgres'), { recursive: true });
-  await writeFile(join(directory, 'server.mjs'), SERVER);
-  await writeFile(join(directory, 'dayu.json'), JSON.stringify({ name: 'shop', version, roles: { web } }));
-  await host.feitian('dayu', 'pack', directory);
+  const files = { 'server.mjs': SERVER, 'package.json': '{ "name": "shop" }', Procfile: 'web: node server.mjs' };
+  for (const [name, content] of Object.entries(files)) await writeFile(join(directory, name), content);
+  for (const _ of VERSIONS) await host.feitian('app', 'push', directory);
 }
 
 export async function appLoads(clients: Clients): Promise<Load[]> {
@@ -56,7 +55,7 @@ export async function appLoads(clients: Clients): Promise<Load[]> {
   async function rollOut(): Promise<void> {
     const version = VERSIONS[done % VERSIONS.length];
     const id = `shop-${++rollouts}`;
-    const result = await clients.execute('dayuRollout', id, { application: 'shop', version, gate: { bakeMs: 2_000 } });
+    const result = await clients.execute('dayuRollout', id, { application: 'shop', version, instances: { web: 2 }, gate: { bakeMs: 2_000 } });
     if (result instanceof Error) throw new Error(`${id}: ${result.cause}`);
     done++;
   }
@@ -64,7 +63,7 @@ export async function appLoads(clients: Clients): Promise<Load[]> {
   const step = (): Promise<void> => (current ??= rollOut().finally(() => (current = undefined)));
   const verify = async (host: TestHost): Promise<number> => (await ledger.check(() => post(host, '/list'))).length;
 
-  await Promise.all([first.feitian('rds', 'create', DATABASE, '--instances', '3'), ...VERSIONS.map((version) => pack(first, version))]);
+  await Promise.all([first.feitian('rds', 'create', DATABASE, '--instances', '3'), pushVersions(first)]);
   await first.feitian('app', 'bind', 'shop', DATABASE);
   await step();
   await post(first, '/create');
