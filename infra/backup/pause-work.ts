@@ -2,11 +2,13 @@
  * Pauses the schedules and workflows of a restored Temporal server before any worker sees them. The original cluster has moved on since the backup,
  * and may still run. The external side effects of its jobs, such as sending mail, must not be repeated in the copy unless an operator asks for it.
  */
+
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, WorkflowExecutionDescription, WorkflowExecutionInfo } from '@temporalio/client';
 import { BACKUP_WORKFLOW } from '../../services/backup/contract.ts';
 import { MAINTENANCE_WORKFLOW } from '../../services/ecs/work-contract.ts';
+import { UPGRADE_WORKFLOW } from '../../services/hosts/upgrade-contract.ts';
 import { OSS_WORKFLOWS } from '../../services/oss/work-contract.ts';
 import { OTS_WORKFLOWS } from '../../services/ots/work-contract.ts';
 import { PANGU_WORKFLOWS } from '../../services/pangu/work-contract.ts';
@@ -19,7 +21,14 @@ import { pauseWorkflows } from './pause-workflows.ts';
 /** Workflow types that keep running: they change no user data and have no external effects. A paused repair would also block the next one. */
 const CONTINUED: readonly string[] = [...Object.values(PANGU_WORKFLOWS), OSS_WORKFLOWS.compact, OTS_WORKFLOWS.addIndex];
 /** Workflow types that concern the original's state or its backups. The copy starts its own when it needs them. */
-const TERMINATED: string[] = [BACKUP_WORKFLOW, MAINTENANCE_WORKFLOW, REMEDY_WORKFLOW_TYPE, OSS_WORKFLOWS.lifecycle, OTS_WORKFLOWS.expire];
+const TERMINATED: string[] = [
+  BACKUP_WORKFLOW,
+  UPGRADE_WORKFLOW,
+  MAINTENANCE_WORKFLOW,
+  REMEDY_WORKFLOW_TYPE,
+  OSS_WORKFLOWS.lifecycle,
+  OTS_WORKFLOWS.expire,
+];
 
 /** Type of the marker workflow of `untilListsAreCurrent`. No worker implements it. */
 const MARKER = 'restoreMarker';

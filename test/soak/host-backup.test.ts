@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { readRestoreState } from '../../infra/backup/hosts/restore-state.ts';
 import { isExpiryPaused } from '../../infra/backup/restored-file.ts';
+import { readClusterInfo } from '../../infra/cluster/cluster-file.ts';
 import { preparePostgresHost } from '../../infra/hosts/postgres.ts';
 import { prepareTemporalHost } from '../../infra/hosts/temporal.ts';
 import { postgresUser } from '../../infra/setup/postgres-user.ts';
@@ -43,8 +44,8 @@ describe.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))('b
       name: 'sum',
       tasks,
       pipes: [
-        { from: 'count', to: 'add' },
-        { from: 'add', to: 'pangu://local/sum/' },
+        { source: { accessPoint: 'count:output' }, destination: { accessPoint: 'add:input' }, shuffle: 'hash' },
+        { source: { accessPoint: 'add:output' }, destination: { filePattern: 'pangu://local/sum/' } },
       ],
     };
     await host.feitian('job', 'submit', await documentOf(job), '--id', 'sum');
@@ -98,7 +99,8 @@ describe.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))('b
 
   it('backs up the host with a running job and a schedule', async () => {
     const tick = { name: 'tick', schedule: { cron: '* * * * *' }, tasks: { t: task('true') }, pipes: [] };
-    await first.feitian('job', 'apply', await documentOf(tick));
+    await writeFile(at('ann.env'), await first.feitian('key', 'create', 'ann', '--team', 'sales'));
+    await first.shell(`. ${at('ann.env')}; ${process.execPath} ${first.program} job apply ${await documentOf(tick)}`);
     await startJob(first);
     expect(await refusalOf(first, 'backup', at('of-local'))).toContain('--take-over');
     await first.feitian('backup', at('of-host'), '--every', '24h');
@@ -110,6 +112,8 @@ describe.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))('b
     await first.feitian('restore', at('of-host'), '--file', APPENDED.path, '--to', at('file'));
     expect(await readFile(at('file'))).toEqual(APPENDED.bytes);
     expect(await first.feitian('restore', at('of-host'), '--table', 'pangu.inodes')).toContain('restored.pangu_inodes');
+    const { url } = (await readClusterInfo(first.dir)).postgres;
+    await first.shell(`PGPASSWORD=$(cat ${first.dir}/keys/postgres-password) psql '${url}' -c 'drop table restored.pangu_inodes'`);
     expect(await refusalOf(first, 'restore', at('of-host'), '--database')).toContain('--restore');
     expect(await refusalOf(first, 'restore', at('of-host'), '--dir', at('local-copy'))).toContain('--restore');
     expect(await refusalOf(first, 'archive', 'start', at('archive'))).toContain('--every');
@@ -146,6 +150,11 @@ describe.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))('b
     await expect.poll(() => joiner.feitian('fs', 'cat', '/sum/part-*'), POLL).toBe(`${(NUMBERS * (NUMBERS + 1)) / 2} 10\n`);
     await expect.poll(() => isExpiryPaused(copy.dir), POLL).toBe(false);
     await expect.poll(ticks, POLL).toBeGreaterThan(before);
+  });
+
+  it("still runs a member's schedule with her key", async () => {
+    await joiner.feitian('key', 'revoke', 'ann');
+    await expect.poll(() => joiner.feitian('job', 'schedules'), POLL).toMatch(/tick.*paused/);
   });
 
   it('has replicated the files, and has never called the original', async () => {

@@ -1,8 +1,9 @@
-import { basename, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { openStore, storeAddress } from '../../../services/backup/client.ts';
 import { isLeftOut } from '../../../services/backup/core/manifest.ts';
 import { ignoreErrno } from '../../../services/base/errno.ts';
+import { replaceFile } from '../../../services/base/replace-file.ts';
 import { shellWord } from '../../../services/base/shell-words.ts';
 import { parseTargetTime, TARGET_TIME_EXAMPLES } from '../../backup/archive/parse-target-time.ts';
 import { describeRestored, restoreToPointInTime } from '../../backup/archive/restore.ts';
@@ -131,7 +132,12 @@ async function restoreTable(from: string, table: string, { dir, backup, as }: Re
 async function runningDatabaseUrl(dir: string): Promise<string> {
   const cluster = await readClusterFile(dir);
   const host = readHost(dir);
-  if (host && controlOf(host)) return (await import('../../hosts/postgres.ts')).databaseUrl(host);
+  if (host && controlOf(host)) {
+    const url = (await import('../../hosts/postgres.ts')).databaseUrl(host);
+    // The operator needs psql next, and a host otherwise derives the password from a key.
+    await replaceFile(join(host.layout.keys, 'postgres-password'), `${new URL(url).password}\n`, { mode: 0o600 });
+    return url;
+  }
   if (cluster.hosts) throw new UsageError(`only a control host reaches the database; run this on ${cluster.hosts.join(' or ')}`);
   // An external database has no password among the cluster's keys.
   return (await ownDatabaseUrl(dir, cluster).catch(ignoreErrno('ENOENT'))) ?? cluster.postgres.url;
