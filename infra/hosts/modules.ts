@@ -7,11 +7,13 @@ import { keysModule } from './keys/host-keys.ts';
 import { logsModule } from './logs/module.ts';
 import { releaseLocksModule } from './release-locks.ts';
 import { statusModule } from './status/module.ts';
+import { upgradeModule } from './upgrade/module.ts';
 
 export const AGENT_MODULES: readonly AgentModule[] = [
   keysModule(admit),
   releaseLocksModule,
   controllerModule,
+  upgradeModule,
   statusModule,
   logsModule,
   backupModule,

@@ -18,6 +18,7 @@ const SOAKS: Record<
   ecs: testFile('ecs'),
   'for-each': testFile('for-each'),
   hosts: () => import('./hosts.ts'),
+  'host-upgrade': () => import('./host-upgrade.ts'),
   'kuafu-stall': () => import('./kuafu-stall.ts'),
   'like-postgres': () => import('./like-postgres.ts'),
   tls: testFile('tls'),

@@ -18,6 +18,11 @@ const POLL_MS = 250;
 /** Most problems of a start end by themselves within seconds, so only those that last are shown. */
 const SHOW_AFTER_MS = 10_000;
 const NO_PROGRESS_MS_MAX = 10 * 60_000;
+/** A program that is still in its trial does not become the agent's parent, which may have to take the host back. */
+const ENTRY = `const { program, trial } = require('./host.json');
+import(require('node:url').pathToFileURL((trial?.state === 'open' && trial.before?.program) || program));
+`;
+
 /** What roles need to find programs, package indexes and backup stores. */
 const UNIT_VARIABLES =
   /^(PATH|HOME|LANG|XDG_CACHE_HOME|FEITIAN_LOG_LEVEL|NODE_EXTRA_CA_CERTS|SSL_CERT_FILE|(https?|no)_proxy|(AWS|PIP|UV)_\w+)$/i;
@@ -55,7 +60,7 @@ async function installUnit({ layout: { dir }, variables }: Host): Promise<void> 
   if (!existsSync('/run/systemd/system')) throw new Error('systemd does not run here; add --foreground');
   // The unit stays the same through upgrades, because this file loads the program that host.json names.
   const entry = join(dir, 'feitian.cjs');
-  await replaceFile(entry, "import(require('node:url').pathToFileURL(require('./host.json').program));\n");
+  await replaceFile(entry, ENTRY);
   const { name, files } = hostUnit(dir, {
     feitian: [process.execPath, entry],
     user: 'root',
