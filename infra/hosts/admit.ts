@@ -2,12 +2,14 @@ import { hasCode } from '../../services/base/errors.ts';
 import { readRemoved } from '../../services/hosts/client.ts';
 import type { Admission, Applicant } from '../../services/hosts/contract.ts';
 import { judgeApplicant } from '../../services/hosts/core/admission.ts';
+import { fitsCluster } from '../../services/hosts/core/compatibility.ts';
 import { controlHostsWanted } from '../../services/hosts/core/control.ts';
 import { addition, newControlHost, readMembership, removal } from '../../services/hosts/membership.ts';
-import { assertNoUpgrade } from '../../services/hosts/upgrade-record.ts';
+import { assertNoUpgrade, readUpgradeRecord } from '../../services/hosts/upgrade-record.ts';
 import { VERSION } from '../version.ts';
 import type { AgentContext } from './agent-context.ts';
 import { assertNothingOnlyOn } from './dead-host.ts';
+import { thisRelease } from './upgrade/release.ts';
 
 /** Makes a member of a host that has shown a valid token. The same host may ask again. */
 export async function admit(applicant: Applicant, { connected, host: { cluster }, log }: AgentContext): Promise<Admission> {
@@ -20,6 +22,8 @@ export async function admit(applicant: Applicant, { connected, host: { cluster }
     const { member, isNew, replaced } = verdict;
     if (!isNew) return { cluster, member, control: before };
     await assertNoUpgrade(nuwa);
+    if (!fitsCluster((await readUpgradeRecord(nuwa)).written, thisRelease(VERSION)))
+      throw new Error('an upgrade is unfinished. Remove any lost host with "feitian leave --dead", and complete it with "feitian upgrade"');
     if (replaced) await assertNothingOnlyOn({ cluster, nuwa, kuafu }, replaced.name);
     const control = before.filter(({ name }) => name !== replaced?.name);
     if (control.length < controlHostsWanted(members.length)) control.push(newControlHost(member));

@@ -16,6 +16,7 @@ export const STOP_MS_MAX = 45_000;
 export class HostProcesses {
   readonly supervisor: Supervisor;
   readonly #revisions = new Map<string, string | undefined>();
+  readonly #adoptedPids = new Set<number>();
   readonly #settings: string;
   readonly #log: Logger;
 
@@ -35,6 +36,7 @@ export class HostProcesses {
     await endProcesses(recorded.filter((each) => !adopted.has(each)));
     for (const [each, spec] of adopted) {
       this.#revisions.set(each.name, each.revision);
+      this.#adoptedPids.add(each.pid);
       this.supervisor.adopt(spec, adoptProcessRun(each, each.address), each.readySinceMs);
     }
   }
@@ -43,9 +45,7 @@ export class HostProcesses {
   async ensure(specs: readonly ProcessSpec[], signal: AbortSignal): Promise<void> {
     for (const spec of specs) {
       signal.throwIfAborted();
-      const revision = createHash('sha256')
-        .update(JSON.stringify([spec.args, spec.build, this.#settings]))
-        .digest('hex');
+      const revision = this.#revisionOf(spec);
       const running = this.supervisor.named(spec.role);
       // The supervisor keeps restarting a process whose start has failed.
       if (!running) this.supervisor.start(spec).catch((error) => this.#log.warn({ reason: messageOf(error) }, 'process.not_ready'));
@@ -70,6 +70,16 @@ export class HostProcesses {
   }
 
   record(): AgentRecord['processes'] {
-    return this.supervisor.started().map((each) => ({ ...each, revision: this.#revisions.get(each.name) }));
+    // An adopted process that has started again runs this agent's program, so a rollback must replace it.
+    return this.supervisor.started().map((each) => {
+      const spec = this.#adoptedPids.has(each.pid) ? undefined : this.supervisor.named(each.name)?.spec;
+      return { ...each, revision: spec ? this.#revisionOf(spec) : this.#revisions.get(each.name) };
+    });
+  }
+
+  #revisionOf({ args, build }: ProcessSpec): string {
+    return createHash('sha256')
+      .update(JSON.stringify([args, build, this.#settings]))
+      .digest('hex');
   }
 }

@@ -16,7 +16,7 @@ import { type VerbOptions, verb } from '../shared/verb.ts';
 export function register(program: Command): void {
   const work = program
     .command('work')
-    .description('long-running work: a balance, drain, repair, expand, shrink or backup, or work on a bucket or table');
+    .description('long-running work: a balance, drain, repair, expand, shrink, upgrade or backup, or work on a bucket or table');
   verb(work, 'list', 'list the work that is running or paused', 'feitian work list').run(
     onTemporal,
     ({ client }) => listWithPhases(client),

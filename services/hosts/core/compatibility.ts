@@ -25,3 +25,9 @@ export function unreadable({ formats, temporal }: Written, release: Release): st
   const isTemporalNewer = temporal !== undefined && compareVersions(temporal, minorOf(release.temporal.at(-1)!)) > 0;
   return isTemporalNewer ? [...found, `the data of Temporal ${temporal}`] : found;
 }
+
+/** Whether a new host, which runs the release with its newest Temporal, reads all data and writes no format that is not recorded. */
+export function fitsCluster(written: Written, release: Release): boolean {
+  if (written.temporal === undefined) return true; // no host was ever switched
+  return unreadable(written, release).length === 0 && minorOf(release.temporal.at(-1)!) === written.temporal;
+}

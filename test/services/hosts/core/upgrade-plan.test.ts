@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { fitsCluster } from '../../../../services/hosts/core/compatibility.ts';
 import { planUpgrade, previousRelease, settled } from '../../../../services/hosts/core/upgrade-plan.ts';
 import type { HostVersion, Release, UpgradeRecord } from '../../../../services/hosts/upgrade-contract.ts';
 
@@ -105,4 +106,9 @@ test('in any series of interrupted upgrades, no host starts on data that it cann
     }
   });
   fc.assert(property, { numRuns: 300 });
+});
+
+test('a host joins only with a release that fits what an unfinished upgrade has written', () => {
+  const fits = (pangu: number, temporal?: string): boolean => fitsCluster({ formats: { pangu }, temporal }, releaseOf('a'));
+  expect([fits(0), fits(1, '1.8'), fits(2, '1.8'), fits(1, '1.7'), fits(1, '1.9')]).toEqual([true, true, false, false, false]);
 });
