@@ -22,6 +22,7 @@ import { type Host, type HostFile, writeHost } from './host.ts';
 import { HostProcesses, STOP_MS_MAX } from './host-processes.ts';
 import { HEARTBEAT_MS } from './keep-agent.ts';
 import { refreshKeys, securityOf } from './keys/host-keys.ts';
+import { dropReplica } from './keys/replica.ts';
 import { AGENT_MODULES } from './modules.ts';
 import { processesOf } from './plan.ts';
 import { allSpecs, startHost } from './start-host.ts';
@@ -105,6 +106,7 @@ class Agent {
     await killContainers(layout);
     await killProcessesWithEnv(`${LAUNCH_ID_VARIABLE}=${member.id}\0`);
     await removeFirewall(layout);
+    if (isRemoved) await dropReplica(layout);
     this.#log.info({}, 'agent.stopped');
     process.exit(isRemoved ? REMOVED_EXIT_CODE : 0);
   }

@@ -51,12 +51,12 @@ export async function callControlHost<T>(address: string, pin: string, call: Cal
   }
 }
 
-/** Tries the hosts in turn. A revocation is final. */
+/** Tries the hosts in turn, and gives the last one time for a slow network. A revocation is final. */
 export async function callAnyControlHost<T>(addresses: readonly string[], pin: string, call: Call<T>): Promise<T> {
   const problems: string[] = [];
   for (const address of addresses) {
     try {
-      return await callControlHost(address, pin, call, FAILOVER_MS);
+      return await callControlHost(address, pin, call, address === addresses.at(-1) ? PROOF_MS_MAX : FAILOVER_MS);
     } catch (error) {
       if (hasCode(error, 'TokenRevoked')) throw error;
       problems.push(messageOf(error));

@@ -157,9 +157,8 @@ describe.skipIf(lacksLinux() || lacks('openssl'))('the keys of hosts', () => {
     for (const file of [b.layout.adminKey, join(b.layout.keys, 'replica.json'), b.layout.machine.certificateFile])
       writeFileSync(file, 'damaged');
     for (const file of [node.layout.certificates.rds, securityOf(node, 'node').identityFile]) writeFileSync(file, 'damaged');
-    await refresh(a);
+    await pullKeys(a.layout, hosts.nuwa);
     await hosts.boot(b);
-    await refresh(a);
     expect(await readFiles(b.layout.dir)).toEqual(await readFiles(a.layout.dir));
 
     const [cert, key] = [join(hosts.dir, 'own.pem'), join(hosts.dir, 'own.key')];
