@@ -8,6 +8,7 @@ import { adoptProcessRun, type ProcessSpec } from '../cluster/process-run.ts';
 import { Supervisor } from '../cluster/supervisor.ts';
 import type { AgentRecord } from './agent-record.ts';
 import type { Host } from './host.ts';
+import { raisePriority } from './raise-priority.ts';
 
 /** Enough for the primary of Postgres to hand over. */
 export const STOP_MS_MAX = 45_000;
@@ -21,7 +22,11 @@ export class HostProcesses {
   readonly #log: Logger;
 
   constructor({ variables }: Pick<Host, 'variables'>, log: Logger, onChange: () => void) {
-    this.supervisor = new Supervisor(log, onChange);
+    this.supervisor = new Supervisor(log, () => {
+      // Every lock and registration ends if Nuwa gets no CPU time for some seconds.
+      for (const { name, pid } of this.supervisor.started()) if (name === 'nuwa' && pid > 0) raisePriority(pid);
+      onChange();
+    });
     this.#settings = JSON.stringify(variables);
     this.#log = log;
   }

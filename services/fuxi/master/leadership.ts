@@ -7,7 +7,7 @@
  */
 
 import type { Clock } from '../../base/clock.ts';
-import { hasCode, tryOr } from '../../base/errors.ts';
+import { hasCode, ignoreCodes, tryOr } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import type { KuafuClient } from '../../kuafu/contract.ts';
@@ -17,6 +17,7 @@ import { type NuwaClient, type NuwaNode, SERVICES_PATH } from '../../nuwa/contra
 import { FUXI_MASTER_SERVICE } from '../contract.ts';
 
 const EPOCH_PATH = '/fuxi/epoch';
+const OUTAGE = ['Unavailable', 'DeadlineExceeded', 'Overloaded', 'NoSession'];
 const HEALTH_CHECK_INTERVAL_MS = 500;
 const ANSWER_MS_MAX = 1_000;
 /** A live leader is replaced if this many health checks find it not registered in Nuwa, where clients look for it. Registering takes milliseconds. */
@@ -47,7 +48,8 @@ export async function becomeLeader({
   const value = Buffer.from(JSON.stringify({ address, pid: process.pid }));
   let isStandby = false;
   for (let unregistered = 0; !signal.aborted; ) {
-    const node = await currentEpoch(nuwa);
+    const node = await currentEpoch(nuwa, signal);
+    if (!node) break;
     const leader = addressIn(node);
     if (leader !== undefined && leader !== address && (await isServing(options.kuafu, leader))) {
       unregistered = (await isRegistered(nuwa, leader)) ? 0 : unregistered + 1;
@@ -64,7 +66,7 @@ export async function becomeLeader({
     try {
       return (await nuwa.set(EPOCH_PATH, value, { version: node.version })).version;
     } catch (error) {
-      if (!hasCode(error, 'BadVersion')) throw error; // another candidate was faster
+      if (!hasCode(error, 'BadVersion', ...OUTAGE)) throw error; // BadVersion: another candidate was faster
     }
   }
   return undefined;
@@ -73,14 +75,23 @@ export async function becomeLeader({
 /** Resolves when another FuxiMaster leads, or the signal aborts. */
 export async function untilDeposed(nuwa: NuwaClient, epoch: number, signal: AbortSignal): Promise<void> {
   for await (const update of nuwa.follow(EPOCH_PATH, { signal })) {
-    const version = update.kind === 'snapshot' ? update.nodes[0]?.version : (await currentEpoch(nuwa)).version;
+    const version = update.kind === 'snapshot' ? update.nodes[0]?.version : (await currentEpoch(nuwa, signal))?.version;
     if (version !== undefined && version > epoch) return;
   }
 }
 
-async function currentEpoch(nuwa: NuwaClient): Promise<NuwaNode> {
-  await ensureNode(nuwa, EPOCH_PATH);
-  return nuwa.get(EPOCH_PATH);
+/** Waits out an outage of Nuwa, because an error would end the process with its other roles. @returns undefined if the signal aborted */
+async function currentEpoch(nuwa: NuwaClient, signal: AbortSignal): Promise<NuwaNode | undefined> {
+  while (!signal.aborted)
+    try {
+      const node = await nuwa.get(EPOCH_PATH).catch(ignoreCodes('NoNode'));
+      if (node) return node;
+      await ensureNode(nuwa, EPOCH_PATH);
+    } catch (error) {
+      if (!hasCode(error, ...OUTAGE)) throw error;
+      await pause(HEALTH_CHECK_INTERVAL_MS, signal);
+    }
+  return undefined;
 }
 
 function addressIn({ value }: NuwaNode): string | undefined {

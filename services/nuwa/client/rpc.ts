@@ -18,6 +18,12 @@ export const TRY_TIMEOUT_MS = 2_500;
 export const SILENCE_MS = 600;
 
 /**
+ * With TLS, a new connection costs a server milliseconds. If all clients of a busy server closed theirs after SILENCE_MS, their handshakes would keep
+ * it busy for good. Calls still move to another server after their own timeout.
+ */
+const TLS_SILENCE_MS = 2_500;
+
+/**
  * Creates the RPC client for a group of Nuwa servers. Kuafu fails over between them and repeats a call, with the same request number, until its
  * deadline. A client stays with one server while that server answers and can write, to keep connections few. `onSuspect` is called when a call failed
  * and is retried on another server.
@@ -35,7 +41,8 @@ export function connectServers(options: {
   const { onSuspect = () => {} } = options;
   const withScheme = (address: string): string => (address.includes('://') ? address : `tcp://${address}`);
   const resolver = { resolve: async () => currentServers(options.addresses).map(withScheme), suspect: onSuspect };
-  const kuafu = createKuafuClient({ resolver, identity: options.identity, log: options.log, silenceMs: SILENCE_MS });
+  const silenceMs = options.addresses.some((address) => address.startsWith('tls://')) ? TLS_SILENCE_MS : SILENCE_MS;
+  const kuafu = createKuafuClient({ resolver, identity: options.identity, log: options.log, silenceMs });
   // Codes in `elsewhere` move on to the next address. `Unimplemented` does, because another process may have taken the port of a server that moved.
   const service = { pick: 'one', tryTimeoutMs: TRY_TIMEOUT_MS, elsewhere: ['Unwritable', 'Unimplemented'] } as const;
   return { rpc: kuafu.service(nuwaService, `nuwa://${options.cluster}/nuwa/`, service), kuafu };
