@@ -5,6 +5,7 @@ type ExternalMetrics = Readonly<Record<string, Metric>>;
 
 export const PROMETHEUS_METRICS = {
   up: { kind: 'gauge', name: 'up' },
+  startSeconds: { kind: 'gauge', name: 'process_start_time_seconds' },
   alerts: { kind: 'gauge', name: 'ALERTS', labels: ['alertname', 'alertstate', 'severity'] },
 } as const satisfies ExternalMetrics;
 

@@ -17,7 +17,7 @@ export interface RemedyServices {
   fuxiMaster: ServiceClient<typeof fuxiMasterService>;
   panguMaster: ServiceClient<MasterContract>;
   /** The processes that the launcher of a local cluster or the agents of hosts run. */
-  supervised: { has(host: string, pid: number): Promise<boolean>; kill(pid: number, host?: string): Promise<void> };
+  supervised: { isByAgents?: true; has(host: string, pid: number): Promise<boolean>; kill(pid: number, host?: string): Promise<void> };
 }
 
 const POLL_MS = 10_000;
@@ -39,6 +39,7 @@ export function createRemedyActivities({ shennong, fuxiMaster, panguMaster, supe
         nodes: target.alert === 'NodeSick' ? (await fuxiMaster.nodes({})).nodes : [],
         disks: servers.find(({ node }) => 'node' in target && node === target.node)?.disks ?? [],
         isSupervised: target.alert === 'ProcessHangs' && (await supervised.has(target.host, target.pid)),
+        hasAgents: supervised.isByAgents,
         firing,
       });
     },

@@ -34,7 +34,8 @@ export const nodeAlerts: AlertGroup = {
     },
     {
       name: 'ProcessHangs',
-      expression: `${max(series(SHENNONG_METRICS.hangs), 'role', 'node', 'host', 'pid')} > 0`,
+      // If the agent hangs too, the whole host is frozen, which HostDown reports.
+      expression: `${max(series(SHENNONG_METRICS.hangs), 'role', 'node', 'host', 'pid')} > 0 unless on (host) ${series(SHENNONG_METRICS.hangs, { role: 'agent' })}`,
       for: '20s',
       severity: 'critical',
       summary: '{{ $labels.role }} hangs: process {{ $labels.pid }} on {{ $labels.host }}',

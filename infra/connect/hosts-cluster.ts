@@ -1,4 +1,4 @@
-import { tryOr } from '../../services/base/errors.ts';
+import { messageOf, tryOr } from '../../services/base/errors.ts';
 import { outageReport } from '../../services/hosts/core/report.ts';
 import type { ClusterReport } from '../../services/hosts/status-contract.ts';
 import type { HeldIdentity } from '../../services/zhongkui/client.ts';
@@ -34,16 +34,16 @@ export async function hostsIdentity({ info, host }: HostsCluster): Promise<HeldI
 
 /** If no control host answers, the report says so. Errors: Unauthenticated, PermissionDenied. */
 export async function readClusterReport(cluster: HostsCluster): Promise<ClusterReport> {
-  const { askReport, NoControlHost } = await import('../hosts/status/ask-report.ts');
+  const { askReport, isKeyRefused } = await import('../hosts/status/ask-report.ts');
   const identity = await hostsIdentity(cluster);
   try {
     return await withDirectRpc(identity, (kuafu) => askReport(kuafu, cluster.addresses));
   } catch (error) {
-    if (!(error instanceof NoControlHost)) throw error;
+    if (isKeyRefused(error)) throw error;
     return outageReport(
       cluster.host?.control ?? cluster.addresses.map((address) => ({ name: address, address })),
-      error.withoutNuwa,
-      error.message,
+
+      messageOf(error),
     );
   }
 }

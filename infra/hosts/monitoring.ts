@@ -9,7 +9,7 @@ import { grafanaSettings, type MonitoringProcess, monitoringSpec, PROMETHEUS_FLA
 import { ensurePasswordFile } from '../cluster/password-file.ts';
 import { writePrivateFile } from '../cluster/private-file.ts';
 import type { ProcessSpec } from '../cluster/process-run.ts';
-import { hostPrometheusConfig, localAlertmanagerConfig } from '../prometheus/local.ts';
+import { hostAlertmanagerConfig, hostPrometheusConfig } from '../prometheus/local.ts';
 import { type AlertRecipients, NOTIFY_FILE, readAlertRecipients } from '../prometheus/notify.ts';
 import { withPasswordCopy } from '../prometheus/smtp-password.ts';
 import { findMonitoring, grafanaHome, grafanaServer, type MonitoringProgram } from '../setup/monitoring.ts';
@@ -48,7 +48,7 @@ export async function writeAlertmanagerConfig({ layout }: Host, given?: AlertRec
   const recipients = given ?? (await readAlertRecipients(join(directory, NOTIFY_FILE)).catch(() => undefined));
   const notify = recipients && withPasswordCopy(directory, recipients);
   const config = join(directory, 'alertmanager.yml');
-  writePrivateFile(config, await localAlertmanagerConfig({ shennong: SHENNONG, httpTokenFile: layout.httpTokenFile, notify }));
+  writePrivateFile(config, await hostAlertmanagerConfig(notify));
   return config;
 }
 
@@ -81,7 +81,7 @@ async function prometheusProcess({ layout, member, control }: Host, command: str
     temporal: writeTargets('temporal', PORTS.temporalMetrics),
   };
   const config = join(directory, 'prometheus.yml');
-  writePrivateFile(config, await hostPrometheusConfig(endpoints, targets));
+  writePrivateFile(config, await hostPrometheusConfig(endpoints, targets, `${member.address}:${PORTS.prometheus}`));
   const args = [
     `--config.file=${config}`,
     `--storage.tsdb.path=${join(directory, 'data')}`,

@@ -56,6 +56,7 @@ export async function localPrometheusConfig({ shennong, rules, httpTokenFile, al
 export async function hostPrometheusConfig(
   endpoints: Omit<LocalEndpoints, 'alertmanager'>,
   targetFiles: Record<'alertmanager' | 'temporal', string>,
+  ownAddress: string,
 ): Promise<string> {
   const config = parse(await localPrometheusConfig(endpoints)) as PrometheusConfig;
   const from = (file: string) => ({ file_sd_configs: [{ files: [file], refresh_interval: '30s' }] });
@@ -64,9 +65,21 @@ export async function hostPrometheusConfig(
     alerting: { alertmanagers: [{ ...from(targetFiles.alertmanager), timeout: '3s' }] },
     scrape_configs: [
       ...config.scrape_configs.map((scrape) => ({ ...scrape, ...from(targetFiles.temporal) })),
+      // Only for its start time, which the alert NuwaWithoutLeader needs.
+      {
+        job_name: 'host-prometheus',
+        static_configs: [{ targets: [ownAddress] }],
+        metric_relabel_configs: [{ source_labels: ['__name__'], regex: 'process_start_time_seconds', action: 'keep' }],
+      },
       { job_name: 'alertmanager', ...from(targetFiles.alertmanager) },
     ],
   });
+}
+
+/** For a control host. It has no webhook to Shennong, which polls instead. */
+export async function hostAlertmanagerConfig(notify: AlertRecipients | undefined): Promise<string> {
+  const config = (await read('alertmanager.yml')) as AlertmanagerConfig;
+  return stringify(withRecipients({ ...config, receivers: config.receivers.map(({ name }) => ({ name })) }, notify));
 }
 
 interface ShennongReceiver {

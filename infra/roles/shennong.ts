@@ -3,7 +3,7 @@ import { PORTS } from '../../services/hosts/contract.ts';
 import { serveLineage } from '../../services/lineage/server.ts';
 import type { StartRole } from '../../services/roles/config-contract.ts';
 import type { ShennongSettings } from '../../services/shennong/role.ts';
-import { startShennong } from '../../services/shennong/server.ts';
+import { type ShennongPorts, startShennong } from '../../services/shennong/server.ts';
 import { readHost } from '../hosts/host.ts';
 import { lineageStorage } from './lineage-storage.ts';
 
@@ -11,13 +11,14 @@ import { lineageStorage } from './lineage-storage.ts';
 export const start: StartRole = async (config) =>
   startShennong(config, {
     workflows: await config.workflows!(),
-    prometheusReplicas: prometheusReplicas(process.env.FEITIAN_DIR),
+    replicas: monitoringReplicas(process.env.FEITIAN_DIR),
     audit: (role, log) => serveAudit(role, config.cluster, log),
     lineage: (role, log) => serveLineage(role, lineageStorage, config.cluster, log),
     ...(config.settings as ShennongSettings | undefined),
   });
 
-function prometheusReplicas(dir: string | undefined): (() => string[]) | undefined {
+function monitoringReplicas(dir: string | undefined): ShennongPorts['replicas'] {
   if (!dir || !readHost(dir)) return undefined;
-  return () => readHost(dir)!.control.map(({ address }) => `http://${address}:${PORTS.prometheus}`);
+  const at = (port: number) => () => readHost(dir)!.control.map(({ address }) => `http://${address}:${port}`);
+  return { prometheus: at(PORTS.prometheus), alertmanager: at(PORTS.alertmanager) };
 }

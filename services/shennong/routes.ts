@@ -4,6 +4,7 @@ import { EVENTS_DEFAULT, EVENTS_MAX, eventsLimit, ShennongError } from './contra
 import { parseAlerts } from './core/alerts.ts';
 import { HttpProblem, type HttpResponse, type Routes } from './http.ts';
 import { events } from './ops/events.ts';
+import { recordAlerts } from './ops/record-alerts.ts';
 
 /** The HTTP API of Shennong, for Prometheus, Alertmanager and users. */
 export function routes(context: ShennongContext): Routes {
@@ -23,15 +24,11 @@ function limitOf(text: string | null): number {
 }
 
 /** Handles Alertmanager's webhook. Alertmanager retries 5xx but not 4xx, so an unreachable Postgres gives 503, and an invalid body 400. */
-async function alerts({ store, events, log }: ShennongContext, text: string): Promise<HttpResponse> {
+async function alerts(context: ShennongContext, text: string): Promise<HttpResponse> {
   const parsed = parseAlerts(jsonOf(text));
   if (!parsed.ok) throw new HttpProblem(400, new ShennongError('BadAlerts', parsed.problem).message);
   try {
-    const changed = await store.record(parsed.anomalies);
-    for (const { alert, state, node, summary } of changed) {
-      events.inc({ alert, status: state });
-      log[state === 'firing' ? 'warn' : 'info']({ alert, node, summary }, `alert.${state}`);
-    }
+    const changed = await recordAlerts(context, parsed.anomalies);
     return { body: { received: parsed.anomalies.length, changed: changed.length } };
   } catch (error) {
     if (isDatabaseUnavailable(error)) throw new HttpProblem(503, 'Postgres is not reachable: try again later');

@@ -13,6 +13,7 @@ import { teamPath } from '../zhongkui/owners-contract.ts';
 import { countWorkflows } from './background/count-workflows.ts';
 import { resolveEndedAlerts } from './background/end-records.ts';
 import { deleteOldAlerts } from './background/forget-old.ts';
+import { pullAlerts } from './background/pull-alerts.ts';
 import type { ShennongContext } from './context.ts';
 import { METRICS_SERVICE, SHENNONG_SERVICE, shennongService, type WorkflowCounter } from './contract.ts';
 import { parseFixedTargets, type TargetProcess, targetGroups } from './core/targets.ts';
@@ -23,6 +24,7 @@ import { HungProcesses } from './hung-processes.ts';
 import type { JobRunsPort } from './jobs-contract.ts';
 import { SHENNONG_METRICS } from './metrics.ts';
 import { events } from './ops/events.ts';
+import { recordAlerts } from './ops/record-alerts.ts';
 import { routes } from './routes.ts';
 import { serveJobs } from './serve-jobs.ts';
 import { createAnomalyStore, createSharedAnomalyStore } from './store.ts';
@@ -37,8 +39,8 @@ export interface ShennongPorts {
   scrape?: string | undefined;
   /** Address of Prometheus, which is asked whether alerts have ended. Without it, their records end only when Alertmanager reports that. */
   prometheus?: string | undefined;
-  /** In a cluster of hosts: the addresses of the control hosts' Prometheus servers, which all send the same alerts. */
-  prometheusReplicas?: (() => string[]) | undefined;
+  /** In a cluster of hosts: the URLs of these programs on all control hosts, which all have the same alerts. */
+  replicas?: Record<'prometheus' | 'alertmanager', () => string[]> | undefined;
   log?: Logger;
   /** Interval for counting workflows. @default 10_000 */
   countMs?: number;
@@ -52,7 +54,7 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
   return runRole(config, { service: SHENNONG_SERVICE, log }, async (role) => {
     const { nuwa, openDatabase, addCleanup } = role;
     const db = await openDatabase({ connectionsMax: 4 });
-    const store = ports.prometheusReplicas ? createSharedAnomalyStore(db) : createAnomalyStore(db);
+    const store = ports.replicas ? createSharedAnomalyStore(db) : createAnomalyStore(db);
     const stopping = new AbortController();
     const following = { log, signal: stopping.signal };
     const hung = new HungProcesses();
@@ -70,8 +72,12 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
       return nuwa.get(teamPath(team)).then(() => team, ignoreCodes('NoNode'));
     };
     const jobs = serveJobs(db, config.cluster, await openSecretStore(nuwa), { jobRuns: ports.workflows, teamOfGroup }, metrics, timing);
-    const prometheus = ports.prometheus ?? ports.prometheusReplicas;
+    const targets = () => targetGroups(targetsIn(processes), fixed);
+    const context: ShennongContext = { store, targets, events: metrics.events, log };
+    const prometheus = ports.prometheus ?? ports.replicas?.prometheus;
     const loops = Promise.all([
+      ports.replicas &&
+        pullAlerts({ alertmanagers: ports.replicas.alertmanager, record: (alerts) => recordAlerts(context, alerts), ...timing }),
       counted.ended,
       jobs.ended,
       deleteOldAlerts({ store, ...timing }),
@@ -82,8 +88,6 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
       await loops;
     });
 
-    const targets = () => targetGroups(targetsIn(processes), fixed);
-    const context: ShennongContext = { store, targets, events: metrics.events, log };
     addCleanup(collectOnScrape(metrics.nodeUp, () => nodesUp(nodes, tubos)));
     addCleanup(collectOnScrape(metrics.hangs, () => hung.samples()));
     addCleanup(collectOnScrape(metrics.targets, () => [{ value: targets().length }]));

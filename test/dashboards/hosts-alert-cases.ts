@@ -19,9 +19,19 @@ const casesOf = (
   { alert, title: `is silent for ${JSON.stringify(silent)}`, series: reported(silent), at: '15m', fires: [] },
 ];
 
+const STARTED = { 'process_start_time_seconds{job="host-prometheus"}': '0x60' };
 const H3 = { node: 'h3' };
 
 export const HOSTS_ALERT_CASES: readonly AlertCase[] = [
+  { alert: 'NuwaWithoutLeader', title: 'is silent while a host starts', series: STARTED, at: '5m', fires: [] },
+  { alert: 'NuwaWithoutLeader', title: 'fires if a host finds no Nuwa for ten minutes', series: STARTED, at: '11m', fires: [{}] },
+  {
+    alert: 'ProcessHangs',
+    title: 'is silent on a frozen host',
+    series: { 'feitian_process_hangs{role="agent", host="h3"}': '1x60', 'feitian_process_hangs{role="gate", host="h3"}': '1x60' },
+    at: '5m',
+    fires: [],
+  },
   ...casesOf('HostDown', H3, { 'host_up h1': 1, 'host_up h3': 0 }, { 'host_up h3': 1 }),
   ...casesOf('HostTroubled', H3, { 'host_troubled h3': 1 }, { 'host_troubled h3': 0 }),
   ...casesOf('RedundancyLost', {}, { hosts_survives: 0, hosts_survives_wanted: 1 }, { hosts_survives: 0, hosts_survives_wanted: 0 }),

@@ -99,7 +99,9 @@ describe.skipIf(isSkipped)('monitored hosts', { timeout: 600_000 }, () => {
     expect.soft((await shown(h3, 'status')).stdout).toContain('does not survive the loss of another');
     // By this time, every Alertmanager has had its turn.
     await expect.poll(() => ask(h3, 'time() - ALERTS_FOR_STATE{alertname="HostDown"} > 75'), PATIENT).toHaveLength(1);
-    expect((await shown(h3, 'events')).stdout.match(/HostDown/g)).toHaveLength(1);
+    const { stdout: events } = await shown(h3, 'events');
+    expect.soft(events).not.toMatch(/MessagesNotSent|NuwaWithoutLeader|hangs: .* on h1/);
+    expect(events.match(/HostDown/g)).toHaveLength(1);
     expect(notified.filter((each) => each.startsWith('HostDown'))).toEqual(['HostDown h1 firing']);
   });
 
@@ -109,7 +111,7 @@ describe.skipIf(isSkipped)('monitored hosts', { timeout: 600_000 }, () => {
     for (const verb of ['status', 'health'])
       expect
         .soft(await shown(h3, verb))
-        .toMatchObject({ code: 1, stdout: expect.stringContaining('3 control hosts, 2 down; the cluster is not available') });
+        .toMatchObject({ code: 1, stdout: expect.stringContaining('3 hosts, 2 down; the cluster is not available') });
     await h2.powerOn();
     expect((await shown(h2, 'logs', 'agent', '--since', '1h')).stdout).toMatch(/h2 agent +info host.started/);
   });

@@ -18,6 +18,7 @@ const SOAKS: Record<
   ecs: testFile('ecs'),
   'for-each': testFile('for-each'),
   hosts: () => import('./hosts.ts'),
+  'hosts-monitoring': testFile('hosts-monitoring'),
   'host-upgrade': () => import('./host-upgrade.ts'),
   'kuafu-stall': () => import('./kuafu-stall.ts'),
   'like-postgres': () => import('./like-postgres.ts'),

@@ -54,7 +54,7 @@ export async function printHostsLogs(
         const agent = kuafu.service(hostLogsService, agentAddress(host));
         if (Object.keys(cursor).length > 0) return await agent.read(query, { timeoutMs: 2 * PROBE_MS, signal });
         // A query without a result shows quickly whether the host is there.
-        await agent.read({ ...query, sinceMs: Number.MAX_SAFE_INTEGER }, { timeoutMs: PROBE_MS, signal });
+        await agent.read({ ...query, sinceMs: Number.MAX_SAFE_INTEGER }, { timeoutMs: 2 * PROBE_MS, signal });
         return await agent.read(query, { timeoutMs: FIRST_PAGE_MS, signal });
       },
     });

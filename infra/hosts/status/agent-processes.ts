@@ -12,6 +12,7 @@ export function agentProcesses({ nuwa, kuafu }: { nuwa: NuwaClient; kuafu: Kuafu
     return member && statusClientOf(kuafu, member.address);
   };
   return {
+    isByAgents: true,
     async has(host, pid) {
       const status = await (await agentOf(host))?.status({}).catch(ignoreCodes('Unavailable', 'DeadlineExceeded'));
       return status?.processes.some((each) => each.pid === pid) ?? false;

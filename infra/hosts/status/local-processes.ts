@@ -7,8 +7,8 @@ import { isRoleName } from '../../roles/all.ts';
 import { isSilent, openSocketDirectory } from './liveness.ts';
 
 export const WATCHDOG_INTERVAL_MS = 3_000;
-/** About a minute. Probes are counted instead of time, so that a host that was frozen as a whole kills nothing when it wakes up. */
-export const FAILED_PROBES_MAX = 12;
+/** 90 seconds, like the watchdog of a systemd unit. Probes are counted instead of time, so that a host that was frozen as a whole kills nothing when it wakes up. */
+export const FAILED_PROBES_MAX = 18;
 
 export const supervisedBy = (supervisor: Supervisor): SupervisedProcess[] =>
   supervisor.statuses().flatMap(({ role, node, instance }) => supervisor.named(processName(role, node ?? instance)) ?? []);
@@ -23,7 +23,10 @@ export function createLocalProcesses(supervisor: Supervisor, dir: string, log: L
   const hangs = async ({ state, run, spec: { ready } }: SupervisedProcess): Promise<boolean> => {
     if (state !== 'ready' || !run) return false;
     if (ready === 'message') return await isSilent(sockets, run.pid, probeMs);
-    return await ready(AbortSignal.timeout(probeMs)).then(() => false, () => true);
+    return await ready(AbortSignal.timeout(probeMs)).then(
+      () => false,
+      () => true,
+    );
   };
 
   const list = (): Promise<HostStatus['processes']> =>

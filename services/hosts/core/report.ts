@@ -57,36 +57,16 @@ export function clusterReport(seen: Observations): ClusterReport {
   };
 }
 
-/** The report if no control host gives one. `withoutNuwa`: the addresses of those that run, but reach no majority. */
-export function outageReport(control: readonly HostAddress[], withoutNuwa: readonly string[], reason: string): ClusterReport {
-  const down = control.filter(({ address }) => !withoutNuwa.includes(address));
-  const problems =
-    withoutNuwa.length === 0
-      ? [{ problem: reason, advice: 'check the network, and on those hosts: systemctl status feitian-host, feitian logs agent' }]
-      : [
-          ...down.map(({ name }) => ({ problem: `the host ${name} does not answer`, advice: WITHOUT_MAJORITY })),
-          {
-            problem: `no majority of Nuwa can be reached from ${withoutNuwa.join(', ')}`,
-            advice: 'check the network, and there: feitian logs nuwa',
-          },
-        ];
-  return {
-    summary: `${quantity(control.length, 'control host')}, ${down.length} down; the cluster is not available from here`,
-    survives: 0,
-    survivesWanted: Math.floor((control.length - 1) / 2),
-    isAvailable: false,
-    hosts: control.map(({ name, address }) => ({
-      name,
-      address,
-      isControl: true,
-      state: withoutNuwa.includes(address) ? 'troubled' : 'down',
-      duties: [],
-      stopRisks: ['the state of the cluster is unknown'],
-    })),
-    problems,
-    exceptions: [],
-  };
-}
+/** The report if no control host gives one. */
+export const outageReport = (control: readonly HostAddress[], reason: string): ClusterReport => ({
+  summary: 'the cluster is not available from here',
+  survives: 0,
+  survivesWanted: Math.floor((control.length - 1) / 2),
+  isAvailable: false,
+  hosts: control.map(({ name, address }) => ({ name, address, isControl: true, state: 'down', duties: [], stopRisks: [reason] })),
+  problems: [{ problem: reason, advice: 'check the network, and on those hosts: systemctl status feitian-host, feitian logs agent' }],
+  exceptions: [],
+});
 
 /** The report without the names of other teams' things, and without the hosts' paths and error messages. */
 export function reportForMembers(report: ClusterReport): ClusterReport {
@@ -139,7 +119,7 @@ function hostFindings({ name, isControl, status, clockSkewMs = 0 }: ObservedHost
   const logs = `see: feitian logs --host ${name}`;
   for (const problem of problems) add(problem, logs);
   for (const process of processes.filter(({ state }) => state === 'silent'))
-    add(`${process.name} does not answer`, 'its agent restarts it after a minute');
+    add(`${process.name} does not answer`, 'its agent restarts it within 90 s');
   if (found.length === 0 && isControl && postgres) {
     if (postgres.primary !== name && !postgres.standbys.some(({ host }) => host === name))
       add('its Postgres does not follow the primary', `${logs} postgres`);

@@ -27,6 +27,12 @@ export function parseAlerts(body: unknown): ParsedAlerts {
   return { ok: false, problem: `this is not a webhook of Alertmanager, version 4: ${problem}` };
 }
 
+const activeSchema = z.array(alertSchema.omit({ status: true }));
+
+/** Parses Alertmanager's answer to `GET /api/v2/alerts`. */
+export const parseActiveAlerts = (body: unknown): Anomaly[] =>
+  activeSchema.parse(body).map((alert) => anomalyOf({ ...alert, status: 'firing' }));
+
 function anomalyOf({ status, labels, annotations, startsAt, endsAt, fingerprint }: z.infer<typeof alertSchema>): Anomaly {
   const alert = labels.alertname!;
   return {

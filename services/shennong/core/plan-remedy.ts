@@ -11,6 +11,8 @@ export interface ClusterHealth {
   disks: readonly { path: string; state: string; freeBytes: number; totalBytes: number }[];
   /** Whether a launcher supervises the affected process, and would restart it. */
   isSupervised: boolean;
+  /** Set in a cluster of hosts. */
+  hasAgents?: boolean | undefined;
   /** The alerts that fire now. */
   firing: readonly RemedyTarget[];
 }
@@ -30,6 +32,7 @@ export function planRemedy(target: RemedyTarget, health: ClusterHealth): RemedyP
     case 'ProcessHangs': {
       const { role, pid, host } = target;
       if (health.isSupervised) return { action: { kind: 'restart', pid }, text: `kill ${role} (process ${pid}), so that it starts again` };
+      if (health.hasAgents) return noRemedy(`the agent of ${host} has already restarted ${role}, or does not answer`);
       return noRemedy(`no launcher runs ${role}. A unit of "feitian run --systemd" restarts it; otherwise kill process ${pid} on ${host}`);
     }
   }
