@@ -8,6 +8,7 @@ import { canCreateHosts, TestHosts } from '../helpers/hosts.ts';
 import { lacks, lacksRoot } from '../helpers/requirements.ts';
 import { RUN_SEED } from '../helpers/seeds.ts';
 import type { TestHost } from '../helpers/test-host.ts';
+import { keysSuite } from './hosts-keys.suite.ts';
 
 /** A new computer builds Temporal's server first. */
 const FETCH_MS_MAX = 2_400_000;
@@ -34,6 +35,8 @@ describe.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))('t
     expect(await hosts.all[1]!.feitian('fs', 'cat', '/first/part-00000')).toBe('hello\n');
     expect((await untilWhole(hosts.all[0]!)).summary).toBe('3 hosts; survives the loss of any one');
   });
+
+  keysSuite(() => hosts);
 
   describe('under a workload', () => {
     const harmed = new Set<TestHost>();
