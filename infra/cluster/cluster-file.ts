@@ -1,4 +1,6 @@
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { z } from 'zod';
 import { describeProblem, issueProblems } from '../../services/base/problems.ts';
 import { ClusterError } from '../errors.ts';
@@ -75,6 +77,10 @@ export async function readClusterInfo(directory: string): Promise<ClusterInfo> {
   const text = await readFile(clusterFile, 'utf8').catch((cause) => {
     if (cause.code === 'EACCES')
       throw new ClusterError('NotRunning', `this account may not read ${clusterFile}; ask the administrator for "feitian key export"`, {
+        cause,
+      });
+    if (existsSync(join(dir, 'host.json')))
+      throw new ClusterError('NotRunning', `the host in ${dir} has not reached its cluster; see ${join(dir, 'logs', 'agent.log')}`, {
         cause,
       });
     throw new ClusterError('NotRunning', `no cluster is running in ${dir}; start one with "feitian up"`, { cause });

@@ -27,6 +27,7 @@ export const SQL_STATES = {
   cannotChangeSetting: '55P02',
   queryCancelled: '57014',
   adminShutdown: '57P01',
+  cannotConnectNow: '57P03',
   idleSession: '57P05',
   internalError: 'XX000',
 } as const;

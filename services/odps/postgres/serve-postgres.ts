@@ -3,6 +3,7 @@ import { createServer, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { accessKeyActor, KeyWatch } from '../../access-keys/client.ts';
 import { type AuditLog, LOGIN, type RecordAccess } from '../../audit/contract.ts';
+import { isDatabaseUnavailable } from '../../base/database.ts';
 import { listenAt } from '../../base/listen-at.ts';
 import type { Logger } from '../../base/log.ts';
 import { ServerCertificate } from '../../base/server-certificate.ts';
@@ -84,6 +85,11 @@ export async function servePostgres(options: PostgresServerOptions): Promise<Pos
   };
 }
 
+const hidden = (error: unknown): PostgresError =>
+  isDatabaseUnavailable(error)
+    ? new PostgresError('cannotConnectNow', 'the server cannot reach its catalogue now; try again shortly')
+    : new PostgresError('internalError', 'the server has failed');
+
 interface ClientOptions extends PostgresServerOptions {
   readonly secure: ServerCertificate | undefined;
   readonly byKey: Map<string, Connection>;
@@ -121,7 +127,7 @@ class Client {
       await connection?.serve();
     } catch (error) {
       // Hide other errors: they may reveal cluster internals, and the client may not be authenticated.
-      const shown = error instanceof PostgresError ? error : new PostgresError('internalError', 'the server has failed');
+      const shown = error instanceof PostgresError ? error : hidden(error);
       // Only the code is recorded: the message quotes the user name, which may be a misplaced password.
       if (!this.#connection) this.#record?.({ action: LOGIN, refusal: `SQLSTATE ${shown.sqlState}` });
       writeError(this.#outbox, shown, 'FATAL');
