@@ -1,4 +1,4 @@
-/** The configuration files of Temporal's server. README.md has the reasons that span several settings. */
+/** The configuration files of Temporal's server. */
 import { WITH_WORKFLOW_PAUSE } from '../cluster/temporal.ts';
 import { SERVICES, splitAddress } from './addresses.ts';
 import { databaseNames, SQL_PLUGIN, sqlTarget } from './database-url.ts';

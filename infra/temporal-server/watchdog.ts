@@ -11,6 +11,8 @@ import { mustRestart, nextSuspicion, type Observation, type Suspicion } from './
 
 const CHECK_EVERY_MS = 2_000;
 const QUERY_MS_MAX = 5_000;
+/** The timeout after a failed check. A server that is only slow must pass, because a restart would add to the load. */
+const RECHECK_MS_MAX = 20_000;
 /** The value of `cluster_membership.role` for a frontend. */
 const FRONTEND_ROLE = 1;
 
@@ -23,7 +25,7 @@ export async function watchServer(server: TiedProcess, options: ServerOptions): 
   let suspicion: Suspicion | undefined;
   for (; !ended.signal.aborted; await pause(CHECK_EVERY_MS, ended.signal)) {
     sql ??= followRootCertificates(postgres(url, { max: 1, prepare: false }), url);
-    const seen = await observe(sql, options);
+    const seen = await observe(sql, options, suspicion?.kind === 'wedged' ? RECHECK_MS_MAX : undefined);
     if (seen.kind === 'no-database') {
       // The connection may lead to a frozen Postgres.
       void sql.end({ timeout: 0 });
@@ -38,11 +40,11 @@ export async function watchServer(server: TiedProcess, options: ServerOptions): 
   await sql?.end({ timeout: 0 });
 }
 
-async function observe(sql: postgres.Sql, { listen, tls }: ServerOptions): Promise<Observation> {
+async function observe(sql: postgres.Sql, { listen, tls }: ServerOptions, timeoutMs?: number): Promise<Observation> {
   const frontends = await recentFrontends(sql);
   if (!frontends) return { kind: 'no-database' };
   try {
-    const { ring } = await checkFrontend(listen, tls);
+    const { ring } = await checkFrontend(listen, tls, timeoutMs);
     const isInRing = (frontend: string): boolean => ring.includes(serviceAddress(frontend, 'history'));
     if (!isInRing(listen)) return { kind: 'failing', problem: 'its own history service is not in its ring' };
     const views = await Promise.allSettled(

@@ -1,3 +1,4 @@
+import { ok } from 'node:assert';
 import { execFileSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { cpus } from 'node:os';
@@ -7,7 +8,8 @@ import temporal from '@temporalio/proto';
 import { withSql } from '../../infra/temporal-server/setup-lock.ts';
 import { inParallel } from '../../services/base/in-parallel.ts';
 import { runProgram } from '../../services/base/run-program.ts';
-import { openCluster, resultOf, type TestCluster } from '../helpers/cluster.ts';
+import { openCluster, processesOf, resultOf, type TestCluster } from '../helpers/cluster.ts';
+import { eventually } from '../helpers/eventually.ts';
 import { feitian } from '../infra/feitian.ts';
 import type { BenchOptions, Row } from './main.ts';
 import { figuresOf, mibByPart, msByPart } from './parts-of-cluster.ts';
@@ -24,7 +26,9 @@ type Say = BenchOptions['say'];
  */
 export async function run(options: BenchOptions): Promise<Row[]> {
   const rows: Row[] = [];
-  for (const only of options.only ? [options.only] : ['idle,single,commands,modules,instances,mixed', 'real-temporal,idle,single,commands'])
+  for (const only of options.only
+    ? [options.only]
+    : ['idle,single,commands,modules,instances,mixed', 'real-temporal,idle,running,single,commands'])
     for (const row of await runOnCluster(only, options))
       rows.push(only.includes('real-temporal') ? { ...row, what: `with two Temporal servers: ${row.what}` } : row);
   return rows;
@@ -40,6 +44,7 @@ async function runOnCluster(only: string, { quick, say }: BenchOptions): Promise
     commands: () => manyJobs(cluster, 'commands', jobs, say),
     modules: () => manyJobs(cluster, 'modules', jobs, say),
     instances: () => shortInstances(cluster, quick ? 500 : 10_000, say),
+    running: () => runningContainers(cluster, quick ? 10 : 30, say),
     mixed: () => mixedJobs(cluster, 10 * jobs, say),
   };
   try {
@@ -84,17 +89,14 @@ async function manyJobs(cluster: TestCluster, kind: 'commands' | 'modules', jobs
   say(`${jobs} word counts with ${kind} at once …`);
   const ended: WorkflowHandle[] = [];
   const seconds: number[] = [];
-  const before = await temporalWrites(cluster);
+  const writesSince = await countTemporalWrites(cluster);
   const startedMs = performance.now();
   const runOne = async (): Promise<void> => {
     ended.push(await runJob(cluster, SMALL_JOBS[kind]()));
     seconds.push((performance.now() - startedMs) / 1_000);
   };
   const used = await msByPart(cluster, jobs, () => Promise.all(Array.from({ length: jobs }, runOne)));
-  const writes = Object.entries(await temporalWrites(cluster)).map(([name, sum]) => [
-    `Temporal's ${name} a job`,
-    (sum - before[name]!) / jobs,
-  ]);
+  const writes = await writesSince('a job', jobs);
   const events = (await ended[jobs >> 1]!.fetchHistory()).events!;
   const { EVENT_TYPE_WORKFLOW_TASK_COMPLETED } = temporal.temporal.api.enums.v1.EventType;
   return {
@@ -106,23 +108,45 @@ async function manyJobs(cluster: TestCluster, kind: 'commands' | 'modules', jobs
       'MiB of the process with the worker, at most': await peakMibOfWorker(cluster),
       'events of one': events.length,
       'workflow tasks of one': events.filter(({ eventType }) => eventType === EVENT_TYPE_WORKFLOW_TASK_COMPLETED).length,
-      ...Object.fromEntries(writes),
+      ...writes,
       ...figuresOf('processor ms a job', used),
     },
   };
 }
 
-/** Counters of the Postgres that only the production servers use. */
-async function temporalWrites({ realTemporal }: TestCluster): Promise<Record<string, number>> {
-  if (!realTemporal) return {};
-  const [counters] = await withSql(
-    realTemporal.databaseUrl,
-    (sql) => sql`
-    select txid_current()::float8 as "write transactions", (pg_current_wal_lsn() - '0/0')::float8 / 1024 as "KiB of WAL",
-      sum(pg_database_size(oid))::float8 / 1024 as "KiB stored"
-    from pg_database`,
-  );
-  return counters!;
+/** What running programs cost the rest of the cluster, mostly for their heartbeats. */
+async function runningContainers(cluster: TestCluster, seconds: number, say: Say): Promise<Row> {
+  say('containers that sleep …');
+  const instances = 20;
+  const work = { run: { command: ['sleep', '600'] }, instances, resources: { cpu: 0.1, memoryMiB: 128 }, backup: { enabled: false } };
+  const handle = await cluster.submit({ name: 'running', tasks: { work } });
+  await eventually(async () => ok((await processesOf(handle.workflowId)).length >= instances, 'not all instances run'));
+  const writesSince = await countTemporalWrites(cluster);
+  const used = await msByPart(cluster, seconds, () => delay(1_000 * seconds));
+  const figures = { ...(await writesSince('each second', seconds)), ...figuresOf('processor ms each second', used) };
+  await handle.cancel();
+  await handle.result().catch(() => {});
+  return { what: `${instances} running containers`, figures };
+}
+
+/** Reads the counters of the Postgres that only the production servers use. @returns a function that gives their growth, divided by `count` */
+async function countTemporalWrites({
+  realTemporal,
+}: TestCluster): Promise<(unit: string, count: number) => Promise<Record<string, number>>> {
+  if (!realTemporal) return async () => ({});
+  const read = () =>
+    withSql(
+      realTemporal.databaseUrl,
+      (sql) => sql`
+      select txid_current()::float8 as "write transactions", (pg_current_wal_lsn() - '0/0')::float8 / 1024 as "KiB of WAL",
+        sum(pg_database_size(oid))::float8 / 1024 as "KiB stored"
+      from pg_database`,
+    );
+  const [before] = await read();
+  return async (unit, count) => {
+    const [after] = await read();
+    return Object.fromEntries(Object.keys(after!).map((name) => [`Temporal's ${name} ${unit}`, (after![name] - before![name]) / count]));
+  };
 }
 
 /** As many jobs as a busy hour has, without its pauses: all kinds, from five users and quota groups, ten at a time. */

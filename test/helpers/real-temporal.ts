@@ -39,12 +39,15 @@ export function runTemporalRole(env: Record<string, string>): TemporalRole {
   const child = spawn('setpriv', ['--pdeathsig', 'KILL', process.execPath, COMMAND, 'run', 'temporal', '--insecure'], {
     env: { ...process.env, FEITIAN_LOG_LEVEL: 'info', ...env },
     stdio: ['ignore', 'pipe', 'inherit'],
+    // Linux shares the CPU between sessions, and each process of a cluster has its own.
+    detached: true,
   });
   const exited = once(child, 'exit');
   const serverPids: number[] = [];
   const ready = new Promise<void>((resolve, reject) => {
     createInterface(child.stdout).on('line', (line) => {
       if (line.includes('"temporal.serving"')) serverPids.push(JSON.parse(line).serverPid);
+      if (/"temporal\.(restarting|wedged|split|start_delayed)"/.test(line)) console.error(line);
       if (line.includes('"role.ready"')) resolve();
     });
     void exited.then(() => reject(new Error('the role temporal ended before it was ready')));
