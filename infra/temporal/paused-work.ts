@@ -75,14 +75,16 @@ async function pausedWorkflows(client: Client): Promise<PausedWorkflow[]> {
 export async function resumeSchedule({ workflowService, options: { namespace } }: Client, scheduleId: string): Promise<void> {
   // Not through a handle, which would decode and encode the arguments of other clients' workflows.
   const { schedule } = await workflowService.describeSchedule({ namespace, scheduleId });
-  // The gate makes whoever updates a schedule its author, and a member's schedule must not get the administrator's rights.
-  const stamp = stampOf(schedule!.action?.startWorkflow);
-  if (stamp && !(stamp.grant && stamp.name === 'user/admin')) {
-    await workflowService.patchSchedule({ namespace, scheduleId, patch: { unpause: 'resumed after a restore' }, requestId: randomUUID() });
-    return;
-  }
   const state = { ...schedule!.state, paused: false, notes: '' };
   await workflowService.updateSchedule({ namespace, scheduleId, schedule: { ...schedule, state }, requestId: randomUUID() });
+}
+
+/** The gate makes whoever updates a schedule its author. A member's schedule must not get the administrator's rights, so it is only unpaused. */
+export async function resumeScheduleForItsAuthor(client: Client, scheduleId: string): Promise<void> {
+  const { schedule } = await client.workflowService.describeSchedule({ namespace: client.options.namespace, scheduleId });
+  const stamp = stampOf(schedule!.action?.startWorkflow);
+  if (!stamp || (stamp.grant && stamp.name === 'user/admin')) await resumeSchedule(client, scheduleId);
+  else await client.schedule.getHandle(scheduleId).unpause('resumed after a restore');
 }
 
 /** The parent comes last, so that an interrupted call can be repeated with its id. */

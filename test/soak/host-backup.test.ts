@@ -55,7 +55,7 @@ describe.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))('b
     expect(await host.feitian('fs', 'cat', APPENDED.path)).toBe(APPENDED.bytes.toString());
     for (const [query, answer] of SQL_ANSWERS) expect(await host.feitian('sql', '--csv', '-e', query)).toBe(answer);
     expect(await host.feitian('ots', 'query', 'carts', 'ann')).toContain('Lyon');
-    expect(await host.feitian('fs', 'fsck', '--deep')).not.toMatch(/^error/m);
+    expect(await host.feitian('fs', 'fsck', '--deep')).toContain('clean');
   };
 
   beforeAll(async () => {
@@ -71,7 +71,7 @@ describe.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))('b
   it('backs up a local cluster with a running job', async () => {
     await unpackCluster(hosts.dir, await postgresUser());
     local.env.FEITIAN_DIR = at('cluster');
-    await local.feitian('up', ...SIZE);
+    await local.feitian('up', '--no-monitoring', '--together', '--cpu-per-node', '2', '--memory-per-node', '2048');
     await local.shell(`printf 0123456789 | ${process.execPath} ${local.program} secret set TOKEN`);
     await local.feitian('app', 'push', await writeSmallApp(at('hello')));
     await startJob(local);

@@ -95,6 +95,7 @@ function describeRestore({ dir, manifest: { cluster, parts } }: RestoreContext, 
   return [
     `The cluster ${cluster} is restored as it was at ${parts.postgres.takenAt}. Files have one replica until more hosts join.`,
     'The original may still run, so services, guests and databases stay down until you start them.',
+    'A database comes back with "feitian rds remove NAME --force" and "feitian rds restore NAME --to latest".',
     'Keys that were revoked after the backup are valid again; revoke them again.',
     ...describePaused(work, dir),
     describeExpiry(dir),

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { onTemporal, type Temporal } from '../../connect/temporal.ts';
-import { pausedWork, resumeSchedule, resumeWorkflow, terminateWorkflow } from '../../temporal/paused-work.ts';
+import { pausedWork, resumeScheduleForItsAuthor, resumeWorkflow, terminateWorkflow } from '../../temporal/paused-work.ts';
 import { say, UsageError, withNpxPrefix } from '../../terminal/action.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { isExpiryPaused, resumeExpiry } from './expiry.ts';
@@ -55,7 +55,7 @@ async function resume({ client }: Temporal, ids: string[], { dir, all }: VerbOpt
   const { schedules, workflows } = await pausedWork(client);
   const steps = [
     ...workflows.map((workflow) => ({ id: workflow.workflowId, run: () => resumeWorkflow(client, workflow) })),
-    ...schedules.map(({ scheduleId }) => ({ id: scheduleId, run: () => resumeSchedule(client, scheduleId) })),
+    ...schedules.map(({ scheduleId }) => ({ id: scheduleId, run: () => resumeScheduleForItsAuthor(client, scheduleId) })),
     ...((await isExpiryPaused(dir)) ? [{ id: EXPIRY, run: () => resumeExpiry(dir) }] : []),
   ];
   assertKnown(
