@@ -22,14 +22,14 @@ import { installCertificate } from '../../services/rds/keeper/tls.ts';
 import { Watchdog } from '../../services/rds/keeper/watchdog.ts';
 import type { Host } from '../hosts/host.ts';
 import { POSTGRES_VERSION, postgresPassword } from '../hosts/postgres.ts';
-import { dropLostSlots, endBlockingSessions } from './absent-hosts.ts';
 import { askPatroni, readPatroniNode, readPostgresGroup, SCOPE } from './group.ts';
+import { PATRONI_PATCHES } from './patroni-patches.ts';
 import { type InstanceSample, takeSample } from './sample.ts';
-import { PATRONI_PATCHES, patroniFile, sharedSettings } from './settings.ts';
+import { patroniFile, sharedSettings } from './settings.ts';
 
 const POLL_MS = { serving: 2_000, waiting: 500 };
 /** The steps of a stop. Together they fit into the 30 s that the process gets. */
-const STOP_MS_MAX = { switchover: 12_000, shutdown: 12_000, lock: 2_000 };
+const STOP_MS_MAX = { switchover: 15_000, shutdown: 10_000, lock: 2_000 };
 /** A standby that keeps failing to start for this long is cloned again. */
 const FAILING_MS_MAX = 60_000;
 
@@ -94,7 +94,7 @@ export class Instance {
     every('poll', () => this.#poll());
     every('reload', () => this.#reload());
     every('replication', (): Promise<void> => (this.isPrimary ? this.#steerGroup() : this.#maybeCloneAgain()));
-    every('release', () => this.#releaseAbsentHosts());
+    every('slots', () => this.#dropLostSlots());
     every('probe', (): Promise<void> => probeDisk(home).then(() => this.#watchdog.heartbeat('the disk')));
     const why = await Promise.race([
       child.ended.then(() => child.failure('Patroni has ended').reason),
@@ -182,13 +182,13 @@ export class Instance {
     log.info(replication, 'postgres.replication_changed');
   }
 
-  async #releaseAbsentHosts(): Promise<void> {
-    if (!this.isPrimary) return;
-    await withSql(this.#socket, async (sql) => {
-      const addresses = await endBlockingSessions(sql, this.#self.member.address);
-      if (addresses.length > 0) this.#context.log.warn({ addresses }, 'postgres.sessions_ended');
-      await dropLostSlots(sql);
-    });
+  /** A slot whose WAL is gone can never be used again, not even by a new clone. Patroni creates another if the host is still a member. */
+  async #dropLostSlots(): Promise<void> {
+    if (!this.sample?.hasLostSlots) return;
+    await withSql(
+      this.#socket,
+      (sql) => sql`select pg_drop_replication_slot(slot_name) from pg_replication_slots where wal_status = 'lost' and not active`,
+    );
   }
 
   /** Replaces the data of a standby that cannot catch up or cannot start. */

@@ -5,6 +5,7 @@ import type { Sql } from '../../services/rds/keeper/connect.ts';
 
 export interface InstanceSample {
   isStreaming: boolean;
+  hasLostSlots: boolean;
   /** The standbys that stream from this instance. */
   standbys: { name: string; lagBytes: number }[];
   waitingCommits: number;
@@ -15,6 +16,7 @@ export interface InstanceSample {
 export async function takeSample(sql: Sql): Promise<InstanceSample> {
   const [sample] = await sql<InstanceSample[]>`
     select exists (select from pg_stat_wal_receiver where status = 'streaming') as "isStreaming",
+      exists (select from pg_replication_slots where wal_status = 'lost') as "hasLostSlots",
       (select coalesce(json_agg(json_build_object('name', application_name, 'lagBytes', pg_current_wal_lsn() - replay_lsn)), '[]')
         from pg_stat_replication where state = 'streaming' and replay_lsn is not null and not pg_is_in_recovery()) as standbys,
       (select count(*)::int from pg_stat_activity where wait_event = 'SyncRep') as "waitingCommits",

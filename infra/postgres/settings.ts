@@ -55,32 +55,6 @@ export const sharedSettings = ({ count, isStrict }: Replication): object => ({
   check_timeline: true,
 });
 
-/**
- * Makes Patroni take new ZooKeeper addresses at a reload, try them in the given order, and verify the certificates of other members. And a primary
- * that is cut off stops at once: a clean shutdown ends its sessions one by one, and shows the unreplicated commits of the first to the last.
- */
-export const PATRONI_PATCHES = `from functools import partial
-from patroni.ha import Ha
-from patroni.request import PatroniRequest
-
-def reload_config(self, config, original=zookeeper.ZooKeeper.reload_config):
-    self._client.set_hosts(config['zookeeper']['hosts'])
-    original(self, config)
-
-def init_request(self, config, insecure=None, original=PatroniRequest.__init__):
-    original(self, config, False)
-
-def demote(self, mode, original=Ha.demote):
-    if mode == 'offline':
-        self.state_handler.stop('immediate', checkpoint=False)
-    return original(self, mode)
-
-Ha.demote = demote
-zookeeper.KazooClient = partial(zookeeper.KazooClient, randomize_hosts=False)
-zookeeper.ZooKeeper.reload_config = reload_config
-PatroniRequest.__init__ = init_request
-`;
-
 export const zookeeperLogin = ({ layout }: Host): string => `${SCOPE}:${postgresPassword(layout, PATRONI_USER)}`;
 
 export function patroniFile(host: Host, home: Home, bin: string): string {

@@ -75,7 +75,8 @@ async function create(setup: Setup): Promise<void> {
   await withSql(url, async (sql) => {
     for (const { datname } of await sql`select datname from pg_database where datname ~ '~[0-9a-f]{8}$' and left(datname, -9) = ${name}`)
       await sql.unsafe(`drop database if exists "${datname}" with (force)`);
-    await sql.unsafe(`create database "${temporary.name}" template template0`).catch((error) => {
+    // On hosts, the default template has the login barrier (infra/postgres/login-barrier.ts).
+    await sql.unsafe(`create database "${temporary.name}"`).catch((error) => {
       if (sqlState(error) !== NO_PRIVILEGE) throw error;
       throw new ClusterError(
         'BadConfig',

@@ -32,6 +32,7 @@ const SOAKS: Record<
   'pangu-breaks': () => import('./pangu-breaks.ts'),
   'pangu-durability': () => import('./pangu-durability.ts'),
   'pangu-kills': () => import('./pangu-kills.ts'),
+  postgres: testFile('postgres'),
   queries: () => import('./queries.ts'),
   rds: () => import('./rds.ts'),
   'rds-moves': () => import('./rds-moves.ts'),

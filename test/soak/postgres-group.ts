@@ -108,7 +108,8 @@ export class TestGroup {
 
   logOf = ({ dir }: TestHost): string => readFileSync(join(dir, 'logs/postgres.log'), 'utf8');
 
-  urlOf = ({ dir, address }: TestHost): string => databaseUrl(readHost(dir)!).replace(/@[^/]+/, `@${address}:${PORTS.postgres}`);
+  urlOf = ({ dir, address }: TestHost, database?: string): string =>
+    databaseUrl(readHost(dir)!, database).replace(/@[^/]+/, `@${address}:${PORTS.postgres}`);
 
   async query(host: TestHost, text: string): Promise<postgres.Row[]> {
     const sql = postgres(this.urlOf(host), { max: 1, onnotice: () => {} });

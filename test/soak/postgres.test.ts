@@ -1,6 +1,6 @@
 /** The cluster's own database under faults. `settled` checks after each that no acknowledged write is lost. */
 import { renameSync, rmSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { findPostgresPrograms } from '../../infra/hosts/postgres.ts';
 import { PORTS } from '../../services/hosts/contract.ts';
 import { eventually } from '../helpers/eventually.ts';
@@ -15,6 +15,12 @@ let programs: Awaited<ReturnType<typeof findPostgresPrograms>>;
 function describeGroup(name: string, count: number, isWhole: boolean, tests: () => void): void {
   describe.skipIf(lacks('network namespaces', canCreateHosts()))(name, { timeout: 300_000 }, () => {
     let hosts: TestHosts;
+    let keepsLogs = true;
+    let hasFailed = false;
+    afterEach(({ task }) => {
+      hasFailed ||= task.result?.state === 'fail';
+      keepsLogs = hasFailed;
+    });
     beforeAll(async () => {
       programs = await findPostgresPrograms();
       hosts = await TestHosts.create(count);
@@ -27,7 +33,7 @@ function describeGroup(name: string, count: number, isWhole: boolean, tests: () 
     }, 300_000);
     afterAll(async () => {
       await group.close();
-      await hosts.remove({ keepsLogs: true });
+      await hosts.remove({ keepsLogs });
     }, 60_000);
     tests();
   });
@@ -106,6 +112,7 @@ describeGroup('a growing group', 3, false, () => {
     group.startRole(primary);
     await group.writesResume(`SIGKILL of the ${target}`);
     await group.settled();
+    expect(group.logOf(primary)).not.toContain('ERROR: Crash recovery');
   });
 });
 
@@ -174,14 +181,14 @@ describeGroup('after the first failure', 3, true, () => {
   it('a former primary with the longest WAL does not take over after a loss of power', async () => {
     const [former] = await group.settled();
     former.cut();
-    const url = group.urlOf(former).replace('/feitian?', '/postgres?');
+    const url = group.urlOf(former, 'postgres');
     await former.shell(`${programs.bin}/psql '${url}' -c "select pg_logical_emit_message(false, 'filler', repeat('x', 20000000), true)"`);
     await former.kill();
     await group.writesResume('a kill of the primary');
     const [primary, ...others] = await group.settled(1);
     await Promise.all(group.all.map((host) => host.kill()));
     for (const host of others) await group.boot(host);
-    await group.writesResume('the return of power');
+    await group.settled(1);
     await group.boot(primary);
     expect((await group.settled())[0]).not.toBe(former);
   });
@@ -191,19 +198,6 @@ describeGroup('a standby', 3, true, () => {
   it('refuses clients', async () => {
     const [, standby] = await group.settled();
     await expect(group.query(standby, 'select 1')).rejects.toMatchObject({ code: '57P03' });
-  });
-
-  it('that is frozen holds up no commit, and its host loses its locks', async () => {
-    const [primary, standby] = await group.settled();
-    const lock = 'select pg_advisory_xact_lock(1)';
-    for (let i = 0; i < 3; i++)
-      standby.spawn([`${programs.bin}/psql`, group.urlOf(primary), '-c', `begin; ${lock}`, '-c', '\\! sleep 600']);
-    await eventually(async () => expect(await group.query(primary, "select from pg_locks where locktype = 'advisory'")).toHaveLength(3));
-    await standby.freeze();
-    await group.writesResume('a freeze of a standby');
-    await group.query(primary, lock);
-    await standby.thaw();
-    await group.settled();
   });
 
   it('is cloned again after an interrupted clone', async () => {
