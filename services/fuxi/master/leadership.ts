@@ -20,6 +20,8 @@ const EPOCH_PATH = '/fuxi/epoch';
 const OUTAGE = ['Unavailable', 'DeadlineExceeded', 'Overloaded', 'NoSession'];
 const HEALTH_CHECK_INTERVAL_MS = 500;
 const ANSWER_MS_MAX = 1_000;
+/** A check over TLS may need a handshake, which a busy leader does not finish in a second. */
+const TLS_ANSWER_MS_MAX = 5_000;
 /** A live leader is replaced if this many health checks find it not registered in Nuwa, where clients look for it. Registering takes milliseconds. */
 const UNREGISTERED_CHECKS_MAX = 10;
 
@@ -101,7 +103,7 @@ function addressIn({ value }: NuwaNode): string | undefined {
 async function isServing(kuafu: KuafuClient, address: string): Promise<boolean> {
   return kuafu
     .service(reflectionService, address)
-    .health({}, { timeoutMs: ANSWER_MS_MAX })
+    .health({}, { timeoutMs: address.startsWith('tls://') ? TLS_ANSWER_MS_MAX : ANSWER_MS_MAX })
     .then(
       ({ services }) => services[FUXI_MASTER_SERVICE] === 'serving',
       () => false,

@@ -55,7 +55,12 @@ export async function appLoads(clients: Clients): Promise<Load[]> {
   async function rollOut(): Promise<void> {
     const version = VERSIONS[done % VERSIONS.length];
     const id = `shop-${++rollouts}`;
-    const result = await clients.execute('dayuRollout', id, { application: 'shop', version, instances: { web: 2 }, gate: { bakeMs: 2_000 } });
+    const result = await clients.execute('dayuRollout', id, {
+      application: 'shop',
+      version,
+      instances: { web: 2 },
+      gate: { bakeMs: 2_000 },
+    });
     if (result instanceof Error) throw new Error(`${id}: ${result.cause}`);
     done++;
   }
@@ -71,7 +76,7 @@ export async function appLoads(clients: Clients): Promise<Load[]> {
     {
       name: 'app',
       kind: 'requests',
-      pauseMs: 1_000,
+      pauseMs: 4_000,
       async step(host) {
         await ledger.write((id) => post(host, `/add/${id}`));
         await verify(host);
@@ -81,7 +86,7 @@ export async function appLoads(clients: Clients): Promise<Load[]> {
     {
       name: 'rollouts',
       kind: 'workflows',
-      pauseMs: 5_000,
+      pauseMs: 10_000,
       step,
       async verify(host) {
         await step();

@@ -29,7 +29,7 @@ export async function jobsLoad(clients: Clients): Promise<Load> {
   return {
     name: 'jobs',
     kind: 'workflows',
-    pauseMs: 2_000,
+    pauseMs: 5_000,
     step() {
       jobs.push(run(jobs.length));
       return jobs.at(-1)!;

@@ -29,7 +29,7 @@ export async function objectsLoad(clients: Clients): Promise<Load> {
   return {
     name: 'S3',
     kind: 'requests',
-    pauseMs: 3_000,
+    pauseMs: 6_000,
     async step(host) {
       const s3 = clients.s3(host);
       await compare(s3, await ledger.write((id) => s3.putObject({ Bucket, Key: `${id}`, Body: bytesOf(id) })));

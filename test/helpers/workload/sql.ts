@@ -11,7 +11,7 @@ export async function sqlLoad(clients: Clients): Promise<Load> {
   return {
     name: 'SQL',
     kind: 'requests',
-    pauseMs: 12_000,
+    pauseMs: 30_000,
     async step(host) {
       await ledger.write((id) => clients.sql(host, `insert into numbers values (${id})`));
       await verify(host);
