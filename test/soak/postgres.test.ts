@@ -234,6 +234,29 @@ describeGroup('a standby', 3, true, () => {
   });
 });
 
+describeGroup('an election', 3, true, () => {
+  it('waits for a standby that has not yet replayed the commits that only it has', async () => {
+    const [primary, slow, behind] = await group.settled();
+    // Patroni would remove the setting from postgresql.auto.conf itself.
+    const delayReplay = (time: string): Promise<string> =>
+      slow.shell(`cd ${slow.dir}/postgres/18; umask 022
+        echo "recovery_min_apply_delay = '${time}'" > delay.conf; echo "include 'delay.conf'" > postgresql.auto.conf
+        kill -HUP $(head -1 postmaster.pid)`);
+    const moreWrites = (count = group.acknowledged.length + 20): Promise<void> =>
+      eventually(() => expect(group.acknowledged.length).toBeGreaterThan(count));
+    await eventually(async () => expect((await group.state()).survives).toBe(1));
+    await delayReplay('1h');
+    await moreWrites();
+    await behind!.kill();
+    await moreWrites();
+    await Promise.all([primary.kill(), slow.kill()]);
+    for (const host of [slow, behind!]) await group.boot(host);
+    await eventually(() => expect(group.logOf(behind!)).toMatch(/promoted self|(not the healthiest.*){3}/s), 90_000, 500);
+    await delayReplay('0');
+    expect((await group.settled(1))[0]).toBe(slow);
+  });
+});
+
 describeGroup('five hosts', 5, true, () => {
   it('survive the loss of the primary and a standby at once', async () => {
     await eventually(async () => expect((await group.state()).survives).toBe(2), 60_000, 1_000);
