@@ -59,7 +59,8 @@ export class LogsReader {
   /** Yields the complete lines written since the last call. The first call also reads the rotated logs. */
   async *read(sinceMs: number): AsyncGenerator<LogLine> {
     const chosen = (await this.processes()).filter(this.#isChosen);
-    const endingsOf = (name: string): string[] => (this.#positions.size === 0 || this.#positions.has(`${name}.log.1`) ? ['.log.1', '.log'] : ['.log']);
+    const endingsOf = (name: string): string[] =>
+      this.#positions.size === 0 || this.#positions.has(`${name}.log.1`) ? ['.log.1', '.log'] : ['.log'];
     const files = chosen.flatMap((name) => endingsOf(name).map((ending) => this.#linesOf(name, name + ending, sinceMs)));
     try {
       const heads = await Promise.all(files.map(async (lines) => ({ lines, next: (await lines.next()).value })));

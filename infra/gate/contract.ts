@@ -16,7 +16,7 @@ export const STATUS = {
 } as const;
 
 /** Answers 200 without a key, or 503 while the gate cannot reach Nuwa. */
-export const HEALTH_PATH = '/feitian/health';
+export const HEALTH_ROUTE = '/feitian/health';
 
 /** A failed call: the gate's own refusal, or Temporal's answer. */
 export class GateError extends Error {

@@ -9,7 +9,7 @@ import { runRole } from '../../services/roles/client.ts';
 import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
 import { lazyClient } from '../temporal/connect.ts';
 import type { KeySources } from './authors.ts';
-import { HEALTH_PATH } from './contract.ts';
+import { HEALTH_ROUTE } from './contract.ts';
 import { startEndingRevokedWork } from './end-revoked-work.ts';
 import { createGate } from './gate.ts';
 import type { GateSettings } from './role.ts';
@@ -54,7 +54,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     const serveWeb = createWebHandler(gate, { ui: settings.temporalUi, cluster, settings, audit, log });
     const onRequest: RequestListener = (request, response) => {
       if (isGrpc(request)) void serveGrpc(gate, request, response);
-      else if (request.url === HEALTH_PATH) response.writeHead(nuwa.session.state === 'live' ? 200 : 503).end();
+      else if (request.url === HEALTH_ROUTE) response.writeHead(nuwa.session.state === 'live' ? 200 : 503).end();
       else void serveWeb(request, response);
     };
     const endpoints: Endpoint[] = [];

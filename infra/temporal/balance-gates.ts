@@ -6,7 +6,7 @@ import { Balancer } from '../../services/balancer/balancer.ts';
 import type { HealthCheck } from '../../services/balancer/contract.ts';
 import { listenAt } from '../../services/base/listen-at.ts';
 import { silentLogger } from '../../services/base/log.ts';
-import { HEALTH_PATH } from '../gate/contract.ts';
+import { HEALTH_ROUTE } from '../gate/contract.ts';
 
 const addresses = new Map<string, Promise<string>>();
 
@@ -30,7 +30,7 @@ export function balanceGates(hosts: readonly string[], port: number): Promise<st
 const gateCheck = (host: string, port: number): HealthCheck => ({
   async run(signal) {
     // The check sends no secret. The client verifies the certificate on its own connection, and so can say what is wrong with it.
-    const request = get({ host, port, path: HEALTH_PATH, agent: false, rejectUnauthorized: false, signal }).on('error', () => {});
+    const request = get({ host, port, path: HEALTH_ROUTE, agent: false, rejectUnauthorized: false, signal }).on('error', () => {});
     const [response] = (await once(request, 'response')) as [IncomingMessage];
     // A laptop may still reach a host that is cut off from the others.
     if (response.resume().statusCode !== 200) throw Object.assign(new Error('the gate is cut off'), { code: 'ENETUNREACH' });

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import { NODES_WORKFLOWS } from '../../../services/dayu/nodes-contract.ts';
 import { readMember, readRemoved } from '../../../services/hosts/client.ts';
 import { readMembership, removal } from '../../../services/hosts/membership.ts';
@@ -62,7 +63,7 @@ async function drain({ nuwa }: ClusterConnection, name: string, dir: string): Pr
   await withTemporal(dir, async (client) => {
     const [id, document] = [`shrink-${name}`, { nodes: [name], user: userName() }];
     const handle = await startWorkflow(client, NODES_WORKFLOWS.shrink, id, document, { workflowIdConflictPolicy: 'USE_EXISTING' });
-    say(`moving the data and work of ${name}. This goes on after Ctrl-C; "feitian work watch ${id}" shows the progress`);
+    say(`moving the data and work of ${name}. This goes on after Ctrl-C; "feitian work watch ${shellWord(id)}" shows the progress`);
     // Polls, because the servers that this command talks to may be those that leave.
     for (; ; await delay(POLL_MS)) {
       const status = await handle.describe().then(

@@ -10,7 +10,11 @@ const LINE_OVERHEAD = 50;
 const PAGE_MS_MAX = 500;
 
 /** The next lines of the logs in a directory, by time. `processOf` names the process that runs a role. */
-export async function readLogPage(directory: string, { names, sinceMs, job, cursor }: LogQuery, processOf: (role: string) => string | undefined): Promise<LogPage> {
+export async function readLogPage(
+  directory: string,
+  { names, sinceMs, job, cursor }: LogQuery,
+  processOf: (role: string) => string | undefined,
+): Promise<LogPage> {
   const isNamed = (process: string): boolean => names.length === 0 || names.some((name) => matchesName(process, name));
   const reader = new LogsReader(directory, (process) => isNamed(process) || names.map(processOf).includes(process), cursor);
   const ofJob = job === undefined ? undefined : jobPattern(job);

@@ -10,6 +10,8 @@ const TEXTS: Record<string, string> = {
   name: 'n',
   address: 'tcp://127.0.0.1:1',
   resource: 'oss://local/a',
+  release: '0.2.0-0123456789',
+  keep: '0.2.0-0123456789',
 };
 
 /** A request that fits the schema, with nothing in it that may be left out; lists have one item, so that there is something to touch. */

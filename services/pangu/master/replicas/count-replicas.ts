@@ -5,7 +5,10 @@ import { type Queryable, rows } from '../../../base/database.ts';
  * Groups the chunks that hold data by their number of replicas on the nodes `up`, and those with one replica also by its node. `nodes` are those of
  * one chunk of the group. Unlike a repair, this includes chunks that are being written.
  */
-export function countReplicas(db: Queryable, up: readonly string[]): Promise<{ nodes: string[]; chunks: number; isUnreplicated: boolean }[]> {
+export function countReplicas(
+  db: Queryable,
+  up: readonly string[],
+): Promise<{ nodes: string[]; chunks: number; isUnreplicated: boolean }[]> {
   return rows(
     db,
     sql`
