@@ -34,7 +34,7 @@ export const gateRole = {
     // To claim the name of a new database or guest for its team.
     { resource: uriOf('dayu'), operations: ['write'] },
   ],
-  endpoint: { flag: 'gate', name: 'the gate', clients: 'Temporal clients', tls: true, port: 7243 },
+  endpoint: { flag: 'gate', name: 'the gate', clients: 'Temporal clients', tls: true },
   settings,
   load: async () => (await import('./server.ts')).start,
 } as const satisfies Role;

@@ -19,7 +19,7 @@ import { controlOf, type Host } from './host.ts';
 /** Only the host's own Shennong is asked for targets, because Prometheus would keep the last list of a dead one for ever. */
 const SHENNONG = `127.0.0.1:${PORTS.shennong}`;
 
-export const shennongEnv = (_host: Host): Record<string, string> => ({ FEITIAN_HTTP: SHENNONG });
+export const shennongEnv = (): Record<string, string> => ({ FEITIAN_HTTP: SHENNONG });
 
 export const monitoringUrl = ({ address }: { address: string }, program: 'prometheus' | 'alertmanager'): string =>
   `http://${address}:${PORTS[program]}`;

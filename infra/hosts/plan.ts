@@ -9,7 +9,7 @@ import { CLOSED_TO_PROGRAMS } from './firewall.ts';
 import { controlOf, type Host } from './host.ts';
 import { securityOf } from './keys/host-keys.ts';
 import { shennongEnv } from './monitoring.ts';
-import { databaseUrl, postgresEnv } from './postgres.ts';
+import { databaseUrl } from './postgres.ts';
 import { temporalClientEnv, temporalEnv } from './temporal.ts';
 
 type Environment = ProcessSpec['env'];
@@ -26,7 +26,7 @@ export interface HostProcess {
 /** In the order of their start. They stop in reverse. */
 const PROCESSES: readonly HostProcess[] = [
   { name: 'nuwa', roles: ['nuwa'], after: 'nothing', env: nuwaEnv },
-  { name: 'postgres', roles: ['postgres'], after: 'nuwa', env: postgresEnv },
+  { name: 'postgres', roles: ['postgres'], after: 'nuwa' },
   { name: 'balancer', roles: ['balancer'], after: 'nuwa', isOnEveryHost: true },
   { name: 'temporal', roles: ['temporal'], after: 'postgres', env: temporalEnv },
   { name: 'masters', roles: ['pangu-master', 'fuxi-master', 'dayu-master', 'worker', 'shennong'], after: 'temporal', env: shennongEnv },

@@ -40,9 +40,6 @@ export async function createPostgresSecrets(layout: ClusterLayout): Promise<void
 export const postgresPassword = (layout: ClusterLayout, user: string): string =>
   passwordOf(readFileSync(keyFileOf(layout), 'utf8'), { users: {} }, user);
 
-/** The role reads everything else from the host's directory. */
-export const postgresEnv = ({ layout }: Host): Record<string, string> => ({ FEITIAN_DIR: layout.dir });
-
 /** The URL of the primary, through this host's balancer. Only on a control host. */
 export const databaseUrl = ({ layout }: Pick<Host, 'layout'>, database = OWNER): string =>
   verifiedUrl(`postgres://${OWNER}:${postgresPassword(layout, OWNER)}@127.0.0.1:${PORTS.postgresBalanced}/${database}`, layout.caFile);

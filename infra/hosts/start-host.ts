@@ -40,8 +40,7 @@ const COMPILE_MS_MAX = 5 * 60_000;
 
 export async function allSpecs(host: Host): Promise<ProcessSpec[]> {
   const env = ownEnvironment(host.member.id);
-  const monitoring = host.monitoring && controlOf(host) ? await monitoringSpecs(host, env) : [];
-  return [...processesOf(host).map((planned) => specOf(host, planned, env)), ...monitoring];
+  return [...processesOf(host).map((planned) => specOf(host, planned, env)), ...(await monitoringSpecs(host, env))];
 }
 
 export async function startHost({ agent, processes, signal, step }: Start): Promise<void> {

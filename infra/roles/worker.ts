@@ -77,13 +77,11 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   ]);
   const pangu = createPangu({ cluster, kuafu: clusterConnection.kuafu, nuwa: clusterConnection.nuwa, log });
   const fuxiMaster = clusterConnection.kuafu.service(fuxiMasterService, `nuwa://${cluster}/${FUXI_MASTER_SERVICE}/`);
+  const host = process.env.FEITIAN_DIR && readHost(process.env.FEITIAN_DIR);
   const nodeServices = {
     panguMaster: clusterConnection.kuafu.service(masterService, `nuwa://${cluster}/${MASTER_SERVICE}/`),
     nuwa: clusterConnection.nuwa,
-    nodeProvider:
-      process.env.FEITIAN_DIR && readHost(process.env.FEITIAN_DIR)
-        ? createHostNodeProvider(clusterConnection.nuwa)
-        : createNodeProvider(process.env.FEITIAN_DIR),
+    nodeProvider: host ? createHostNodeProvider(clusterConnection.nuwa) : createNodeProvider(process.env.FEITIAN_DIR),
     isRunning: (workflowId: string, runId: string) => isRunning(client, workflowId, runId),
   };
   const backupSources = createBackupSources({
@@ -123,10 +121,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
       fieldsOf: (scheduleId, timezone) => readScheduleFields(client, scheduleId, timezone),
       hasStarted: async (workflowId) => (await runStatus(client, workflowId)) !== undefined,
     },
-    supervised:
-      process.env.FEITIAN_DIR && readHost(process.env.FEITIAN_DIR)
-        ? agentProcesses(clusterConnection)
-        : launcherProcesses(process.env.FEITIAN_DIR),
+    supervised: host ? agentProcesses(clusterConnection) : launcherProcesses(process.env.FEITIAN_DIR),
     backupSources,
     flushDatabaseLogs: () => flushDatabaseWal({ ...clusterConnection, log }),
     withClonedDisks: (set, readTables) => withClonedDisks({ ...clusterConnection, pangu, log }, set, readTables),

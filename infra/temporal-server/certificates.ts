@@ -2,19 +2,17 @@
  * Temporal lets every client do everything whose certificate it can verify. Users and containers have certificates of the cluster's authority, so
  * Temporal needs its own. That authority signs two certificates, and then its key is dropped.
  */
-import { generateKeyPairSync, randomBytes } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
+import { DAY_MS } from '../../services/base/units.ts';
+import { newPrivateKeyPem } from '../../services/zhongkui/certificates/encodings.ts';
 import { ALGORITHM, cryptoKeysOf, x509 } from '../../services/zhongkui/certificates/x509.ts';
 
-const DAY_MS = 86_400_000;
 /** Nothing renews these certificates, because the SDK's connections read theirs only once. */
 const LIFE_MS = 100 * 365 * DAY_MS;
 
-const newKey = (): string =>
-  generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
-
 /** Returns PEM texts. `server` and `client` include their keys. */
 export async function createCertificates(serverName: string): Promise<Record<'ca' | 'server' | 'client', string>> {
-  const keys = await cryptoKeysOf(newKey());
+  const keys = await cryptoKeysOf(newPrivateKeyPem());
   const common = () => ({
     serialNumber: `01${randomBytes(16).toString('hex')}`,
     notBefore: new Date(Date.now() - DAY_MS),
@@ -28,7 +26,7 @@ export async function createCertificates(serverName: string): Promise<Record<'ca
     extensions: [new x509.BasicConstraintsExtension(true, 0, true), new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign, true)],
   });
   const issue = async (name: string, usages: string[]): Promise<string> => {
-    const key = newKey();
+    const key = newPrivateKeyPem();
     const certificate = await x509.X509CertificateGenerator.create({
       ...common(),
       issuer: root.subject,

@@ -4,12 +4,13 @@
  */
 import { randomBytes } from 'node:crypto';
 import { sqlState } from '../../services/base/database.ts';
+import { compareVersions } from '../../services/hosts/core/compatibility.ts';
 import { ClusterError } from '../errors.ts';
 import type { ServerPrograms } from '../setup/temporal-server.ts';
 import { databaseNames, SQL_PLUGIN, sqlTarget, withDatabase } from './database-url.ts';
 import { withSetupLock, withSql } from './setup-lock.ts';
 import { startTied } from './tied-process.ts';
-import { isNewer, versionProblem } from './versions.ts';
+import { versionProblem } from './versions.ts';
 
 const NO_DATABASE = '3D000';
 const NO_TABLE = '42P01';
@@ -46,7 +47,7 @@ export async function prepareDatabases(url: string, programs: ServerPrograms): P
       if (!stored) return create;
       const problem = schema === 'temporal' && versionProblem(stored.served, version);
       if (problem) throw new ClusterError('BadConfig', problem);
-      return isNewer(version, stored.schema) ? update : undefined;
+      return compareVersions(version, stored.schema) > 0 ? update : undefined;
     };
     if (await nextStep()) await withSetupLock(url, async (lost) => (await nextStep())?.({ url, name, schema, programs, lost }));
   }

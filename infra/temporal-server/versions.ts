@@ -7,8 +7,6 @@ export const UI_VERSION = '2.54.1';
 
 const minorOf = (version: string): number => Number(version.split('.')[1]);
 
-export const isNewer = (version: string, than: string): boolean => version.localeCompare(than, 'en', { numeric: true }) > 0;
-
 /** The versions that all servers must run, in this order, to get from one version to another. */
 export function versionSteps(from: string, to: string, known: readonly string[] = TEMPORAL_VERSIONS): string[] {
   const steps: string[] = [];

@@ -34,7 +34,6 @@ export const odpsRole = {
     name: 'SQL',
     clients: 'Postgres clients',
     tls: true,
-    port: 5433,
     advertised: {
       label: 'SQL',
       clusterFileKey: 'sql',

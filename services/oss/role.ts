@@ -48,7 +48,6 @@ export const ossRole = {
     name: 'object storage',
     clients: 'S3 clients',
     tls: true,
-    port: 9000,
     advertised: {
       label: 'S3',
       clusterFileKey: 'oss',

@@ -19,7 +19,6 @@ export const otsRole = {
     name: 'tables',
     clients: 'DynamoDB clients',
     tls: true,
-    port: 8001,
     advertised: {
       label: 'DynamoDB',
       clusterFileKey: 'ots',

@@ -69,8 +69,6 @@ export interface Endpoint {
   clients: string;
   /** The endpoint can have its own TLS certificate and key, such as `--oss-certificate` and `--oss-key`. */
   tls?: true;
-  /** The port that is used when the role runs in a container. */
-  port: number;
   /** How a cluster displays and records the address. @default not at all */
   advertised?: {
     /** Label in the output of `feitian up` and `feitian status`. */

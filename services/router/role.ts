@@ -11,7 +11,6 @@ export const routerRole = {
     name: 'the router',
     clients: 'requests to services',
     tls: true,
-    port: 8000,
     advertised: {
       label: 'Services',
       clusterFileKey: 'router',

@@ -30,6 +30,6 @@ export const shennongRole = {
     { resource: uriOf('dayu'), operations: ['read'] },
     { resource: uriOf('shennong'), operations: ['peer'] },
   ],
-  endpoint: { flag: 'http', name: 'Shennong', clients: 'Prometheus and Alertmanager', port: 9412 },
+  endpoint: { flag: 'http', name: 'Shennong', clients: 'Prometheus and Alertmanager' },
   settings,
 } as const satisfies Omit<Role, 'load'>;

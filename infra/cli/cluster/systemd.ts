@@ -45,12 +45,10 @@ export async function printOrInstall({ name, files }: Unit, { install, json }: S
             .join('\n')
             .trimEnd(),
         );
-  const paths = files.map(({ path }) => join(install === true ? '/' : install, path));
+  const root = install === true ? '/' : install;
+  const paths = files.map(({ path }) => join(root, path));
   try {
-    for (const [index, { text, mode }] of files.entries()) {
-      await mkdir(dirname(paths[index]!), { recursive: true });
-      await replaceFile(paths[index]!, text, { mode });
-    }
+    await writeUnitFiles(files, root);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error;
     throw new Error('only root can install a unit; run this as root with the same variables, and name the user: --systemd USER', {
@@ -59,6 +57,13 @@ export async function printOrInstall({ name, files }: Unit, { install, json }: S
   }
   if (json) return printJson({ name, paths });
   print(`wrote ${paths.join(' and ')}. To start it now and after each boot:\n  systemctl daemon-reload && systemctl enable --now ${name}`);
+}
+
+export async function writeUnitFiles(files: Unit['files'], root = '/'): Promise<void> {
+  for (const { path, text, mode } of files) {
+    await mkdir(join(root, dirname(path)), { recursive: true });
+    await replaceFile(join(root, path), text, { mode });
+  }
 }
 
 /** Checks the unit's user and paths. Only warns, because they may be created later. The unit creates missing directories itself. */

@@ -1,7 +1,6 @@
 /** The second half of `init` and `join`: starts the agent, under systemd or in the foreground, and waits until the host is ready. */
 import { existsSync } from 'node:fs';
-import { mkdir } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '../../../services/base/errors.ts';
 import { lockHolder } from '../../../services/base/file-lock.ts';
@@ -11,6 +10,7 @@ import { agentLockOf, keeperLockOf, readAgentRecord } from '../../hosts/agent-re
 import type { Host } from '../../hosts/host.ts';
 import { hostUnit } from '../../systemd/units.ts';
 import { say } from '../../terminal/action.ts';
+import { writeUnitFiles } from '../cluster/systemd.ts';
 import { runInForeground } from './agent.ts';
 import type { HostFlags } from './host-options.ts';
 
@@ -68,10 +68,7 @@ async function installUnit({ layout: { dir }, variables }: Host): Promise<void> 
     directories: [dir, join(dir, 'postgres'), join(dir, 'nuwa'), ...(variables.FEITIAN_SHARED_DIRECTORIES?.split(',') ?? [])],
     settings: Object.fromEntries(Object.entries(process.env).filter((each): each is [string, string] => UNIT_VARIABLES.test(each[0]))),
   });
-  for (const { path, text, mode } of files) {
-    await mkdir(dirname(path), { recursive: true });
-    await replaceFile(path, text, { mode });
-  }
+  await writeUnitFiles(files);
   for (const args of [['daemon-reload'], ['enable', '--now', name]]) await runProgram('systemctl', args, { timeoutMs: 120_000 });
   say(`installed ${name}`);
 }

@@ -27,10 +27,6 @@ export async function askReport(kuafu: KuafuClient, addresses: readonly string[]
   return reports.sort((a, b) => upCount(b.hosts) - upCount(a.hosts))[0]!;
 }
 
-/** Why the host must not stop now. Empty if it may. */
-export const stopRisksOf = ({ hosts }: ClusterReport, name: string): string[] =>
-  hosts.find((host) => host.name === name)?.stopRisks ?? [`${name} is not a known host`];
-
 /** Returns the first final answer, or else all answers: a host that is cut off from the others must not speak for the cluster. */
 export async function askControlHosts<T>(
   addresses: readonly string[],
