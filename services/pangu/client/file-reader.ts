@@ -72,11 +72,13 @@ export class FileReader implements PanguFile {
   }
 
   /** Refreshes the file's length. While the file is being written, this usually needs no call to a master. */
-  refreshLength(): Promise<void> {
+  async refreshLength(): Promise<void> {
+    // A refresh that began earlier may miss a write that was acknowledged before this call. The callers that wait for it share the next one.
+    await this.#refreshing;
     this.#refreshing ??= this.#refreshLength().finally(() => {
       this.#refreshing = undefined;
     });
-    return this.#refreshing;
+    await this.#refreshing;
   }
 
   async #refreshLength(): Promise<void> {
@@ -96,8 +98,11 @@ export class FileReader implements PanguFile {
       const last = this.#chunks.at(-1)!;
       const { length, changed, unsure } = await visibleLength(this.#context, last);
       if (!unsure) {
+        // Another read may have fetched new locations meanwhile.
+        const current = this.#chunks.at(-1);
+        if (current?.chunk !== last.chunk || !current.open) return true;
         // The length never decreases, even if a server that comes back reports less.
-        if (length > last.length && this.#chunks.at(-1) === last) this.#chunks = [...this.#chunks.slice(0, -1), { ...last, length }];
+        if (length > current.length) this.#chunks = [...this.#chunks.slice(0, -1), { ...current, length }];
         return changed;
       }
       if (clock.monotonicMs() >= giveUpAtMs)
