@@ -33,10 +33,30 @@ const DYNAMIC: Readonly<Record<string, unknown>> = {
   'history.acquireShardInterval': '5s',
   // By default, a task that fails for an hour goes to a dead-letter queue, and its workflow hangs until an operator puts it back.
   'history.TaskDLQEnabled': false,
+  // Each queue of each shard writes a checkpoint, by default every 30 s. Those that are due during a failover of Postgres crowd out the real work.
+  'history.timerProcessorUpdateAckInterval': '3m',
+  'history.transferProcessorUpdateAckInterval': '3m',
+  'history.visibilityProcessorUpdateAckInterval': '5m',
+  'history.outboundProcessorUpdateAckInterval': '15m',
+  ...Object.fromEntries(
+    ['timer', 'transfer', 'visibility', 'outbound'].map((queue) => [`history.${queue}ProcessorUpdateAckIntervalJitterCoefficient`, 0.5]),
+  ),
+  'history.ReplicationTaskProcessorCleanupInterval': '1h',
+  // A write that times out costs its connection, and its shard must be acquired again. So it waits for a failover, and not the default of 5 s.
+  'history.shardIOTimeout': '40s',
+  // By default, one server runs all schedules, and its successor must first start a worker.
+  'worker.perNamespaceWorkerCount': 3,
 };
 
-export function dynamicConfig({ tls, dynamic }: ServerSettings): object {
-  const values = { ...DYNAMIC, ...dynamic, 'system.enableRingpopTLS': tls !== undefined };
+/** Another `workerRestarts` changes an option of no importance, which makes the server start the workers of its schedules again. */
+export function dynamicConfig({ tls, dynamic }: ServerSettings, workerRestarts = 0): object {
+  const workerOptions = { MaxConcurrentActivityExecutionSize: 1_000 + workerRestarts };
+  const values = {
+    ...DYNAMIC,
+    ...dynamic,
+    'worker.perNamespaceWorkerOptions': workerOptions,
+    'system.enableRingpopTLS': tls !== undefined,
+  };
   return Object.fromEntries(Object.entries(values).map(([key, value]) => [key, [{ value }]]));
 }
 
@@ -81,7 +101,7 @@ export function staticConfig({ databaseUrl, listen, tls, metrics, shards = HISTO
       // Only replication would use the address. Servers store it, so it must be the same for all.
       clusterInformation: { active: { enabled: true, initialFailoverVersion: 1, rpcName: 'frontend', rpcAddress: '127.0.0.1:0' } },
     },
-    dynamicConfigClient: { filepath: dynamicFile, pollInterval: '60s' },
+    dynamicConfigClient: { filepath: dynamicFile, pollInterval: '5s' },
   };
 }
 

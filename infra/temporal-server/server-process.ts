@@ -14,6 +14,8 @@ import { startTied, type TiedProcess } from './tied-process.ts';
 
 const START_MS_MAX = 120_000;
 const REPEAT_LOG_MS = 10_000;
+/** A change of the ring restarts the worker that runs schedules. If Postgres is failing over just then, Temporal tries again only after 10 minutes. */
+const WORKER_GAVE_UP = 'Failed to start sdk worker, out of retries';
 
 export interface ServerOptions extends ServerSettings {
   programs: ServerPrograms;
@@ -29,10 +31,17 @@ export async function startServerProcess(options: ServerOptions, signal?: AbortS
   const staticFile = join(dataDir, 'server.yaml');
   const dynamicFile = join(dataDir, 'dynamic.yaml');
   await mkdir(dataDir, { recursive: true, mode: 0o700 });
-  await replaceFile(dynamicFile, JSON.stringify(dynamicConfig(options), undefined, 2));
+  let workerRestarts = 0;
+  const writeDynamicFile = (): Promise<void> =>
+    replaceFile(dynamicFile, JSON.stringify(dynamicConfig(options, workerRestarts++), undefined, 2));
+  await writeDynamicFile();
   await replaceFile(staticFile, JSON.stringify(staticConfig(options, dynamicFile), undefined, 2));
   const command = [programs.server, '--config-file', staticFile, '--allow-no-auth', 'start'];
-  const server = startTied(command, { TEMPORAL_VERSION_CHECK_DISABLED: '1' }, createLogRelay(log));
+  const relay = createLogRelay(log);
+  const server = startTied(command, { TEMPORAL_VERSION_CHECK_DISABLED: '1' }, (line) => {
+    relay(line);
+    if (line.includes(WORKER_GAVE_UP)) writeDynamicFile().catch((error) => log.error({ error }, 'temporal.worker_not_restarted'));
+  });
   try {
     await awaitServing(server, options, signal);
     await recordServed(databaseUrl, programs.version);
