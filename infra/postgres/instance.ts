@@ -15,7 +15,14 @@ import { type PostgresSocket, withSql } from '../../services/rds/keeper/connect.
 import { probeDisk } from '../../services/rds/keeper/disk.ts';
 import { writePrivateFile } from '../../services/rds/keeper/home.ts';
 import { killPostgres } from '../../services/rds/keeper/kill-postgres.ts';
-import { createApiClient, PATRONI_FILE, PATRONI_USER, releaseLeaderLock, spawnPatroni } from '../../services/rds/keeper/patroni-process.ts';
+import {
+  createApiClient,
+  createLivenessCheck,
+  PATRONI_FILE,
+  PATRONI_USER,
+  releaseLeaderLock,
+  spawnPatroni,
+} from '../../services/rds/keeper/patroni-process.ts';
 import { watchActivity } from '../../services/rds/keeper/postgres-activity.ts';
 import { readPostmasterState } from '../../services/rds/keeper/postmaster-file.ts';
 import { installCertificate } from '../../services/rds/keeper/tls.ts';
@@ -27,7 +34,7 @@ import { PATRONI_PATCHES } from './patroni-patches.ts';
 import { type InstanceSample, takeSample } from './sample.ts';
 import { patroniFile, sharedSettings } from './settings.ts';
 
-const POLL_MS = { serving: 2_000, waiting: 500 };
+const POLL_MS = { serving: 3_000, waiting: 1_000 };
 /** The steps of a stop. Together they fit into the 30 s that the process gets. */
 const STOP_MS_MAX = { switchover: 15_000, shutdown: 10_000, lock: 2_000 };
 /** A standby that keeps failing to start for this long is cloned again. */
@@ -51,6 +58,7 @@ export class Instance {
   readonly #socket: PostgresSocket;
   readonly #watchdog: Watchdog;
   readonly #stopping = new AbortController();
+  readonly #assertAlive = createLivenessCheck((method, path) => this.#call(method, path));
   #patroni: Child | undefined;
   #status: PatroniStatus | undefined;
   #loaded = { file: '', certificate: '' };
@@ -130,11 +138,12 @@ export class Instance {
     await Promise.race([released, delay(STOP_MS_MAX.lock, undefined, { ref: false })]);
   }
 
-  async #call(method: string, path: string, body?: object, timeoutMs = 10_000): Promise<void> {
+  async #call(method: string, path: string, body?: object, timeoutMs = 10_000): Promise<{ status: number }> {
     const { member, layout } = this.#self;
     const target = { api: { connect_address: `${member.address}:${PORTS.patroni}` }, passwords: { patroni: this.#password }, tls: layout };
     const { status, answer } = await (await createApiClient(target, AbortSignal.timeout(timeoutMs)))(method, path, body);
     if (status >= 300) throw new Error(`Patroni says: ${answer}`);
+    return { status };
   }
 
   async #poll(): Promise<number> {
@@ -142,8 +151,7 @@ export class Instance {
     [this.sample, this.#status] = await Promise.all([
       this.#watchdog.watch(withSql(this.#socket, takeSample)),
       askPatroni(member.address, layout.caFile),
-      // Patroni's API answers from separate threads, even when its main loop hangs.
-      this.#call('GET', '/liveness').then(
+      this.#assertAlive().then(
         () => this.#watchdog.heartbeat('Patroni'),
         () => {},
       ),

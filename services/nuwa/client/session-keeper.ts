@@ -123,7 +123,7 @@ export class ClientSession implements NuwaSession {
     const patient = tryTimeoutMs <= SILENCE_MS;
     let unansweredSinceMs: number | undefined;
     for (;;) {
-      await pause(unansweredSinceMs === undefined ? thirdMs : thirdMs / 10, signal);
+      await pause(unansweredSinceMs === undefined ? untilNextMultiple(thirdMs) : thirdMs / 10, signal);
       if (signal.aborted || this.#state === 'expired') return;
       const sentAtMs = this.#clock.monotonicMs();
       try {
@@ -156,3 +156,6 @@ export class ClientSession implements NuwaSession {
     }
   }
 }
+
+/** All processes of a host share this clock. So their keep-alives arrive together, and a server confirms them in one round of Raft. */
+const untilNextMultiple = (ms: number): number => ms - (Number(process.hrtime.bigint() / 1_000_000n) % ms);

@@ -7,13 +7,17 @@ import type { DatabaseInstance } from '../keeper-contract.ts';
 import type { Home } from './home.ts';
 
 /** Summing file sizes can be slow. So it runs at this interval, and whenever the free space has changed by 1% of the database's size limit. */
-const COUNT_EVERY_MS = 10_000;
+const COUNT_EVERY_MS = 30_000;
+/** Waking the process costs more than reading a size, so sizes are read in batches. */
+const FILES_AT_ONCE = 64;
 
 async function bytesOf(path: string): Promise<number> {
   const found = await lstat(path).catch(() => undefined); // Postgres deletes files all the time
   if (!found?.isDirectory()) return found?.size ?? 0;
+  const names = await readdir(path).catch(() => []);
   let bytes = 0;
-  for (const name of await readdir(path).catch(() => [])) bytes += await bytesOf(`${path}/${name}`);
+  while (names.length > 0)
+    for (const size of await Promise.all(names.splice(-FILES_AT_ONCE).map((name) => bytesOf(`${path}/${name}`)))) bytes += size;
   return bytes;
 }
 

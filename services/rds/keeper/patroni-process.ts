@@ -32,6 +32,8 @@ if __name__ == '__main__':
  * the last message to that standby. It is not a server-wide setting, which would also disconnect clients that read slowly.
  */
 const REPLICATION_OPTIONS = '-c tcp_user_timeout=20000';
+/** Each call costs a TLS handshake, and Patroni itself takes 20 s to notice that it hangs. */
+const LIVENESS_EVERY_MS = 5_000;
 export const PATRONI_FILE = 'patroni.yml';
 export const PATRONI_USER = 'feitian_patroni';
 
@@ -86,4 +88,14 @@ export async function createApiClient({ api, passwords, tls }: ApiTarget, signal
         .on('error', reject)
         .end(body && JSON.stringify(body));
     });
+}
+
+/** Patroni's API answers from separate threads, even when its main loop hangs. The returned function throws in that case. */
+export function createLivenessCheck(call: (method: string, path: string) => Promise<{ status: number }>): () => Promise<void> {
+  let dueAtMs = 0;
+  return async () => {
+    if (performance.now() < dueAtMs) return;
+    if ((await call('GET', '/liveness')).status !== 200) throw new Error('Patroni hangs');
+    dueAtMs = performance.now() + LIVENESS_EVERY_MS;
+  };
 }

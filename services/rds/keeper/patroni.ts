@@ -14,7 +14,7 @@ import { CA_FILE, CERTIFICATE_FILE, REPLICATOR } from '../core/postgres-settings
 import { passwordOf } from '../passwords.ts';
 import { type Engine, type EngineStatus, type KeeperContext, SETTINGS_FILE } from './engine.ts';
 import { hasData, writePrivateFile } from './home.ts';
-import { createApiClient, PATRONI_FILE, PATRONI_USER, releaseLeaderLock, spawnPatroni } from './patroni-process.ts';
+import { createApiClient, createLivenessCheck, PATRONI_FILE, PATRONI_USER, releaseLeaderLock, spawnPatroni } from './patroni-process.ts';
 import { HBA_FILE } from './private-postgres.ts';
 
 /** How often Patroni's ZooKeeper addresses are compared with Nuwa's members. */
@@ -76,11 +76,11 @@ export async function startPatroni(context: KeeperContext, database: Database, b
     const { status, answer } = await call(method, path, body);
     if (status !== 200) throw new RdsError('NotPossible', `Patroni says: ${answer}`);
   };
+  const assertAlive = createLivenessCheck((...args) => call(...args));
   return {
     ended: child.ended.then(() => child.failure('Patroni has ended')),
     async poll(): Promise<EngineStatus> {
-      // Patroni's API answers from separate threads, even when its main loop hangs.
-      if ((await call('GET', '/liveness')).status !== 200) throw new Error('Patroni hangs');
+      await assertAlive();
       const { status, answer } = await call('GET', '/primary');
       const { state, pending_restart } = JSON.parse(answer) as { state: string; pending_restart?: boolean };
       const problem = state.includes('failed') ? { problem: child.failure(`Postgres: ${state}`).reason } : {};

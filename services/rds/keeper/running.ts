@@ -1,5 +1,5 @@
 /**
- * One run of Postgres under its keeper. Once a second, this class polls Postgres, and reconciles settings, users, routes and backups with the
+ * One run of Postgres under its keeper. Every second or two, this class polls Postgres, and reconciles settings, users, routes and backups with the
  * database's record (its desired state) and the instance's role (primary or standby). If Postgres, Patroni or the disk hangs, it kills the instance,
  * so that a standby can take over. An `Engine` starts Postgres, directly or through Patroni.
  *
@@ -42,7 +42,7 @@ import { installCertificate } from './tls.ts';
 import { Watchdog } from './watchdog.ts';
 
 /** Polls are more frequent while there is no primary, because clients are waiting. */
-const POLL_MS = { running: 1_000, waiting: 250 };
+const POLL_MS = { running: 1_000, streaming: 2_000, waiting: 500 };
 /** A standby that has lost its primary serves reads for as long as a failover may take. After that, its data would be silently stale. */
 const READS_WITHOUT_PRIMARY_MS = 30_000;
 
@@ -236,7 +236,7 @@ export class RunningInstance {
     const { home, log } = context;
     const every = (name: string, intervalMs: number, round: LoopOptions['round']): Loop =>
       startLoop({ name, intervalMs, firstMs: 0, signal, clock: systemClock, log, round });
-    const nextMs = (): number => POLL_MS[this.#isPrimary || this.sample?.isStreaming ? 'running' : 'waiting'];
+    const nextMs = (): number => POLL_MS[this.#isPrimary ? 'running' : this.sample?.isStreaming ? 'streaming' : 'waiting'];
     const applying = every('apply', POLL_MS.running, (): Promise<void> => this.#apply(engine, signal));
     every('look', POLL_MS.running, async (): Promise<number> => {
       const [sample, engineStatus] = await Promise.all([
