@@ -19,13 +19,14 @@ export function followMembers(agent: AgentContext): void {
   const { log, signal } = agent;
   const { layout, member } = agent.host;
   const options = { signal, log, clock: systemClock };
-  let members: Member[] = [member];
+  let members: Member[] | undefined;
   let [isAnnounced, written] = [false, ''];
   const firewall = startLoop({
     ...options,
     name: 'firewall.refresh',
     intervalMs: REFRESH_MS,
-    round: () => openOnlyTo(layout.dir, [...members, ...agent.host.control]),
+    // Until Nuwa has answered, the rules that are there stay. Otherwise a restart of the agent could lock out the hosts without control roles.
+    round: async (): Promise<void> => members && (await openOnlyTo(layout.dir, [...members, ...agent.host.control])),
   });
   const round = async (): Promise<number> => {
     const { nuwa } = await agent.connected;
