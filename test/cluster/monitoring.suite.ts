@@ -8,6 +8,7 @@ import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import type { WorkflowHandle } from '@temporalio/client';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { hostsAlerts } from '../../dashboards/alerts/hosts.ts';
 import { ALERT_GROUPS } from '../../dashboards/alerts/index.ts';
 import { DEFAULT_DASHBOARD_SETTINGS } from '../../dashboards/board.ts';
 import { DASHBOARDS } from '../../dashboards/index.ts';
@@ -174,6 +175,8 @@ export const monitoringSuite = (cluster: () => TestCluster) =>
       await expect.poll(async () => (await rulesOf(prometheus)).filter(({ health }) => health !== 'ok')).toEqual([]);
       for (const { name, expression } of alerts) {
         await ask(prometheus, expression);
+        // Only hosts have these metrics. The soak `hosts-monitoring` checks them.
+        if (hostsAlerts.alerts.some((alert) => alert.name === name)) continue;
         for (const [found] of expression.matchAll(/\b(feitian_\w+|up)\b(\{[^}]*\})?/g)) {
           // What an alert excludes may be all that is there.
           const selector = found.replace(/\w+![=~]"[^"]*",?/g, '');

@@ -133,8 +133,8 @@ test('an upgrade is noticed neither by jobs and pipelines, nor by clients of Pan
   const roles = [
     'import { kuafuProxyRole }',
     "import { helloRole } from '../../services/hello/role.ts';\nimport { kuafuProxyRole }",
-    '  kuafuProxyRole,\n]',
-    '  kuafuProxyRole,\n  helloRole,\n]',
+    '  kuafuProxyRole,\n',
+    '  kuafuProxyRole,\n  helloRole,\n',
   ];
   // The waiting run could not replay with this library.
   const library = ['  job.isOpen = false;', '  job.isOpen = false; await sleep(1);'];

@@ -77,6 +77,7 @@ export class HostFaults {
   /** Measures the recovery and verifies the data while the host is away. @returns the seconds of each load */
   async takeAway(host: TestHost, fault: Fault): Promise<Figures> {
     const { duties } = (await untilWhole(host)).hosts.find(({ address }) => address === host.address)!;
+    await this.workload.begin();
     this.#say(`${fault} ${host.name} (${duties.join(', ')})`);
     this.#undo = await this.#inflict(host, fault);
     this.workload.use(this.members.filter((other) => other !== host));
@@ -91,6 +92,7 @@ export class HostFaults {
   /** Each host comes back when the agent of the one before waits for the others, or runs. */
   async losePower(order: readonly TestHost[]): Promise<void> {
     await untilWhole(order[0]!);
+    await this.workload.begin();
     this.#say(`all lose power, and boot in the order ${order.map(({ name }) => name).join(', ')}`);
     for (const host of order) host.cut();
     await Promise.all(order.map((host) => host.kill()));

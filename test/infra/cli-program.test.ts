@@ -72,7 +72,7 @@ test('--version is that of the package', async () => {
 
 test('--help lists every command under a heading, on one line', async () => {
   const { stdout } = await feitian(['--help']);
-  expect(stdout.match(/^\w+:$/gm)).toEqual(['Options:', 'Jobs:', 'Data:', 'Services:', 'Cluster:', 'Help:']);
+  expect(stdout.match(/^\w+:$/gm)).toEqual(['Options:', 'Jobs:', 'Data:', 'Services:', 'Cluster:', 'Hosts:', 'Help:']);
   expect(stdout).toMatch(/^Cluster:\n {2}up +start a local cluster$/m);
   expect(stdout).not.toMatch(/^ {3}/m);
 });

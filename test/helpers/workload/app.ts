@@ -1,10 +1,11 @@
-/** An app that stores numbers in a bound database with standbys, while one rollout of it follows the other. */
+/** An app that stores numbers in a bound database with standbys, and its rollouts. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { cp, writeFile } from 'node:fs/promises';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import type { RolloutProgress } from '../../../services/dayu/contract.ts';
 import { PORTS } from '../../../services/hosts/contract.ts';
 import type { TestHost } from '../test-host.ts';
 import { type Clients, REQUEST_TIMEOUT_MS } from './clients.ts';
@@ -12,8 +13,9 @@ import { Ledger, type Load } from './load.ts';
 
 export const DATABASE = 'orders';
 const VERSIONS = ['v1', 'v2'];
+const LIBRARY = './postgres';
 const SERVER = `import { createServer } from 'node:http';
-import postgres from './postgres/src/index.js';
+import postgres from '${LIBRARY}/src/index.js';
 const sql = postgres(process.env.DATABASE_URL, { max: 3, onnotice() {} });
 const routes = {
   version: async () => process.env.FEITIAN_VERSION,
@@ -29,7 +31,7 @@ createServer(({ url }, response) => {
 /** The hosts reach no registry, so the app contains its one library. */
 async function pushVersions(host: TestHost): Promise<void> {
   const directory = join(host.dir, '../shop');
-  await cp(new URL('../../../node_modules/postgres', import.meta.url), join(directory, 'postgres'), { recursive: true });
+  await cp(new URL('../../../node_modules/postgres', import.meta.url), join(directory, LIBRARY), { recursive: true });
   const files = { 'server.mjs': SERVER, 'package.json': '{ "name": "shop" }', Procfile: 'web: node server.mjs' };
   for (const [name, content] of Object.entries(files)) await writeFile(join(directory, name), content);
   for (const _ of VERSIONS) await host.feitian('app', 'push', directory);
@@ -40,6 +42,7 @@ export async function appLoads(clients: Clients): Promise<Load[]> {
   const ledger = new Ledger();
   let rollouts = 0;
   let done = 0;
+  let lastDone = 0;
   let current: Promise<void> | undefined;
 
   /** The router never repeats a POST. */
@@ -63,6 +66,7 @@ export async function appLoads(clients: Clients): Promise<Load[]> {
     });
     if (result instanceof Error) throw new Error(`${id}: ${result.cause}`);
     done++;
+    lastDone = rollouts;
   }
 
   const step = (): Promise<void> => (current ??= rollOut().finally(() => (current = undefined)));
@@ -86,13 +90,15 @@ export async function appLoads(clients: Clients): Promise<Load[]> {
     {
       name: 'rollouts',
       kind: 'workflows',
-      pauseMs: 10_000,
       step,
+      async begin() {
+        step().catch((error) => clients.note('rollouts', error));
+        await clients.progress<RolloutProgress>(`shop-${rollouts}`, ({ wave, finishedAtMs }) => wave > 0 || finishedAtMs !== undefined);
+      },
+      probe: () => clients.progress(`shop-${rollouts}`, () => true),
       async verify(host) {
-        await step();
-        const before = rollouts;
+        if (lastDone < rollouts) await step();
         const versions = await Promise.all([1, 2, 3, 4].map(() => post(host, '/version')));
-        if (rollouts !== before) throw new Error('the next rollout has begun');
         assert.deepEqual(new Set(versions), new Set([VERSIONS[(done - 1) % VERSIONS.length]]));
         return done;
       },

@@ -103,6 +103,13 @@ export class Clients {
     );
   }
 
+  /** Waits until the workflow answers its query `progress` as wanted. */
+  progress<Progress>(workflowId: string, isWanted: (progress: Progress) => boolean): Promise<void> {
+    return this.temporal(async ({ workflow }) => {
+      if (!isWanted(await workflow.getHandle(workflowId).query<Progress>('progress'))) throw new Error(`${workflowId} is not that far`);
+    });
+  }
+
   async close(): Promise<void> {
     this.#closed.abort();
     for (const client of this.#temporal.values()) await (await client).connection.close();

@@ -10,6 +10,10 @@ export interface Load {
   kind: 'workflows' | 'requests';
   /** Rejects with an `AssertionError` if an answer is wrong, and with another error if there is none. */
   step(host: TestHost): Promise<void>;
+  /** Starts a long step, and returns when it is under way, so that a fault hits it. */
+  begin?(): Promise<void>;
+  /** What counts as an answer after a fault, if a step takes long even without one. @default step */
+  probe?(): Promise<void>;
   /** Compares what the cluster has with all that it has acknowledged. Rejects like `step`. @returns the number of items */
   verify(host: TestHost): Promise<number>;
 }

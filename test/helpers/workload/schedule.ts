@@ -4,7 +4,7 @@ import { scheduleOptions } from '../../../infra/temporal/job-schedules.ts';
 import type { Clients } from './clients.ts';
 import type { Load } from './load.ts';
 
-const EVERY_MS = 20_000;
+const EVERY_MS = 30_000;
 const DOCUMENT = {
   name: 'tick',
   schedule: { cron: '* * * * *', overlap: 'allow' },
@@ -28,7 +28,7 @@ export async function scheduleLoad(clients: Clients): Promise<Load> {
       .create({ ...scheduleOptions(DOCUMENT), spec: { intervals: [{ every: EVERY_MS }] } })
       .catch((error) => error.name === 'ScheduleAlreadyRunning' || Promise.reject(error)),
   );
-  const firstSlot = nextSlot() + 1;
+  const firstSlot = Math.ceil((Date.now() + 2_000) / EVERY_MS);
   return {
     name: 'schedule',
     kind: 'workflows',

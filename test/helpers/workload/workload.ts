@@ -37,11 +37,15 @@ export class Workload {
     this.#clients.present = hosts;
   }
 
-  /** @returns the seconds until each load has taken a step, at each host that is up */
+  async begin(): Promise<void> {
+    await Promise.all(this.#loads.map((load) => load.begin?.()));
+  }
+
+  /** @returns the seconds until each load has answered, at each host that is up */
   recovery(): Promise<Figures> {
     const startedMs = performance.now();
     return this.#forEachLoad(async (load) => {
-      await Promise.all(this.#hostsOf(load).map((host) => this.#insist(load, host, () => load.step(host))));
+      await Promise.all(this.#hostsOf(load).map((host) => this.#insist(load, host, () => load.probe?.() ?? load.step(host))));
       return Math.round((performance.now() - startedMs) / 1_000);
     });
   }
@@ -67,8 +71,11 @@ export class Workload {
   }
 
   async #repeat(load: Load, host: TestHost): Promise<void> {
-    for (; load.pauseMs && !this.#clients.isClosed; await delay(load.pauseMs))
+    while (load.pauseMs) {
+      await delay(load.pauseMs, undefined, { ref: false });
+      if (this.#clients.isClosed) return;
       await load.step(host).catch((error) => this.#note(load, host, error));
+    }
   }
 
   async #insist<T>(load: Load, host: TestHost, attempt: () => Promise<T>): Promise<T> {

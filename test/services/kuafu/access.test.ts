@@ -33,7 +33,12 @@ const methods = contracts.flatMap((contract) =>
   Object.entries(contract.methods).map(([name, method]) => ({ contract, name, method, what: `${contract.name}.${name}` })),
 );
 /** What may be called by whoever comes; each with its reason where it is declared. */
-const OPEN = ['kuafu.health', 'zhongkui-join.join', 'zhongkui-join.renew'];
+const OPEN = [
+  'kuafu.health',
+  'zhongkui-join.join',
+  'zhongkui-join.renew',
+  ...['prove', 'enrol', 'replica', 'renew', 'login', 'certifyName'].map((name) => `host-keys.${name}`),
+];
 
 const guard = new TestGuard();
 const reached: string[] = [];
