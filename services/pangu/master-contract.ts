@@ -133,7 +133,7 @@ export const masterService = defineService('pangu-master', {
     locate: idempotentMethod({
       /** `settle`: asks the master to determine the length of this open chunk of a log, because its primary replica does not answer. */
       request: z.object({ file: idSchema, near: nodeSchema.optional(), settle: idSchema.optional() }),
-      /** `settled`: the lengths of the chunks include everything that was acknowledged until now. */
+      /** `settled`: the length of the chunk `settle` includes everything that was acknowledged until now. */
       response: z.object({ chunks: z.array(locatedChunkSchema), settled: z.boolean().optional() }),
       access: BY_FILE_ID,
     }),

@@ -67,7 +67,7 @@ export class FileReader implements PanguFile {
   ): Promise<FileReader> {
     const { file, stat, chunks } = await opened;
     const reader = new FileReader(context, { path, ...stat }, file, chunks, options);
-    if (chunks.at(-1)?.open) await reader.#refreshOpenChunk();
+    await reader.#refreshOpenChunk();
     return reader;
   }
 
@@ -84,7 +84,7 @@ export class FileReader implements PanguFile {
   async #refreshLength(): Promise<void> {
     if (this.#chunks.at(-1)?.open && !(await this.#refreshOpenChunk())) return;
     this.#chunks = (await this.#locate()).chunks;
-    if (this.#chunks.at(-1)?.open) await this.#refreshOpenChunk();
+    await this.#refreshOpenChunk();
   }
 
   /**
@@ -95,12 +95,12 @@ export class FileReader implements PanguFile {
     const { clock } = this.#context;
     const giveUpAtMs = clock.monotonicMs() + this.#patienceMs;
     for (;;) {
-      const last = this.#chunks.at(-1)!;
+      const last = this.#chunks.at(-1);
+      if (!last?.open) return false;
       const { length, changed, unsure } = await visibleLength(this.#context, last);
-      if (!unsure) {
-        // Another read may have fetched new locations meanwhile.
-        const current = this.#chunks.at(-1);
-        if (current?.chunk !== last.chunk || !current.open) return true;
+      // Another read may have fetched new locations meanwhile.
+      const current = this.#chunks.at(-1);
+      if (!unsure && current?.chunk === last.chunk && current.open) {
         // The length never decreases, even if a server that comes back reports less.
         if (length > current.length) this.#chunks = [...this.#chunks.slice(0, -1), { ...current, length }];
         return changed;
@@ -109,8 +109,10 @@ export class FileReader implements PanguFile {
         throw new PanguError('EIO', `${this.path}: the servers that have its last records do not answer`, {
           details: { chunk: last.chunk },
         });
-      const { chunks, settled } = await this.#locate(last.chunk);
+      const { chunks, settled } = await this.#locate(unsure ? last.chunk : undefined);
       this.#chunks = chunks;
+      // The master does not know the full length of a newer open chunk.
+      if (chunks.at(-1)?.chunk !== last.chunk) continue;
       if (settled) return false;
       await clock.sleep(PAUSE_MS);
     }

@@ -39,7 +39,8 @@ export async function visibleLength(context: ClientContext, chunk: LocatedChunk)
   const upToDate = states.filter(({ length }) => length >= chunk.length);
   return {
     length: upToDate.length > 0 ? commonLength(upToDate) : chunk.length,
-    changed: states.length < answers.length || states.some(({ sealed }) => sealed),
+    // Servers that don't answer may have restarted at other addresses.
+    changed: states.length === 0 || states.length < answers.length || states.some(({ sealed }) => sealed),
   };
 }
 
