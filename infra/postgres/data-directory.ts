@@ -6,7 +6,7 @@ import { ADMIN } from '../../services/rds/contract.ts';
 import { REPLICATOR } from '../../services/rds/core/postgres-settings.ts';
 import type { ChildContext } from '../../services/rds/keeper/child.ts';
 import { withSql } from '../../services/rds/keeper/connect.ts';
-import { type Home, hasData, removeFromHome, writePrivateFile } from '../../services/rds/keeper/home.ts';
+import { forgetStartOptions, type Home, hasData, removeFromHome } from '../../services/rds/keeper/home.ts';
 import { killPostgres, postgresProcesses } from '../../services/rds/keeper/kill-postgres.ts';
 import { commitDataDirectory, runInitdb } from '../../services/rds/keeper/make-data.ts';
 import { type DataDirectory, withPrivatePostgres } from '../../services/rds/keeper/private-postgres.ts';
@@ -30,8 +30,7 @@ export async function clearEarlierRun(home: Home): Promise<void> {
   }
   await removeFromHome(home, `${POSTGRES_VERSION}/postmaster.pid`);
   await removeFromHome(home, NEW);
-  // Patroni's crash recovery would reuse these options, whose paths lead through the guard of the earlier run.
-  if (await hasData(home, POSTGRES_VERSION)) await writePrivateFile(home, `${POSTGRES_VERSION}/postmaster.opts`, '');
+  await forgetStartOptions(home, POSTGRES_VERSION);
 }
 
 /** Errors: NoPostgres, PostgresFailed. */

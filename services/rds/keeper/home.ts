@@ -66,6 +66,11 @@ export const hasData = (home: Home, version: number): Promise<boolean> =>
     },
   );
 
+/** Patroni's crash recovery would reuse the options of the last start, whose paths lead through the guard of an earlier run. */
+export async function forgetStartOptions(home: Home, version: number): Promise<void> {
+  if (await hasData(home, version)) await writePrivateFile(home, `${version}/postmaster.opts`, '');
+}
+
 export const removeFromHome = (home: Home, name: string | number): Promise<void> => rm(home.at(name), { recursive: true, force: true });
 
 /** Deletes the data directories of all major versions except `versions`. */

@@ -13,7 +13,7 @@ import { type PatroniInstance, patroniFile, patroniScopeOf, sharedSettings } fro
 import { CA_FILE, CERTIFICATE_FILE, REPLICATOR } from '../core/postgres-settings.ts';
 import { passwordOf } from '../passwords.ts';
 import { type Engine, type EngineStatus, type KeeperContext, SETTINGS_FILE } from './engine.ts';
-import { hasData, writePrivateFile } from './home.ts';
+import { forgetStartOptions, hasData, writePrivateFile } from './home.ts';
 import { createApiClient, createLivenessCheck, PATRONI_FILE, PATRONI_USER, releaseLeaderLock, spawnPatroni } from './patroni-process.ts';
 import { HBA_FILE } from './private-postgres.ts';
 
@@ -28,6 +28,7 @@ export async function startPatroni(context: KeeperContext, database: Database, b
   let instance = await patroniInstanceOf(context, database, bin);
   await createGuestSubtree(nuwa, patroniScopeOf(database), instance.zookeeper.login);
   let file = JSON.stringify(patroniFile(database, instance));
+  await forgetStartOptions(home, database.version);
   const child = await spawnPatroni(context, program, file);
   let call = await createApiClient(instance);
   const stopWatching = new AbortController();
