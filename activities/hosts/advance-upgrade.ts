@@ -89,5 +89,8 @@ async function anyControlHost({ nuwa }: UpgradeServices): Promise<{ name: string
 function outcomeOf(error: unknown, host: string, state: 'waiting' | 'silent'): StepOutcome {
   if (hasCode(error, 'UpgradeRefused')) return { state: 'failed', reason: `on ${host}: ${error.reason}` };
   if (!hasCode(error, 'Unavailable', 'DeadlineExceeded')) return { state, reason: `on ${host}: ${messageOf(error)}` };
-  return { state, reason: `${host} does not answer. If it is lost for good, run "feitian work cancel ${UPGRADE_ID}" and replace it` };
+  return {
+    state,
+    reason: `waiting for ${host} to answer. Only if it is lost for good, run "feitian work cancel ${UPGRADE_ID}" and replace it`,
+  };
 }

@@ -40,10 +40,6 @@ export async function readClusterReport(cluster: HostsCluster): Promise<ClusterR
     return await withDirectRpc(identity, (kuafu) => askReport(kuafu, cluster.addresses));
   } catch (error) {
     if (isKeyRefused(error)) throw error;
-    return outageReport(
-      cluster.host?.control ?? cluster.addresses.map((address) => ({ name: address, address })),
-
-      messageOf(error),
-    );
+    return outageReport(cluster.host?.control ?? cluster.addresses.map((address) => ({ name: address, address })), messageOf(error));
   }
 }

@@ -5,7 +5,6 @@
 import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync, writeFileSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { COMMAND, type Ended, NODE_FLAG } from '../infra/feitian.ts';
@@ -74,8 +73,12 @@ export class TestHost {
     writeFileSync(`${this.dir}.sh`, `#!/bin/sh\nFEITIAN_DIR=${this.dir} exec ${this.#enter().join(' ')} "$@"\n`, { mode: 0o755 });
   }
 
+  /** Linux shares the CPU by session, so each command gets one, as it would on a host of its own. */
   spawn(command: readonly string[], env: Record<string, string> = {}): Started {
-    const child = spawn('setpriv', ['--pdeathsig', 'KILL', ...this.#enter(), ...command], { env: { ...process.env, ...this.env, ...env } });
+    const child = spawn('setpriv', ['--pdeathsig', 'KILL', ...this.#enter(), ...command], {
+      env: { ...process.env, ...this.env, ...env },
+      detached: true,
+    });
     child.stdin.end();
     this.#children.add(child);
     child.once('exit', () => this.#children.delete(child));
@@ -145,7 +148,7 @@ export class TestHost {
   /** Leaves an empty host with the same address. */
   async wipe(): Promise<void> {
     await this.kill();
-    await rm(this.dir, { recursive: true, force: true });
+    await collect(spawn('rm', ['-rf', this.dir])).ended;
     await this.powerOn();
   }
 

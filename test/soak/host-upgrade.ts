@@ -32,7 +32,7 @@ export const SCENARIOS: Record<string, Scenario> = {
 
   async 'a version that fails on the second host is taken back'(hosts) {
     const start = '  const start = await roleOf(name).load();';
-    const fault = `if (name === 'balancer' && config.node === '${(hosts[1] ?? hosts[0]!).name}') throw new Error('a fault');`;
+    const fault = `if (name === 'balancer' && process.env.FEITIAN_NODE === '${(hosts[1] ?? hosts[0]!).name}') throw new Error('a fault');`;
     assertEnded(
       await upgrade(hosts[0]!, ['97.0.0', { 'infra/roles/load-role.ts': [start, fault + start] }]),
       1,

@@ -2,11 +2,10 @@ import { lookup } from 'node:dns/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import { assertNotRestoring } from '../../backup/restored-file.ts';
-import { withClusterConnection } from '../../connect/cluster.ts';
+import { findHostsCluster, readClusterReport } from '../../connect/hosts-cluster.ts';
 import { controlOf, type Host, readHost, writeHost } from '../../hosts/host.ts';
 import { enrol } from '../../hosts/keys/host-keys.ts';
 import { addressToward } from '../../hosts/preflight.ts';
-import { askReport } from '../../hosts/status/ask-report.ts';
 import { print, UsageError } from '../../terminal/action.ts';
 import { VERSION } from '../../version.ts';
 import { defaultHostName, type HostFlags, hostVerb, parseName } from './host-options.ts';
@@ -45,7 +44,8 @@ async function join(target: string, flags: Flags): Promise<void> {
   await runHost(host, flags, async () => {
     const { name, address } = host.member;
     const isControl = controlOf(readHost(flags.dir)!) !== undefined;
-    const text = `${name} is ready, as ${isControl ? 'a control host' : 'a node'}. ${await awaitRedundancy(flags.dir)}`;
+    const redundancy = await awaitRedundancy(flags.dir).catch(() => '"feitian status" shows what the cluster survives.');
+    const text = `${name} is ready, as ${isControl ? 'a control host' : 'a node'}. ${redundancy}`;
     print(flags.json ? JSON.stringify({ host: name, address, control: isControl }) : text);
   });
 }
@@ -53,13 +53,11 @@ async function join(target: string, flags: Flags): Promise<void> {
 /** Gives the new copies of the cluster's state a moment to catch up. @returns what the cluster survives then */
 async function awaitRedundancy(dir: string): Promise<string> {
   const untilMs = performance.now() + CATCH_UP_MS_MAX;
-  return await withClusterConnection(dir, async ({ cluster, kuafu }) => {
-    for (; ; await delay(POLL_MS)) {
-      const { summary, survives, hosts } = await askReport(kuafu, cluster.hosts!);
-      if (survives > 0 || hosts.filter(({ state }) => state !== 'down').length < 3 || performance.now() > untilMs)
-        return `The cluster: ${summary}.`;
-    }
-  }).catch(() => '"feitian status" shows what the cluster survives.');
+  for (; ; await delay(POLL_MS)) {
+    const { summary, survives, hosts } = await readClusterReport((await findHostsCluster(dir))!);
+    if (survives > 0 || hosts.filter(({ state }) => state !== 'down').length < 3 || performance.now() > untilMs)
+      return `The cluster: ${summary}.`;
+  }
 }
 
 async function enter(server: string, flags: Flags): Promise<Host> {

@@ -1,8 +1,9 @@
 /** Copies a release from one host to another. Every file is checked against its SHA-256, and those that the host already has are linked. */
 import { createHash } from 'node:crypto';
-import { createReadStream, existsSync } from 'node:fs';
-import { chmod, link, lstat, mkdir, open, readFile, readlink, rm, symlink } from 'node:fs/promises';
+import { createReadStream, existsSync, linkSync, lstatSync, readFileSync } from 'node:fs';
+import { chmod, mkdir, open, readlink, rm, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { z } from 'zod';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import { publishCopy } from '../programs.ts';
@@ -57,7 +58,7 @@ export async function fetchCopy(read: ReadPiece, copy: string, similar: string):
     await forAll([...files.entries()], async ([index, entry]) => {
       const [own, target] = [join(similar, entry.path), join(staging, entry.path)];
       const contents = await contentsOf(own).catch(() => undefined);
-      if (contents?.sha256 === entry.sha256 && contents.isProgram === entry.isProgram) await link(own, target);
+      if (contents?.sha256 === entry.sha256 && contents.isProgram === entry.isProgram) linkSync(own, target);
       else await download(piecesOf(read, index), entry, target);
     });
     // Links come last, so that no file is written through one.
@@ -92,12 +93,13 @@ async function* piecesOf(read: ReadPiece, file?: number): AsyncGenerator<Buffer>
   }
 }
 
-/** Undefined for a symbolic link. */
+/** Undefined for a symbolic link. Small files are read synchronously, which takes a fraction of the CPU time. */
 async function contentsOf(file: string): Promise<Omit<Entry, 'path'> | undefined> {
-  const stats = await lstat(file);
+  await nextTurn();
+  const stats = lstatSync(file);
   if (!stats.isFile()) return undefined;
   const hash = createHash('sha256');
-  for await (const piece of stats.size > PIECE_BYTES ? createReadStream(file) : [readFile(file)]) hash.update(piece);
+  for await (const piece of stats.size > PIECE_BYTES ? createReadStream(file) : [readFileSync(file)]) hash.update(piece);
   return { sha256: hash.digest('hex'), isProgram: (stats.mode & 0o100) !== 0 };
 }
 
