@@ -66,7 +66,7 @@ export async function startHost({ agent, processes, signal, step }: Start): Prom
     );
   await startAfter('nuwa');
   if (isControl) await step('the workflows to compile', () => compileWorkflows(host));
-  await step('a restore', () => passRestore(agent));
+  await step("the cluster's state", () => passRestore(agent));
   if (isControl) await step('Postgres', () => migrateDatabase(databaseUrl(host)));
   await startAfter('postgres');
   await step('Temporal', async () => registerSearchAttributes((await temporalFromEnvironment(temporalClientEnv(host), host.layout.keys))!));

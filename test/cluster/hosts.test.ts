@@ -1,4 +1,4 @@
-/** Three hosts from `init` and `join`, of which any one may die. The tests follow each other. `npm run soak -- hosts` repeats the faults. */
+/** Three hosts from `init` and `join`, of which any one may die. The tests follow each other. `npm run soak -- hosts` adds a power failure and a replacement. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -57,16 +57,6 @@ describe.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))('t
       harmed.add(host);
       expect(lateOf(await cluster.takeAway(host, fault))).toEqual([]);
       await cluster.bringBack();
-    });
-
-    it('lose power together, and come back in any order by themselves', async () => {
-      await cluster.losePower(shuffled(hosts.all, random));
-    });
-
-    it('replace a dead host by an empty one, and then survive the loss of another', async () => {
-      const [dead, next] = shuffled(hosts.all, random);
-      await cluster.replace(dead!);
-      expect(lateOf(await cluster.takeAway(next!, 'kill'))).toEqual([]);
     });
   });
 });

@@ -95,6 +95,7 @@ export async function run({ say }: { say(line: string): void }): Promise<void> {
       for (const [name, scenario] of Object.entries(SCENARIOS)) {
         say(name);
         await untilWhole(hosts.all[0]!);
+        await workload.begin();
         await scenario(hosts.all);
         await workload.recovery();
         say(`verified: ${JSON.stringify(await workload.verify())}`);

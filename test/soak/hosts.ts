@@ -1,8 +1,11 @@
-/** Kills, freezes and cuts off the hosts of a cluster under the workload. Every nine faults cover each pair of host and fault. Needs root on Linux. */
+/**
+ * Kills, freezes and cuts off the hosts of a cluster under the workload. Every nine faults cover each pair of host and fault. Then all hosts lose
+ * power, one is replaced, and another dies. Needs root on Linux.
+ */
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { seededRandom } from '../../services/base/random.ts';
-import { FAULTS, fetchPrograms, HOST_FLAGS, HostFaults, lateOf, shuffled, untilWhole } from '../helpers/host-faults.ts';
+import { FAULTS, fetchPrograms, HOST_FLAGS, HostFaults, lateOf, shuffled } from '../helpers/host-faults.ts';
 import { withHosts } from '../helpers/hosts.ts';
 import type { Figures } from '../helpers/workload/workload.ts';
 
@@ -30,8 +33,10 @@ export async function run({
         recoveries.push(await cluster.takeAway(host, fault));
         await cluster.bringBack();
       }
-      await untilWhole(hosts.all[0]!);
-      await cluster.workload.verify();
+      await cluster.losePower(shuffled(hosts.all, random));
+      const [dead, next] = shuffled(hosts.all, random);
+      await cluster.replace(dead!);
+      recoveries.push(await cluster.takeAway(next!, 'kill'));
     } finally {
       await cluster.workload.stop();
       for (const name of Object.keys(recoveries[0] ?? {})) {
