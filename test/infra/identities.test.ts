@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { Identities } from '../../infra/cluster/identities.ts';
-import { adminGrants } from '../../infra/security/role-grants.ts';
+import { adminGrants, roleGrants } from '../../infra/security/role-grants.ts';
+import { nuwaService } from '../../services/nuwa/contract.ts';
 import { ADMIN, ensureIdentity, identityOf, keyDirectory, openIssuer, readKeyFile } from '../../services/zhongkui/client.ts';
 import type { Capability } from '../../services/zhongkui/contract.ts';
 
@@ -48,4 +49,9 @@ test('keys of a first start with the clock ahead are valid again after the next 
     vi.useRealTimers();
     await rm(dir, { recursive: true, force: true });
   }
+});
+
+test.each(['snapshot', 'readSnapshot'] as const)('a Nuwa server may call %s at another, to catch up', (method) => {
+  const { operation } = nuwaService.methods[method].access as { operation: string };
+  expect(roleGrants('nuwa', 'local')).toContainEqual({ resource: 'nuwa://local/', operations: expect.arrayContaining([operation]) });
 });
