@@ -157,6 +157,10 @@ describe.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))('b
     await expect.poll(() => joiner.feitian('job', 'schedules'), POLL).toMatch(/tick.*paused/);
   });
 
+  it("has brought the second host's Nuwa up to date from a snapshot", async () => {
+    await expect.poll(() => readFile(join(joiner.dir, 'logs/nuwa.log'), 'utf8'), POLL).toContain('nuwa.snapshot.fetched');
+  });
+
   it('has replicated the files, and has never called the original', async () => {
     await expect.poll(() => joiner.feitian('fs', 'locate', APPENDED.path), POLL).toContain(first.name);
     expect(await first.shell('nft list table ip watch')).toContain('packets 0 ');

@@ -3,6 +3,7 @@ import { sql } from 'drizzle-orm';
 import { type Database, inTransaction } from '../../../services/base/database.ts';
 import { newId } from '../../../services/base/ids.ts';
 import { BRIDGES_PATH } from '../../../services/ecs/contract.ts';
+import { EPOCH_PATH } from '../../../services/fuxi/master/leadership.ts';
 import { encode } from '../../../services/hosts/client.ts';
 import { unpackBytes } from '../../../services/nuwa/core/tree/bytes.ts';
 import type { Change } from '../../../services/nuwa/core/tree/command.ts';
@@ -29,6 +30,8 @@ export function changesToForgetNodes(state: TreeState): Change[] {
   const changes: Change[] = [];
   for (const [path, value] of nodeRows(state)) {
     if (DROPPED_PATH.test(path)) changes.push({ kind: 'delete', path, recursive: true });
+    // The value is the address of the leading FuxiMaster. The node stays, because its version must keep growing.
+    else if (path === EPOCH_PATH) changes.push({ kind: 'set', path, value: encode({}) });
     // An instance starts with empty volumes if a node that is up seems to use the old ones.
     else if (VOLUME_SET_PATH.test(path))
       changes.push({ kind: 'set', path, value: encode({ ...JSON.parse(Buffer.from(unpackBytes(value)).toString()), inUse: false }) });

@@ -16,7 +16,7 @@ import { ensureNode } from '../../nuwa/client.ts';
 import { type NuwaClient, type NuwaNode, SERVICES_PATH } from '../../nuwa/contract.ts';
 import { FUXI_MASTER_SERVICE } from '../contract.ts';
 
-const EPOCH_PATH = '/fuxi/epoch';
+export const EPOCH_PATH = '/fuxi/epoch';
 const OUTAGE = ['Unavailable', 'DeadlineExceeded', 'Overloaded', 'NoSession'];
 const HEALTH_CHECK_INTERVAL_MS = 500;
 const ANSWER_MS_MAX = 1_000;

@@ -88,7 +88,7 @@ describe('three databases', () => {
 
 it("a restored tree has none of the original's hosts, and its volumes are free", async () => {
   const [state, volume, value] = [newState(), volumeSetPath('shop', 'web', 1), { node: 'h1', inUse: true }];
-  const paths = [CONTROL_PATH, '/nodes/h1', '/fuxi/drained/h1', '/dayu/guests/feitian/failsafe', '/hosts/of-a-user', volume];
+  const paths = [CONTROL_PATH, '/nodes/h1', '/fuxi/drained/h1', '/fuxi/epoch', '/dayu/guests/feitian/failsafe', '/hosts/of-a-user', volume];
   const creations = paths.map(
     (path): Command => ({ kind: 'create', session: 's', request: 0, settled: 0, path, value: encode(value), parents: true }),
   );
@@ -97,6 +97,7 @@ it("a restored tree has none of the original's hosts, and its volumes are free",
   await endSessions(join(dir, 'saved'), dir, 'adapted', changesToForgetNodes);
   const rows = [...nodeRows((await loadSnapshot(join(dir, 'adapted'))).state)].filter(([path]) => paths.includes(path));
   expect(Object.fromEntries(rows.map(([path, bytes]) => [path, JSON.parse(Buffer.from(unpackBytes(bytes)).toString())]))).toEqual({
+    '/fuxi/epoch': {},
     '/hosts/of-a-user': value,
     [volume]: { node: 'h1', inUse: false },
   });
