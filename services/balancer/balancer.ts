@@ -123,13 +123,7 @@ export class Balancer {
       const hasConnections = upstream.sockets.size > 0;
       if (hasConnections) this.#usedAtTick = this.#ticks;
       if (hasConnections || this.#listed.includes(upstream))
-        upstream.tick(
-          checkIntervalTicks(
-            policy,
-            hasConnections || upstream === this.#target || (policy === 'any' && upstream === this.#listed[0]),
-            this.#target,
-          ),
-        );
+        upstream.tick(checkIntervalTicks(policy, hasConnections || [this.#target, this.#listed[0]].includes(upstream), this.#target));
       else {
         upstream.forget();
         this.#upstreams.delete(upstream.host);

@@ -14,9 +14,8 @@ export const TICKS = {
   replace: 10,
   /** After this much, they are cut in any case, so that clients get an error and do not hang. */
   giveUp: 30,
-  /** The interval between the checks of a server in use, of a standby, and of any other. */
+  /** The interval between the checks of a server in use, and of one that is not. */
   check: 2,
-  checkStandby: 10,
   checkSpare: 30,
 } as const;
 
@@ -52,9 +51,8 @@ export function reasonToCut(policy: Policy, server: ServerState, target: ServerS
   return server.silentTicks >= (isResponsive(target) ? TICKS.replace : TICKS.giveUp) ? 'silent' : undefined;
 }
 
-/** Standbys are checked more often than spare servers, because a primary that was replaced may not know it. */
+/** Standbys count as in use, because a primary that was replaced may not know it. */
 export function checkIntervalTicks(policy: Policy, isInUse: boolean, target: ServerState | undefined): number {
   if (!isResponsive(target)) return 1;
-  if (isInUse) return TICKS.check;
-  return policy === 'primary' ? TICKS.checkStandby : TICKS.checkSpare;
+  return isInUse || policy === 'primary' ? TICKS.check : TICKS.checkSpare;
 }
