@@ -60,9 +60,10 @@ export class Bridge {
     this.#peers = hosts;
   }
 
-  /** Deletes the device explicitly. The kernel would do so too, but later, perhaps after a new bridge has started. */
+  /** Deletes the devices explicitly. The kernel would do so too, but later, perhaps after a new bridge has started. */
   async close(): Promise<void> {
-    await this.sandbox.run(['ip', 'link', 'delete', 'computer']).catch(() => {}); // This fails if the sandbox has ended.
+    // This fails if the sandbox has ended, or has no tunnel.
+    await this.sandbox.run(['ip', '-batch', '-'], 'link delete computer\nlink delete tunnel\n').catch(() => {});
     await this.sandbox.close();
   }
 }
