@@ -22,7 +22,8 @@ export const archiveSuite = (original: () => TestCluster) =>
       await pangu.writeFile('/wanted', 'content');
       expect(await feitian(['backup', backups, '--dir', dir])).toMatchObject({ code: 0 });
       await pangu.writeFile('/later', 'content');
-      before = new Date().toISOString();
+      // Rounded up, because commit times have microseconds.
+      before = new Date(Date.now() + 1).toISOString();
       for (const role of ['archiver', 'postgres']) {
         const { pid } = await cluster.kill(role);
         await cluster.awaitRestart(role, undefined, pid!);

@@ -60,5 +60,6 @@ export const QUIET_SERIES: Readonly<Record<string, string>> = {
   feitian_ecs_boots_total: NO_GUEST,
   feitian_ots_oldest_expired_timestamp_seconds: NO_EXPIRY,
   feitian_process_hangs: 'no process hangs; remedies.suite.ts has one that does',
+  'feitian_process_hangs{role="agent"}': 'only hosts have agents',
   'feitian_router_requests_total{ status=~"5xx"}': NO_FAILURE,
 };
