@@ -24,6 +24,6 @@ export function failoverUrl(login: Login, port = login.database.port): string {
 }
 
 export function connectionUrl({ database, host, user, password, tls }: Login, port = database.port): string {
-  const url = `postgres://${user}:${password}@${host}:${port}/${database.name}`;
+  const url = `postgresql://${user}:${password}@${host}:${port}/${database.name}`;
   return tls ? verifiedUrl(url, tls.caFile) : url;
 }

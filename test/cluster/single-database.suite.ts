@@ -30,7 +30,7 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
     });
 
     test('has both addresses, a file with its password, and a backup that was restored as a trial', async () => {
-      expect(url).toMatch(/^postgres:\/\/solo:[0-9a-f]{40}@127\.0\.0\.1:\d+\/solo$/);
+      expect(url).toMatch(/^postgresql:\/\/solo:[0-9a-f]{40}@127\.0\.0\.1:\d+\/solo$/);
       expect(await readFile(address.passwordFile, 'utf8')).toBe(new URL(url).password);
       expect((await stat(address.passwordFile)).mode & 0o777).toBe(0o600);
       expect(await query(address.readUrl, `select upper('é') as letter, rolsuper from pg_roles where rolname = user`)).toEqual([
@@ -109,7 +109,7 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
       const copy = await rds('restore', 'solo', '--to', moment);
       await writers.stop();
 
-      expect(copy).toMatch(/^postgres:\/\/solo-restored:.*\/solo-restored$/);
+      expect(copy).toMatch(/^postgresql:\/\/solo-restored:.*\/solo-restored$/);
       expect(await query(copy, 'select count(*)::int from precious')).toEqual([{ count: 1000 }]);
       expect(await query(copy, 'select subenabled from pg_subscription')).toEqual([{ subenabled: false }]);
       await query(admin, 'alter subscription news disable');

@@ -121,7 +121,7 @@ describe('a binding', () => {
     for (const password of [0, 1]) {
       const record = await records.change('orders', { users: { orders: { access: 'owner', password } } });
       const name = (await secrets.bind('a', { database: 'orders' })).secrets.DATABASE_URL!;
-      const url = `postgres://orders:${passwordOf(await readKey(member.nuwa, 'id'), record, 'orders')}@router:5433/orders`;
+      const url = `postgresql://orders:${passwordOf(await readKey(member.nuwa, 'id'), record, 'orders')}@router:5433/orders`;
       expect(await secrets.read('a', [name])).toEqual({ [name]: url });
       expect(secretReference.safeParse(name).success).toBe(false);
       expect(await secrets.missing('a', [name])).toEqual([name]);
