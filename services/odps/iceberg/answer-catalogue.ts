@@ -75,7 +75,7 @@ async function answer(context: CatalogueContext, { method, path, query, authoriz
     throw new IcebergError('BadRequestException', `the catalogue has no ${path}`);
   if (table === undefined) record(user.holder.accessKeyId, { action: 'list' });
   const namespaces = (await listSchemas(context.db)).map(({ name }) => namespaceOf(name));
-  if (namespace === undefined) return { namespaces: query.has('parent') ? [] : namespaces.map((name) => [name]) };
+  if (namespace === undefined) return { namespaces: query.get('parent') ? [] : namespaces.map((name) => [name]) };
   // Spark reads `default.sales.history` as the history of `sales` only if its probe for a table of that name gets NoSuchTable.
   if (!namespaces.includes(namespace))
     throw new IcebergError(table ? 'NoSuchTableException' : 'NoSuchNamespaceException', `there is no namespace ${namespace}`);

@@ -15,12 +15,13 @@ export type MetadataKind = keyof typeof SUFFIXES;
 const ID = '[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}';
 /** The data subdirectory is optional, because the first Feitian version with tables had none. */
 const KEY = new RegExp(
-  String.raw`^(${ID})/(?:metadata/(\d{1,15})(\.metadata\.json|-manifests\.avro|-files\.avro)|data((?:/[\w-]+)?/[\w-]+\.parquet))$`,
+  String.raw`^(${ID})/(?:metadata/v?(\d{1,15})(\.metadata\.json|-manifests\.avro|-files\.avro)|data((?:/[\w-]+)?/[\w-]+\.parquet))$`,
 );
 
 export const tableLocation = (id: string): string => `s3://${TABLES_BUCKET}/${id}`;
+/** The specification names table metadata `v1.metadata.json`. The name without `v` is served too, because clients may have stored it. */
 export const metadataLocation = ({ id, version }: TableVersion, what: MetadataKind): string =>
-  `${tableLocation(id)}/metadata/${version}${SUFFIXES[what]}`;
+  `${tableLocation(id)}/metadata/${what === 'table' ? 'v' : ''}${version}${SUFFIXES[what]}`;
 export const fileLocation = (id: string, path: string): string => `${tableLocation(id)}/data${path.slice(TABLES_DIRECTORY.length)}`;
 
 export type Located = (TableVersion & { what: MetadataKind }) | { id: string; path: string };

@@ -74,7 +74,7 @@ export function manifest({ id, version, schema, files }: VersionFiles): Buffer {
     },
   }));
   const metadata = { 'partition-spec': '[]', 'partition-spec-id': '0', 'format-version': '2', content: 'data' };
-  return avroFile(ENTRY, { schema: JSON.stringify(schema), ...metadata }, rows);
+  return avroFile(ENTRY, { schema: JSON.stringify(schema), 'schema-id': String(schema['schema-id']), ...metadata }, rows);
 }
 
 function statistics({ rows, ranges }: TableFile, types: ReadonlyMap<number, unknown>): Record<string, AvroValue> {
