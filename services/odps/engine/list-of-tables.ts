@@ -30,6 +30,7 @@ const SHOW_ALL_TABLES: ListingColumns = {
   column_names: ({ columns }) => textListSql(columns.map(({ name }) => name)),
   column_types: ({ columns }) => textListSql(columns.map(({ type }) => type)),
   column_comments: ({ columns }) => textListSql(columns.map(({ comment }) => comment)),
+  column_not_null: ({ columns }) => `[${columns.map(({ isRequired = false }) => isRequired)}]::boolean[]`,
 };
 
 /**

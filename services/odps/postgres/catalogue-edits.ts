@@ -20,6 +20,9 @@ const LOOKUP_TYPES: readonly string[] = ['regclass', 'regtype', 'regnamespace'];
 /** The DuckDB type that represents an object identifier type. The emulated catalogue identifies functions by name, and all else by oid. */
 const duckDbTypeOf = (regType: string): string => (regType.startsWith('regproc') ? 'varchar' : 'bigint');
 
+/** Columns of the type `regproc`. They hold names here, so comparisons with oids are rewritten. */
+const REGPROC_COLUMN = /^typ(receive|send|input|output)$/;
+
 /** Postgres functions that have a different name in DuckDB, or whose name means something else there. */
 const RENAMED_FUNCTIONS: Readonly<Record<string, string>> = { format: 'pg_format', json_build_object: 'json_object' };
 
@@ -77,6 +80,10 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
       if (is(at, ')')) replace(at, at, ' ');
       if (is(at - 1, '~') && isValue(at + 1)) matchSubstring(at);
       at++;
+    } else if (REGPROC_COLUMN.test(tokens[at]!.value) && (is(at + 1, '!', '=', '0') || is(at + 1, '<', '>', '0'))) {
+      at = replace(at + 3, at + 3, "'-'");
+    } else if (is(at, 'oid', '=') && REGPROC_COLUMN.test(tokens[at + (is(at + 3, '.') ? 4 : 2)]?.value ?? '')) {
+      at = replace(at, at, 'proname');
     } else if (is(at, 'collate')) {
       at = replace(at, at + (is(at + 1, 'pg_catalog', '.') ? 3 : 1), '');
     } else if (afterCast && type && REG_TYPE.test(type)) {

@@ -24,15 +24,19 @@ const DISPLAY_NAMES: Readonly<Record<string, string>> = {
 };
 const displayName = (name: string): string => (name.startsWith('_') ? `${displayName(name.slice(1))}[]` : (DISPLAY_NAMES[name] ?? name));
 
+/** Postgres names some input and output functions with an underscore, and some without. ADBC recognises types by these names. */
+const functionPrefix = (name: string): string =>
+  name.startsWith('_') ? 'array_' : /^(json|date|time|interval|numeric|uuid)/.test(name) ? `${name}_` : name;
+
 const typeNames = POSTGRES_TYPES.map(({ oid, name }) => `${oid}: ${quoted(displayName(name))}`);
 const typeRows = POSTGRES_TYPES.map(({ oid, name, bytes, arrayOid, category, item }) => {
-  return `(${[oid, quoted(name), bytes, item?.oid ?? 0, arrayOid, quoted(category)].join(', ')})`;
+  return `(${[oid, quoted(name), bytes, item?.oid ?? 0, arrayOid, quoted(category), quoted(functionPrefix(name))].join(', ')})`;
 });
 
 /** The base tables of the views, filled with the SQL engine's tables, columns and schemas. */
 export const CREATE_BASE_TABLES = `create table own_tables
     (oid bigint, schema varchar, name varchar, columns integer, rows bigint, bytes bigint, owner varchar, comment varchar, is_view boolean, is_writable boolean);
-  create table own_columns (relation bigint, name varchar, number integer, type bigint, modifier integer, comment varchar);
+  create table own_columns (relation bigint, name varchar, number integer, type bigint, modifier integer, comment varchar, is_required boolean);
   create table own_schemas (oid bigint, name varchar, owner varchar)`;
 const DEFAULT_SCHEMA_OID = 2200;
 
@@ -59,16 +63,16 @@ const VIEWS: Readonly<Record<string, string>> = {
       0 as relfrozenxid, 0 as relminmxid, null::varchar as relacl, null::varchar[] as reloptions, null::varchar as relpartbound, 0 as xmin, false as relhasoids
     from own_tables`,
   pg_attribute: `select relation as attrelid, name as attname, type as atttypid, -1 as attstattarget, -1 as attlen, number as attnum, 0 as attndims,
-      -1 as attcacheoff, modifier as atttypmod, false as attbyval, 'i' as attalign, 'p' as attstorage, '' as attcompression, false as attnotnull,
+      -1 as attcacheoff, modifier as atttypmod, false as attbyval, 'i' as attalign, 'p' as attstorage, '' as attcompression, is_required as attnotnull,
       false as atthasdef, false as atthasmissing, '' as attidentity, '' as attgenerated, false as attisdropped, true as attislocal, 0 as attinhcount,
       case when type in (25, 1009) then 100 else 0 end as attcollation, null::varchar as attacl, null::varchar[] as attoptions,
       null::varchar[] as attfdwoptions, null::varchar as attmissingval
     from own_columns`,
   pg_type: `select oid, typname, 11 as typnamespace, 10 as typowner, typlen, typlen between 1 and 8 as typbyval, 'b' as typtype, typcategory,
-      false as typispreferred, true as typisdefined, ',' as typdelim, 0 as typrelid, typelem, typarray, case when typcategory = 'A' then 'array_in' else typname || 'in' end as typinput, typname || 'out' as typoutput,
-      case when typcategory = 'A' then ${ARRAY_RECV} else oid end as typreceive, typname || 'send' as typsend, 'i' as typalign, 'p' as typstorage, false as typnotnull, 0 as typbasetype, -1 as typtypmod,
+      false as typispreferred, true as typisdefined, ',' as typdelim, 0 as typrelid, typelem, typarray, prefix || 'in' as typinput, prefix || 'out' as typoutput,
+      prefix || 'recv' as typreceive, prefix || 'send' as typsend, 'i' as typalign, 'p' as typstorage, false as typnotnull, 0 as typbasetype, -1 as typtypmod,
       0 as typndims, case when typcategory = 'S' or typelem in (25, 1042, 1043) then 100 else 0 end as typcollation, null::varchar as typdefault, null::varchar as typacl, 0 as typsubscript, 0 as xmin
-    from (values ${typeRows.join(', ')}) types(oid, typname, typlen, typelem, typarray, typcategory)`,
+    from (values ${typeRows.join(', ')}) types(oid, typname, typlen, typelem, typarray, typcategory, prefix)`,
   pg_database: `select 5 as oid, current_database() as datname, 10 as datdba, 6 as encoding, 'C' as datcollate, 'C' as datctype, 'c' as datlocprovider,
       null::varchar as daticulocale, null::varchar as datcollversion, false as datistemplate, true as datallowconn, -1 as datconnlimit, 1663 as dattablespace,
       null::varchar as datacl, 0 as xmin`,
@@ -101,7 +105,7 @@ const VIEWS: Readonly<Record<string, string>> = {
       name as table_name, privilege_type, 'NO' as is_grantable, 'NO' as with_hierarchy
     from own_tables, (values ('SELECT'), ('INSERT'), ('DELETE'), ('UPDATE')) privileges(privilege_type) where has_table_privilege(oid, privilege_type)`,
   information_schema_columns: `select current_database() as table_catalog, schema as table_schema, t.name as table_name, c.name as column_name,
-      c.number as ordinal_position, null::varchar as column_default, 'YES' as is_nullable,
+      c.number as ordinal_position, null::varchar as column_default, if(is_required, 'NO', 'YES') as is_nullable,
       case when typcategory = 'A' then 'ARRAY' else format_type(c.type, null) end as data_type, null::integer as character_maximum_length,
       case when c.type = 1700 and modifier > 0 then (modifier - 4) >> 16 end as numeric_precision,
       case when c.type = 1700 and modifier > 0 then (modifier - 4) & 65535 end as numeric_scale, null::integer as datetime_precision,

@@ -163,7 +163,7 @@ export class Connection {
       // Never report an unknown commit outcome as a cancellation, which would imply that nothing was stored.
       const isCancelled = this.#abort.signal.aborted && found.sqlState !== SQL_STATES.commitOutcomeUnknown;
       const reported = isCancelled ? this.#abort.signal.reason : found;
-      if (reported.sqlState === '08P01') throw reported;
+      if (message.kind === 'password') throw reported;
       await transaction.fail();
       writeError(outbox, reported);
       this.#isSkipping = !isSimpleQuery(message);

@@ -3,7 +3,7 @@ import type { SqlSession } from '../session-contract.ts';
 
 export interface ListedTable {
   readonly name: string;
-  readonly columns: readonly { name: string; type: string; comment: string | null }[];
+  readonly columns: readonly { name: string; type: string; comment: string | null; isRequired: boolean }[];
   readonly rows: number;
   readonly bytes: number;
   readonly owner: string | null;
@@ -41,7 +41,7 @@ function listedTable(get: GetColumn): ListedTable {
   const [types, comments] = [list('column_types'), list('column_comments')];
   return {
     name: String(get('name')),
-    columns: list('column_names').map((name, i) => ({ name: String(name), type: String(types[i]), comment: text(comments[i]) })),
+    columns: list('column_names').map((name, i) => ({ name: String(name), type: String(types[i]), comment: text(comments[i]), isRequired: list('column_not_null')[i] === true })),
     rows: Number(get('rows') ?? 0),
     bytes: Number(get('bytes') ?? 0),
     owner: text(get('owner')),

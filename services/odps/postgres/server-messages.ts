@@ -48,10 +48,10 @@ export function writeParameterStatus(to: ByteWriter, name: string, value: string
 /** Sends BackendKeyData: the key with which another connection can cancel this one's statement. */
 export const writeCancelKey = (to: ByteWriter, key: Buffer): void => writeMessage(to, 'K', () => to.bytes(key));
 
-/** Sends NegotiateProtocolVersion: the newest supported minor version, and the unrecognised options. */
+/** Sends NegotiateProtocolVersion: the newest supported version, which is 3.0, and the unrecognised options. */
 export function writeNegotiation(to: ByteWriter, unknownOptions: readonly string[]): void {
   writeMessage(to, 'v', () => {
-    to.int32(0);
+    to.int32(3 << 16);
     to.int32(unknownOptions.length);
     for (const option of unknownOptions) to.cString(option);
   });

@@ -137,10 +137,10 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
       ]),
     );
     const columnRows = tables.flatMap(({ name: table, columns }) =>
-      columns.map(({ name, type, comment }, i) => {
+      columns.map(({ name, type, comment, isRequired }, i) => {
         // Unknown types are shown as text.
         const known = types.get(type) ?? VARCHAR;
-        return sqlRow([oidOf(table), name, i + 1, postgresTypeOf(known).oid, modifierOf(known), comment]);
+        return sqlRow([oidOf(table), name, i + 1, postgresTypeOf(known).oid, modifierOf(known), comment, isRequired]);
       }),
     );
     const schemaRows = schemas.map(({ name, owner }) => sqlRow([oidOf(`${name}.`), name, owner ?? this.#fixedInfo.user]));

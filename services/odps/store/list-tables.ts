@@ -8,7 +8,7 @@ import { textRowsSql } from './text-list.ts';
 export interface TableSummary {
   name: string;
   owner: string;
-  columns: readonly Pick<TableColumn, 'name' | 'type' | 'comment'>[];
+  columns: readonly Omit<TableColumn, 'id'>[];
   rows: number;
   bytes: number;
   comment: string | null;
