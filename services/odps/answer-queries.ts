@@ -22,7 +22,7 @@ export const queryHandlers = (
       if (query.parameters.length > 0) throw new SqlError('InvalidSql', 'parameters such as $1 have no value here');
       const { columns, rows, command, changed = 0, notes = [] } = await query.run([], signal);
       await send({ columns: columns.map(({ name, type }) => ({ name, type: String(type) })), rows: [] });
-      let count = changed;
+      let count = columns.length > 0 ? 0 : changed;
       for await (const batch of rows) {
         await send({ rows: batch.map((row) => row.map((value, i) => toJsonValue(value, columns[i]!.type))) });
         count += batch.length;

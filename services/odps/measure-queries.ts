@@ -50,6 +50,8 @@ export function measureQueries({ queries, running, querySeconds }: Metrics<typeo
 function codeOf(error: unknown): string {
   // The client cancelled before the engine started.
   if (error instanceof PostgresError && error.sqlState === SQL_STATES.queryCancelled) return 'Cancelled';
+  // The client's data for a copy is malformed.
+  if (error instanceof PostgresError && !error.cause) return 'InvalidSql';
   const found = error instanceof PostgresError ? error.cause : error;
   return found instanceof SqlError ? found.code : INTERNAL;
 }

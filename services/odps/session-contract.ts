@@ -15,6 +15,8 @@ export interface SqlUser {
   readonly team?: string | undefined;
   /** The quota group that the user chose for the next query. @default DEFAULT_GROUP */
   quotaGroup?(): string;
+  /** The schemas in which the next statement looks for tables, in lowercase. @default only the default schema */
+  searchPath?(): readonly string[];
   /** Whether the next statement must be refused if it writes. @default false */
   isReadOnly?(): boolean;
   /** Writes to the audit log. */
@@ -40,11 +42,19 @@ export interface SqlAnswer {
 
 export async function* noRows(): AsyncGenerator<never> {}
 
+export const COPY_ROW_BYTES_MAX = 16 << 20;
+
+/**
+ * Receives the rows of `copy … from stdin` for these columns, as chunks of whole lines of CSV. Each value has a comma before it, and is either quoted
+ * text in DuckDB's format, or nothing for null. So no line is empty.
+ */
+export type CopyInput = (columns: readonly ResultColumn[]) => AsyncIterable<Buffer>;
+
 export interface PreparedSql {
   /** Types of the parameters `$1`, `$2` and so on. ANY if the type can't be inferred. */
   readonly parameters: readonly DuckDBType[];
   readonly columns: readonly ResultColumn[];
-  run(values: readonly DuckDBValue[], signal: AbortSignal): Promise<SqlAnswer>;
+  run(values: readonly DuckDBValue[], signal: AbortSignal, input?: CopyInput): Promise<SqlAnswer>;
   close(): void;
 }
 
@@ -69,6 +79,7 @@ export interface SqlSession {
   begin(isolation: IsolationLevel): Promise<SqlTransaction>;
   /** Prepares a statement. The signal aborts the sampling of files. Errors: SqlError, with the position in the text. */
   prepare(sql: string, signal?: AbortSignal, options?: PrepareOptions): Promise<PreparedSql>;
+  dropTemporaryTables(): Promise<void>;
   /** Rolls back an open transaction. */
   close(): Promise<void>;
 }

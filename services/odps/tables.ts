@@ -18,7 +18,11 @@ import type { FileRanges, TableColumn } from './core/table-columns.ts';
 export const odps = pgSchema('odps');
 
 /** All schemas except the default one. A schema's name is the prefix of its tables' names. Names here and below are lowercase. */
-export const sqlSchemas = odps.table('schemas', { name: text('name').primaryKey(), owner: text('owner').notNull() });
+export const sqlSchemas = odps.table('schemas', {
+  name: text('name').primaryKey(),
+  owner: text('owner').notNull(),
+  spelling: text('spelling'),
+});
 
 export const sqlTables = odps.table('tables', {
   name: text('name').primaryKey(),
@@ -36,6 +40,10 @@ export const sqlTables = odps.table('tables', {
   comment: text('comment'),
   /** A view's query. Views have no files. */
   query: text('query'),
+  /** Ids of the tables and views that a view's query named when it was created. Only `drop … cascade` follows them; queries go by name. */
+  dependsOn: jsonb('depends_on').$type<string[]>().notNull().default([]),
+  /** The name without its schema, if it was created in quotes and with capitals. Postgres clients look for it in this spelling. */
+  spelling: text('spelling'),
 });
 
 const file = { path: text('path').primaryKey(), bytes: count('bytes').notNull(), rows: count('rows').notNull() };

@@ -1,4 +1,5 @@
 import { SqlError } from '../contract.ts';
+import { DUPLICATE_COLUMN, UNDEFINED_COLUMN } from './sql-states.ts';
 import { findColumn, nameInFiles, type TableColumn } from './table-columns.ts';
 
 /**
@@ -8,16 +9,30 @@ import { findColumn, nameInFiles, type TableColumn } from './table-columns.ts';
 export type Alteration = (columns: readonly TableColumn[], past: readonly TableColumn[]) => TableColumn[];
 
 export const addColumn =
-  ({ name, type }: Pick<TableColumn, 'name' | 'type'>): Alteration =>
+  ({ name, key: _, ...added }: Omit<TableColumn, 'id'>): Alteration =>
   (columns, past) => {
-    if (findColumn(columns, name)) throw new SqlError('InvalidSql', `there is a column ${name} already`);
+    if (findColumn(columns, name))
+      throw new SqlError('InvalidSql', `there is a column ${name} already`, { details: { sqlState: DUPLICATE_COLUMN } });
     const known = [...past, ...columns];
     const keys = new Set(known.map((column) => nameInFiles(column).toLowerCase()));
     let key = name;
     for (let i = 2; keys.has(key.toLowerCase()); i++) key = `${name}_${i}`;
     const id = 1 + Math.max(...known.map((column) => column.id));
-    return [...columns, { id, name, type, ...(key === name ? {} : { key }) }];
+    return [...columns, { ...added, id, name, ...(key === name ? {} : { key }) }];
   };
+
+export const changeColumn =
+  (name: string, change: (column: TableColumn) => TableColumn): Alteration =>
+  (columns) => {
+    const changed = knownColumn(columns, name);
+    return columns.map((column) => (column === changed ? change(column) : column));
+  };
+
+/** The column gets a new id, because an id has one type in all files and versions. The caller must rewrite the rows. */
+export const retypeColumn =
+  (name: string, type: string): Alteration =>
+  (columns, past) =>
+    changeColumn(name, (old) => addColumn({ ...old, type, isRetyped: true })([], [...past, ...columns])[0]!)(columns, past);
 
 export const dropColumn =
   (name: string): Alteration =>
@@ -32,12 +47,12 @@ export const renameColumn =
   (columns) => {
     const renamed = knownColumn(columns, name);
     if (columns.some((column) => column !== renamed && column.name.toLowerCase() === to.toLowerCase()))
-      throw new SqlError('InvalidSql', `there is a column ${to} already`);
+      throw new SqlError('InvalidSql', `there is a column ${to} already`, { details: { sqlState: DUPLICATE_COLUMN } });
     return columns.map((column) => (column === renamed ? { ...column, name: to, key: nameInFiles(column) } : column));
   };
 
 export function knownColumn(columns: readonly TableColumn[], name: string): TableColumn {
   const column = findColumn(columns, name);
-  if (!column) throw new SqlError('InvalidSql', `there is no column ${name}`);
+  if (!column) throw new SqlError('InvalidSql', `there is no column ${name}`, { details: { sqlState: UNDEFINED_COLUMN } });
   return column;
 }

@@ -12,6 +12,39 @@ export interface ColumnDefinition {
   name: string;
   type: SqlSpan;
   isRequired: boolean;
+  default?: SqlSpan;
+  /** The column is in a primary, unique or foreign key. */
+  isKey?: true;
+}
+
+/** The last part of a new name, if it is quoted and has capitals. */
+export interface Spelled {
+  spelling?: string;
+}
+
+interface NewTable extends Spelled {
+  table: string;
+  ifNotExists: boolean;
+  replaces?: true;
+  partitionedBy: string[];
+}
+
+/** `from` has the other tables of `update … from` and `delete … using`. */
+export interface RowChoice {
+  table: string;
+  alias?: string;
+  from?: SqlSpan;
+  where?: SqlSpan;
+  returning?: SqlSpan;
+}
+
+/** A `when` clause of `merge`. Without `columns`, there is a value for each of the table's. */
+export interface RowAction {
+  kind: 'update' | 'delete' | 'insert' | 'nothing';
+  isMatched: boolean;
+  condition?: SqlSpan;
+  columns?: string[];
+  values: SqlSpan[];
 }
 
 /** An entry of a `partition (…)` clause. Without a value, it is a dynamic partition, taken from the rows. */
@@ -41,8 +74,9 @@ export interface FunctionDefinition {
 
 /** A parsed DDL or DML statement. Table and function names are lowercase. */
 export type Change =
-  | { kind: 'create table'; table: string; ifNotExists: boolean; columns: ColumnDefinition[]; partitionedBy: string[] }
-  | { kind: 'create table as'; table: string; ifNotExists: boolean; partitionedBy: string[]; query: SqlSpan }
+  | { kind: 'several'; changes: Change[] }
+  | ({ kind: 'create table'; columns: ColumnDefinition[] } & NewTable)
+  | ({ kind: 'create table as'; query: SqlSpan } & NewTable)
   | {
       kind: 'insert';
       table: string;
@@ -53,22 +87,31 @@ export type Change =
       query: SqlSpan;
       /** Set if the query is only `values (…), (…)`. */
       rows?: SqlSpan[][];
+      /** With `default values`, `rows` has one row that is only the keyword `default`. */
+      isDefaultRow?: true;
+      returning?: SqlSpan;
     }
-  | { kind: 'create index'; table: string }
-  | { kind: 'delete'; table: string; alias?: string; where?: SqlSpan }
-  | { kind: 'update'; table: string; alias?: string; set: { column: string; value: SqlSpan }[]; where?: SqlSpan }
+  | { kind: 'create index'; table: string; isUnique?: true }
+  | ({ kind: 'delete' } & RowChoice)
+  | ({ kind: 'update'; set: { column: string; value: SqlSpan }[] } & RowChoice)
+  | { kind: 'merge'; table: string; alias?: string; source: SqlSpan; sourceName: string; on: SqlSpan; actions: RowAction[] }
   | { kind: 'truncate'; table: string }
-  | { kind: 'drop table'; table: string; ifExists: boolean }
-  | { kind: 'drop view'; table: string; ifExists: boolean }
+  | { kind: 'drop table'; table: string; ifExists: boolean; cascades?: true }
+  | { kind: 'drop view'; table: string; ifExists: boolean; cascades?: true }
   | { kind: 'add column'; table: string; column: ColumnDefinition; ifNotExists: boolean }
-  | { kind: 'drop column'; table: string; column: string; ifExists: boolean }
+  | { kind: 'drop column'; table: string; column: string; ifExists: boolean; cascades?: true }
   | { kind: 'rename column'; table: string; column: string; to: string }
-  | { kind: 'rename table'; table: string; to: string }
-  | { kind: 'create view'; table: string; ifNotExists: boolean; replaces: boolean; query: SqlSpan }
+  | { kind: 'alter type'; table: string; column: string; type: SqlSpan; using?: SqlSpan }
+  | { kind: 'set default'; table: string; column: string; value?: SqlSpan }
+  | { kind: 'drop not null'; table: string; column: string }
+  | { kind: 'add key'; table: string; columns: string[] }
+  | ({ kind: 'rename table'; table: string; to: string } & Spelled)
+  | ({ kind: 'create view'; table: string; ifNotExists: boolean; replaces: boolean; query: SqlSpan } & Spelled)
   | ({ kind: 'copy to' } & ({ query: SqlSpan } | { table: string; columns?: string[] }) & CopyTarget)
   | { kind: 'copy from'; table: string; columns?: string[]; files: FileReading }
-  | { kind: 'create schema'; name: string; ifNotExists: boolean }
-  | { kind: 'drop schema'; name: string; ifExists: boolean }
+  | { kind: 'copy stdin'; table: string; columns?: string[] }
+  | ({ kind: 'create schema'; name: string; ifNotExists: boolean } & Spelled)
+  | { kind: 'drop schema'; name: string; ifExists: boolean; cascades?: true }
   | { kind: 'comment'; table: string; column?: string; text: string | null }
   | ({ kind: 'create function'; replaces: boolean } & FunctionDefinition)
   | { kind: 'drop function'; name: string; ifExists: boolean };

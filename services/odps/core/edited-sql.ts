@@ -35,7 +35,7 @@ export class EditedSql {
     if (position === undefined) return error;
     const before = [...this.sql].slice(0, position - 1).join('').length;
     const details = { ...error.details, position: [...this.#original.slice(0, this.originalOffset(before))].length + 1 };
-    return new SqlError(error.code, error.reason, { details });
+    return new SqlError(error.code, error.reason, { cause: error.cause, details });
   }
 
   /** Maps an offset in `sql` to the original. An offset inside an edit maps to the edit's start. */

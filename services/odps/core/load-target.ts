@@ -74,11 +74,11 @@ export function checkPartition(table: string, layout: TableLayout, partition: Pa
 /** Errors: InvalidSql if the rows have a column that the table lacks, or lack one that it needs. */
 export function checkColumns(table: string, layout: TableLayout, partition: Partition, given: readonly RowColumn[]): void {
   for (const column of given) targetColumn(table, layout, column);
-  for (const { id, name, isRequired } of layout.columns) {
+  for (const { id, name, isRequired, default: value } of layout.columns) {
     if (findColumn(given, name) || partitionValue(partition, name) !== undefined) continue;
     if (layout.partitionedBy.includes(id))
       refuse(`the table ${table} is partitioned by ${name}, which the rows lack; add it to the rows, or give its value in "partition"`);
-    if (isRequired) refuse(`the column ${name} of the table ${table} is not null, but the rows lack it; add it to the rows`);
+    if (isRequired && !value) refuse(`the column ${name} of the table ${table} is not null, but the rows lack it; add it to the rows`);
   }
 }
 

@@ -3,8 +3,10 @@
  * queries and expressions, and this file parses the surrounding syntax.
  */
 import type { Change } from './change.ts';
+import { readAlter } from './read-alter.ts';
 import { readCopy } from './read-copy.ts';
-import { readAlter, readComment, readCreate, readDrop } from './read-definition.ts';
+import { readComment, readCreate, readDrop } from './read-definition.ts';
+import { readMerge } from './read-merge.ts';
 import { readDelete, readInsert, readTruncate, readUpdate } from './read-row-change.ts';
 import { checkStatementSize } from './split-statements.ts';
 import { sqlTokens } from './sql-tokens.ts';
@@ -20,11 +22,15 @@ const STATEMENTS: Readonly<Record<string, (reader: TokenReader) => Change>> = {
   insert: readInsert,
   update: readUpdate,
   delete: readDelete,
+  merge: readMerge,
   truncate: readTruncate,
 };
 
 /** @returns undefined if the statement is not DDL or DML. Errors: InvalidSql, with the position; TooLarge. */
-export function readChange(sql: string): Change | undefined {
+export const readChange = (sql: string): Change | undefined => parseChange(sql)?.change;
+
+/** Like `readChange`, with the reader, which knows where the statement can name tables. */
+export function parseChange(sql: string): { change: Change; reader: TokenReader } | undefined {
   const tokens = sqlTokens(sql);
   while (is(tokens.at(-1), ';')) tokens.pop();
   checkStatementSize(tokens);
@@ -36,5 +42,5 @@ export function readChange(sql: string): Change | undefined {
   const reader = new TokenReader(rest, refuse);
   const change = STATEMENTS[first.value]!(reader);
   reader.end();
-  return change;
+  return { change, reader };
 }

@@ -37,6 +37,7 @@ export function readCopy(reader: TokenReader): Change {
   const named = columns ? { table, columns } : { table };
   if (reader.accept('to')) return { kind: 'copy to', ...named, table: withOriginalCase(table, last), ...readTarget(reader) };
   reader.expect('from');
+  if (reader.accept('stdin')) return { kind: 'copy stdin', ...named };
   return { kind: 'copy from', ...named, files: readCopySource(reader) };
 }
 

@@ -1,72 +1,53 @@
 /**
- * Parses `create`, `drop`, `alter` and `comment`, after their first keyword. Types and queries are not parsed here: `reader.part(what, ...ends)`
+ * Parses `create`, `drop` and `comment`, after their first keyword. Types and queries are not parsed here: `reader.part(what, ...ends)`
  * takes their text up to one of `ends`. `reader.sees` only peeks at the next token.
  */
-import type { Change, ColumnDefinition } from './change.ts';
+import type { Change, ChangeOf, ColumnDefinition } from './change.ts';
+import { readColumns } from './read-columns.ts';
 import { readDropFunction, readFunction } from './read-function.ts';
-import { columnOfTable, schemaName, tableName } from './table-name.ts';
-import { is, type TokenReader } from './token-reader.ts';
+import { columnOfTable, schemaName, spellingOf, tableName, temporaryTableName } from './table-name.ts';
+import type { TokenReader } from './token-reader.ts';
 
 export const NO_INDEXES = 'there are no indexes: queries leave out files by the values that these have';
-
-const UNSUPPORTED_OBJECTS: Readonly<Record<string, string>> = {
-  index: NO_INDEXES,
-  unique: 'tables have no keys: rows are not compared with each other',
-  temp: 'there are no temporary tables: use with, or drop the table afterwards',
-  temporary: 'there are no temporary tables: use with, or drop the table afterwards',
-};
-
-const UNSUPPORTED_CONSTRAINTS: Readonly<Record<string, string>> = {
-  default: 'columns have no defaults: name the value in each insert',
-  primary: 'tables have no keys: rows are not compared with each other',
-  unique: 'tables have no keys: rows are not compared with each other',
-  foreign: 'tables have no keys: rows are not compared with each other',
-  references: 'tables have no keys: rows are not compared with each other',
-  constraint: 'columns have no constraints but not null',
-  check: 'columns have no constraints but not null',
-  generated: 'columns are not computed: use a view',
-  collate: 'columns have no collation: name it in the query',
-};
 
 export function readCreate(reader: TokenReader): Change {
   const replaces = reader.accept('or', 'replace');
   if (reader.accept('function')) return { kind: 'create function', replaces, ...readFunction(reader) };
   if (!replaces && reader.accept('index')) return readIndex(reader);
+  if (!replaces && reader.accept('unique', 'index')) return { ...readIndex(reader), isUnique: true };
   if (!replaces && reader.accept('schema'))
-    return { kind: 'create schema', ifNotExists: reader.accept('if', 'not', 'exists'), name: schemaName(reader) };
-  refuseWord(reader, UNSUPPORTED_OBJECTS);
-  const isView = reader.accept('view');
+    return { kind: 'create schema', ifNotExists: reader.accept('if', 'not', 'exists'), name: schemaName(reader), ...spellingOf(reader) };
+  const isTemporary = reader.accept('temp') || reader.accept('temporary');
+  // `unlogged` only permits losing the rows in a crash.
+  const isView = !reader.accept('unlogged') && reader.accept('view');
   if (!isView) reader.expect('table');
-  if (replaces && !isView) reader.refuse('only views can be replaced: use insert overwrite, or drop the table first');
+  if (replaces && !isView && reader.sees('if')) reader.refuse('a table is either replaced, or created if it does not exist');
   const ifNotExists = reader.accept('if', 'not', 'exists');
-  const table = tableName(reader);
+  const named = {
+    table: isTemporary ? temporaryTableName(reader) : tableName(reader, { isNew: true }),
+    ...spellingOf(reader),
+    ifNotExists,
+  };
   if (isView) {
     reader.expect('as');
-    return { kind: 'create view', table, ifNotExists, replaces, query: reader.part('a query') };
+    return { kind: 'create view', ...named, replaces, query: reader.part('a query') };
   }
-  const columns = reader.sees('(') ? reader.list(() => readColumn(reader)) : undefined;
+  const columns = reader.sees('(') ? readColumns(reader) : undefined;
   const partitionedBy = reader.accept('partitioned', 'by') ? reader.list(() => readPartitionColumn(reader, columns)) : [];
-  if (columns) return { kind: 'create table', table, ifNotExists, columns, partitionedBy };
+  reader.accept('on', 'commit', 'preserve', 'rows');
+  if (reader.sees('on')) reader.refuse('a temporary table keeps its rows at a commit: drop or truncate it yourself');
+  const table = { ...named, partitionedBy, ...(replaces && { replaces }) };
+  if (columns) return { kind: 'create table', ...table, columns };
   if (!reader.accept('as')) reader.fail(partitionedBy.length > 0 ? 'as and a query' : 'a list of columns, or as and a query');
-  return { kind: 'create table as', table, ifNotExists, partitionedBy, query: reader.part('a query') };
+  return { kind: 'create table as', ...table, query: reader.part('a query') };
 }
 
 /** Accepts `create index`, because pandas runs it for each table that it writes. */
-function readIndex(reader: TokenReader): Change {
+function readIndex(reader: TokenReader): ChangeOf<'create index'> {
   while (!reader.accept('on')) reader.take();
   const table = tableName(reader);
   reader.part('a list of columns');
   return { kind: 'create index', table };
-}
-
-function readColumn(reader: TokenReader): ColumnDefinition {
-  refuseWord(reader, UNSUPPORTED_CONSTRAINTS);
-  const name = reader.columnName();
-  const type = reader.part('a type', ',', 'not', 'null', ...Object.keys(UNSUPPORTED_CONSTRAINTS));
-  const isRequired = reader.accept('not', 'null');
-  if (!isRequired) reader.accept('null');
-  refuseWord(reader, UNSUPPORTED_CONSTRAINTS);
-  return { name, type, isRequired };
 }
 
 /** As in Hive, a partition column can also be defined here, with a type. It is then appended to the columns. */
@@ -79,44 +60,28 @@ function readPartitionColumn(reader: TokenReader, columns: ColumnDefinition[] | 
 
 export function readDrop(reader: TokenReader): Change {
   if (reader.accept('function')) return readDropFunction(reader);
-  if (reader.accept('schema')) {
-    const change: Change = { kind: 'drop schema', ifExists: reader.accept('if', 'exists'), name: schemaName(reader) };
-    if (reader.sees('cascade')) reader.refuse('only an empty schema can be dropped: drop its tables first');
-    return change;
-  }
-  refuseWord(reader, UNSUPPORTED_OBJECTS);
+  if (reader.accept('schema'))
+    return { kind: 'drop schema', ifExists: reader.accept('if', 'exists'), name: schemaName(reader), ...readCascade(reader) };
+  if (reader.sees('index')) reader.refuse(NO_INDEXES);
   const isView = reader.accept('view');
   if (!isView) reader.expect('table');
   const ifExists = reader.accept('if', 'exists');
-  return { kind: isView ? 'drop view' : 'drop table', table: tableName(reader), ifExists };
+  const tables = [tableName(reader)];
+  while (reader.accept(',')) tables.push(tableName(reader));
+  const cascade = readCascade(reader);
+  return asOneChange(tables.map((table) => ({ kind: isView ? 'drop view' : 'drop table', table, ifExists, ...cascade })));
 }
 
-export function readAlter(reader: TokenReader): Change {
-  reader.expect('table');
-  const table = tableName(reader);
-  if (reader.accept('rename')) {
-    if (reader.accept('to')) return { kind: 'rename table', table, to: newName(reader, table) };
-    reader.accept('column');
-    const column = reader.columnName();
-    reader.expect('to');
-    return { kind: 'rename column', table, column, to: reader.columnName() };
-  }
-  if (reader.accept('add')) {
-    reader.accept('column');
-    const ifNotExists = reader.accept('if', 'not', 'exists');
-    return { kind: 'add column', table, ifNotExists, column: readColumn(reader) };
-  }
-  if (!reader.accept('drop')) reader.fail('add, drop or rename');
-  reader.accept('column');
-  const ifExists = reader.accept('if', 'exists');
-  return { kind: 'drop column', table, ifExists, column: reader.columnName() };
+export const readCascade = (reader: TokenReader): { cascades?: true } => (reader.accept('cascade') ? { cascades: true } : {});
+
+/** Parses changes that are separated by commas. */
+export function readSeveral(reader: TokenReader, read: () => Change): Change {
+  const changes = [read()];
+  while (reader.accept(',')) changes.push(read());
+  return asOneChange(changes);
 }
 
-/** A new name without a schema keeps the table in its current schema. */
-function newName(reader: TokenReader, table: string): string {
-  const schema = is(reader.rest[1], '.') ? '' : table.slice(0, table.indexOf('.') + 1);
-  return schema + tableName(reader);
-}
+const asOneChange = (changes: Change[]): Change => (changes.length === 1 ? changes[0]! : { kind: 'several', changes });
 
 /** `comment on table t is 'text'`, and the same for a view or a column `t.a`. */
 export function readComment(reader: TokenReader): Change {
@@ -128,9 +93,4 @@ export function readComment(reader: TokenReader): Change {
   if (reader.next?.kind !== 'string' && !reader.sees('null')) reader.fail('a text or null');
   const { kind, value } = reader.take();
   return { kind: 'comment', ...about, text: kind === 'string' ? value : null };
-}
-
-function refuseWord(reader: TokenReader, reasons: Readonly<Record<string, string>>): void {
-  const word = Object.keys(reasons).find((each) => reader.sees(each));
-  if (word) reader.refuse(reasons[word]!);
 }

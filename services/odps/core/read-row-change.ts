@@ -1,5 +1,6 @@
 /** Parses DML statements. `reader.sees` peeks, `accept` consumes if it matches, and `part` consumes up to one of the given words. */
-import type { Change, PartitionChoice, SqlSpan } from './change.ts';
+import type { Change, PartitionChoice, RowChoice, SqlSpan } from './change.ts';
+import { readSeveral } from './read-definition.ts';
 import { closingParenthesis } from './rename-tables.ts';
 import type { Token } from './sql-tokens.ts';
 import { tableName } from './table-name.ts';
@@ -7,10 +8,17 @@ import { is, TokenReader } from './token-reader.ts';
 
 /** After `(`, these tokens start a query rather than a column list. */
 const QUERY_STARTS = ['select', 'from', 'with', 'values', '('];
+const QUERY_CLAUSES = ['group', 'having', 'window', 'qualify', 'order', 'limit', 'offset', 'fetch', 'union', 'intersect', 'except'];
 
 /** Parses the rest of `insert into t [partition (…)] [(columns)] query`, or the same with `overwrite`. The other DML statements follow. */
 export function readInsert(reader: TokenReader): Change {
-  if (reader.sees('or')) reader.refuse('tables have no keys by which a row could be replaced or ignored');
+  if (
+    reader.sees('or') ||
+    reader.rest.some(
+      (token, i, all) => is(token, 'conflict') && is(all[i - 1], 'on') && ['(', 'do', 'on'].some((each) => is(all[i + 1], each)),
+    )
+  )
+    reader.refuse('tables have no keys by which a row could be replaced or ignored: use merge');
   const overwrites = reader.accept('overwrite');
   if (!overwrites) reader.expect('into');
   reader.accept('table');
@@ -19,9 +27,10 @@ export function readInsert(reader: TokenReader): Change {
   const hasColumns = reader.sees('(') && !QUERY_STARTS.some((word) => is(reader.rest[1], word));
   const columns = hasColumns ? reader.list(() => reader.columnName()) : undefined;
   const isByName = reader.accept('by', 'name');
-  if (reader.sees('default')) reader.refuse('columns have no defaults');
-  const rows = rowsIn(reader.rest);
-  const query = reader.part('a query');
+  const { rest } = reader;
+  const isDefaultRow = !columns && !isByName && !partition && reader.accept('default', 'values');
+  const query = isDefaultRow ? { start: rest[0]!.start, end: rest[0]!.end } : reader.part('a query', 'returning');
+  const rows = isDefaultRow ? [[query]] : rowsIn(rest.filter(({ end }) => end <= query.end));
   return {
     kind: 'insert',
     table,
@@ -31,6 +40,8 @@ export function readInsert(reader: TokenReader): Change {
     isByName,
     query,
     ...(rows && { rows }),
+    ...(isDefaultRow && { isDefaultRow }),
+    ...readReturning(reader),
   };
 }
 
@@ -65,38 +76,44 @@ function readPartition(reader: TokenReader): PartitionChoice {
 
 export function readUpdate(reader: TokenReader): Change {
   const target = readTarget(reader, 'set');
+  return { kind: 'update', ...target, set: readAssignments(reader, 'from', 'where', 'returning'), ...readRowChoice(reader, 'from') };
+}
+
+export function readAssignments(reader: TokenReader, ...ends: string[]): { column: string; value: SqlSpan }[] {
   reader.expect('set');
   const set: { column: string; value: SqlSpan }[] = [];
   do {
     const column = reader.columnName();
     reader.expect('=');
-    set.push({ column, value: reader.part('a value', ',', 'from', 'where', 'returning') });
+    set.push({ column, value: reader.part('a value', ',', ...ends) });
   } while (reader.accept(','));
-  if (reader.sees('from')) reader.refuse('update takes no other tables: use a query in brackets as the value');
-  return { kind: 'update', ...target, set, ...readWhere(reader) };
+  return set;
 }
 
 export function readDelete(reader: TokenReader): Change {
   reader.expect('from');
   const target = readTarget(reader, 'where', 'using', 'returning');
-  if (reader.sees('using')) reader.refuse('delete takes no other tables: use a query in brackets in the condition');
-  return { kind: 'delete', ...target, ...readWhere(reader) };
+  return { kind: 'delete', ...target, ...readRowChoice(reader, 'using') };
 }
 
 export function readTruncate(reader: TokenReader): Change {
   reader.accept('table');
-  return { kind: 'truncate', table: tableName(reader) };
+  return readSeveral(reader, () => ({ kind: 'truncate', table: tableName(reader) }));
 }
 
 /** @param ends keywords that may follow the table and are not an alias */
-function readTarget(reader: TokenReader, ...ends: string[]): { table: string; alias?: string } {
+export function readTarget(reader: TokenReader, ...ends: string[]): { table: string; alias?: string } {
   const table = tableName(reader);
   const hasAlias = reader.accept('as') || (reader.next && !reader.sees(...ends));
   return hasAlias ? { table, alias: reader.name() } : { table };
 }
 
-function readWhere(reader: TokenReader): { where?: SqlSpan } {
+function readRowChoice(reader: TokenReader, keyword: 'from' | 'using'): Omit<RowChoice, 'table'> {
+  // The tables are embedded without parentheses, so they must end before any other clause of a query.
+  const from = reader.accept(keyword) ? reader.part('a table', 'where', 'returning', ...QUERY_CLAUSES) : undefined;
   const where = reader.accept('where') ? reader.part('a condition', 'returning') : undefined;
-  if (reader.sees('returning')) reader.refuse('changes return no rows');
-  return where ? { where } : {};
+  return { ...(from && { from }), ...(where && { where }), ...readReturning(reader) };
 }
+
+const readReturning = (reader: TokenReader): { returning?: SqlSpan } =>
+  reader.accept('returning') ? { returning: reader.part('a value', 'from', ...QUERY_CLAUSES) } : {};

@@ -9,6 +9,10 @@ export interface TableColumn {
   key?: string;
   /** The column is `not null`. */
   isRequired?: true;
+  /** The column has replaced one of another type. */
+  isRetyped?: true;
+  /** A SQL expression. */
+  default?: string;
   comment?: string;
 }
 
@@ -17,6 +21,12 @@ export const nameInFiles = ({ key, name }: Pick<TableColumn, 'key' | 'name'>): s
 /** Column names are case-insensitive, as in DuckDB. */
 export const findColumn = <Column extends { name: string }>(columns: readonly Column[], name: string): Column | undefined =>
   columns.find((column) => column.name.toLowerCase() === name.toLowerCase());
+
+/** Whether files that were written for some columns may join a table that was altered meanwhile. They read as null in each column that they lack. */
+export const fitsColumns = (written: readonly TableColumn[], current: readonly TableColumn[]): boolean =>
+  current.every(
+    ({ id, isRequired, default: value, isRetyped }) => written.some((column) => column.id === id) || !(isRequired || value || isRetyped),
+  );
 
 /** Whether a type is ordered and its values round-trip through DuckDB's text format. */
 export const isOrdered = (type: string): boolean =>

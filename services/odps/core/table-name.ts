@@ -1,14 +1,19 @@
 /** A table's catalogue name is lowercase: `sales.orders`, or just `orders` in the default schema. The schema ends at the first dot. */
+
+import type { Spelled } from './change.ts';
 import type { TokenReader } from './token-reader.ts';
 
 export const DEFAULT_SCHEMA = 'public';
 /** The name that other SQL engines use for the default schema; accepted as an alias. */
 export const DEFAULT_NAMESPACE = 'default';
+/** Holds each session's own temporary tables. */
+export const TEMPORARY_SCHEMA = 'temp';
 /** Schemas reserved by DuckDB and by the emulated Postgres catalogue. */
-const SYSTEM_SCHEMAS: readonly string[] = ['information_schema', 'main', 'memory', 'pg_catalog', 'system', 'temp'];
+const SYSTEM_SCHEMAS: readonly string[] = ['information_schema', 'main', 'memory', 'pg_catalog', 'system', TEMPORARY_SCHEMA];
 
 export const isDefaultSchema = (schema: string): boolean => schema === DEFAULT_SCHEMA || schema === DEFAULT_NAMESPACE;
 export const isSystemSchema = (schema: string): boolean => SYSTEM_SCHEMAS.includes(schema);
+export const isTemporary = (table: string): boolean => table.startsWith(`${TEMPORARY_SCHEMA}.`);
 
 export function splitTableName(name: string): { schema: string; table: string } {
   const dot = name.indexOf('.');
@@ -25,11 +30,32 @@ export function catalogueName(written: string): string {
 export const jobTableName = (written: string): string => catalogueName(written.toLowerCase());
 
 /** Parses `t`, `schema.t` or `database.schema.t`. There is only one database, so its name is ignored. @returns the catalogue name */
-export const tableName = (reader: TokenReader): string => nameOfParts(readParts(reader, 3));
+export function tableName(reader: TokenReader, { isNew = false } = {}): string {
+  const parts = readParts(reader, 3);
+  if (parts.length === 1) reader.unqualified.push({ name: parts[0]!, start: reader.previous!.start, isNew });
+  return nameOfParts(parts);
+}
+
+/** A new name without a schema keeps the table in its current schema. */
+export function renamedTableName(reader: TokenReader, table: string): string {
+  const parts = readParts(reader, 3);
+  return (parts.length === 1 ? table.slice(0, table.indexOf('.') + 1) : '') + nameOfParts(parts);
+}
+
+export function temporaryTableName(reader: TokenReader): string {
+  const name = nameOfParts([TEMPORARY_SCHEMA, ...readParts(reader, 3)]);
+  return isTemporary(name) ? name : reader.refuse('a temporary table has no schema');
+}
+
+/** The spelling of the name that was just read. */
+export const spellingOf = ({ previous }: TokenReader): Spelled =>
+  previous!.value === previous!.value.toLowerCase() ? {} : { spelling: previous!.value };
 
 /** Parses `table.column`, where the table may be qualified. */
 export function columnOfTable(reader: TokenReader): { table: string; column: string } {
+  const first = reader.next;
   const parts = readParts(reader, 4);
+  if (parts.length === 2) reader.unqualified.push({ name: parts[0]!, start: first!.start });
   if (parts.length === 1) reader.expect('.');
   return { table: nameOfParts(parts.slice(0, -1)), column: parts.at(-1)! };
 }

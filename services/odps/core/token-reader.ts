@@ -15,11 +15,23 @@ export const refuseIn =
 /** Keywords that are rejected as names, because they most likely mean that a name is missing. */
 const RESERVED = ['as', 'from', 'on', 'select', 'table', 'where'];
 
+export type PartKind = 'a query' | 'a table' | 'a value' | 'a condition' | 'a type' | 'a list of columns';
+
+/** A table's name without a schema. `isNew`: the statement creates the table. */
+export interface UnqualifiedName {
+  name: string;
+  start: number;
+  isNew?: boolean;
+}
+
 /** A cursor over the tokens of a statement, for recursive-descent parsers. */
 export class TokenReader {
   readonly #tokens: readonly Token[];
   readonly #refuse: Refuse;
   #at = 0;
+  /** The spans and table names that were read so far, to which a search path applies. */
+  readonly parts: { kind: PartKind; span: SqlSpan }[] = [];
+  readonly unqualified: UnqualifiedName[] = [];
 
   constructor(tokens: readonly Token[], refuse: Refuse) {
     this.#tokens = tokens;
@@ -28,6 +40,10 @@ export class TokenReader {
 
   get next(): Token | undefined {
     return this.#tokens[this.#at];
+  }
+
+  get previous(): Token | undefined {
+    return this.#tokens[this.#at - 1];
   }
 
   get rest(): readonly Token[] {
@@ -62,20 +78,25 @@ export class TokenReader {
     return values.some((value) => is(this.next, value));
   }
 
-  /** Consumes tokens up to one of `ends` outside brackets, or to the end, and returns their span. @param what names it in error messages */
-  part(what: string, ...ends: string[]): SqlSpan {
+  /** Consumes tokens up to one of `ends` outside brackets and `case`, or to the end, and returns their span. */
+  part(kind: PartKind, ...ends: string[]): SqlSpan {
     const first = this.next;
     let last: Token | undefined;
-    // The `from` of `is distinct from` does not end the span.
-    let depth = 0;
-    while (this.next && !(depth === 0 && this.sees(...ends) && !is(last, 'distinct'))) {
+    let [depth, cases] = [0, 0];
+    while (this.next) {
+      // A word after a dot or `as` is a name, and the `from` of `is distinct from` starts no clause.
+      const isOutside = depth === 0 && !(this.next.kind === 'word' && (is(last, '.') || is(last, 'as')));
+      if (isOutside && cases === 0 && this.sees(...ends) && !is(last, 'distinct')) break;
+      if (isOutside) cases = Math.max(0, cases + Number(this.sees('case')) - Number(this.sees('end')));
       if (this.sees('(', '[', '{')) depth++;
       if (this.sees(')', ']', '}')) depth--;
       if (depth < 0) break;
       last = this.take();
     }
     if (depth > 0) this.fail('the end of a bracket');
-    return first && last ? { start: first.start, end: last.end } : this.fail(what);
+    const span = first && last ? { start: first.start, end: last.end } : this.fail(kind);
+    this.parts.push({ kind, span });
+    return span;
   }
 
   list<Item>(read: () => Item): Item[] {

@@ -14,6 +14,7 @@ const NUMBER_TYPE = /^(U?(TINY|SMALL|BIG)INT|U?INTEGER|DECIMAL\([\d,]*\)|FLOAT|D
 const TEXT_TYPE = /^(VARCHAR|BOOLEAN|UUID|INTERVAL|DATE|TIME(STAMP)?(_\w+| WITH TIME ZONE)?)$/;
 const TEXT_OR_NULL = /^('[^']*'|null)$/i;
 const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?(e[-+]?\d+)?$/i;
+const DEFAULT = /^default$/i;
 const PARAMETER = /^\$(\d+)$/;
 
 const isReadFromText = (type: string): boolean => NUMBER_TYPE.test(type) || TEXT_TYPE.test(type);
@@ -27,7 +28,9 @@ export function valuesQuery(sql: string, rows: readonly (readonly SqlSpan[])[], 
     for (const [position, value] of row.entries()) {
       const [column, valueSql] = [columns[position], sql.slice(value.start, value.end)];
       query.add(position > 0 ? ', ' : i > 0 ? ', (' : '(');
-      if (column && isReadFromText(column.type)) query.add(...asText(value, valueSql, column));
+      if (column && DEFAULT.test(valueSql))
+        query.add(defaultSql(column), isReadFromText(column.type) ? '::varchar' : isScalarList(column.type) ? '::varchar[]' : '');
+      else if (column && isReadFromText(column.type)) query.add(...asText(value, valueSql, column));
       else
         query.add(
           ...(column && isTyped[position] && (rows.length > 1 || isScalarList(column.type))
@@ -56,9 +59,16 @@ function castToColumn(value: SqlSpan, valueSql: string, column: TableColumn): Sq
 /** SQL for the value assigned to a column in `update … set`. */
 export function assignedValue(sql: string, value: SqlSpan, column: TableColumn): SqlPieces {
   const valueSql = sql.slice(value.start, value.end);
+  if (DEFAULT.test(valueSql)) return [defaultSql(column)];
   if (isNumberFor(column, valueSql)) return [`'${valueSql}'`];
   if (PARAMETER.test(valueSql) && isReadFromText(column.type)) return ['(', value, ')::varchar'];
   return /^(\$\w+|\?)$/.test(valueSql) ? ['cast(', value, ` as ${column.type})`] : ['(', value, '\n)'];
+}
+
+/** SQL for the value of a column to which a statement gives none. */
+export function defaultSql(column: TableColumn): string {
+  const { default: value = 'null', type } = column;
+  return `cast((${isNumberFor(column, value) ? `'${value}'` : value}) as ${type})`;
 }
 
 /** Numeric literals are passed as text, because DuckDB parses one with an exponent or more than 38 digits as a double. */

@@ -10,6 +10,7 @@ import { pathResource } from '../../pangu/client.ts';
 import { coveringCapability, teamOf } from '../../zhongkui/client.ts';
 import { ODPS_SERVICE, SqlError } from '../contract.ts';
 import { isClientUpload } from '../core/lent-path.ts';
+import { isTemporary } from '../core/table-name.ts';
 import type { SqlUser } from '../session-contract.ts';
 import { schemaResource, tableResource, tableResources } from '../table-resources.ts';
 import type { NamedFiles } from './name-tables.ts';
@@ -35,7 +36,7 @@ export function checkMayWrite(user: SqlUser, path: string, cluster: string): voi
 export const functionResource = (name: string, cluster: string): string => resourceOf(ODPS_SERVICE, cluster, 'functions', name);
 
 export const mayUseTable = (user: SqlUser, operation: TableOperation, table: string, cluster: string): boolean =>
-  tableResources(table, cluster).some((resource) => may(user, operation, resource));
+  isTemporary(table) || tableResources(table, cluster).some((resource) => may(user, operation, resource));
 
 /** Throws PermissionDenied unless the user may create and drop this schema. */
 export function checkSchemaRight(user: SqlUser, name: string, cluster: string): void {

@@ -63,7 +63,10 @@ const isLossless = (from: string, to: string): boolean => from === to || to === 
 
 /** Builds a SQL condition that is true if casting the value from type `from` to type `to` is lossy. */
 function isLossySql(value: string, from: string, to: string): string {
-  if (from === 'VARCHAR') return `${value} is not null and (try_cast(${value} as ${to}) is null or ${isLossyTextSql(value, to)})`;
+  // Most texts are spelled as their value prints, which spares them the slow checks.
+  if (from === 'VARCHAR')
+    return `case when try_cast(${value} as ${to})::varchar is not distinct from ${value} and ${to !== 'BLOB' && !to.endsWith('[]')} then false
+      else ${value} is not null and (try_cast(${value} as ${to}) is null or ${isLossyTextSql(value, to)}) end`;
   if (from === 'VARCHAR[]' && to.endsWith('[]')) return isLossyListSql(value, to);
   const differs = (stored: string): string => `cast(${stored} as ${from}) is distinct from ${value}`;
   const cast = `try_cast(${value} as ${to})`;

@@ -74,6 +74,7 @@ export async function createSqlEngine(options: EngineOptions): Promise<SqlEngine
       return {
         begin: (isolation) => session.begin(isolation),
         prepare: (sql, signal, options) => session.prepare(sql, signal, options),
+        dropTemporaryTables: () => session.dropTemporaryTables(),
         async close() {
           await session.close().finally(() => sessions.delete(session));
         },

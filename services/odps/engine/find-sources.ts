@@ -6,7 +6,7 @@ import { findOtsTables, type OtsSource, shadowedOtsNotes } from '../ots/find-tab
 import { hasNoVersions } from '../ots/refusals.ts';
 import type { SqlUser } from '../session-contract.ts';
 import type { StoredFunction } from '../store/function-store.ts';
-import type { StoredTable } from '../store/stored-table.ts';
+import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import { checkFunctionRight, checkMayRead, checkTableRight } from './check-rights.ts';
 import { findFiles } from './find-files.ts';
 import type { NamedFiles } from './name-tables.ts';
@@ -37,7 +37,13 @@ export interface FoundSources {
 type Services = Pick<QueryServices, 'cluster' | 'database' | 'files' | 'store' | 'ots'>;
 
 /** `target` is the table that an `update` or `delete` changes, which the query reads as TARGET_TABLE. Errors: all of SqlError. */
-export async function findSources(services: Services, user: SqlUser, sql: string, target?: string): Promise<FoundSources> {
+export async function findSources(
+  services: Services,
+  user: SqlUser,
+  sql: string,
+  target?: string,
+  changedRows?: TableFile[],
+): Promise<FoundSources> {
   const { database, files, store } = services;
   const statement = await readStatement(database.connection, sql, { target });
   const found = await findInOneSnapshot(services, user, statement, target === undefined ? [] : [target]);
@@ -50,7 +56,11 @@ export async function findSources(services: Services, user: SqlUser, sql: string
   const sources: Source[][] = await Promise.all([
     Promise.all([...found.files.values()].map(async (named) => ({ ...named, files: await findFiles(files, named) }))),
     read,
-    changed.map((table) => ({ ...table, name: TARGET_TABLE, columns: [...table.columns, ...ROW_ID_COLUMNS] })),
+    changed.map((table) => ({
+      ...table,
+      name: TARGET_TABLE,
+      ...(changedRows ? { files: changedRows } : { columns: [...table.columns, ...ROW_ID_COLUMNS] }),
+    })),
     Promise.all(
       found.states.map(async (state) => ({
         ...(await store.readAt(state.table, await evaluateAtClause(database.connection, state))),

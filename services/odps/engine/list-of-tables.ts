@@ -30,6 +30,10 @@ const SHOW_ALL_TABLES: ListingColumns = {
   column_names: ({ columns }) => textListSql(columns.map(({ name }) => name)),
   column_types: ({ columns }) => textListSql(columns.map(({ type }) => type)),
   column_comments: ({ columns }) => textListSql(columns.map(({ comment }) => comment)),
+  column_defaults: ({ columns }) => textListSql(columns.map((column) => column.default)),
+  id: ({ id }) => quoted(id),
+  depends_on: ({ dependsOn }) => textListSql(dependsOn),
+  spelling: ({ spelling }) => textSql(spelling),
   column_not_null: ({ columns }) => `[${columns.map(({ isRequired = false }) => isRequired)}]::boolean[]`,
 };
 
@@ -52,7 +56,19 @@ export async function listOfTables(
     .map((table) => ({ ...table, isWritable: !table.isView && mayUseTable(user, 'write', table.name, cluster) }));
   const row = (table: Listed): string => `(${Object.values(columnsShown).map((write) => write(table))})`;
   // A dummy row that fixes the column types when there are no tables.
-  const emptyRow = { name: '', owner: '', rows: 0, bytes: 0, comment: null, isView: false, isWritable: false, columns: [] };
+  const emptyRow = {
+    id: '',
+    name: '',
+    spelling: null,
+    dependsOn: [],
+    owner: '',
+    rows: 0,
+    bytes: 0,
+    comment: null,
+    isView: false,
+    isWritable: false,
+    columns: [],
+  };
   const otsRows = (otsTables ?? [])
     .map(({ name, items, bytes }): Listed => ({ ...emptyRow, name: `${OTS_SCHEMA}.${name}`, rows: items, bytes, isOfOts: true }))
     .filter(({ name }) => !stored.some((table) => table.name === name.toLowerCase()));

@@ -31,8 +31,8 @@ const LISTS: Readonly<Record<TableListing, List>> = {
         extra: 'varchar',
         comment: 'varchar',
       },
-      columns.map(({ id, name, type, isRequired, comment }) => {
-        return [name, type, isRequired ? 'NO' : 'YES', null, null, partitionedBy.includes(id) ? 'partition' : null, comment ?? null];
+      columns.map(({ id, name, type, isRequired, default: value = null, comment }) => {
+        return [name, type, isRequired ? 'NO' : 'YES', null, value, partitionedBy.includes(id) ? 'partition' : null, comment ?? null];
       }),
     ),
   partitions: listPartitions,
@@ -59,7 +59,7 @@ export async function listingQueryFor(
   if (listing.kind === 'schemas')
     return literalRowsQuery(
       SCHEMA_COLUMNS,
-      (await services.store.schemas.list()).map(({ name, owner }) => [name, owner]),
+      (await services.store.schemas.list()).map(({ name, owner, spelling }) => [spelling ?? name, owner]),
     );
   if (listing.kind === 'functions') return literalRowsQuery(FUNCTION_COLUMNS, await listFunctions(services, user));
   if (listing.kind === 'function definition')
@@ -92,7 +92,10 @@ function definitionOf({ name, columns, partitionedBy, comment, query }: StoredTa
   const { schema, table } = splitTableName(name);
   const sqlName = table === name ? quotedName(name) : `${quotedName(schema)}.${quotedName(table)}`;
   const partitions = partitionedBy.map((id) => quotedName(columns.find((column) => column.id === id)!.name));
-  const defined = columns.map((column) => `  ${quotedName(column.name)} ${column.type}${column.isRequired ? ' not null' : ''}`);
+  const defined = columns.map(
+    (column) =>
+      `  ${quotedName(column.name)} ${column.type}${column.default ? ` default ${column.default}` : ''}${column.isRequired ? ' not null' : ''}`,
+  );
   const comments = [
     ...(comment === null ? [] : [`comment on ${query === null ? 'table' : 'view'} ${sqlName} is ${quoted(comment)}`]),
     ...columns.flatMap((column) =>

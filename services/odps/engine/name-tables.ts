@@ -10,7 +10,7 @@ import { isOtsName, type OtsName, otsName } from '../core/ots-name.ts';
 import { type FileReading, READERS, readFileCall } from '../core/read-file-options.ts';
 import { closingParenthesis, renameTables, replaceWithName, type TableReference } from '../core/rename-tables.ts';
 import { sqlTokens, type Token } from '../core/sql-tokens.ts';
-import { catalogueName, isSystemSchema, splitTableName } from '../core/table-name.ts';
+import { catalogueName, isSystemSchema, isTemporary, splitTableName } from '../core/table-name.ts';
 import { refuseIn, TokenReader } from '../core/token-reader.ts';
 import { cteReferences } from './cte-references.ts';
 import { characterPosition } from './errors.ts';
@@ -91,8 +91,8 @@ export function nameTables(sql: string, nodes: readonly Node[], { target, scope 
       found.files.push({ path, name: path, position });
       continue;
     }
-    if (node.type === 'SHOW_REF' || isSystemSchema(String(node.schema_name).toLowerCase())) continue;
     const name = written.slice(-2).join('.').toLowerCase();
+    if (node.type === 'SHOW_REF' || (isSystemSchema(String(node.schema_name).toLowerCase()) && !isTemporary(name))) continue;
     const view = node.at_clause ? `/${scope}${found.states.length}` : name;
     const table = catalogueName(name);
     references.push(() => ({

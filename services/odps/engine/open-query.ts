@@ -25,7 +25,7 @@ import { cannotBeJob } from '../ots/refusals.ts';
 import type { SqlUser } from '../session-contract.ts';
 import type { StageRunner } from '../stages/run-stages.ts';
 import type { StoredFunction } from '../store/function-store.ts';
-import type { StoredTable } from '../store/stored-table.ts';
+import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import type { TableStore } from '../store/table-store.ts';
 import { checkQuotaGroup } from './check-rights.ts';
 import { describeQuery, type QueryDescription } from './describe-query.ts';
@@ -93,6 +93,8 @@ export interface OpenQuery extends QueryDescription {
 export interface QueryOptions {
   /** The table that an `update` or `delete` changes, which the query reads as TARGET_TABLE. */
   target?: string;
+  /** For `returning`: the files that the query reads in place of the target's own. */
+  changedRows?: TableFile[];
   /** Overrides how the query's files are read. */
   files?: Pick<Source, 'format' | 'options' | 'named'>;
   /** The query will run as a job, not in this process. */
@@ -105,12 +107,12 @@ export async function openQuery(
   originalSql: string,
   suggestedTypes: SuggestedTypes,
   signal: AbortSignal,
-  { target, files, isJob }: QueryOptions = {},
+  { target, changedRows, files, isJob }: QueryOptions = {},
 ): Promise<OpenQuery> {
   const quotaGroup = checkQuotaGroup(user, services.cluster);
   const notes: string[] = [];
   const sql = (await listingQueryFor(services, user, originalSql, (note) => notes.push(note))) ?? originalSql;
-  const found = await findSources(services, user, sql, target);
+  const found = await findSources(services, user, sql, target, changedRows);
   const { statement, sources, otsSources, views, stored, functions } = found;
   notes.push(...found.notes);
   if (functions.length > 0 && target !== undefined) throw cannotChangeRows(functions);

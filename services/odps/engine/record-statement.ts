@@ -5,6 +5,9 @@ import type { SqlUser } from '../session-contract.ts';
 import { schemaResource, tableResource } from '../table-resources.ts';
 import { functionResource, resourceOfPath } from './check-rights.ts';
 
+export const actionOf = (change: Change): string =>
+  change.kind === 'several' ? [...new Set(change.changes.map(actionOf))].join(', ') : change.kind;
+
 /** Records a refusal of `work`, which prepares or runs a statement. */
 export async function recordingRefusal<T>(user: SqlUser, action: string, work: Promise<T>): Promise<T> {
   try {
@@ -17,16 +20,19 @@ export async function recordingRefusal<T>(user: SqlUser, action: string, work: P
 
 /** Records the run of a change when it ends, because some rights are checked only while it runs. A change that fails otherwise was still allowed. */
 export async function recordingChange<T>(user: SqlUser, change: Change, cluster: string, run: Promise<T>): Promise<T> {
-  const isAllowed = await recordingRefusal(user, change.kind, run).then(
+  const isAllowed = await recordingRefusal(user, actionOf(change), run).then(
     () => true,
     (error) => !hasCode(error, 'PermissionDenied'),
   );
-  if (isAllowed) for (const resource of tryOr(() => targetsOf(change, cluster), [''])) user.record?.({ action: change.kind, resource });
+  if (isAllowed)
+    for (const resource of tryOr(() => targetsOf(change, cluster), [''])) user.record?.({ action: actionOf(change), resource });
   return run;
 }
 
 function targetsOf(change: Change, cluster: string): string[] {
   switch (change.kind) {
+    case 'several':
+      return [...new Set(change.changes.flatMap((each) => targetsOf(each, cluster)))];
     case 'copy to':
       return [resourceOfPath(change.path, cluster)];
     case 'create schema':

@@ -2,8 +2,9 @@ import { quoted, quotedName } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import { NOT_NULL_VIOLATION } from '../core/sql-states.ts';
 import type { TableColumn } from '../core/table-columns.ts';
+import { defaultSql } from '../core/values-query.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
-import { checkValues } from './check-values.ts';
+import { type AssignedColumn, checkValues } from './check-values.ts';
 import type { OpenQuery } from './open-query.ts';
 import { RESULT_TABLE } from './run-query.ts';
 import { writeFiles } from './write-files.ts';
@@ -19,22 +20,34 @@ export async function saveResult(
   targets: readonly TableColumn[] = table.columns,
   constants: ReadonlyMap<number, string | null> = new Map(),
 ): Promise<TableFile[]> {
-  const { connection, directory } = query;
   const found = await resultColumns(query);
-  await checkValues(
-    connection,
+  return saveRows(
+    query,
     RESULT_TABLE,
+    table,
     targets.map((to, i) => ({ ...found[i]!, to })),
+    constants,
   );
+}
+
+/** Like `saveResult`, for any SQL relation. Columns without a value get their default. */
+export async function saveRows(
+  { connection, directory }: Pick<OpenQuery, 'connection' | 'directory'>,
+  rows: string,
+  table: Pick<StoredTable, 'columns' | 'partitionedBy'>,
+  assigned: readonly AssignedColumn[],
+  constants: ReadonlyMap<number, string | null> = new Map(),
+): Promise<TableFile[]> {
+  await checkValues(connection, rows, assigned);
   const selected = table.columns.map((column) => {
-    const index = targets.indexOf(column);
-    const value = constants.get(column.id) ?? null;
-    if (index >= 0) return quotedName(found[index]!.name);
-    if (value === null && column.isRequired)
+    const [given, value] = [assigned.find(({ to }) => to === column), constants.get(column.id)];
+    if (given) return quotedName(given.name);
+    if (value === undefined && column.default) return defaultSql(column);
+    if (value == null && column.isRequired)
       throw new SqlError('InvalidSql', `the column ${column.name} needs a value`, { details: { sqlState: NOT_NULL_VIOLATION } });
-    return value === null ? 'null' : `cast(${quoted(value)} as ${column.type})`;
+    return value == null ? 'null' : `cast(${quoted(value)} as ${column.type})`;
   });
-  return writeFiles(connection, `select ${selected.join(', ')} from ${RESULT_TABLE}`, table, directory);
+  return writeFiles(connection, `select ${selected.join(', ')} from ${rows}`, table, directory);
 }
 
 /** The columns of RESULT_TABLE. Their names are unique, even if the query has duplicates. */

@@ -4,9 +4,12 @@ import { hasCode, messageOf } from '../../base/errors.ts';
 import { type SuggestedTypes, withSuggestedTypes } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import type { Change } from '../core/change.ts';
+import { EditedSql } from '../core/edited-sql.ts';
+import { POSTGRES_FUNCTIONS, postgresFunctionEdits } from '../core/postgres-functions.ts';
 import { readChange } from '../core/read-change.ts';
 import { type Explanation, readExplain } from '../core/read-explain.ts';
 import { readListing } from '../core/read-listing.ts';
+import { DEFAULT_SCHEMA } from '../core/table-name.ts';
 import {
   type IsolationLevel,
   noRows,
@@ -25,7 +28,8 @@ import { sqlErrorOf } from './errors.ts';
 import { explainQuery, planColumns } from './explain-query.ts';
 import { type OpenQuery, openQuery, type QueryOptions, type QueryServices } from './open-query.ts';
 import { isOtsTable } from './open-source.ts';
-import { recordingChange, recordingRefusal } from './record-statement.ts';
+import { qualifyNames } from './qualify-names.ts';
+import { actionOf, recordingChange, recordingRefusal } from './record-statement.ts';
 import { runQuery, streamResult } from './run-query.ts';
 import { TARGET_TABLE } from './target.ts';
 
@@ -69,10 +73,10 @@ export class Session implements SqlSession {
   }
 
   async begin(isolation: IsolationLevel): Promise<SqlTransaction> {
-    const transaction = await this.#tables.begin(isolation);
+    await this.#tables.begin(isolation);
     return {
       savepoint: () => {
-        const restore = transaction.savepoint();
+        const restore = this.#tables.savepoint();
         return () => this.#inNewEpoch(restore);
       },
       // A commit takes no abort signal, so it is never reported as cancelled.
@@ -84,15 +88,32 @@ export class Session implements SqlSession {
     };
   }
 
+  /** Each run resolves the names of tables again, because the search path and the tables on it can change. */
   prepare(sql: string, signal?: AbortSignal, { runsAtOnce = false }: PrepareOptions = {}): Promise<PreparedSql> {
     return this.#statement(signal, async (signal) => {
-      const context = { signal, runsAtOnce };
-      const explanation = readExplain(sql);
-      if (explanation) return recordingRefusal(this.#user, 'explain', this.#prepareQuery(explanation.query, context, explanation));
-      const change = readChange(sql);
-      const preparing = change ? this.#prepareChange(change, sql, context) : this.#prepareQuery(sql, context);
-      return recordingRefusal(this.#user, change?.kind ?? 'select', preparing);
+      let qualified = await this.#qualify(sql);
+      let prepared = await this.#prepareQualified(qualified, { signal, runsAtOnce });
+      // The keyword `default` is replaced at prepare time, and a column's default can change too.
+      const mayHaveDefault = /\bdefault\b/i.test(sql) && readChange(sql) !== undefined;
+      const run: PreparedSql['run'] = async (values, signal, input) => {
+        const current = runsAtOnce ? qualified : await this.#qualify(sql);
+        if (current.sql !== qualified.sql || (mayHaveDefault && !runsAtOnce)) {
+          const next = await this.#prepareQualified(current, { signal, runsAtOnce: true });
+          prepared.close();
+          [qualified, prepared] = [current, next];
+        }
+        return prepared.run(values, signal, input).catch(relocating(qualified));
+      };
+      return {
+        ...prepared,
+        run: (values, signal, input) => this.#statement(signal, (signal) => run(values, signal, input)),
+        close: () => prepared.close(),
+      };
     });
+  }
+
+  dropTemporaryTables(): Promise<void> {
+    return this.#inNewEpoch(() => this.#tables.dropTemporaryTables());
   }
 
   async close(): Promise<void> {
@@ -101,6 +122,36 @@ export class Session implements SqlSession {
     await Promise.allSettled(this.#pendingWork);
     await Promise.all([...this.#openQueries].map((query) => this.#close(query)));
     await this.#tables.rollback();
+    await this.#tables.dropTemporaryTables();
+  }
+
+  /** Resolves the names of tables, and those of Postgres functions that the user has not defined. */
+  async #qualify(sql: string): Promise<EditedSql> {
+    const path = this.#user.searchPath?.() ?? [DEFAULT_SCHEMA];
+    const isPlain = isDeepStrictEqual(path, [DEFAULT_SCHEMA]) && !this.#tables.hasTemporaryTables;
+    const edits = isPlain ? [] : await qualifyNames(await this.#services(), sql, path);
+    if (new RegExp(POSTGRES_FUNCTIONS.join('|'), 'i').test(sql)) {
+      const defined = (await this.#tables.store.functions.read(POSTGRES_FUNCTIONS)).map(({ name }) => name);
+      edits.push(
+        ...postgresFunctionEdits(
+          sql,
+          POSTGRES_FUNCTIONS.filter((name) => !defined.includes(name)),
+        ),
+      );
+    }
+    return new EditedSql(sql, 0, sql.length, edits);
+  }
+
+  #prepareQualified(qualified: EditedSql, context: PrepareContext): Promise<PreparedSql> {
+    const { sql } = qualified;
+    const explanation = readExplain(sql);
+    const change = explanation ? undefined : readChange(sql);
+    const preparing = change
+      ? this.#prepareChange(change, sql, context)
+      : this.#prepareQuery(explanation?.query ?? sql, context, explanation);
+    return recordingRefusal(this.#user, change ? actionOf(change) : explanation ? 'explain' : 'select', preparing).catch(
+      relocating(qualified),
+    );
   }
 
   async #prepareQuery(sql: string, context: PrepareContext, explanation?: Explanation): Promise<PreparedSql> {
@@ -111,12 +162,11 @@ export class Session implements SqlSession {
     return {
       parameters: first.parameters,
       columns,
-      run: (values, signal) =>
-        this.#statement(signal, async (signal) => {
-          const query = await recordingRefusal(this.#user, 'select', run(values, signal));
-          const answer = await streamResult(query, explanation ? columns : query.columns, signal);
-          return { ...answer, ...(explanation ? { command: 'EXPLAIN' } : {}), rows: this.#closingAfter(query, answer.rows, signal) };
-        }),
+      run: async (values, signal) => {
+        const query = await recordingRefusal(this.#user, 'select', run(values, signal));
+        const answer = await streamResult(query, explanation ? columns : query.columns, signal);
+        return { ...answer, ...(explanation ? { command: 'EXPLAIN' } : {}), rows: this.#closingAfter(query, answer.rows, signal) };
+      },
       close,
     };
   }
@@ -128,31 +178,35 @@ export class Session implements SqlSession {
         services,
         user: this.#user,
         sql,
-        prepareQuery: (query, options) =>
-          this.#prepareRuns(query.sql, context, options).catch((error) => Promise.reject(query.relocated(error))),
+        prepareQuery: (query, options, signal = context.signal) =>
+          this.#prepareRuns(query.sql, { ...context, signal }, options).catch((error) => Promise.reject(query.relocated(error))),
+        atomically: (work) => this.#tables.atomically(work),
         close: (query) => this.#close(query),
       },
       change,
     );
     return {
       ...prepared,
-      columns: [],
-      run: (values, signal) =>
-        this.#statement(signal, async (signal) => {
-          this.#checkAllowed(change);
-          try {
-            const outcome = await recordingChange(this.#user, change, services.cluster, prepared.run(values, signal));
-            return { columns: [], rows: noRows(), ...outcome };
-          } finally {
-            this.#epoch++;
-            if (!this.#tables.transaction) await this.#tables.discardUnpublished();
-          }
-        }),
+      columns: prepared.columns ?? [],
+      run: async (values, signal, input) => {
+        this.#checkAllowed(change);
+        try {
+          const { result, ...outcome } = await recordingChange(this.#user, change, services.cluster, prepared.run(values, signal, input));
+          if (!result) return { columns: [], rows: noRows(), ...outcome };
+          // The change may be committed, so a cancellation must no longer make it look failed.
+          const { columns, rows } = await streamResult(result, result.columns, this.#closing.signal);
+          return { columns, rows: this.#closingAfter(result, rows, this.#closing.signal), ...outcome };
+        } finally {
+          this.#epoch++;
+          if (!this.#tables.transaction) await this.#tables.discardUnpublished();
+        }
+      },
     };
   }
 
-  #checkAllowed({ kind }: Change): void {
-    if (this.#user.isReadOnly?.()) throw new SqlError('ReadOnly', `cannot execute ${kind.toUpperCase()} in a read-only transaction`);
+  #checkAllowed(change: Change): void {
+    if (this.#user.isReadOnly?.())
+      throw new SqlError('ReadOnly', `cannot execute ${actionOf(change).toUpperCase()} in a read-only transaction`);
   }
 
   #inNewEpoch<T>(change: () => T): T {
@@ -292,3 +346,9 @@ const isCurrent = async ({ quotaGroup, stored, functions }: OpenQuery, user: Sql
 
 const toClientError = (error: unknown, signal: AbortSignal): unknown =>
   signal.aborted ? new SqlError('Cancelled', 'the query was cancelled', { cause: error }) : sqlErrorOf(error);
+
+const relocating =
+  (edited: EditedSql) =>
+  (error: unknown): never => {
+    throw error instanceof SqlError ? edited.relocated(error) : error;
+  };

@@ -4,7 +4,8 @@ import { quoted, quotedName } from '../../datasets/client.ts';
 import type { TableColumn as RowColumn } from '../../datasets/contract.ts';
 import { SqlError } from '../contract.ts';
 import { isNullType, partitionColumns, targetColumn } from '../core/load-target.ts';
-import { nameInFiles, type TableColumn } from '../core/table-columns.ts';
+import { findColumn, nameInFiles, type TableColumn } from '../core/table-columns.ts';
+import { defaultSql } from '../core/values-query.ts';
 import { type AssignedColumn, checkValues } from '../engine/check-values.ts';
 import { writeFiles } from '../engine/write-files.ts';
 import type { TableFile } from '../store/stored-table.ts';
@@ -56,7 +57,11 @@ async function checkedQuery(
   });
   const constants = new Map(partition.map((value, i) => [partitionColumns(layout)[i]!, value]));
   const sourceOf = (column: TableColumn): AssignedColumn | undefined => given.find(({ to }) => to === column);
-  const missing = layout.columns.find((column) => column.isRequired && !sourceOf(column) && !constants.has(column));
+  // A column that the task has, if only with nulls or in other files, does not get its default.
+  const takesDefault = (column: TableColumn): boolean => column.default !== undefined && !findColumn(columns, column.name);
+  const missing = layout.columns.find(
+    (column) => column.isRequired && !takesDefault(column) && !sourceOf(column) && !constants.has(column),
+  );
   if (missing && (await connection.runAndReadAll(`select 1 from ${rows} limit 1`)).currentRowCount > 0)
     throw new SqlError('InvalidSql', `the column ${missing.name} of the table ${table} is not null, but some rows have no value for it`);
   try {
@@ -72,6 +77,7 @@ async function checkedQuery(
   }
   const selected = layout.columns.map((column) => {
     const [source, constant] = [sourceOf(column), constants.get(column)];
+    if (!source && constant === undefined && takesDefault(column)) return defaultSql(column);
     return `cast(${constant === undefined ? (source ? quotedName(source.name) : 'null') : quoted(constant)} as ${column.type})`;
   });
   return `select ${selected.join(', ')} from ${rows}`;

@@ -1,9 +1,10 @@
 import { quoted } from '../../datasets/client.ts';
-import { DEFAULT_SCHEMA } from '../core/table-name.ts';
+import { DEFAULT_SCHEMA, TEMPORARY_SCHEMA } from '../core/table-name.ts';
+import { searchedSchemas } from './known-settings.ts';
 import { POSTGRES_TYPES } from './postgres-types.ts';
 
 /**
- * Emulates the parts of Postgres' catalogue that clients query when they connect or list tables, as views and macros over three base tables
+ * Emulates the parts of Postgres' catalogue that clients query when they connect or list tables, as views and macros over a few base tables
  * (`own_…`). They are created on demand in a separate DuckDB, where they shadow DuckDB's own views for unqualified names.
  */
 
@@ -36,7 +37,8 @@ const typeRows = POSTGRES_TYPES.map(({ oid, name, bytes, arrayOid, category, ite
 /** The base tables of the views, filled with the SQL engine's tables, columns and schemas. */
 export const CREATE_BASE_TABLES = `create table own_tables
     (oid bigint, schema varchar, name varchar, columns integer, rows bigint, bytes bigint, owner varchar, comment varchar, is_view boolean, is_writable boolean);
-  create table own_columns (relation bigint, name varchar, number integer, type bigint, modifier integer, comment varchar, is_required boolean);
+  create table own_columns (relation bigint, name varchar, number integer, type bigint, modifier integer, comment varchar, is_required boolean, default_sql varchar);
+  create table own_dependencies (view_oid bigint, relation bigint);
   create table own_schemas (oid bigint, name varchar, owner varchar)`;
 const DEFAULT_SCHEMA_OID = 2200;
 
@@ -48,6 +50,7 @@ const CATALOGUE_OIDS = {
   pg_database: 1262,
   pg_constraint: 2606,
   pg_namespace: 2615,
+  pg_rewrite: 2618,
 } as const;
 /** Oid of `array_recv`, by which Npgsql recognises array types. */
 const ARRAY_RECV = 2400;
@@ -58,13 +61,13 @@ const VIEWS: Readonly<Record<string, string>> = {
     union all select oid, name, role_of(owner), null, 0 from own_schemas`,
   pg_class: `select oid, name as relname, coalesce((select min(s.oid) from own_schemas s where s.name = own_tables.schema), ${DEFAULT_SCHEMA_OID}) as relnamespace, 0 as reltype, 0 as reloftype, role_of(owner) as relowner, 2 as relam, oid as relfilenode,
       0 as reltablespace, ceil(bytes / 8192)::integer as relpages, rows::float as reltuples, 0 as relallvisible, 0 as reltoastrelid, false as relhasindex, false as relisshared,
-      'p' as relpersistence, if(is_view, 'v', 'r') as relkind, columns as relnatts, 0 as relchecks, false as relhasrules, false as relhastriggers, false as relhassubclass,
+      if(schema = '${TEMPORARY_SCHEMA}', 't', 'p') as relpersistence, if(is_view, 'v', 'r') as relkind, columns as relnatts, 0 as relchecks, false as relhasrules, false as relhastriggers, false as relhassubclass,
       false as relrowsecurity, false as relforcerowsecurity, true as relispopulated, 'd' as relreplident, false as relispartition, 0 as relrewrite,
       0 as relfrozenxid, 0 as relminmxid, null::varchar as relacl, null::varchar[] as reloptions, null::varchar as relpartbound, 0 as xmin, false as relhasoids
     from own_tables`,
   pg_attribute: `select relation as attrelid, name as attname, type as atttypid, -1 as attstattarget, -1 as attlen, number as attnum, 0 as attndims,
       -1 as attcacheoff, modifier as atttypmod, false as attbyval, 'i' as attalign, 'p' as attstorage, '' as attcompression, is_required as attnotnull,
-      false as atthasdef, false as atthasmissing, '' as attidentity, '' as attgenerated, false as attisdropped, true as attislocal, 0 as attinhcount,
+      default_sql is not null as atthasdef, false as atthasmissing, '' as attidentity, '' as attgenerated, false as attisdropped, true as attislocal, 0 as attinhcount,
       case when type in (25, 1009) then 100 else 0 end as attcollation, null::varchar as attacl, null::varchar[] as attoptions,
       null::varchar[] as attfdwoptions, null::varchar as attmissingval
     from own_columns`,
@@ -88,6 +91,13 @@ const VIEWS: Readonly<Record<string, string>> = {
   pg_stat_user_tables: `select oid as relid, schema as schemaname, name as relname, rows as n_live_tup, 0 as n_dead_tup from own_tables where not is_view`,
   pg_description: `select oid as objoid, ${CATALOGUE_OIDS.pg_class} as classoid, 0 as objsubid, comment as description from own_tables where comment is not null
     union all select relation, ${CATALOGUE_OIDS.pg_class}, number, comment from own_columns where comment is not null`,
+  pg_attrdef:
+    'select 0 as oid, relation as adrelid, number as adnum, default_sql as adbin, default_sql as adsrc from own_columns where default_sql is not null',
+  // A view depends on tables through its rule, which has the view's own oid here. dbt reads this to know what `drop … cascade` removes.
+  pg_rewrite: `select oid, '_RETURN' as rulename, oid as ev_class, '1' as ev_type, 'O' as ev_enabled, true as is_instead, '' as ev_qual, '' as ev_action
+    from own_tables where is_view`,
+  pg_depend: `select ${CATALOGUE_OIDS.pg_rewrite} as classid, objid, 0 as objsubid, ${CATALOGUE_OIDS.pg_class} as refclassid, refobjid, 0 as refobjsubid, deptype
+    from (select *, 'n' from own_dependencies union all select oid, oid, 'i' from own_tables where is_view) links(objid, refobjid, deptype)`,
   pg_tablespace: `select 1663 as oid, 'pg_default' as spcname, 10 as spcowner, null::varchar as spcacl, null::varchar[] as spcoptions`,
   pg_proc: `select ${ARRAY_RECV} as oid, 'array_recv' as proname, 11 as pronamespace, 10 as proowner, 12 as prolang, 1 as procost, 0 as prorows, 0 as provariadic,
       0 as prosupport, 'f' as prokind, false as prosecdef, false as proleakproof, true as proisstrict, false as proretset, 's' as provolatile, 's' as proparallel,
@@ -105,7 +115,7 @@ const VIEWS: Readonly<Record<string, string>> = {
       name as table_name, privilege_type, 'NO' as is_grantable, 'NO' as with_hierarchy
     from own_tables, (values ('SELECT'), ('INSERT'), ('DELETE'), ('UPDATE')) privileges(privilege_type) where has_table_privilege(oid, privilege_type)`,
   information_schema_columns: `select current_database() as table_catalog, schema as table_schema, t.name as table_name, c.name as column_name,
-      c.number as ordinal_position, null::varchar as column_default, if(is_required, 'NO', 'YES') as is_nullable,
+      c.number as ordinal_position, default_sql as column_default, if(is_required, 'NO', 'YES') as is_nullable,
       case when typcategory = 'A' then 'ARRAY' else format_type(c.type, null) end as data_type, null::integer as character_maximum_length,
       case when c.type = 1700 and modifier > 0 then (modifier - 4) >> 16 end as numeric_precision,
       case when c.type = 1700 and modifier > 0 then (modifier - 4) & 65535 end as numeric_scale, null::integer as datetime_precision,
@@ -115,7 +125,6 @@ const VIEWS: Readonly<Record<string, string>> = {
 
 /** The always-empty catalogue tables, with their column names. A column that ends in `id` or `#` is a number, `?` a boolean, `[]` a list of numbers. */
 const EMPTY_TABLES: Readonly<Record<string, string>> = {
-  pg_attrdef: 'oid adrelid adnum# adbin adsrc',
   pg_index: `indexrelid indrelid indnatts# indnkeyatts# indisunique? indisprimary? indisexclusion? indimmediate? indisclustered? indisvalid? indcheckxmin? indisready?
     indislive? indisreplident? indnullsnotdistinct? indkey[] indcollation[] indclass[] indoption[] indexprs indpred`,
   pg_constraint: `oid conname connamespace# contype condeferrable? condeferred? convalidated? conrelid contypid conindid conparentid confrelid confupdtype confdeltype
@@ -136,8 +145,6 @@ const EMPTY_TABLES: Readonly<Record<string, string>> = {
   pg_foreign_table: 'ftrelid ftserver# ftoptions',
   pg_foreign_server: 'oid srvname srvowner# srvfdw# srvtype srvversion srvacl srvoptions',
   pg_foreign_data_wrapper: 'oid fdwname fdwowner# fdwhandler# fdwvalidator# fdwacl fdwoptions',
-  pg_depend: 'classid objid objsubid refclassid refobjid refobjsubid deptype',
-  pg_rewrite: 'oid rulename ev_class# ev_type ev_enabled is_instead? ev_qual ev_action',
   pg_sequence: 'seqrelid seqtypid seqstart# seqincrement# seqmax# seqmin# seqcache# seqcycle?',
   pg_extension: 'oid extname extowner# extnamespace# extrelocatable? extversion extconfig[] extcondition',
   pg_available_extensions: 'name default_version installed_version comment',
@@ -195,11 +202,12 @@ const MACROS: Readonly<Record<string, string>> = {
     case when type_oid = 1700 and modifier > 4 then '(' || ((modifier - 4) >> 16) || ',' || ((modifier - 4) & 65535) || ')' else '' end end`,
   // The `to_reg…` macros accept a name or an oid.
   to_regclass: `(given) as coalesce(try_cast(given as bigint),
-    (select min(oid) from own_tables where name = last_name(given::varchar) and schema = schema_in(given::varchar)),
+    (select arg_min(oid, list_position(schemas_for(given::varchar), lower(schema))) from own_tables where lower(name) = lower(last_name(given::varchar))),
     map {${Object.entries(CATALOGUE_OIDS).map(([name, oid]) => `'${name}': ${oid}`)}}[last_name(given::varchar)])`,
   // The last part of a qualified name: `a.b` for `"public"."a.b"`.
   last_name: `(path) as replace(trim(regexp_extract(path, '("([^"]|"")*"|[^."]*)$'), '"'), '""', '"')`,
-  schema_in: `(path) as coalesce(nullif(last_name(regexp_replace(path, '\\.?("([^"]|"")*"|[^."]*)$', '')), ''), '${DEFAULT_SCHEMA}')`,
+  schemas_for: `(path) as if(schema_in(path) = '', searched_schemas(), [schema_in(path)])`,
+  schema_in: `(path) as lower(last_name(regexp_replace(path, '\\.?("([^"]|"")*"|[^."]*)$', '')))`,
   // The oids of other roles only need to be distinct.
   role_of: '(role) as if(role = current_user, 10, 16384 + (hash(role) % 1000000000)::bigint)',
   to_regtype: `(given) as coalesce(try_cast(given as bigint),
@@ -223,7 +231,8 @@ const MACROS: Readonly<Record<string, string>> = {
   // Only the table function. DuckDB already has the scalar function that returns a list.
   string_to_array: '(given, separator) as table select string_split(given, separator) as list',
   pg_get_userbyid: '(role) as (select min(rolname) from pg_roles r where r.oid = role)',
-  pg_table_is_visible: `(relation) as not list_contains((select coalesce(list(t.oid), []) from own_tables t where t.schema <> '${DEFAULT_SCHEMA}'), relation)`,
+  pg_table_is_visible: `(relation) as not list_contains((select coalesce(list(t.oid), []) from (from own_tables
+    qualify oid is distinct from arg_min(oid, list_position(searched_schemas(), lower(schema))) over (partition by lower(name))) t), relation)`,
   pg_tablespace_location: `(tablespace) as ''`,
   pg_char_to_encoding: '(name) as 6',
   pg_statistics_obj_is_visible: '(statistics) as true',
@@ -265,6 +274,9 @@ const MACROS: Readonly<Record<string, string>> = {
   has_any_column_privilege: `(relation, privilege) as ${MAY_USE}, (role, relation, privilege) as ${MAY_USE}`,
 };
 
+const existingSchemas = (path: readonly string[]): string => `(select coalesce(list(nspname order by place), [])
+  from (select nspname, list_position([${path.map(quoted)}]::varchar[], lower(nspname)) as place from pg_namespace) where place > 0)`;
+
 /** What `select current_user` and the like return for this connection. */
 export interface ConnectionInfo {
   readonly user: string;
@@ -280,6 +292,7 @@ export function catalogueDefinitions({ user, database, version, settings }: Conn
   const settingMap = settings.map(([name, value]) => `${quoted(name.toLowerCase())}: ${quoted(value)}`).join(', ');
   // Settings are looked up in a map, not a view: clients call `current_setting` in arguments of table functions, where DuckDB refuses subqueries.
   const settingOf = `map {${settingMap}}[lower(given)]`;
+  const path = searchedSchemas(settings.find(([name]) => name === 'search_path')?.[1] ?? DEFAULT_SCHEMA);
   const macros = {
     ...MACROS,
     current_user: role,
@@ -287,8 +300,10 @@ export function catalogueDefinitions({ user, database, version, settings }: Conn
     current_role: role,
     current_database: `() as ${quoted(database)}`,
     current_catalog: `() as ${quoted(database)}`,
-    current_schema: `() as '${DEFAULT_SCHEMA}'`,
-    current_schemas: `(implicit) as ['${DEFAULT_SCHEMA}']`,
+    searched_schemas: `() as [${(path.includes(TEMPORARY_SCHEMA) ? path : [TEMPORARY_SCHEMA, ...path]).map(quoted)}]`,
+    current_schema: '() as current_schemas(false)[1]',
+    // Clients call this when they connect. The default path needs no lookup of which schemas exist.
+    current_schemas: `(implicit) as ${String(path) === DEFAULT_SCHEMA ? `['${DEFAULT_SCHEMA}']` : existingSchemas(path)}`,
     version: `() as ${quoted(version)}`,
     current_setting: `(given) as ${settingOf}, (given, missing_ok) as ${settingOf}`,
   };

@@ -2,10 +2,11 @@ import type { DuckDBValue } from '@duckdb/node-api';
 import type { Edit } from '../core/edited-sql.ts';
 import type { Token } from '../core/sql-tokens.ts';
 import type { MeasureQuery } from '../measure-queries.ts';
-import type { ResultColumn, SqlAnswer, SqlSession } from '../session-contract.ts';
+import type { CopyInput, ResultColumn, SqlAnswer, SqlSession } from '../session-contract.ts';
 import { type Answer, emptyAnswer, rowsOf, type Statement, serverStatement, textColumns } from './answer.ts';
 import { currentUserEdits } from './catalogue-edits.ts';
 import { readsCatalogueTable } from './catalogue-query.ts';
+import { decodeCopy } from './copy-in/decode-copy.ts';
 import type { CopyOptions } from './copy-options.ts';
 import { Cursors } from './cursors.ts';
 import { type EngineStatement, prepareInEngine, type StatementText } from './engine-statement.ts';
@@ -31,6 +32,8 @@ export interface ClientSessionOptions {
   readonly settings: SessionSettings;
   /** Closes all prepared statements, or one. Returns false if there is none of that name. */
   deallocate(name: string | undefined): boolean;
+  /** Asks the client for the data of `copy … from stdin`. */
+  receiveCopy(columns: number, isBinary: boolean): AsyncIterable<Buffer>;
   warn(error: PostgresError, severity?: 'WARNING' | 'NOTICE'): void;
 }
 
@@ -66,7 +69,7 @@ export class ClientSession {
   async #admit({ kind }: Command): Promise<void> {
     if (this.transaction.status === 'E' && !['commit', 'rollback', 'rollback to'].includes(kind))
       throw new PostgresError('failedTransaction', 'current transaction is aborted, commands ignored until end of transaction block');
-    if (['engine', 'copy', 'declare'].includes(kind)) await this.transaction.takeSnapshot();
+    if (['engine', 'copy', 'copy in', 'declare'].includes(kind)) await this.transaction.takeSnapshot();
   }
 
   async #prepareCommand(command: Command, text: Omit<StatementText, 'edits'>): Promise<Statement> {
@@ -75,6 +78,8 @@ export class ClientSession {
         return this.#prepareQuery(text);
       case 'copy':
         return this.#prepareCopy({ ...text, tokens: command.query }, command.isTable, command.options);
+      case 'copy in':
+        return this.#prepareCopyIn({ ...text, tokens: text.tokens.slice(0, command.tokenCount) }, command.options);
       case 'declare':
         return this.#prepareCursor({ ...text, tokens: command.query }, command);
       case 'fetch':
@@ -141,6 +146,13 @@ export class ClientSession {
     return { ...statement, columns: [], run };
   }
 
+  async #prepareCopyIn(text: Omit<StatementText, 'edits'>, options: CopyOptions): Promise<Statement> {
+    const { engine, measure, receiveCopy } = this.#options;
+    const prepared = await measure(() => prepareInEngine(engine, { ...text, edits: [] }));
+    const input: CopyInput = (columns) => decodeCopy(receiveCopy(columns.length, options.format === 'binary'), columns, options);
+    return this.#toStatement({ ...prepared, run: (values, signal) => prepared.run(values, signal, input) }, text.tokens);
+  }
+
   async #prepareCursor(text: Omit<StatementText, 'edits'>, { name, hold }: { name: string; hold: boolean }): Promise<Statement> {
     const statement = await this.#prepareQuery(text);
     const run = async (values: readonly DuckDBValue[], signal: AbortSignal): Promise<Answer> => {
@@ -157,7 +169,7 @@ export class ClientSession {
   }
 
   /** Runs a command that returns no rows. @returns its command tag */
-  async #run(command: Exclude<Command, { kind: 'engine' | 'copy' | 'declare' | 'fetch' | 'show' }>): Promise<string> {
+  async #run(command: Exclude<Command, { kind: 'engine' | 'copy' | 'copy in' | 'declare' | 'fetch' | 'show' }>): Promise<string> {
     const { transaction } = this;
     switch (command.kind) {
       case 'begin':
@@ -204,6 +216,8 @@ export class ClientSession {
       this.#options.deallocate(undefined);
       this.#options.settings.resetAll();
     }
+    if (what.startsWith('temp')) await this.transaction.takeSnapshot();
+    if (what === 'all' || what.startsWith('temp')) await this.#options.engine.dropTemporaryTables();
     return `DISCARD ${what.toUpperCase()}`;
   }
 }

@@ -7,9 +7,10 @@ import type { Answer, Statement } from './answer.ts';
 import { asDescribed } from './as-described.ts';
 import { type ClientMessage, type Formats, readClientMessage } from './client-messages.ts';
 import { ClientSession } from './client-session.ts';
+import { receiveCopy } from './copy-in/receive-copy.ts';
 import { toPostgresError } from './engine-error.ts';
 import type { Inbox } from './inbox.ts';
-import { QUOTA_GROUP } from './known-settings.ts';
+import { QUOTA_GROUP, searchedSchemas } from './known-settings.ts';
 import type { Frame } from './message-frames.ts';
 import type { Outbox } from './outbox.ts';
 import { parameterValue } from './parameters.ts';
@@ -20,6 +21,7 @@ import {
   writeBindComplete,
   writeCloseComplete,
   writeColumns,
+  writeCopyStart,
   writeEmptyQuery,
   writeError,
   writeNoData,
@@ -67,6 +69,7 @@ export class Connection {
   #isStopping = false;
   /** After an error, messages are skipped up to the next Sync message. */
   #isSkipping = false;
+  #readAhead: ClientMessage | undefined;
 
   private constructor(options: ConnectionOptions, session: ClientSession, settings: SessionSettings) {
     this.#options = options;
@@ -86,13 +89,19 @@ export class Connection {
     for (const warning of settings.start(parameters)) writeError(outbox, warning, 'WARNING');
     const session = new ClientSession({
       engine: await engine
-        .open({ ...user, quotaGroup: () => settings.get(QUOTA_GROUP), isReadOnly: () => settings.get('transaction_read_only') === 'on' })
+        .open({
+          ...user,
+          quotaGroup: () => settings.get(QUOTA_GROUP),
+          searchPath: () => searchedSchemas(settings.get('search_path')),
+          isReadOnly: () => settings.get('transaction_read_only') === 'on',
+        })
         .catch((error) => Promise.reject(toPostgresError(error))),
       measure,
       user: user.name,
       settings,
       database: parameters.get('database') || user.name,
       deallocate: (name) => connection.#deallocate(name),
+      receiveCopy: (columns, isBinary) => connection.#receiveCopy(columns, isBinary),
       warn: (error, severity = 'WARNING') => {
         if (settings.wants(severity)) writeError(outbox, error, severity);
       },
@@ -118,15 +127,15 @@ export class Connection {
   async serve(): Promise<void> {
     const { outbox } = this.#options;
     await this.#ready();
-    let readAhead: ClientMessage | undefined;
     while (!this.#isStopping) {
-      const message: ClientMessage = readAhead ?? (await this.#receive());
+      const message: ClientMessage = this.#readAhead ?? (await this.#receive());
       if (message.kind === 'terminate') return;
       // Read ahead: only the next message shows whether this statement ends its transaction. A client can't expect a reply before sending one.
-      readAhead = message.kind === 'execute' && !this.#isSkipping ? await this.#receive() : undefined;
-      if (this.#isSkipping && message.kind !== 'sync') continue;
+      this.#readAhead = message.kind === 'execute' && !this.#isSkipping ? await this.#receive() : undefined;
+      // After a copy has failed, the rest of its data still arrives.
+      if (message.kind === 'copy' || (this.#isSkipping && message.kind !== 'sync')) continue;
       this.#isBusy = true;
-      await this.#answer(message, readAhead?.kind === 'sync');
+      await this.#answer(message, this.#readAhead?.kind === 'sync');
       // Between messages of the extended protocol, the client's request is still in progress.
       this.#isBusy = message.kind !== 'sync' && !isSimpleQuery(message);
     }
@@ -148,8 +157,19 @@ export class Connection {
       if (timeoutMs > 0) timer = setTimeout(() => reject(new PostgresError(state, `terminating connection due to ${setting}`)), timeoutMs);
       inbox.next(true, messageBytesMax, 'skip').then(resolve, reject);
     }).finally(() => clearTimeout(timer));
-    if (frame?.skippedBytes) return { kind: 'oversized', bytes: frame.skippedBytes, isQuery: frame.type === 'Q' };
+    if (frame?.skippedBytes && frame.type !== 'd') return { kind: 'oversized', bytes: frame.skippedBytes, isQuery: frame.type === 'Q' };
     return frame ? readClientMessage(frame.type, frame.body) : { kind: 'terminate' };
+  }
+
+  async *#receiveCopy(columns: number, isBinary: boolean): AsyncGenerator<Buffer> {
+    const { inbox, outbox, messageBytesMax } = this.#options;
+    // A Sync or Flush that follows the statement is ignored. Data that was read ahead would be lost.
+    if (this.#readAhead && !['sync', 'flush'].includes(this.#readAhead.kind))
+      throw new PostgresError('protocolViolation', 'COPY from stdin must be followed by Sync or Flush');
+    this.#readAhead = undefined;
+    writeCopyStart(outbox, 'in', columns, isBinary);
+    await outbox.flush();
+    yield* receiveCopy(inbox, messageBytesMax, this.#abort.signal);
   }
 
   /** `isLast`: a Sync message follows. */

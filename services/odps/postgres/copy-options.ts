@@ -9,24 +9,29 @@ export interface CopyOptions {
   readonly quote: string;
   readonly escape: string;
   readonly forceQuote: boolean;
+  /** Columns, in lowercase, in which `nullText` is null even in quotes, or never. */
+  readonly forceNull: readonly string[];
+  readonly forceNotNull: readonly string[];
 }
 
-/** Parses the options after `copy … to stdout`: `with (format csv, header)`, or the older `with csv header`. */
+/** Parses the options after `to stdout` or `from stdin`: `with (format csv, header)`, or the older `with csv header`. */
 export function readCopyOptions(reader: TokenReader): CopyOptions {
   const given = new Map<string, string>();
+  const lists: Record<string, string[]> = { force_null: [], force_not_null: [] };
   reader.accept('with');
   if (reader.accept('(')) {
     do {
       const name = reader.name();
       const hasValue = reader.next && reader.next.kind !== 'symbol';
-      given.set(name, hasValue ? reader.take().value : reader.accept('*') ? '*' : 'true');
+      if (Object.hasOwn(lists, name)) lists[name] = reader.list(() => reader.name().toLowerCase());
+      else given.set(name, hasValue ? reader.take().value : reader.accept('*') ? '*' : 'true');
     } while (reader.accept(','));
     reader.expect(')');
   } else {
     while (reader.next) readOldOption(reader, given);
   }
   reader.end();
-  return checkOptions(given);
+  return { ...checkOptions(given), forceNull: lists.force_null!, forceNotNull: lists.force_not_null! };
 }
 
 function readOldOption(reader: TokenReader, given: Map<string, string>): void {
@@ -43,11 +48,11 @@ function readOldOption(reader: TokenReader, given: Map<string, string>): void {
   }
 }
 
-const KNOWN_OPTIONS = ['format', 'delimiter', 'null', 'header', 'quote', 'escape', 'force_quote', 'encoding'];
+const KNOWN_OPTIONS = ['format', 'delimiter', 'null', 'header', 'quote', 'escape', 'force_quote', 'encoding', 'freeze'];
 
-function checkOptions(given: ReadonlyMap<string, string>): CopyOptions {
+function checkOptions(given: ReadonlyMap<string, string>): Omit<CopyOptions, 'forceNull' | 'forceNotNull'> {
   const unknown = [...given.keys()].find((name) => !KNOWN_OPTIONS.includes(name));
-  if (unknown) throw new PostgresError('syntaxError', `option "${unknown}" is not known for copy to stdout`);
+  if (unknown) throw new PostgresError('syntaxError', `option "${unknown}" is not known for copy`);
   const format = given.get('format') ?? 'text';
   if (format !== 'text' && format !== 'csv' && format !== 'binary') {
     throw new PostgresError('syntaxError', `COPY format "${format}" is not known`, { hint: 'Use text, csv or binary.' });
@@ -57,6 +62,8 @@ function checkOptions(given: ReadonlyMap<string, string>): CopyOptions {
   const forced = given.get('force_quote');
   if (forced !== undefined && forced !== '*')
     throw new PostgresError('featureNotSupported', 'force_quote is only supported for all columns: *');
+  const header = given.get('header')?.toLowerCase() ?? 'off';
+  if (header === 'match') throw new PostgresError('featureNotSupported', 'header match is not supported');
   const isCsv = format === 'csv';
   const delimiter = singleCharacter(given, 'delimiter', isCsv ? ',' : '\t');
   // In the text format, these characters can't be delimiters, because they form escape sequences after a backslash.
@@ -66,7 +73,7 @@ function checkOptions(given: ReadonlyMap<string, string>): CopyOptions {
     format,
     delimiter,
     nullText: given.get('null') ?? (isCsv ? '' : '\\N'),
-    header: !['false', 'off', '0'].includes(given.get('header') ?? 'off'),
+    header: !['false', 'off', '0'].includes(header),
     quote,
     escape: singleCharacter(given, 'escape', quote),
     forceQuote: forced !== undefined,

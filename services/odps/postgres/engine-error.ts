@@ -52,7 +52,7 @@ export function toPostgresError(error: unknown, original = '', edited?: EditedSq
   if (error instanceof FeitianError && typeof error.details.hint === 'string') hints.push(error.details.hint);
   const stateByCode = error instanceof FeitianError ? STATES_BY_CODE[error.code as SqlCode] : undefined;
   const isGeneral = stateByCode === undefined || stateByCode === SQL_STATES.syntaxError;
-  const stateByMessage = isGeneral ? specificState(error, text) : undefined;
+  const stateByMessage = isGeneral || (error as FeitianError).details.sqlState ? specificState(error, text) : undefined;
   return new PostgresError({ sqlState: stateByMessage ?? stateByCode ?? SQL_STATES.internalError }, message.trim(), {
     hint: hints.join('\n') || undefined,
     position: edited && positionOf(error, original, edited),

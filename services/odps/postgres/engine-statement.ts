@@ -1,7 +1,7 @@
 import type { DuckDBType, DuckDBValue } from '@duckdb/node-api';
 import { type Edit, EditedSql } from '../core/edited-sql.ts';
 import type { Token } from '../core/sql-tokens.ts';
-import type { PreparedSql, PrepareOptions, SqlAnswer, SqlSession } from '../session-contract.ts';
+import type { CopyInput, PreparedSql, PrepareOptions, SqlAnswer, SqlSession } from '../session-contract.ts';
 import { toPostgresError } from './engine-error.ts';
 import { GUESSES, isUntyped, type Parameter, planParameter } from './parameters.ts';
 import { type PostgresType, postgresType, typeByOid } from './postgres-types.ts';
@@ -11,7 +11,7 @@ import { translate } from './translate.ts';
 export interface EngineStatement {
   readonly parameters: readonly Parameter[];
   readonly columns: PreparedSql['columns'];
-  run(values: readonly DuckDBValue[], signal: AbortSignal): Promise<SqlAnswer>;
+  run(values: readonly DuckDBValue[], signal: AbortSignal, input?: CopyInput): Promise<SqlAnswer>;
   close(): void;
 }
 
@@ -32,8 +32,8 @@ export async function prepareInEngine(session: Pick<SqlSession, 'prepare'>, text
   if (notes.length === 0) return statement;
   return {
     ...statement,
-    async run(values, signal) {
-      const answer = await statement.run(values, signal);
+    async run(values, signal, input) {
+      const answer = await statement.run(values, signal, input);
       return { ...answer, notes: [...notes, ...(answer.notes ?? [])] };
     },
   };
@@ -174,10 +174,10 @@ function toStatement(
   return {
     parameters,
     columns,
-    async run(values, signal) {
+    async run(values, signal, input) {
       signal.throwIfAborted();
       try {
-        return await prepared.run(values, signal);
+        return await prepared.run(values, signal, input);
       } catch (error) {
         throw toPostgresError(error, original, sql);
       }

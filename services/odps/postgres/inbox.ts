@@ -18,15 +18,18 @@ export class Inbox {
   }
 
   /** Returns the next message, or undefined once the connection has closed. Only startup messages lack a type byte. */
-  async next(hasTypeByte: boolean, bytesMax: number, oversized?: Oversized): Promise<Frame | undefined> {
+  async next(hasTypeByte: boolean, bytesMax: number, oversized?: Oversized, signal?: AbortSignal): Promise<Frame | undefined> {
     for (;;) {
+      signal?.throwIfAborted();
       const frame = this.#frames.next(hasTypeByte, bytesMax, oversized);
       if (frame || !this.#isOpen) return frame;
       const more = new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
       this.#socket.resume();
+      signal?.addEventListener('abort', this.#wake);
       await more;
+      signal?.removeEventListener('abort', this.#wake);
     }
   }
 

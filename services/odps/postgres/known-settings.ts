@@ -1,5 +1,6 @@
 /** The settings that Postgres clients can `set` and `show`. Each accepts only values for which the server really behaves like Postgres. */
 import { DEFAULT_GROUP } from '../../fuxi/groups-contract.ts';
+import { DEFAULT_SCHEMA, isDefaultSchema, TEMPORARY_SCHEMA } from '../core/table-name.ts';
 
 /** Clients choose their catalogue queries by this version. The queries for later versions use features that DuckDB lacks. */
 const VERSION = '14.0';
@@ -70,16 +71,21 @@ const ENCODING: AcceptedValues = {
   isSubset: true,
 };
 
-/** Unqualified names always resolve to the default schema. */
-const SEARCH_PATH: AcceptedValues = {
-  parse(value) {
-    const schemas = value.split(',').map((name) => name.trim().replace(/^"(.*)"$/, '$1'));
-    const isHonoured = schemas.includes('public') && schemas.every((name) => ['$user', 'public', 'pg_catalog', 'pg_temp'].includes(name));
-    return isHonoured ? schemas.map((name) => (name === '$user' ? '"$user"' : name)).join(', ') : undefined;
-  },
-  hint: 'Name tables with their schema, as in sales.orders.',
-  isSubset: true,
-};
+/** The engine's names of the schemas in a `search_path`. `$user` names none, and `pg_catalog` is always searched. */
+export function searchedSchemas(path: string): string[] {
+  const names = path
+    .toLowerCase()
+    .split(',')
+    .map((name) =>
+      name
+        .trim()
+        .replace(/^"(.*)"$/, '$1')
+        .replaceAll('""', '"'),
+    );
+  return names
+    .filter((name) => !['', '$user', 'pg_catalog'].includes(name))
+    .map((name) => (name === 'pg_temp' ? TEMPORARY_SCHEMA : isDefaultSchema(name) ? DEFAULT_SCHEMA : name));
+}
 
 const FLOAT_DIGITS: AcceptedValues = {
   ...oneOf('1', '2', '3'),
@@ -116,7 +122,15 @@ export const SETTINGS: readonly Setting[] = [
     values: only('UTC', /^(etc\/)?(utc|gmt|zulu)$/i, "The time zone is always UTC. Convert values, as in: t at time zone 'Europe/Berlin'."),
   },
   { name: 'application_name', value: '', reported: true, values: TEXT },
-  { name: 'search_path', value: '"$user", public', values: SEARCH_PATH },
+  {
+    name: 'search_path',
+    value: '"$user", public',
+    values: {
+      parse: (value) => (/information_schema/i.test(value) ? undefined : value),
+      hint: 'Write information_schema in front of its views.',
+      isSubset: true,
+    },
+  },
   { name: 'default_transaction_read_only', value: 'off', reported: true, values: BOOLEAN },
   { name: 'transaction_read_only', value: 'off', values: BOOLEAN },
   { name: 'default_transaction_isolation', value: 'repeatable read', values: ISOLATION },

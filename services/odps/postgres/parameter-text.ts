@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { DuckDBTimeValue } from '@duckdb/node-api';
 import { formatList, parseArray } from './array-text.ts';
 import { ByteReader } from './byte-reader.ts';
@@ -9,7 +10,7 @@ import { DAYS_MAX, EPOCH_DAYS, EPOCH_MICROS, formatDate, formatInterval, formatT
 /** Converts a Postgres client's text or binary parameter to text in the format of the SQL engine, DuckDB, which alone interprets the value. */
 export function parameterText(bytes: Buffer, type: PostgresType, binary: boolean): string {
   if (!binary) {
-    const text = bytes.toString('utf8');
+    const text = utf8(bytes);
     if (type.item) return formatList(parseArray(text).map((item) => (item === null ? null : parseScalar(item, type.item!))));
     return parseScalar(text, type);
   }
@@ -18,6 +19,16 @@ export function parameterText(bytes: Buffer, type: PostgresType, binary: boolean
   if (reader.remaining > 0) throw new PostgresError('invalidBinary', `a parameter of type ${type.name} has too many bytes`);
   return text;
 }
+
+function utf8(bytes: Buffer): string {
+  const text = bytes.toString('utf8');
+  if (text.includes('\ufffd') && !isUtf8(bytes)) throw new PostgresError('invalidEncoding', 'invalid byte sequence for encoding "UTF8"');
+  return text;
+}
+
+/** Without an exponent, a large float would look like an exact integer that its column rounds. */
+const floatText = (value: number): string =>
+  Object.is(value, -0) ? '-0' : Math.abs(value) > Number.MAX_SAFE_INTEGER ? value.toExponential() : String(value);
 
 /** `category` is `typcategory` of `pg_type`, where `D` means date and time. A type with an `item` is an array of that type. */
 function parseScalar(text: string, type: PostgresType): string {
@@ -42,9 +53,9 @@ function readBinary(reader: ByteReader, type: PostgresType): string {
     case 'int8':
       return String(reader.int64());
     case 'float4':
-      return String(reader.float());
+      return floatText(reader.float());
     case 'float8':
-      return String(reader.double());
+      return floatText(reader.double());
     case 'numeric':
       return readNumeric(reader);
     case 'date':
@@ -68,9 +79,9 @@ function readBinary(reader: ByteReader, type: PostgresType): string {
     case 'jsonb':
       // The first byte is the version of the format.
       reader.uint8();
-      return reader.bytes(reader.remaining).toString('utf8');
+      return utf8(reader.bytes(reader.remaining));
     default:
-      return reader.bytes(reader.remaining).toString('utf8');
+      return utf8(reader.bytes(reader.remaining));
   }
 }
 

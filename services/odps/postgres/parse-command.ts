@@ -1,3 +1,4 @@
+import { quotedName } from '../../base/sql-quote.ts';
 import type { Token } from '../core/sql-tokens.ts';
 import { type Refuse, TokenReader } from '../core/token-reader.ts';
 import { type CopyOptions, readCopyOptions } from './copy-options.ts';
@@ -22,6 +23,8 @@ export type Command =
   | { readonly kind: 'fetch'; readonly name: string; readonly rowsMax: number; readonly moves: boolean }
   /** `query` holds the tokens of a query or, with `isTable`, of a table. */
   | { readonly kind: 'copy'; readonly query: readonly Token[]; readonly isTable: boolean; readonly options: CopyOptions }
+  /** `tokenCount`: the length of the statement without its options. */
+  | { readonly kind: 'copy in'; readonly tokenCount: number; readonly options: CopyOptions }
   /** A no-op here, which clients send to clean up. */
   | { readonly kind: 'nothing'; readonly tag: string };
 
@@ -152,7 +155,8 @@ function readAssignments(reader: TokenReader): Assignment[] {
   const values: string[] = [];
   do {
     const sign = reader.accept('-') ? '-' : '';
-    values.push(sign + reader.take().value);
+    const { value } = reader.take();
+    values.push(name === 'search_path' && !/^[a-z_]\w*$|,/.test(value) ? quotedName(value) : sign + value);
   } while (reader.accept(','));
   return [[name, values.join(', ')]];
 }
@@ -213,11 +217,7 @@ function parseCopy(reader: TokenReader): Command {
     if (token.kind === 'symbol' && token.value === ')' && --depth === 0 && !isTable) break;
     query.push(token);
   }
-  if (reader.accept('from', 'stdin')) {
-    throw new PostgresError('featureNotSupported', 'copy from stdin is not supported', {
-      hint: 'Use insert, or read a file in the cluster.',
-    });
-  }
+  if (isTable && reader.accept('from', 'stdin')) return { kind: 'copy in', tokenCount: query.length + 3, options: readCopyOptions(reader) };
   // Any other source or destination is a file, which the engine handles.
   return reader.accept('to', 'stdout') ? { kind: 'copy', query, isTable, options: readCopyOptions(reader) } : ENGINE;
 }

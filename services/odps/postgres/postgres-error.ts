@@ -6,6 +6,8 @@ export const SQL_STATES = {
   featureNotSupported: '0A000',
   invalidText: '22P02',
   invalidBinary: '22P03',
+  badCopyFormat: '22P04',
+  invalidEncoding: '22021',
   outOfRange: '22003',
   invalidParameterValue: '22023',
   activeTransaction: '25001',

@@ -2,8 +2,11 @@ import type { DuckDBListValue, DuckDBValue } from '@duckdb/node-api';
 import type { SqlSession } from '../session-contract.ts';
 
 export interface ListedTable {
+  readonly id: string | null;
   readonly name: string;
-  readonly columns: readonly { name: string; type: string; comment: string | null; isRequired: boolean }[];
+  readonly spelling: string | null;
+  readonly dependsOn: readonly string[];
+  readonly columns: readonly { name: string; type: string; comment: string | null; isRequired: boolean; default: string | null }[];
   readonly rows: number;
   readonly bytes: number;
   readonly owner: string | null;
@@ -40,8 +43,17 @@ function listedTable(get: GetColumn): ListedTable {
   const list = (name: string): readonly DuckDBValue[] => (get(name) as DuckDBListValue | null)?.items ?? [];
   const [types, comments] = [list('column_types'), list('column_comments')];
   return {
+    id: text(get('id')),
     name: String(get('name')),
-    columns: list('column_names').map((name, i) => ({ name: String(name), type: String(types[i]), comment: text(comments[i]), isRequired: list('column_not_null')[i] === true })),
+    spelling: text(get('spelling')),
+    dependsOn: list('depends_on').map(String),
+    columns: list('column_names').map((name, i) => ({
+      name: String(name),
+      type: String(types[i]),
+      comment: text(comments[i]),
+      isRequired: list('column_not_null')[i] === true,
+      default: text(list('column_defaults')[i]),
+    })),
     rows: Number(get('rows') ?? 0),
     bytes: Number(get('bytes') ?? 0),
     owner: text(get('owner')),

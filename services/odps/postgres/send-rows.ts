@@ -3,7 +3,7 @@ import type { Formats } from './client-messages.ts';
 import { copyWriter } from './copy-rows.ts';
 import type { Outbox } from './outbox.ts';
 import { writeValue } from './result-values.ts';
-import { formatOf, writeComplete, writeCopyDone, writeCopyOut, writeMessage, writeSuspended } from './server-messages.ts';
+import { formatOf, writeComplete, writeCopyDone, writeCopyStart, writeMessage, writeSuspended } from './server-messages.ts';
 
 const BATCH_ROWS = 2_048;
 
@@ -37,7 +37,7 @@ export async function sendRows(outbox: Outbox, answer: Answer, formats: Formats,
 
 export async function sendCopy(outbox: Outbox, { columns, rows, tag, copy }: Answer): Promise<void> {
   const writer = copyWriter(columns, copy!);
-  writeCopyOut(outbox, columns.length, copy!.format === 'binary');
+  writeCopyStart(outbox, 'out', columns.length, copy!.format === 'binary');
   writer.begin(outbox);
   let sent = 0;
   for (let batch = await rows.next(BATCH_ROWS); batch; batch = await rows.next(BATCH_ROWS)) {

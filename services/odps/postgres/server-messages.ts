@@ -80,9 +80,9 @@ export function writeColumns(to: ByteWriter, columns: readonly DescribedColumn[]
   });
 }
 
-export function writeCopyOut(to: ByteWriter, columns: number, binary: boolean): void {
+export function writeCopyStart(to: ByteWriter, direction: 'in' | 'out', columns: number, binary: boolean): void {
   const format = binary ? 1 : 0;
-  writeMessage(to, 'H', () => {
+  writeMessage(to, direction === 'in' ? 'G' : 'H', () => {
     to.int8(format);
     to.int16(columns);
     for (let i = 0; i < columns; i++) to.int16(format);

@@ -4,7 +4,7 @@ import { type DuckDBConnection, DuckDBInstance, VARCHAR } from '@duckdb/node-api
 import { quoted } from '../../datasets/client.ts';
 import type { Edit } from '../core/edited-sql.ts';
 import { sqlTokens, type Token } from '../core/sql-tokens.ts';
-import { DEFAULT_SCHEMA, splitTableName } from '../core/table-name.ts';
+import { DEFAULT_SCHEMA, isTemporary, splitTableName, TEMPORARY_SCHEMA } from '../core/table-name.ts';
 import { typesByName } from '../engine/types-by-name.ts';
 import type { PreparedSql, SqlSession } from '../session-contract.ts';
 import { catalogueEdits } from './catalogue-edits.ts';
@@ -17,7 +17,7 @@ import { readSchemas, readTables } from './read-tables.ts';
 /** Lower oids are reserved for Postgres' built-in objects. */
 const OID_MIN = 16_384;
 /** Matches the base tables, which are filled with the SQL engine's metadata. All catalogue views about tables derive from them. */
-const BASE_TABLE = /^own_(tables|columns|schemas)$/;
+const BASE_TABLE = /^own_(tables|columns|schemas|dependencies)$/;
 
 type FixedInfo = Omit<ConnectionInfo, 'settings'>;
 
@@ -56,14 +56,14 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
   /** Each run sees the session's tables and settings as of that time. */
   async prepare(sql: string): Promise<PreparedSql> {
     const { connection } = await this.#open();
-    const readsTables = await this.#createReferenced(connection, sql);
+    await this.#createReferenced(connection, sql);
     let prepared = await prepareInDuckDb(connection, sql);
     let version = this.#version;
     return {
       ...prepared,
       run: async (values, signal) => {
-        await this.#updateSettings(connection);
-        if (readsTables) await this.#readTables(connection);
+        this.#updateSettings();
+        if (await this.#createReferenced(connection, sql)) await this.#readTables(connection);
         // Prepare again, because a plan can depend on the rows that existed when it was made.
         if (version !== this.#version) {
           const next = await prepareInDuckDb(connection, sql);
@@ -105,12 +105,11 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
     return this.#created.get(name)!;
   }
 
-  async #updateSettings(connection: DuckDBConnection): Promise<void> {
-    const [settings, old] = [this.#currentSettings(), this.#definitions];
+  #updateSettings(): void {
+    const settings = this.#currentSettings();
     if (isDeepStrictEqual(settings, this.#settings)) return;
     this.#definitions = catalogueDefinitions({ ...this.#fixedInfo, settings });
-    for (const [name, definition] of this.#definitions)
-      if (this.#created.has(name) && definition !== old.get(name)) await connection.run(definition);
+    this.#created.clear();
     this.#settings = settings;
     this.#version++;
   }
@@ -118,15 +117,19 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
   async #readTables(connection: DuckDBConnection): Promise<void> {
     const tables = await readTables(this.#engine);
     const schemas = (await readSchemas(this.#engine)).filter(({ name }) => name !== DEFAULT_SCHEMA);
+    if (tables.some(({ name }) => isTemporary(name))) schemas.push({ name: TEMPORARY_SCHEMA, owner: null });
     if (isDeepStrictEqual({ tables, schemas }, this.#loadedMetadata)) return;
     this.#loadedMetadata = undefined;
     this.#version++;
     const types = await typesByName(connection, new Set(tables.flatMap(({ columns }) => columns.map(({ type }) => type))));
-    const tableRows = tables.map(({ name, columns, rows, bytes, owner, comment, isView, isWritable }) =>
+    const tableRows = tables.map(({ name, spelling, columns, rows, bytes, owner, comment, isView, isWritable }) =>
       sqlRow([
         oidOf(name),
-        splitTableName(name).schema,
-        splitTableName(name).table,
+        asSpelled(
+          splitTableName(name).schema,
+          schemas.map((schema) => schema.name),
+        ),
+        asSpelled(splitTableName(name).table, [spelling]),
         columns.length,
         rows,
         bytes,
@@ -137,20 +140,28 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
       ]),
     );
     const columnRows = tables.flatMap(({ name: table, columns }) =>
-      columns.map(({ name, type, comment, isRequired }, i) => {
+      columns.map(({ name, type, comment, isRequired, default: value }, i) => {
         // Unknown types are shown as text.
         const known = types.get(type) ?? VARCHAR;
-        return sqlRow([oidOf(table), name, i + 1, postgresTypeOf(known).oid, modifierOf(known), comment, isRequired]);
+        return sqlRow([oidOf(table), name, i + 1, postgresTypeOf(known).oid, modifierOf(known), comment, isRequired, value]);
       }),
     );
     const schemaRows = schemas.map(({ name, owner }) => sqlRow([oidOf(`${name}.`), name, owner ?? this.#fixedInfo.user]));
-    await connection.run('truncate own_tables; truncate own_columns; truncate own_schemas');
+    const oids = new Map(tables.map(({ id, name }) => [id, oidOf(name)]));
+    const dependencies = tables.flatMap(({ name, dependsOn }) =>
+      dependsOn.flatMap((id) => (oids.has(id) ? [sqlRow([oidOf(name), oids.get(id)!])] : [])),
+    );
+    await connection.run('truncate own_tables; truncate own_columns; truncate own_schemas; truncate own_dependencies');
+    if (dependencies.length > 0) await connection.run(`insert into own_dependencies values ${dependencies.join(', ')}`);
     if (schemas.length > 0) await connection.run(`insert into own_schemas values ${schemaRows.join(', ')}`);
     if (tables.length > 0) await connection.run(`insert into own_tables values ${tableRows.join(', ')}`);
     if (columnRows.length > 0) await connection.run(`insert into own_columns values ${columnRows.join(', ')}`);
     this.#loadedMetadata = { tables, schemas };
   }
 }
+
+const asSpelled = (name: string, spellings: readonly (string | null)[]): string =>
+  spellings.find((each) => each?.toLowerCase() === name) ?? name;
 
 const sqlRow = (values: readonly (string | number | boolean | null)[]): string =>
   `(${values.map((value) => (typeof value === 'string' ? quoted(value) : String(value))).join(', ')})`;

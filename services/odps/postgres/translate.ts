@@ -4,6 +4,7 @@ import type { Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
 import type { SqlSession } from '../session-contract.ts';
 import { findCasts } from './casts.ts';
+import { findDefinitions } from './definitions.ts';
 import { doubleRewrites } from './double-rewrites.ts';
 import type { StatementText } from './engine-statement.ts';
 import { castLiteralRewrites, untypedLiteralRewrites, untypedLiterals } from './literal-rewrites.ts';
@@ -20,9 +21,12 @@ export async function translate(session: Pick<SqlSession, 'prepare'>, text: Stat
   const { original, tokens } = text;
   const overlapsNoEdit = ({ edits }: Rewrite): boolean => !edits.some((edit) => text.edits.some((given) => overlap(edit, given)));
   const casts = findCasts(tokens);
+  const definitions = findDefinitions(original, tokens);
+  // A default is cast to its column's type.
+  const defaults = definitions.flatMap(({ type, default: operand }) => (operand ? [{ whole: operand, operand, type }] : []));
   const explicit = [
-    ...typeRewrites(original, tokens, casts),
-    ...castLiteralRewrites(tokens, casts),
+    ...typeRewrites(tokens, casts, definitions),
+    ...castLiteralRewrites(tokens, [...casts, ...defaults]),
     ...doubleRewrites(tokens, casts),
   ].filter(overlapsNoEdit);
   const edits = [...text.edits, ...explicit.flatMap((rewrite) => rewrite.edits)];

@@ -2,12 +2,11 @@
  * Rewrites type names whose meaning differs between Postgres and DuckDB. In DuckDB, `float` has 4 bytes, `numeric` has three decimals, and a cast to
  * `bytea` decodes only the first pair of hex digits.
  */
-import type { SqlSpan } from '../core/change.ts';
 import type { Edit } from '../core/edited-sql.ts';
-import { readChange } from '../core/read-change.ts';
 import type { Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
 import type { Cast, Span } from './casts.ts';
+import type { Definition } from './definitions.ts';
 import { toDecimal } from './parameters.ts';
 
 /** Edits that must be applied together, with a notice for the client. */
@@ -31,8 +30,8 @@ const AS_BYTES = String.raw`lambda v: case when typeof(v) <> 'VARCHAR' then v::b
   when regexp_full_match(v::varchar, '\\x([0-9a-fA-F]{2})*') then unhex(substr(v::varchar, 3))
   when not contains(v::varchar, '\') then encode(v::varchar) else v::blob end`;
 
-export function typeRewrites(original: string, tokens: readonly Token[], casts: readonly Cast[]): Rewrite[] {
-  const defined = definedTypes(original, tokens).map((type) => renameTypes(tokens, type, FACTOR_SCALE, COLUMN_NOTE));
+export function typeRewrites(tokens: readonly Token[], casts: readonly Cast[], definitions: readonly Definition[]): Rewrite[] {
+  const defined = definitions.map(({ type }) => renameTypes(tokens, type, FACTOR_SCALE, COLUMN_NOTE));
   return [...defined, ...casts.map((cast) => castRewrite(tokens, cast))].filter(({ edits }) => edits.length > 0);
 }
 
@@ -99,27 +98,6 @@ function bytesCast(tokens: readonly Token[], { whole, operand, type }: Cast): Re
   const [head, tail] = is(tokens[type[1]], ']') ? ['', `, ${lambda})`] : ['[', `], ${lambda})[1]`];
   const start = { start: tokens[whole[0]]!.start, end: first.start, text: `list_transform(${head}` };
   return { edits: [start, replace(tokens[operand[1] + 1]!, tokens[whole[1]]!, tail)] };
-}
-
-/** Finds the types in definitions of columns and functions. */
-function definedTypes(original: string, tokens: readonly Token[]): Span[] {
-  if (!is(tokens[0], 'create') && !is(tokens[0], 'alter')) return [];
-  const offset = tokens[0]!.start;
-  return typesIn(original.slice(offset, tokens.at(-1)!.end)).map(({ start, end }) => [
-    tokens.findIndex((token) => token.start === offset + start),
-    tokens.findIndex((token) => token.end === offset + end),
-  ]);
-}
-
-function typesIn(sql: string): SqlSpan[] {
-  try {
-    const change = readChange(sql);
-    if (change?.kind === 'create table') return change.columns.map(({ type }) => type);
-    if (change?.kind === 'create function') return [...change.parameters.map(({ type }) => type), change.returns];
-    return change?.kind === 'add column' ? [change.column.type] : [];
-  } catch {
-    return []; // the engine will report the error, with its position
-  }
 }
 
 const replace = (first: Token, last: Token, text: string): Edit => ({ start: first.start, end: last.end, text });

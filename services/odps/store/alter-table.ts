@@ -45,12 +45,12 @@ export function withComment(columns: readonly TableColumn[], commented: TableCol
 }
 
 /** Renames a table; its files stay attached. Errors: TableExists. */
-export async function renameTable(tx: Queryable, id: string, to: string): Promise<void> {
+export async function renameTable(tx: Queryable, id: string, to: string, spelling: string | null): Promise<void> {
   await lockTable(tx, id);
   await lockSchemaOf(tx, to);
   const taken = await rows(tx, sql`select from odps.tables where name = ${to}`);
   if (taken.length > 0) throw tableExists(to);
-  await tx.execute(sql`update odps.tables set name = ${to} where id = ${id}`);
+  await tx.execute(sql`update odps.tables set name = ${to}, spelling = ${spelling} where id = ${id}`);
 }
 
 async function lockTable(tx: Queryable, id: string): Promise<Altered> {

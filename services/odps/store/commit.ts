@@ -8,6 +8,7 @@ import { type Queryable, rows } from '../../base/database.ts';
 import { hasCode } from '../../base/errors.ts';
 import { faultPoint } from '../../base/fault-points.ts';
 import { SqlError } from '../contract.ts';
+import { fitsColumns, type TableColumn } from '../core/table-columns.ts';
 import { dropTable } from './drop-table.ts';
 import { createFunction } from './function-store.ts';
 import { NEXT_VERSION, type PendingChanges, type RowEdit } from './pending-changes.ts';
@@ -30,7 +31,8 @@ export async function commit(tx: Queryable, pending: PendingChanges, reads: read
   for (const [name, { after }] of schemas)
     if (after)
       await tx.execute(
-        sql`insert into odps.schemas values (${name}, ${after.owner}) on conflict (name) do update set owner = excluded.owner`,
+        sql`insert into odps.schemas values (${name}, ${after.owner}, ${after.spelling})
+          on conflict (name) do update set owner = excluded.owner, spelling = excluded.spelling`,
       );
   // Release the old names first, so that two tables can swap names.
   for (const { before, after } of tables.values()) {
@@ -66,41 +68,37 @@ function firstConflict(
 ): string | undefined {
   for (const read of reads) if (!isDeepStrictEqual(read, current.tables.get(read.id))) return `${read.name}, which this one has read`;
   for (const [id, edit] of tables) if (edit.before && !isCompatible(edit, current.tables.get(id))) return edit.before.name;
-  for (const [id, { name, requiredVersion, columnIds }] of files) {
+  for (const [id, { name, requiredVersion, columns }] of files) {
     const table = current.tables.get(id);
     if (!tables.has(id) && !table) return name;
     if (table && requiredVersion !== undefined && table.version !== requiredVersion) return name;
-    if (table && !hasColumns(table, columnIds)) return name;
+    if (table && !(hasColumns(table, columns) && fitsColumns(columns, table.columns))) return name;
   }
   for (const [name, { before }] of schemas) if (!isDeepStrictEqual(before, current.schemas.get(name))) return `the schema ${name}`;
   for (const [name, { before }] of functions) if (!isDeepStrictEqual(before, current.functions.get(name))) return `the function ${name}`;
   return undefined;
 }
 
-const hasColumns = ({ columns }: TableRow, ids: readonly number[]): boolean =>
-  ids.every((id) => columns.some((column) => column.id === id));
+const hasColumns = ({ columns }: TableRow, wanted: readonly TableColumn[]): boolean =>
+  wanted.every(({ id }) => columns.some((column) => column.id === id));
 
 /** A definition change tolerates concurrent inserts, unless it drops the table or a column, which would lose their values. */
 function isCompatible({ before, after }: RowEdit<TableRow>, current: TableRow | undefined): boolean {
-  const keepsValues =
-    after &&
-    hasColumns(
-      after,
-      before!.columns.map(({ id }) => id),
-    );
+  const keepsValues = after && hasColumns(after, before!.columns);
   return isDeepStrictEqual(keepsValues ? { ...before, version: current?.version } : before, current);
 }
 
 async function writeDefinition(tx: Queryable, table: TableRow, version: number): Promise<void> {
-  const { id, name, owner, columns, partitionedBy, comment, query } = table;
+  const { id, name, owner, columns, partitionedBy, comment, query, dependsOn, spelling } = table;
   await lockSchemaOf(tx, name).catch(asConflict('UnknownTable', `the schema of ${name}`));
   if ((await rows(tx, sql`select from odps.tables where name = ${name} and id <> ${id}`)).length > 0) throw transactionConflict(name);
   const pastColumns = table.pastColumns.map((past) => (past.until === NEXT_VERSION ? { ...past, until: version + 1 } : past));
   await tx.execute(
-    sql`insert into odps.tables (id, name, owner, columns, partitioned_by, past_columns, comment, query)
-      values (${id}, ${name}, ${owner}, ${JSON.stringify(columns)}::jsonb, ${JSON.stringify(partitionedBy)}::jsonb, ${JSON.stringify(pastColumns)}::jsonb, ${comment}, ${query})
+    sql`insert into odps.tables (id, name, owner, columns, partitioned_by, past_columns, comment, query, depends_on, spelling)
+      values (${id}, ${name}, ${owner}, ${JSON.stringify(columns)}::jsonb, ${JSON.stringify(partitionedBy)}::jsonb, ${JSON.stringify(pastColumns)}::jsonb, ${comment}, ${query},
+        ${JSON.stringify(dependsOn)}::jsonb, ${spelling})
       on conflict (id) do update set name = excluded.name, owner = excluded.owner, columns = excluded.columns, past_columns = excluded.past_columns,
-        comment = excluded.comment, query = excluded.query`,
+        comment = excluded.comment, query = excluded.query, depends_on = excluded.depends_on, spelling = excluded.spelling`,
   );
 }
 

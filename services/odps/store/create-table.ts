@@ -3,32 +3,41 @@ import { type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
 import { addFiles, addVersion } from './publish.ts';
 import { lockSchemaOf } from './schema-store.ts';
-import type { StoredTable } from './stored-table.ts';
+import type { StoredTable, TableRow } from './stored-table.ts';
 
-export type NewTable = Pick<StoredTable, 'id' | 'name' | 'owner' | 'columns' | 'partitionedBy' | 'files'>;
+export type NewTable = Pick<StoredTable, 'id' | 'name' | 'owner' | 'columns' | 'partitionedBy' | 'files'> &
+  Partial<Pick<TableRow, 'spelling'>>;
 
 /** Adds a table to the catalogue, with its first version. Its files are already in Pangu. Errors: TableExists. */
-export async function createTable(tx: Queryable, { id, name, owner, columns, partitionedBy, files }: NewTable): Promise<void> {
+export async function createTable(
+  tx: Queryable,
+  { id, name, owner, columns, partitionedBy, files, spelling = null }: NewTable,
+): Promise<void> {
   await lockSchemaOf(tx, name);
   const inserted = await rows(
     tx,
-    sql`insert into odps.tables (id, name, owner, columns, partitioned_by, version)
-      values (${id}, ${name}, ${owner}, ${JSON.stringify(columns)}::jsonb, ${JSON.stringify(partitionedBy)}::jsonb, 1) on conflict (name) do nothing returning id`,
+    sql`insert into odps.tables (id, name, owner, columns, partitioned_by, version, spelling)
+      values (${id}, ${name}, ${owner}, ${JSON.stringify(columns)}::jsonb, ${JSON.stringify(partitionedBy)}::jsonb, 1, ${spelling}) on conflict (name) do nothing returning id`,
   );
   if (inserted.length === 0) throw tableExists(name);
   await addVersion(tx, id, 1, 'create');
   await addFiles(tx, name, 1, files);
 }
 
-export type NewView = Pick<StoredTable, 'name' | 'owner' | 'columns'> & { query: string };
+export type NewView = Pick<TableRow, 'name' | 'owner' | 'columns' | 'dependsOn' | 'spelling'> & { query: string };
 
 /** Adds a view to the catalogue. `mayReplace`: whether it may replace an existing view. Errors: TableExists. */
-export async function createView(tx: Queryable, { name, owner, columns, query }: NewView, mayReplace: boolean): Promise<void> {
+export async function createView(
+  tx: Queryable,
+  { name, owner, columns, query, dependsOn, spelling }: NewView,
+  mayReplace: boolean,
+): Promise<void> {
   await lockSchemaOf(tx, name);
   const inserted = await rows(
     tx,
-    sql`insert into odps.tables as t (name, owner, columns, query) values (${name}, ${owner}, ${JSON.stringify(columns)}::jsonb, ${query})
-      on conflict (name) do update set owner = excluded.owner, columns = excluded.columns, query = excluded.query
+    sql`insert into odps.tables as t (name, owner, columns, query, depends_on, spelling)
+      values (${name}, ${owner}, ${JSON.stringify(columns)}::jsonb, ${query}, ${JSON.stringify(dependsOn)}::jsonb, ${spelling})
+      on conflict (name) do update set owner = excluded.owner, columns = excluded.columns, query = excluded.query, depends_on = excluded.depends_on, spelling = excluded.spelling
       where ${mayReplace} and t.query is not null returning id`,
   );
   if (inserted.length === 0) throw tableExists(name);

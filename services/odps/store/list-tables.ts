@@ -5,7 +5,7 @@ import { filesOfVersionSql } from './read-table-at.ts';
 import type { TableFile, TableRow } from './stored-table.ts';
 import { textRowsSql } from './text-list.ts';
 
-export interface TableSummary {
+export interface TableSummary extends Pick<TableRow, 'id' | 'dependsOn' | 'spelling'> {
   name: string;
   owner: string;
   columns: readonly Omit<TableColumn, 'id'>[];
@@ -19,7 +19,7 @@ export interface TableSummary {
 export const listTables = (db: Queryable): Promise<TableSummary[]> =>
   rows(
     db,
-    sql`select name, owner, columns, comment, query is not null as "isView", coalesce(sum(f.rows), 0)::bigint as rows, coalesce(sum(f.bytes), 0)::bigint as bytes
+    sql`select id, name, spelling, depends_on as "dependsOn", owner, columns, comment, query is not null as "isView", coalesce(sum(f.rows), 0)::bigint as rows, coalesce(sum(f.bytes), 0)::bigint as bytes
       from odps.tables t left join odps.table_files f on f."table" = t.name group by t.name order by t.name`,
   );
 

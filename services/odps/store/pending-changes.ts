@@ -1,4 +1,6 @@
 /** A transaction's uncommitted changes. They are immutable, so a savepoint is just a reference to an earlier value. */
+
+import type { TableColumn } from '../core/table-columns.ts';
 import type { StoredFunction } from './function-store.ts';
 import type { Publication } from './publish.ts';
 import type { SchemaRow } from './snapshot.ts';
@@ -24,7 +26,7 @@ export interface FileChanges {
   /** The version that the table must still have at commit, set if the transaction replaced all its contents. */
   readonly requiredVersion: number | undefined;
   /** The committed columns at the first change. If one is dropped concurrently, the values written to it would be lost. */
-  readonly columnIds: readonly number[];
+  readonly columns: readonly TableColumn[];
 }
 
 /** All net changes, keyed like the transaction's `Snapshot`: tables and files by table id, the others by name. */
@@ -61,7 +63,7 @@ export function withEdit<Row>(
 /** Merges a statement's added and removed files into a table's pending changes. `isExclusive`: any concurrent change is a conflict. */
 export function withPublication(
   earlier: FileChanges | undefined,
-  { name, version, columnIds }: Pick<TableRow, 'name' | 'version'> & Pick<FileChanges, 'columnIds'>,
+  { name, version, columns }: Pick<TableRow, 'name' | 'version'> & Pick<FileChanges, 'columns'>,
   { change, add, remove, replaced }: Publication,
   isExclusive: boolean,
 ): FileChanges {
@@ -73,7 +75,7 @@ export function withPublication(
     remove: [...(earlier?.remove ?? []), ...remove.filter((path) => !addedEarlier.has(path))],
     replaced: [...(earlier?.replaced ?? []), ...(replaced ? [replaced] : [])],
     requiredVersion: earlier?.requiredVersion ?? (isExclusive ? version : undefined),
-    columnIds: earlier?.columnIds ?? columnIds,
+    columns: earlier?.columns ?? columns,
   };
 }
 

@@ -2,14 +2,18 @@ import { type SQL, sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
 import type { PartitionPattern } from '../core/replaced-partitions.ts';
+import { fitsColumns, type TableColumn } from '../core/table-columns.ts';
 import { claimFiles } from './pending-files.ts';
+import { withColumnIds } from './read-tables.ts';
 import type { TableFile } from './stored-table.ts';
 import { textRowsSql } from './text-list.ts';
 
 /** The files that a table's next version adds and removes. */
 export interface Publication {
-  change: 'create' | 'alter' | 'insert' | 'overwrite' | 'delete' | 'update' | 'truncate';
+  change: 'create' | 'alter' | 'insert' | 'overwrite' | 'delete' | 'update' | 'merge' | 'truncate';
   add: readonly TableFile[];
+  /** The columns that the added files were written for, if the table may have been altered since. */
+  columns?: readonly TableColumn[];
   /** Paths to remove. If a concurrent change has already removed one, this change is refused. */
   remove: readonly string[];
   /** For `overwrite`: the version that it replaces. No other overwrite may have written to the same partitions since. */
@@ -17,13 +21,14 @@ export interface Publication {
 }
 
 /** Atomically publishes a table's next version. Changes of one table are serialised. Errors: UnknownTable, Conflict. */
-export async function publish(tx: Queryable, id: string, { change, add, remove, replaced }: Publication): Promise<void> {
-  const [table] = await rows<{ name: string; version: number }>(
+export async function publish(tx: Queryable, id: string, { change, add, remove, replaced, columns }: Publication): Promise<void> {
+  const [table] = await rows<{ name: string; version: number; columns: TableColumn[] }>(
     tx,
-    sql`update odps.tables set version = version + 1 where id = ${id} returning name, version`,
+    sql`update odps.tables set version = version + 1 where id = ${id} returning name, version, columns`,
   );
   if (!table) throw new SqlError('UnknownTable', 'the table was dropped while it was changed');
   const { name, version } = table;
+  if (columns && !fitsColumns(columns, withColumnIds(table.columns))) throw conflict(name);
   if (replaced && (await isOverwrittenSince(tx, id, replaced))) throw conflict(name);
   await addVersion(tx, id, version, change);
   if (remove.length > 0 && (await retireFiles(tx, id, name, version, sql`path in (${textRowsSql(remove)})`)) < remove.length)

@@ -8,7 +8,7 @@ import { textRowsSql } from './text-list.ts';
 export const FILES_JSON_SQL = sql`coalesce(jsonb_agg(jsonb_build_object('path', path, 'size', bytes, 'rows', rows, 'partition', partition, 'ranges', ranges)
   order by added, path), '[]')`;
 const TABLE_COLUMNS_SQL = sql`id, name, owner, version, columns, partitioned_by as "partitionedBy", comment, query`;
-export const TABLE_ROW_SQL = sql`${TABLE_COLUMNS_SQL}, past_columns as "pastColumns"`;
+export const TABLE_ROW_SQL = sql`${TABLE_COLUMNS_SQL}, past_columns as "pastColumns", depends_on as "dependsOn", spelling`;
 
 /** Reads the current versions of tables, with their files. Unknown names are skipped. */
 export async function readTables(db: Queryable, names: readonly string[]): Promise<StoredTable[]> {

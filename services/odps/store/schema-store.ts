@@ -1,28 +1,30 @@
 import { sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
+import { DEPENDENT_OBJECTS_STILL_EXIST, INVALID_SCHEMA_NAME } from '../core/sql-states.ts';
 import { DEFAULT_SCHEMA, splitTableName } from '../core/table-name.ts';
 
 export interface SchemaStore {
   /** Lists the SQL schemas. The default schema comes first and has no owner. */
-  list(): Promise<{ name: string; owner: string | null }[]>;
+  list(): Promise<{ name: string; owner: string | null; spelling?: string | null }[]>;
   /** @returns false if it already existed */
-  create(name: string, owner: string): Promise<boolean>;
+  create(name: string, owner: string, spelling?: string): Promise<boolean>;
   /** @returns whether it existed. Errors: InvalidSql if it has tables. */
   drop(name: string): Promise<boolean>;
 }
 
 export const createSchemaStore = (db: Database): SchemaStore => ({
   list: () => listSchemas(db),
-  create: async (name, owner) =>
+  create: async (name, owner, spelling) =>
     name !== DEFAULT_SCHEMA &&
-    (await rows(db, sql`insert into odps.schemas values (${name}, ${owner}) on conflict do nothing returning name`)).length > 0,
+    (await rows(db, sql`insert into odps.schemas values (${name}, ${owner}, ${spelling ?? null}) on conflict do nothing returning name`))
+      .length > 0,
   drop: (name) => inTransaction(db, (tx) => dropSchema(tx, name)),
 });
 
 export const listSchemas = async (db: Queryable): ReturnType<SchemaStore['list']> => [
   { name: DEFAULT_SCHEMA, owner: null },
-  ...(await rows<{ name: string; owner: string }>(db, sql`select name, owner from odps.schemas order by name`)),
+  ...(await rows<{ name: string; owner: string }>(db, sql`select name, owner, spelling from odps.schemas order by name`)),
 ];
 
 export async function dropSchema(tx: Queryable, name: string): Promise<boolean> {
@@ -35,7 +37,10 @@ export async function dropSchema(tx: Queryable, name: string): Promise<boolean> 
 
 export function checkDroppable(name: string, hasTables: boolean): void {
   if (name === DEFAULT_SCHEMA) throw new SqlError('InvalidSql', `the schema ${name} can't be dropped`);
-  if (hasTables) throw new SqlError('InvalidSql', `the schema ${name} has tables or views: drop them first`);
+  if (hasTables)
+    throw new SqlError('InvalidSql', `the schema ${name} has tables or views: drop them first`, {
+      details: { sqlState: DEPENDENT_OBJECTS_STILL_EXIST },
+    });
 }
 
 /** Keeps the schema of a new table from being dropped until the transaction ends. Errors: UnknownTable. */
@@ -47,5 +52,5 @@ export async function lockSchemaOf(tx: Queryable, table: string): Promise<void> 
 
 export const noSchema = (name: string): SqlError =>
   new SqlError('UnknownTable', `there is no schema ${name}`, {
-    details: { hint: '"show schemas" lists them, and "create schema" makes one.' },
+    details: { sqlState: INVALID_SCHEMA_NAME, hint: '"show schemas" lists them, and "create schema" makes one.' },
   });

@@ -7,6 +7,7 @@ import { SqlError } from '../contract.ts';
 import type { IsolationLevel } from '../session-contract.ts';
 import type { TableFile } from './stored-table.ts';
 import type { Catalogue, TableStore } from './table-store.ts';
+import { withTemporaryTables } from './temporary-tables.ts';
 import type { Transaction } from './transaction.ts';
 
 export class SessionStore {
@@ -14,32 +15,30 @@ export class SessionStore {
   readonly store: TableStore;
   readonly #shared: TableStore;
   readonly #unpublished = new Set<string>();
+  readonly #temporary: Transaction;
+  readonly #dropTemporary: () => void;
+  /** Undoes the open transaction's changes of temporary tables. */
+  #restoreTemporary: (() => void) | undefined;
   #transaction: Transaction | undefined;
 
   constructor(shared: TableStore) {
     this.#shared = shared;
-    const current = (): Catalogue => this.#transaction?.catalogue ?? shared;
-    const adding = (files: readonly TableFile[], work: () => Promise<void>): Promise<void> =>
-      this.#transaction ? work() : this.#publishing(files, work);
+    this.#temporary = shared.beginTemporary();
+    this.#dropTemporary = this.#temporary.savepoint();
+    const autocommitting: Catalogue = {
+      ...shared,
+      create: (table) => this.#publishing(table.files, () => shared.create(table)),
+      publish: (id, publication) => this.#publishing(publication.add, () => shared.publish(id, publication)),
+    };
+    const current = (): Catalogue => this.#transaction?.catalogue ?? autocommitting;
     this.store = {
       ...shared,
-      list: () => current().list(),
-      read: (names) => current().read(names),
-      areCurrent: (tables) => current().areCurrent(tables),
-      readAt: (name, choice) => current().readAt(name, choice),
-      states: (id) => current().states(id),
+      ...withTemporaryTables(current, this.#temporary),
       store: async (id, files, signal) => {
         const stored = await shared.store(id, files, signal);
         for (const { path } of stored) this.#unpublished.add(path);
         return stored;
       },
-      create: (table) => adding(table.files, () => current().create(table)),
-      publish: (id, publication) => adding(publication.add, () => current().publish(id, publication)),
-      createView: (view, replaces) => current().createView(view, replaces),
-      alter: (id, alter) => current().alter(id, alter),
-      rename: (id, to) => current().rename(id, to),
-      comment: (id, text, column) => current().comment(id, text, column),
-      drop: (name) => current().drop(name),
       get functions() {
         return current().functions;
       },
@@ -49,13 +48,44 @@ export class SessionStore {
     };
   }
 
+  get hasTemporaryTables(): boolean {
+    return this.#temporary.definedIds.length > 0;
+  }
+
   get transaction(): Transaction | undefined {
     return this.#transaction;
   }
 
-  async begin(isolation: IsolationLevel): Promise<Transaction> {
+  async begin(isolation: IsolationLevel): Promise<void> {
     this.#transaction = await this.#shared.begin(isolation);
-    return this.#transaction;
+    this.#restoreTemporary = this.#temporary.savepoint();
+  }
+
+  /** @returns a function that undoes all later changes of the open transaction */
+  savepoint(): () => void {
+    const [restorePermanent, restoreTemporary] = [this.#transaction?.savepoint(), this.#temporary.savepoint()];
+    return () => {
+      restorePermanent?.();
+      restoreTemporary();
+    };
+  }
+
+  /** Runs a statement of several steps in the open transaction, or else in its own. */
+  async atomically<T>(work: () => Promise<T>): Promise<T> {
+    if (this.#transaction) return work();
+    await this.begin('repeatable read');
+    try {
+      const result = await work();
+      await this.commit();
+      return result;
+    } finally {
+      await this.rollback();
+    }
+  }
+
+  async dropTemporaryTables(): Promise<void> {
+    this.#dropTemporary();
+    if (!this.#transaction) await this.discardUnpublished();
   }
 
   /** Ends the transaction, even if the commit fails. */
@@ -63,6 +93,7 @@ export class SessionStore {
     const transaction = this.#transaction;
     try {
       if (transaction) await this.#publishing(transaction.addedFiles, () => transaction.commit());
+      this.#restoreTemporary = undefined;
     } finally {
       await this.rollback();
     }
@@ -70,14 +101,16 @@ export class SessionStore {
 
   /** Ends the transaction if there is one. */
   async rollback(): Promise<void> {
-    this.#transaction = undefined;
+    this.#restoreTemporary?.();
+    this.#transaction = this.#restoreTemporary = undefined;
     await this.discardUnpublished();
   }
 
   /** Only call it while no statement runs and no transaction is open. */
   async discardUnpublished(): Promise<void> {
-    const paths = [...this.#unpublished];
-    this.#unpublished.clear();
+    const inUse = new Set(this.#temporary.addedFiles.map(({ path }) => path));
+    const paths = [...this.#unpublished].filter((path) => !inUse.has(path));
+    for (const path of paths) this.#unpublished.delete(path);
     await this.#shared.discard(paths);
   }
 

@@ -7,6 +7,7 @@ import type { TableRow } from './stored-table.ts';
 export interface SchemaRow {
   name: string;
   owner: string;
+  spelling: string | null;
 }
 
 /** The catalogue as a transaction sees it. A table's files follow from its id and version, so they are read only when a query needs them. */
@@ -30,7 +31,7 @@ export async function readSnapshot(db: Queryable, locked?: SnapshotKeys): Promis
     db,
     sql`select
       (select coalesce(jsonb_agg(t), '[]') from (select ${TABLE_ROW_SQL} from odps.tables ${only('tables', 'id', 'uuid')}) t) as tables,
-      (select coalesce(jsonb_agg(s), '[]') from (select name, owner from odps.schemas ${only('schemas', 'name', 'text')}) s) as schemas,
+      (select coalesce(jsonb_agg(s), '[]') from (select name, owner, spelling from odps.schemas ${only('schemas', 'name', 'text')}) s) as schemas,
       (select coalesce(jsonb_agg(f), '[]') from (select ${FUNCTION_COLUMNS_SQL} from odps.functions ${only('functions', 'name', 'text')}) f) as functions`,
   );
   const { tables, schemas, functions } = found!;

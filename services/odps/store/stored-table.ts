@@ -28,6 +28,8 @@ export interface StoredTable {
 export interface TableRow extends Omit<StoredTable, 'files'> {
   /** The columns before each schema change. Each entry applies to the versions below `until`. */
   pastColumns: { until: number; columns: TableColumn[] }[];
+  dependsOn: string[];
+  spelling: string | null;
 }
 
 /** Selects a table version by number, or the one that was current at a timestamp. */

@@ -39,7 +39,7 @@ export interface Catalogue {
   /** Errors: UnknownTable, and those of the alteration. */
   alter(id: string, alter: Alteration): Promise<void>;
   /** Errors: UnknownTable, TableExists. */
-  rename(id: string, to: string): Promise<void>;
+  rename(id: string, to: string, spelling: string | null): Promise<void>;
   /** Sets the comment of a table, or of the column that `column` selects. Errors: UnknownTable. */
   comment(id: string, text: string | null, column?: (columns: readonly TableColumn[]) => TableColumn): Promise<void>;
   /** @returns whether it existed */
@@ -51,6 +51,8 @@ export interface Catalogue {
 /** The shared store. Its `Catalogue` methods commit each change immediately. */
 export interface TableStore extends Catalogue {
   begin(isolation: IsolationLevel): Promise<Transaction>;
+  /** A transaction that sees only the empty schema of temporary tables. It must not be committed. */
+  beginTemporary(): Transaction;
   /** Uploads local files for a table. They are invisible until `create` or `publish`, which must follow within hours. */
   store(id: string, files: readonly TableFile[], signal: AbortSignal): Promise<TableFile[]>;
   /** Deletes stored files that will never be published. */
@@ -65,6 +67,7 @@ export function createTableStore(db: Database, pangu: PanguClient): TableStore {
   const pending = new PendingFiles(db, pangu);
   return {
     begin: (isolation) => Transaction.begin(db, isolation),
+    beginTemporary: () => Transaction.temporary(db),
     list: () => listTables(db),
     read: (names) => readTables(db, names),
     areCurrent: (tables) => areCurrent(db, tables),
@@ -80,7 +83,7 @@ export function createTableStore(db: Database, pangu: PanguClient): TableStore {
     },
     createView: (view, replaces) => inTransaction(db, (tx) => createView(tx, view, replaces)),
     alter: (id, alter) => inTransaction(db, (tx) => alterTable(tx, id, alter)),
-    rename: (id, to) => inTransaction(db, (tx) => renameTable(tx, id, to)),
+    rename: (id, to, spelling) => inTransaction(db, (tx) => renameTable(tx, id, to, spelling)),
     comment: (id, text, column) => inTransaction(db, (tx) => commentOn(tx, id, text, column)),
     withPathLock: (path, work) =>
       db.transaction(async (tx) => {

@@ -11,7 +11,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Database, inTransaction } from '../../base/database.ts';
 import { faultPoint } from '../../base/fault-points.ts';
 import { SqlError } from '../contract.ts';
-import { DEFAULT_SCHEMA, splitTableName } from '../core/table-name.ts';
+import { DEFAULT_SCHEMA, splitTableName, TEMPORARY_SCHEMA } from '../core/table-name.ts';
 import type { IsolationLevel } from '../session-contract.ts';
 import { withComment } from './alter-table.ts';
 import { commit, transactionConflict } from './commit.ts';
@@ -44,6 +44,11 @@ export class Transaction {
     return new Transaction(db, isolation, await readSnapshot(db));
   }
 
+  static temporary(db: Database): Transaction {
+    const schemas = new Map([[TEMPORARY_SCHEMA, { name: TEMPORARY_SCHEMA, owner: '', spelling: null }]]);
+    return new Transaction(db, 'repeatable read', { tables: new Map(), schemas, functions: new Map() });
+  }
+
   private constructor(db: Database, isolation: IsolationLevel, snapshot: Snapshot) {
     this.#db = db;
     this.#isolation = isolation;
@@ -53,6 +58,11 @@ export class Transaction {
   /** The files that a commit would publish. */
   get addedFiles(): TableFile[] {
     return [...this.#pending.files.values()].flatMap(({ add }) => add);
+  }
+
+  /** Ids of the tables and views whose definition a commit would change. */
+  get definedIds(): string[] {
+    return [...this.#pending.tables.keys()];
   }
 
   async startStatement(): Promise<void> {
@@ -90,10 +100,10 @@ export class Transaction {
       const [tables, { files }] = [this.#tables(), this.#pending];
       const removed = [...files.values()].flatMap(({ remove }) => remove);
       const sizes = await sizesAt(this.#db, tables, removed);
-      return tables.sort(byName).map(({ id, name, owner, columns, comment, query }) => {
+      return tables.sort(byName).map(({ id, name, owner, columns, comment, query, dependsOn, spelling }) => {
         const parts = [sizes.get(id) ?? { rows: 0, size: 0 }, ...(files.get(id)?.add ?? [])];
         const sum = (field: 'rows' | 'size'): number => parts.reduce((sum, part) => sum + part[field], 0);
-        return { name, owner, columns, comment, isView: query !== null, rows: sum('rows'), bytes: sum('size') };
+        return { id, name, spelling, dependsOn, owner, columns, comment, isView: query !== null, rows: sum('rows'), bytes: sum('size') };
       });
     },
     read: (names) => {
@@ -132,9 +142,9 @@ export class Transaction {
       );
       this.#define(id, { ...table, columns: next, pastColumns: [...pastColumns, { until: NEXT_VERSION, columns }] });
     },
-    rename: async (id, name) => {
+    rename: async (id, name, spelling) => {
       this.#checkNewName(name);
-      this.#define(id, { ...this.#table(id), name });
+      this.#define(id, { ...this.#table(id), name, spelling });
     },
     comment: async (id, comment, find) => {
       const table = this.#table(id);
@@ -171,7 +181,7 @@ export class Transaction {
       this.#change({ schemas: withEdit(this.#snapshot.schemas, this.#pending.schemas, name, after) });
     return {
       list: async () => [{ name: DEFAULT_SCHEMA, owner: null }, ...overlay(this.#snapshot.schemas, this.#pending.schemas).sort(byName)],
-      create: async (name, owner) => !this.#hasSchema(name) && edit(name, { name, owner }),
+      create: async (name, owner, spelling) => !this.#hasSchema(name) && edit(name, { name, owner, spelling: spelling ?? null }),
       drop: async (name) => {
         checkDroppable(
           name,
@@ -184,9 +194,10 @@ export class Transaction {
 
   async #publish(id: string, publication: Publication): Promise<void> {
     const [table, earlier] = [this.#table(id), this.#pending.files.get(id)];
-    const isExclusive = publication.change === 'truncate' || (publication.change === 'overwrite' && this.#isolation === 'serializable');
-    const columnIds = this.#snapshot.tables.get(id)?.columns.map((column) => column.id) ?? [];
-    const changes = withPublication(earlier, { ...table, columnIds }, publication, isExclusive);
+    const isExclusive =
+      ['truncate', 'alter'].includes(publication.change) || (publication.change === 'overwrite' && this.#isolation === 'serializable');
+    const columns = this.#snapshot.tables.get(id)?.columns ?? [];
+    const changes = withPublication(earlier, { ...table, columns }, publication, isExclusive);
     // Fail early, since the commit would fail anyway.
     if (!(await areFilesCurrent(this.#db, changes.remove.slice(earlier?.remove.length)))) throw transactionConflict(table.name);
     this.#change({ files: new Map(this.#pending.files).set(id, changes) });
@@ -254,6 +265,8 @@ const NEW_TABLE: Omit<TableRow, 'id' | 'name' | 'owner' | 'columns'> = {
   pastColumns: [],
   comment: null,
   query: null,
+  dependsOn: [],
+  spelling: null,
 };
 
 const byName = (a: { name: string }, b: { name: string }): number => (a.name < b.name ? -1 : 1);

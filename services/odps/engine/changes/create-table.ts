@@ -7,9 +7,11 @@ import { findColumn, isOrdered, type TableColumn } from '../../core/table-column
 import { tableExists } from '../../store/create-table.ts';
 import { checkTableRight } from '../check-rights.ts';
 import { storableColumns } from '../new-columns.ts';
+import type { OpenQuery } from '../open-query.ts';
 import { notesOf } from '../run-query.ts';
 import { resultColumns, saveResult } from '../save-result.ts';
-import { type ChangeContext, countRows, type PreparedChange } from './context.ts';
+import { checkedDefault } from './column-default.ts';
+import { type ChangeAnswer, type ChangeContext, countRows, KEYS_NOTE, type PreparedChange } from './context.ts';
 
 type Create = ChangeOf<'create table' | 'create table as'>;
 
@@ -19,6 +21,7 @@ export async function prepareCreate(context: ChangeContext, change: Create): Pro
   const exists = async (): Promise<boolean> => {
     checkTableRight(user, 'write', change.table, services.cluster);
     const [existing] = await services.store.read([change.table]);
+    if (change.replaces && existing?.query === null) return false;
     if (existing && !change.ifNotExists) throw tableExists(change.table);
     return existing !== undefined;
   };
@@ -28,18 +31,29 @@ export async function prepareCreate(context: ChangeContext, change: Create): Pro
     parameters: prepared.first.parameters,
     close: prepared.close,
     async run(values, signal) {
-      const command = 'CREATE TABLE';
-      if (await exists()) return { command };
-      const query = await prepared.run(values, signal);
-      const found = (await resultColumns(query)).map((column, i): TableColumn => ({ id: i + 1, ...column }));
-      const columns = await storableColumns(query, withConstraints(found, change));
-      const table = { id: randomUUID(), name: change.table, owner: user.name, columns, partitionedBy: partitionIds(columns, change) };
-      const files = await services.store.store(table.id, await saveResult(query, table), signal);
-      await services.store.create({ ...table, files });
-      await context.close(query);
-      return { command, changed: countRows(files), notes: notesOf(query) };
+      if (await exists()) return { command: 'CREATE TABLE' };
+      const create = async (): Promise<ChangeAnswer> => {
+        const query = await prepared.run(values, signal);
+        return createFromResult(context, change, query, signal).finally(() => context.close(query));
+      };
+      return change.replaces ? context.atomically(create) : create();
     },
   };
+}
+
+async function createFromResult(context: ChangeContext, change: Create, query: OpenQuery, signal: AbortSignal): Promise<ChangeAnswer> {
+  const { store } = context.services;
+  const { table: name, spelling = null } = change;
+  const found = (await resultColumns(query)).map((column, i): TableColumn => ({ id: i + 1, ...column }));
+  const columns = await storableColumns(query, withConstraints(found, change));
+  const defined = change.kind === 'create table' ? change.columns : [];
+  for (const [i, { default: value }] of defined.entries())
+    if (value) columns[i]!.default = await checkedDefault(context, value, columns[i]!, signal);
+  const table = { id: randomUUID(), name, spelling, owner: context.user.name, columns, partitionedBy: partitionIds(columns, change) };
+  const files = await store.store(table.id, await saveResult(query, table), signal);
+  if (change.replaces) await store.drop(name);
+  await store.create({ ...table, files });
+  return { command: 'CREATE TABLE', changed: countRows(files), notes: defined.some(({ isKey }) => isKey) ? [KEYS_NOTE] : notesOf(query) };
 }
 
 /** The query that gives the table's columns and rows. For a column list, it is a query without rows, which makes DuckDB parse the types. */

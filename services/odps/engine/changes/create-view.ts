@@ -2,7 +2,9 @@ import { SqlError } from '../../contract.ts';
 import type { ChangeOf } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';
 import { lentDirectory } from '../../core/lent-path.ts';
+import { catalogueName, isTemporary } from '../../core/table-name.ts';
 import { checkTableRight } from '../check-rights.ts';
+import { readStatement } from '../read-statement.ts';
 import type { ChangeContext, PreparedChange } from './context.ts';
 
 /**
@@ -11,7 +13,7 @@ import type { ChangeContext, PreparedChange } from './context.ts';
  */
 export async function prepareView(context: ChangeContext, change: ChangeOf<'create view'>): Promise<PreparedChange> {
   const { services, user } = context;
-  const { table: name, replaces, ifNotExists } = change;
+  const { table: name, replaces, ifNotExists, spelling = null } = change;
   checkTableRight(user, 'write', name, services.cluster);
   const query = new ComposedSql(context.sql).add(change.query);
   if (query.sql.includes(lentDirectory(services.cluster, '')))
@@ -20,13 +22,17 @@ export async function prepareView(context: ChangeContext, change: ChangeOf<'crea
   close();
   if (first.parameters.length > 0) throw new SqlError('InvalidSql', 'a view has no parameters');
   if (first.stored.some((read) => read.name === name)) throw new SqlError('InvalidSql', `the view ${name} would read itself`);
+  if (!isTemporary(name) && first.stored.some((read) => isTemporary(read.name)))
+    throw new SqlError('InvalidSql', 'only a temporary view can read a temporary table');
+  const named = (await readStatement(services.database.connection, query.sql)).names.map(catalogueName);
   const columns = first.columns.map((column, i) => ({ id: i + 1, name: column.name, type: String(column.type) }));
   return {
     parameters: [],
     close: () => {},
     async run() {
       const exists = ifNotExists && (await services.store.read([name])).length > 0;
-      if (!exists) await services.store.createView({ name, owner: user.name, columns, query: query.sql }, replaces);
+      const dependsOn = (await services.store.read(named)).map(({ id }) => id);
+      if (!exists) await services.store.createView({ name, owner: user.name, columns, query: query.sql, dependsOn, spelling }, replaces);
       return { command: 'CREATE VIEW' };
     },
   };

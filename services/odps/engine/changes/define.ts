@@ -1,18 +1,27 @@
-/** Runs the statements that embed no query: drops, renames, comments, schemas and `truncate`. */
+/** Runs the statements that need no preparation: `drop`, `alter`, comments, schemas and `truncate`. */
 import { hasCode } from '../../../base/errors.ts';
 import { SqlError } from '../../contract.ts';
-import { dropColumn, knownColumn, renameColumn } from '../../core/alter-columns.ts';
+import { changeColumn, dropColumn, knownColumn, renameColumn } from '../../core/alter-columns.ts';
 import type { Change, ChangeOf } from '../../core/change.ts';
 import { OTS_SCHEMA } from '../../core/ots-name.ts';
 import { NO_INDEXES } from '../../core/read-definition.ts';
+import { DUPLICATE_SCHEMA } from '../../core/sql-states.ts';
 import { findColumn } from '../../core/table-columns.ts';
-import { noSchema } from '../../store/schema-store.ts';
+import { refuseOtsChange } from '../../ots/refusals.ts';
 import { checkSchemaRight, checkTableRight } from '../check-rights.ts';
-import { type ChangeAnswer, type ChangeContext, countRows, findWritableTable, type PreparedChange } from './context.ts';
+import { addTableColumn, alterType, setDefault } from './alter-column.ts';
+import { ALTERED, type ChangeAnswer, type ChangeContext, countRows, findWritableTable, KEYS_NOTE, type PreparedChange } from './context.ts';
 import { dropFunction } from './create-function.ts';
+import { dropSchema, dropTableOrView } from './drop.ts';
 
 type Definition =
+  | 'several'
   | 'truncate'
+  | 'add column'
+  | 'add key'
+  | 'alter type'
+  | 'set default'
+  | 'drop not null'
   | 'drop table'
   | 'drop view'
   | 'drop column'
@@ -23,26 +32,51 @@ type Definition =
   | 'create schema'
   | 'drop schema'
   | 'create index';
-type Work<Kind extends Definition> = (context: ChangeContext, change: ChangeOf<Kind>) => Promise<ChangeAnswer>;
+type Work<Kind extends Definition> = (context: ChangeContext, change: ChangeOf<Kind>, signal: AbortSignal) => Promise<ChangeAnswer>;
 
 const DEFINITIONS: { readonly [Kind in Definition]: Work<Kind> } = {
   truncate: (context, { table }) => truncate(context, table),
-  'drop table': drop,
-  'drop view': drop,
-  async 'drop column'(context, { table: name, column, ifExists }) {
+  several: (context, { changes }, signal) =>
+    context.atomically(async () => {
+      const answers: ChangeAnswer[] = [];
+      for (const change of changes.filter(isDefinition)) {
+        await refuseOtsChange(context.services.store, change);
+        answers.push(await prepareDefinition(context, change).run([], signal));
+      }
+      return { command: answers[0]!.command, notes: answers.flatMap(({ notes = [] }) => notes) };
+    }),
+  'drop table': dropTableOrView,
+  'drop view': dropTableOrView,
+  'add column': addTableColumn,
+  'alter type': alterType,
+  'set default': setDefault,
+  async 'drop not null'(context, { table, column }) {
+    const { id } = await findWritableTable(context, table);
+    await context.services.store.alter(
+      id,
+      changeColumn(column, ({ isRequired: _, ...rest }) => rest),
+    );
+    return ALTERED;
+  },
+  async 'add key'(context, change) {
+    const { columns } = await findWritableTable(context, change.table);
+    for (const name of change.columns) knownColumn(columns, name);
+    return { ...ALTERED, notes: [KEYS_NOTE] };
+  },
+  async 'drop column'(context, { table: name, column, ifExists, cascades }) {
     const { id, columns, partitionedBy } = await findWritableTable(context, name);
     const dropped = findColumn(columns, column);
     if (dropped && partitionedBy.includes(dropped.id)) throw new SqlError('InvalidSql', `the table ${name} is partitioned by ${column}`);
     if (dropped || !ifExists) await context.services.store.alter(id, dropColumn(column));
-    return ALTERED;
+    return { ...ALTERED, notes: cascades ? ['views that read this column are not dropped'] : [] };
   },
   async 'rename column'(context, { table, column, to }) {
     await context.services.store.alter((await findWritableTable(context, table)).id, renameColumn(column, to));
     return ALTERED;
   },
-  async 'rename table'(context, { table, to }) {
+  async 'rename table'(context, { table, to, spelling = null }) {
     checkTableRight(context.user, 'write', to, context.services.cluster);
-    await context.services.store.rename((await findWritableTable(context, table)).id, to);
+    await context.services.store.rename((await findWritableTable(context, table, true)).id, to, spelling);
     return ALTERED;
   },
   async comment(context, { table, column, text }) {
@@ -51,43 +85,26 @@ const DEFINITIONS: { readonly [Kind in Definition]: Work<Kind> } = {
     return { command: 'COMMENT' };
   },
   'drop function': dropFunction,
-  async 'create index'(context, { table }) {
+  async 'create index'(context, { table, isUnique }) {
     await findWritableTable(context, table);
-    return { command: 'CREATE INDEX', notes: [`nothing was made, because ${NO_INDEXES}`] };
+    return { command: 'CREATE INDEX', notes: [isUnique ? KEYS_NOTE : `nothing was made, because ${NO_INDEXES}`] };
   },
-  async 'create schema'({ services, user }, { name, ifNotExists }) {
+  async 'create schema'({ services, user }, { name, ifNotExists, spelling }) {
     checkSchemaRight(user, name, services.cluster);
-    const isNew = await services.store.schemas.create(name, user.name);
-    if (!isNew && !ifNotExists) throw new SqlError('TableExists', `there is a schema ${name} already`);
+    const isNew = await services.store.schemas.create(name, user.name, spelling);
+    if (!isNew && !ifNotExists)
+      throw new SqlError('TableExists', `there is a schema ${name} already`, { details: { sqlState: DUPLICATE_SCHEMA } });
     const notes = isNew && name === OTS_SCHEMA ? ['a table in this schema hides the table of OTS with the same name'] : [];
     return { command: 'CREATE SCHEMA', notes };
   },
-  async 'drop schema'({ services, user }, { name, ifExists }) {
-    checkSchemaRight(user, name, services.cluster);
-    if (!(await services.store.schemas.drop(name)) && !ifExists) throw noSchema(name);
-    return { command: 'DROP SCHEMA' };
-  },
+  'drop schema': dropSchema,
 };
-const ALTERED: ChangeAnswer = { command: 'ALTER TABLE' };
 
 export const isDefinition = (change: Change): change is ChangeOf<Definition> => Object.hasOwn(DEFINITIONS, change.kind);
 
 export function prepareDefinition(context: ChangeContext, change: ChangeOf<Definition>): PreparedChange {
-  const work = DEFINITIONS[change.kind] as (context: ChangeContext, change: ChangeOf<Definition>) => Promise<ChangeAnswer>;
-  return { parameters: [], run: () => work(context, change), close: () => {} };
-}
-
-async function drop(
-  { services, user }: ChangeContext,
-  { kind, table: name, ifExists }: ChangeOf<'drop table' | 'drop view'>,
-): Promise<ChangeAnswer> {
-  checkTableRight(user, 'write', name, services.cluster);
-  const [found] = await services.store.read([name]);
-  const [what, other] = kind === 'drop table' ? ['table', 'view'] : ['view', 'table'];
-  if (found && (found.query === null) !== (what === 'table')) throw new SqlError('InvalidSql', `${name} is a ${other}: use drop ${other}`);
-  const existed = found !== undefined && (await services.store.drop(name));
-  if (!existed && !ifExists) throw new SqlError('UnknownTable', `there is no ${what} ${name}`);
-  return { command: kind.toUpperCase() };
+  const work = DEFINITIONS[change.kind] as Work<Definition>;
+  return { parameters: [], run: (_, signal) => work(context, change, signal), close: () => {} };
 }
 
 /** Removes all existing rows. Rows inserted concurrently stay. */

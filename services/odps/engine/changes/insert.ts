@@ -15,11 +15,18 @@ import { notesOf, RESULT_TABLE } from '../run-query.ts';
 import { resultColumns, saveResult } from '../save-result.ts';
 import type { PreparedQuery } from '../session.ts';
 import { type ChangeContext, countRows, findWritableTable, type PreparedChange } from './context.ts';
+import { describeReturning, publishReturning } from './returning.ts';
 
 type Insert = ChangeOf<'insert'>;
 
 /** Prepares `insert into` and `insert overwrite`. Each execution uploads new files, and then publishes them as the table's next version. */
 export async function prepareInsert(context: ChangeContext, change: Insert): Promise<PreparedChange> {
+  const returned = await describeReturning(context, change);
+  const firstColumn = change.isDefaultRow && { columns: [(await findWritableTable(context, change.table)).columns[0]!.name] };
+  return { ...(await prepareSource(context, { ...change, ...firstColumn })), columns: returned };
+}
+
+async function prepareSource(context: ChangeContext, change: Insert): Promise<PreparedChange> {
   const { sql, services } = context;
   const { rows } = change;
   if (!rows || change.isByName) return insertRows(context, change, await context.prepareQuery(new ComposedSql(sql).add(change.query)));
@@ -60,17 +67,22 @@ export async function insertRows(
       const found = await findWritableTable(context, change.table);
       const fixed = await staticPartitionValues(context, found, change, signal);
       const query = await source.run(values, signal);
-      // If the query reads the target table, the overwrite is based on the version that it read, not a later one.
-      const table = query.stored.find(({ id }) => id === found.id) ?? found;
-      const targets = targetsOf(table, query);
-      refuseRegionalText(query, targets);
-      const add = await store.store(table.id, await saveResult(query, table, targets, fixed), signal);
-      await store.publish(
-        table.id,
-        change.overwrites ? overwritePublication(table, change, fixed, add) : { change: 'insert', add, remove: [] },
-      );
-      await context.close(query);
-      return { command: 'INSERT', changed: countRows(add), notes: notesOf(query) };
+      try {
+        // If the query reads the target table, the overwrite is based on the version that it read, not a later one.
+        const table = query.stored.find(({ id }) => id === found.id) ?? found;
+        const targets = targetsOf(table, query);
+        refuseRegionalText(query, targets);
+        const add = await store.store(table.id, await saveResult(query, table, targets, fixed), signal);
+        const publication: Publication = change.overwrites
+          ? overwritePublication(table, change, fixed, add)
+          : { change: 'insert', add, remove: [] };
+        const result = await publishReturning(context, change, add, signal, () =>
+          store.publish(table.id, { ...publication, columns: table.columns }),
+        );
+        return { command: 'INSERT', changed: countRows(add), notes: notesOf(query), result };
+      } finally {
+        await context.close(query);
+      }
     },
   };
 }

@@ -1,9 +1,9 @@
 import type { Change } from '../../core/change.ts';
 import { refuseOtsChange } from '../../ots/refusals.ts';
-import { prepareAddColumn } from './add-column.ts';
 import { prepareRowChange } from './change-rows.ts';
 import type { ChangeContext, PreparedChange } from './context.ts';
 import { prepareCopyFrom, prepareCopyTo } from './copy.ts';
+import { prepareCopyStdin } from './copy-stdin.ts';
 import { prepareFunction } from './create-function.ts';
 import { prepareCreate } from './create-table.ts';
 import { prepareView } from './create-view.ts';
@@ -22,8 +22,8 @@ export async function prepareChange(context: ChangeContext, change: Change): Pro
       return prepareView(context, change);
     case 'create function':
       return prepareFunction(context, change);
-    case 'add column':
-      return prepareAddColumn(context, change);
+    case 'copy stdin':
+      return prepareCopyStdin(context, change);
     case 'copy to':
       return prepareCopyTo(context, change);
     case 'copy from':
@@ -32,6 +32,7 @@ export async function prepareChange(context: ChangeContext, change: Change): Pro
       return prepareInsert(context, change);
     case 'update':
     case 'delete':
+    case 'merge':
       return prepareRowChange(context, change);
   }
 }

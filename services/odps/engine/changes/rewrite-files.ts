@@ -4,68 +4,87 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { parquetQuery, quotedName } from '../../../datasets/client.ts';
 import { SqlError } from '../../contract.ts';
+import { CARDINALITY_VIOLATION } from '../../core/sql-states.ts';
+import type { TableColumn } from '../../core/table-columns.ts';
 import type { StoredTable, TableFile } from '../../store/stored-table.ts';
 import type { AssignedColumn } from '../check-values.ts';
 import type { OpenQuery, QueryServices } from '../open-query.ts';
 import { RESULT_TABLE } from '../run-query.ts';
 import { FILE_COLUMN, ROW_COLUMN, ROW_ID_COLUMNS } from '../target.ts';
 import { writeFiles } from '../write-files.ts';
+import { checkUnpublishedAge } from './context.ts';
+import { ACTION } from './matching-rows.ts';
 
 const [file, row] = [quotedName(FILE_COLUMN), quotedName(ROW_COLUMN)];
 
-const UNPUBLISHED_MS_MAX = 12 * 3_600_000;
+/** An action on existing rows. `assigned` has the result columns with the new values, and is empty for a delete. */
+export interface Rewrite {
+  index: number;
+  assigned: readonly AssignedColumn[];
+}
 
 interface Rewritten {
   /** Uploaded to Pangu, but not yet part of a table version. */
   add: TableFile[];
   remove: string[];
   rows: number;
+  /** With `returns`: uploaded files with only the changed rows. */
+  returned: TableFile[];
 }
 
 /**
- * The second step of `update` and `delete`. The query's result has each matching row's file index and row number; this rewrites those files one at a
- * time, so a change of any size needs little disk space. `assigned` has the result columns with the new values, and is empty for a delete.
+ * The second step of `update`, `delete` and `merge`. The query's result has each matching row's file index and row number; this rewrites those files
+ * one at a time, so a change of any size needs little disk space.
  */
 export async function rewriteFiles(
   { storage, store }: Pick<QueryServices, 'storage' | 'store'>,
   { connection, directory }: OpenQuery,
-  table: StoredTable,
-  assigned: readonly AssignedColumn[],
+  { table, rewrites, returns }: { table: StoredTable; rewrites: readonly Rewrite[]; returns: boolean },
   signal: AbortSignal,
 ): Promise<Rewritten> {
+  const chosen = `from ${RESULT_TABLE} where ${hasAction(rewrites)}`;
+  const isDeleted = hasAction(rewrites.filter(({ assigned }) => assigned.length === 0));
   const found = await connection.runAndReadAll(
-    `select ${file}::int, count(*)::int, count(distinct ${row})::int from ${RESULT_TABLE} group by all order by all`,
+    `select ${file}::int, count(*)::int, count(distinct ${row})::int, count_if(${isDeleted})::int ${chosen} group by all order by all`,
   );
-  const matches = found.getRows() as [file: number, rows: number, different: number][];
-  if (matches.some(([, rows, distinctRows]) => rows > distinctRows)) throw new SqlError('InvalidSql', 'a row gets several values');
+  const matches = found.getRows() as [file: number, rows: number, different: number, deleted: number][];
+  if (matches.some(([, rows, distinctRows]) => rows > distinctRows))
+    throw new SqlError('InvalidSql', 'a row gets several values', {
+      details: { sqlState: CARDINALITY_VIOLATION, hint: 'Make sure that only one row of the source matches each row of the table.' },
+    });
+  const save = async (query: string): Promise<TableFile[]> => {
+    const written = await writeFiles(connection, query, table, directory);
+    return store.store(table.id, written, signal).finally(() => Promise.all(written.map(({ path }) => rm(path))));
+  };
   const local = join(directory, 'whole.parquet');
-  const add: TableFile[] = [];
+  const done: Rewritten = { add: [], remove: [], rows: 0, returned: [] };
   const beginMs = Date.now();
-  for (const [fileIndex, rows] of matches) {
+  for (const [fileIndex, rows, , deleted] of matches) {
     const old = table.files[fileIndex]!;
-    if (assigned.length === 0 && rows === old.rows) continue;
+    done.remove.push(old.path);
+    done.rows += rows;
+    if (deleted === old.rows) {
+      done.returned.push(old);
+      continue;
+    }
     await pipeline(storage.pangu.createReadStream(old.path), createWriteStream(local), { signal });
     const oldRows = await parquetQuery(connection, [{ path: local, source: old.path }], [...table.columns, ...ROW_ID_COLUMNS]);
-    const written = await writeFiles(connection, changedRows(oldRows.query, table, assigned, fileIndex), table, directory);
-    add.push(...(await store.store(table.id, written, signal)));
-    for (const { path } of written) await rm(path);
+    const newRows = `select ${table.columns.map((column) => newValue(column, rewrites))} from (${oldRows.query}) as old
+      left join (${chosen} and ${file} = ${fileIndex}) as chosen on chosen.${row} = old.${row}`;
+    done.add.push(...(await save(`${newRows} where (${isDeleted}) is not true`)));
+    if (returns) done.returned.push(...(await save(`${newRows} where ${ACTION} is not null`)));
   }
-  // Unpublished files are garbage-collected after a day, so the first new files of a very slow change could be lost.
-  if (Date.now() - beginMs > UNPUBLISHED_MS_MAX)
-    throw new SqlError('TooLarge', 'the change has taken too long', { details: { hint: 'Change the rows of fewer files at a time.' } });
-  return {
-    add,
-    remove: matches.map(([fileIndex]) => table.files[fileIndex]!.path),
-    rows: matches.reduce((sum, [, rows]) => sum + rows, 0),
-  };
+  checkUnpublishedAge(beginMs);
+  return done;
 }
 
-function changedRows(oldRows: string, { columns }: StoredTable, assigned: readonly AssignedColumn[], fileIndex: number): string {
-  const values = columns.map((column) => {
-    const old = `old.${quotedName(column.name)}`;
-    const change = assigned.find(({ to }) => to === column);
-    return change ? `case when chosen.${row} is null then ${old} else cast(chosen.${quotedName(change.name)} as ${column.type}) end` : old;
-  });
-  return `select ${values.join(', ')} from (${oldRows}) as old ${assigned.length === 0 ? 'anti' : 'left'} join (from ${RESULT_TABLE} where ${file} = ${fileIndex}) as chosen
-    on chosen.${row} = old.${row}`;
+const hasAction = (rewrites: readonly Rewrite[]): string =>
+  rewrites.length === 0 ? 'false' : `${ACTION} in (${rewrites.map(({ index }) => index)})`;
+
+function newValue(column: TableColumn, rewrites: readonly Rewrite[]): string {
+  const old = `old.${quotedName(column.name)}`;
+  const cases = rewrites.flatMap(({ index, assigned }) =>
+    assigned.filter(({ to }) => to === column).map(({ name }) => `when ${index} then cast(chosen.${quotedName(name)} as ${column.type})`),
+  );
+  return cases.length === 0 ? old : `case ${ACTION} ${cases.join(' ')} else ${old} end`;
 }

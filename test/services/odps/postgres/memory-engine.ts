@@ -45,6 +45,7 @@ export async function startMemoryEngine(): Promise<MemoryEngine> {
       return {
         // Changes are not rolled back here. Transactions are tested with the real engine.
         begin: async () => ({ savepoint: () => () => {}, commit: async () => {}, rollback: async () => {} }),
+        dropTemporaryTables: async () => {},
         async prepare(sql) {
           const own = await instance.connect();
           connections.push(own);
