@@ -23,6 +23,7 @@ import { openIdentity } from '../../services/zhongkui/client.ts';
 import { ownDatabaseUrl } from '../cluster/database-url.ts';
 import { deleteClusterData, startCluster, stopCluster } from '../cluster/launch.ts';
 import { useCommandTls } from '../connect/command-tls.ts';
+import { ensureTemporalCli } from '../setup/temporal.ts';
 import { EXIT_INTERRUPTED } from '../terminal/interrupt.ts';
 import { chunksToSave } from './dump-database.ts';
 import { type RestoreStep, restoreCluster } from './restore-cluster.ts';
@@ -50,6 +51,8 @@ export async function verifyBackup(options: {
   set?: string | undefined;
   onStep?: (step: RestoreStep) => void;
 }): Promise<VerificationReport> {
+  // The temporary cluster needs it, and a host may lack it. That must show before the long restore.
+  await ensureTemporalCli();
   const interrupted = new AbortController();
   let starting: Promise<unknown> = Promise.resolve();
   const dir = await createTemporaryDirectory(() => {

@@ -10,6 +10,9 @@ import { ClusterError } from '../errors.ts';
 import { answerOn } from '../terminal/answer.ts';
 import { commandIdentity } from './identity.ts';
 
+const NOTICE_AFTER_MS = 5_000;
+const WAITING_NOTICE = 'feitian: waiting for a majority of the control hosts; "feitian status" shows which are down';
+
 /** Reads `cluster.json` in a cluster's directory. If the file is damaged, the error says how to repair it. */
 export async function readClusterFile(dir: string): Promise<ClusterInfo> {
   try {
@@ -39,13 +42,14 @@ export async function withClusterConnection<T>(dir: string, use: (connection: Cl
   const cluster = await readClusterFile(dir);
   const { joinCluster } = await import('../../services/nuwa/client.ts');
   const identity = await commandIdentity(cluster);
+  const notice = cluster.hosts && setTimeout(() => console.error(WAITING_NOTICE), NOTICE_AFTER_MS);
   const { nuwa, kuafu, leave } = await joinCluster({
     cluster: cluster.name,
     nuwa: cluster.nuwa.kuafu,
     creator: 'feitian',
     identity,
     log: silentLogger,
-  });
+  }).finally(() => clearTimeout(notice));
   try {
     if (!identity || !hasTeamRights(identity)) return await use({ cluster, nuwa, kuafu });
     const [{ memberNuwa }, { teamOf }] = await Promise.all([import('./member-nuwa.ts'), import('../security/teams.ts')]);

@@ -7,7 +7,7 @@ import type { ControlHost } from '../../services/hosts/contract.ts';
 import { type ControlStep, controlSteps } from '../../services/hosts/core/control.ts';
 import { type Membership, newControlHost, readMembership, removal } from '../../services/hosts/membership.ts';
 import { callNuwaLeader, type NuwaServerClient } from '../connect/nuwa-group.ts';
-import { readPostgresGroup } from '../postgres/group.ts';
+import { callPatroni, readPostgresGroup } from '../postgres/group.ts';
 import type { AgentContext, AgentModule } from './agent-context.ts';
 import { controlOf } from './host.ts';
 import { revokeHost } from './keys/host-keys.ts';
@@ -55,19 +55,35 @@ async function onLeader<T>(agent: AgentContext, call: (leader: NuwaServerClient)
   return await callNuwaLeader((await agent.connected).kuafu, agent.host.control.map(nuwaAddress), call);
 }
 
-/** A host keeps its control roles while it may have the only copy of some commits. */
-async function assertDatabaseSpares({ host, connected }: AgentContext, control: ControlHost[], { name }: ControlHost): Promise<void> {
-  const { primary, members } = await readPostgresGroup({ ...host, control }, (await connected).nuwa);
+/**
+ * Rejects until the database can do without a host. One that is up stays until its successor has a copy, and hands over the primary while it is still
+ * a member, because afterwards the firewall keeps its Patroni from Nuwa.
+ */
+async function freeFromDatabase(
+  { host, connected }: AgentContext,
+  { control, alive, members }: Membership,
+  { name }: ControlHost,
+): Promise<void> {
+  const { primary, members: instances } = await readPostgresGroup({ ...host, control }, (await connected).nuwa);
   if (primary === undefined) throw new Error('Postgres has no primary');
-  if (primary === name && !members.some((each) => each.name !== name && each.isSynchronous)) throw new Error('no standby can take over');
+  const staying = members.filter((each) => each.name !== name && !each.isLeaving && alive.has(each.name)).map((each) => each.name);
+  const standbys = instances.filter((each) => each.name !== primary && staying.includes(each.name));
+  const behind = standbys.find(({ isSynchronous }) => !isSynchronous);
+  if (behind && alive.has(name)) throw new Error(`the standby on ${behind.name} has not caught up`);
+  if (primary !== name) return;
+  const candidate = standbys.find(({ isSynchronous }) => isSynchronous)?.name;
+  if (!candidate) throw new Error('no standby can take over');
+  await callPatroni(host, 'POST', '/switchover', { leader: name, candidate });
+  throw new Error(`the primary is moving to ${candidate}`);
 }
 
-async function take(agent: AgentContext, { control, commit, assertCurrent }: Membership, step: ControlStep): Promise<void> {
+async function take(agent: AgentContext, membership: Membership, step: ControlStep): Promise<void> {
+  const { control, commit, assertCurrent } = membership;
   const changeGroup = async (change: Parameters<NuwaServerClient['changeMembers']>[0]): Promise<void> => {
     await assertCurrent();
     await onLeader(agent, (leader) => leader.changeMembers(change));
   };
-  if ((step.kind === 'dismiss' || step.kind === 'removeServer') && step.host) await assertDatabaseSpares(agent, control, step.host);
+  if ((step.kind === 'dismiss' || step.kind === 'removeServer') && step.host) await freeFromDatabase(agent, membership, step.host);
   switch (step.kind) {
     case 'appoint':
       return await commit([...control, newControlHost(step.member)]);

@@ -11,10 +11,11 @@ import {
   type Stats,
   symlinkSync,
 } from 'node:fs';
-import { rename, rm } from 'node:fs/promises';
+import { readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ignoreErrno } from '../../services/base/errno.ts';
+import { sendSignal } from '../../services/base/process.ts';
 import { syncDirectory } from '../../services/base/replace-file.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import type { ClusterLayout } from '../cluster/layout.ts';
@@ -34,6 +35,7 @@ export const idOfProgram = (program: string): string => basename(resolve(program
 export async function installProgram(layout: Layout, root = ROOT): Promise<string> {
   const installation = readInstallation(root);
   const copy = copyOf(layout, installation.id);
+  await removeInterruptedCopies(layout);
   if (!existsSync(copy)) {
     const staging = `${copy}.${process.pid}.partial`;
     try {
@@ -46,6 +48,13 @@ export async function installProgram(layout: Layout, root = ROOT): Promise<strin
     await copyBuild(root, installation, copy);
   }
   return programOf(layout, installation.id);
+}
+
+async function removeInterruptedCopies(layout: Layout): Promise<void> {
+  for (const name of await readdir(versionsOf(layout)).catch(() => [])) {
+    const pid = Number(/\.(\d+)\.partial$/.exec(name)?.[1]);
+    if (pid > 0 && !sendSignal(pid, 0)) await rm(copyOf(layout, name), { recursive: true, force: true });
+  }
 }
 
 /** A copy that has its final name is complete, even after a power failure. */

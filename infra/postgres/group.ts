@@ -1,10 +1,11 @@
-/** Reads the state of the cluster's own database. This works on any host, and needs no password. */
+/** Reads the state of the cluster's own database, which works on any host and needs no password, and gives orders to its Patroni. */
 import { ignoreCodes } from '../../services/base/errors.ts';
 import { PORTS } from '../../services/hosts/contract.ts';
 import { GUESTS_PATH, type NuwaClient } from '../../services/nuwa/contract.ts';
 import { groupOf, type PatroniStatus, type PostgresGroup } from '../../services/postgres/core/group.ts';
-import { createApiClient } from '../../services/rds/keeper/patroni-process.ts';
+import { createApiClient, PATRONI_USER } from '../../services/rds/keeper/patroni-process.ts';
 import type { Host } from '../hosts/host.ts';
+import { postgresPassword } from '../hosts/postgres.ts';
 
 /** Patroni's name for the group. Those of RDS end in a version. */
 export const SCOPE = 'feitian';
@@ -27,6 +28,24 @@ export async function askPatroni(address: string, caFile: string): Promise<Patro
   return await call('GET', '/primary')
     .then(({ status, answer }): PatroniStatus => ({ ...JSON.parse(answer), isPrimary: status === 200 }))
     .catch(() => undefined);
+}
+
+/** Calls this host's Patroni with its password. Rejects unless the call succeeds. */
+export async function callPatroni(
+  { member, layout }: Pick<Host, 'member' | 'layout'>,
+  method: string,
+  path: string,
+  body?: object,
+  timeoutMs = 10_000,
+): Promise<{ status: number }> {
+  const target = {
+    api: { connect_address: `${member.address}:${PORTS.patroni}` },
+    passwords: { patroni: postgresPassword(layout, PATRONI_USER) },
+    tls: layout,
+  };
+  const { status, answer } = await (await createApiClient(target, AbortSignal.timeout(timeoutMs)))(method, path, body);
+  if (status >= 300) throw new Error(`Patroni says: ${answer}`);
+  return { status };
 }
 
 /** Errors: those of Nuwa. */

@@ -15,21 +15,14 @@ import { type PostgresSocket, withSql } from '../../services/rds/keeper/connect.
 import { probeDisk } from '../../services/rds/keeper/disk.ts';
 import { writePrivateFile } from '../../services/rds/keeper/home.ts';
 import { killPostgres } from '../../services/rds/keeper/kill-postgres.ts';
-import {
-  createApiClient,
-  createLivenessCheck,
-  PATRONI_FILE,
-  PATRONI_USER,
-  releaseLeaderLock,
-  spawnPatroni,
-} from '../../services/rds/keeper/patroni-process.ts';
+import { createLivenessCheck, PATRONI_FILE, releaseLeaderLock, spawnPatroni } from '../../services/rds/keeper/patroni-process.ts';
 import { watchActivity } from '../../services/rds/keeper/postgres-activity.ts';
 import { readPostmasterState } from '../../services/rds/keeper/postmaster-file.ts';
 import { installCertificate } from '../../services/rds/keeper/tls.ts';
 import { Watchdog } from '../../services/rds/keeper/watchdog.ts';
 import type { Host } from '../hosts/host.ts';
-import { POSTGRES_VERSION, postgresPassword } from '../hosts/postgres.ts';
-import { askPatroni, readPatroniNode, readPostgresGroup, SCOPE } from './group.ts';
+import { POSTGRES_VERSION } from '../hosts/postgres.ts';
+import { askPatroni, callPatroni, readPatroniNode, readPostgresGroup, SCOPE } from './group.ts';
 import { PATRONI_PATCHES } from './patroni-patches.ts';
 import { type InstanceSample, takeSample } from './sample.ts';
 import { patroniFile, sharedSettings } from './settings.ts';
@@ -54,11 +47,10 @@ export class Instance {
   sample: InstanceSample | undefined;
   readonly #context: InstanceContext;
   readonly #self: Pick<Host, 'member' | 'layout'>;
-  readonly #password: string;
   readonly #socket: PostgresSocket;
   readonly #watchdog: Watchdog;
   readonly #stopping = new AbortController();
-  readonly #assertAlive = createLivenessCheck((method, path) => this.#call(method, path));
+  readonly #assertAlive = createLivenessCheck((method, path) => callPatroni(this.#self, method, path));
   #patroni: Child | undefined;
   #status: PatroniStatus | undefined;
   #loaded = { file: '', certificate: '' };
@@ -70,7 +62,6 @@ export class Instance {
     const { home } = context;
     this.#context = context;
     this.#self = context.host();
-    this.#password = postgresPassword(this.#self.layout, PATRONI_USER);
     this.#socket = { sockets: home.sockets, port: PORTS.postgres };
     this.#watchdog = new Watchdog({
       isAlone: () => this.#isAlone,
@@ -120,7 +111,7 @@ export class Instance {
     if (this.#stopping.signal.aborted) return;
     this.#stopping.abort();
     if (this.isPrimary && !this.#isAlone)
-      await this.#call('POST', '/switchover', { leader: this.#self.member.name }, STOP_MS_MAX.switchover).catch((error) =>
+      await callPatroni(this.#self, 'POST', '/switchover', { leader: this.#self.member.name }, STOP_MS_MAX.switchover).catch((error) =>
         this.#context.log.warn({ error: messageOf(error) }, 'postgres.not_switched_over'),
       );
     this.#patroni?.signal('SIGTERM');
@@ -136,14 +127,6 @@ export class Instance {
     // If Nuwa is unavailable, the lock expires by itself.
     const released = releaseLeaderLock(nuwa, SCOPE, this.#self.member.name).catch(() => {});
     await Promise.race([released, delay(STOP_MS_MAX.lock, undefined, { ref: false })]);
-  }
-
-  async #call(method: string, path: string, body?: object, timeoutMs = 10_000): Promise<{ status: number }> {
-    const { member, layout } = this.#self;
-    const target = { api: { connect_address: `${member.address}:${PORTS.patroni}` }, passwords: { patroni: this.#password }, tls: layout };
-    const { status, answer } = await (await createApiClient(target, AbortSignal.timeout(timeoutMs)))(method, path, body);
-    if (status >= 300) throw new Error(`Patroni says: ${answer}`);
-    return { status };
   }
 
   async #poll(): Promise<number> {
@@ -186,7 +169,7 @@ export class Instance {
     const current = JSON.parse((await readPatroniNode(nuwa, 'config')) || '{}');
     const replication = replicationFor(host().control.length, streaming, current.synchronous_mode_strict === true);
     if (isDeepStrictEqual(current, sharedSettings(replication))) return;
-    await this.#call('PUT', '/config', sharedSettings(replication));
+    await callPatroni(this.#self, 'PUT', '/config', sharedSettings(replication));
     log.info(replication, 'postgres.replication_changed');
   }
 
@@ -211,6 +194,6 @@ export class Instance {
     const { primary } = await readPostgresGroup(host(), nuwa);
     if (primary === undefined || primary === this.#self.member.name) return;
     log.warn({ primary }, 'postgres.cloning_again');
-    await this.#call('POST', '/reinitialize', { force: true });
+    await callPatroni(this.#self, 'POST', '/reinitialize', { force: true });
   }
 }

@@ -85,7 +85,7 @@ test('two that fetch at once both end with a whole program', async () => {
 test('when nothing works the message tells all that was tried, why each failed, and what to do', async () => {
   const failing = await put('first/temporal', saying('a clock'));
   const ways = [way('the shop', new Error('closed today')), way('the neighbour', new Error('not at home'))];
-  const failure = await ensureTemporalCli({ env, fetchers: ways }).catch((error: Error) => error.message);
+  const failure = await findTemporal({ env, fetchers: ways }).catch((error: Error) => error.message);
   expect(failure).toMatch(/^NoTemporal: temporal was not found and could not be downloaded/);
   for (const part of [failing, 'the shop: closed today', 'the neighbour: not at home', 'set TEMPORAL_ADDRESS'])
     expect(failure).toContain(part);

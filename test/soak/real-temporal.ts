@@ -7,5 +7,8 @@ const FILES = ['jobs', 'schedules', 'changes', 'kill'].map((name) => `test/clust
 export async function run({ seed }: { seed?: number }): Promise<void> {
   await prepareTemporalHost();
   const env = { ...process.env, FEITIAN_TEST_TEMPORAL: 'real', ...(seed === undefined ? {} : { FEITIAN_SEED: String(seed) }) };
-  if (spawnSync(process.execPath, ['infra/bootstrap.mjs', 'test:all', ...FILES], { stdio: 'inherit', env }).status !== 0) process.exit(1);
+  if (
+    spawnSync(process.execPath, ['infra/bootstrap.mjs', 'test:all', ...FILES, '--maxWorkers', '2'], { stdio: 'inherit', env }).status !== 0
+  )
+    process.exit(1);
 }

@@ -5,6 +5,7 @@ import { assertNotRestoring } from '../../backup/restored-file.ts';
 import { findHostsCluster, readClusterReport } from '../../connect/hosts-cluster.ts';
 import { controlOf, type Host, readHost, writeHost } from '../../hosts/host.ts';
 import { enrol } from '../../hosts/keys/host-keys.ts';
+import { parseInvitation } from '../../hosts/keys/invitation.ts';
 import { addressToward } from '../../hosts/preflight.ts';
 import { print, UsageError } from '../../terminal/action.ts';
 import { VERSION } from '../../version.ts';
@@ -63,6 +64,7 @@ async function awaitRedundancy(dir: string): Promise<string> {
 async function enter(server: string, flags: Flags): Promise<Host> {
   const { token, host: name, rack, replace: replaces } = flags;
   if (!token) throw new UsageError('give --token; "feitian token" on a control host prints the whole command');
+  parseInvitation(token, 'host'); // A malformed token fails before the downloads.
   const address = flags.address ?? (await addressToward(server));
   const { id, ...prepared } = await prepareNewHost(flags, address);
   const applicant = {

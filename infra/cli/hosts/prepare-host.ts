@@ -45,6 +45,7 @@ export async function prepareNewHost(flags: HostFlags, address: string): Promise
   await createFile(idFile, newId());
   const lock = await acquireLock(join(dir, 'setup.lock'));
   if (!lock.acquired) throw new Error(`process ${lock.holder.pid} is already setting up ${dir}`);
+  say(`copying Feitian to ${dir}`);
   const program = await installProgram(layout);
   return { layout, program, variables, monitoring: flags.monitoring ?? true, id: await readFile(idFile, 'utf8') };
 }

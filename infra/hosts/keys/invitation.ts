@@ -16,7 +16,7 @@ export function parseInvitation(text: string, kind: 'host' | 'login'): { pin: st
   if (!pin || !invitation)
     throw new ZhongkuiError(
       'JoinRefused',
-      `this is not a valid token: it starts with feitian-${kind}; check that it was copied completely`,
+      `this is not a valid token: a valid one starts with feitian-${kind}; check that it was copied completely`,
     );
   if (found !== kind) throw new ZhongkuiError('JoinRefused', `this token is for "feitian ${found === 'host' ? 'join' : 'login'}"`);
   return { pin, invitation };

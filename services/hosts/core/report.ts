@@ -101,7 +101,11 @@ function dutiesOf(name: string, { nuwa, postgres }: Observations): string[] {
 
 function downFinding({ name, address, isControl, reason }: ObservedHost, { hosts, nuwa }: Observations): Finding {
   const problem = `the host ${name} (${address}) does not answer${reason ? `: ${reason}` : ''}`;
-  if (nuwa.leader === undefined) return { problem, advice: WITHOUT_MAJORITY };
+  if (nuwa.leader === name)
+    return { problem, advice: `it still leads Nuwa, so it may only be overloaded. If that lasts, see: feitian logs --host ${name}` };
+  const answering = hosts.filter((each) => each.isControl && each.status).length;
+  const areMostSilent = 2 * answering < hosts.filter((each) => each.isControl).length;
+  if (nuwa.leader === undefined || areMostSilent) return { problem, advice: WITHOUT_MAJORITY };
   const hasSpare = hosts.some((each) => !each.isControl && !each.isLeaving && each.status);
   const move = isControl && hasSpare ? 'its control roles move to a spare host after 5 minutes. ' : '';
   const replace = `run "feitian token", and on a new host "feitian join … --replace ${name}"`;
