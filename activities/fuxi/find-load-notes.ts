@@ -11,7 +11,7 @@ interface LoadNotesRequest {
   destination: TableDestination;
 }
 
-/** Names the columns of a SQL table that a finished task's rows lack, since the load fills them with nulls. Failures: InvalidJob, StorageFailed. */
+/** Names the columns of a SQL table that a finished task's rows lack, since the load fills them with their default or null. Failures: InvalidJob, StorageFailed. */
 export function createFindLoadNotes(services: FuxiServices) {
   return ({ runId, table, destination }: LoadNotesRequest): Promise<string[]> =>
     withHeartbeats(async () => {
@@ -22,7 +22,9 @@ export function createFindLoadNotes(services: FuxiServices) {
         const given = [...columns.map(({ name }) => name), ...Object.keys(destination.partition ?? {})].map((name) => name.toLowerCase());
         const missing = target.columns.map(({ name }) => name).filter((name) => !given.includes(name.toLowerCase()));
         if (columns.length === 0 || missing.length === 0) return [];
-        return [`${table.task}: the rows lack columns of the table ${destination.table}, which get nulls: ${missing.join(', ')}`];
+        return [
+          `${table.task}: the rows lack columns of the table ${destination.table}, which get their default or null: ${missing.join(', ')}`,
+        ];
       } catch (error) {
         throw asLoadFailure(error, `loading ${destination.table}`);
       }

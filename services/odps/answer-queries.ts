@@ -2,6 +2,8 @@ import { type AuditLog, callerActor } from '../audit/contract.ts';
 import type { CallContext, ServiceHandlers } from '../kuafu/contract.ts';
 import { callerMay } from '../kuafu/guard-contract.ts';
 import { type odpsService, SqlError } from './contract.ts';
+import { readChange } from './core/read-change.ts';
+import { isTemporary } from './core/table-name.ts';
 import type { MeasureQuery } from './measure-queries.ts';
 import type { QueryPlanner, SqlEngine, SqlUser } from './session-contract.ts';
 
@@ -20,6 +22,9 @@ export const queryHandlers = (
     try {
       const query = await measure(() => session.prepare(sql, signal, { runsAtOnce: true }));
       if (query.parameters.length > 0) throw new SqlError('InvalidSql', 'parameters such as $1 have no value here');
+      const change = /temp/i.test(sql) ? readChange(sql) : undefined;
+      if (change && 'table' in change && isTemporary(change.table))
+        throw new SqlError('InvalidSql', 'a temporary table would end with this statement; use a Postgres client such as psql');
       const { columns, rows, command, changed = 0, notes = [] } = await query.run([], signal);
       await send({ columns: columns.map(({ name, type }) => ({ name, type: String(type) })), rows: [] });
       let count = columns.length > 0 ? 0 : changed;

@@ -6,6 +6,7 @@ import { renderTable } from '../../infra/terminal/table.ts';
 import { openCluster } from '../helpers/cluster.ts';
 import { runProcess } from './batch/peers.ts';
 import type { BenchOptions, Row } from './main.ts';
+import { measureLoad } from './odps/load.ts';
 import { smallQuestions } from './odps/small-questions.ts';
 import { type Answer, openDuckDb, openFeitian, openSpark, type System, storeTables } from './odps/systems.ts';
 
@@ -19,6 +20,7 @@ const SCALE = 5;
 const MEMORY_MIB = 4096;
 
 export async function run({ quick, say, rounds = quick ? 1 : 3, scale = quick ? 0.1 : SCALE, peers, only }: BenchOptions): Promise<Row[]> {
+  if (only === 'load') return measureLoad(quick ? 100_000 : 10_000_000, rounds).then((rows) => [...rows, ...totals(rows)]);
   if (peers === undefined) throw new Error('--peers DIR is needed: a Python environment with duckdb, duckdb-extension-tpch and pyspark');
   const python = join(peers, 'bin/python');
   const limits = { threads: availableParallelism(), memoryMiB: MEMORY_MIB };

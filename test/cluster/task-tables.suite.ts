@@ -58,7 +58,9 @@ export const taskTablesSuite = (cluster: () => TestCluster) =>
       await sql('create table wider (ID bigint, bucket bigint, total int, day date) partitioned by (day)');
       const handle = await start({ numbers: { ...numbers(1), output: { table: 'wider', partition: { day: '2026-01-01' } } } });
       await resultOf(handle);
-      expect((await progressOf(handle)).notes).toEqual(['numbers: the rows lack columns of the table wider, which get nulls: total']);
+      expect((await progressOf(handle)).notes).toEqual([
+        'numbers: the rows lack columns of the table wider, which get their default or null: total',
+      ]);
     });
 
     it('forEach keeps the types of the rows of a task', { timeout: 300_000 }, async () => {

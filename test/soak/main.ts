@@ -14,6 +14,7 @@ const SOAKS: Record<
   'database-moves': testFile('database-moves'),
   'database-standbys': testFile('database-standbys'),
   day: () => import('./day.ts'),
+  dbt: () => import('./dbt.ts'),
   deployment: () => import('./deployment.ts'),
   ecs: testFile('ecs'),
   'for-each': testFile('for-each'),

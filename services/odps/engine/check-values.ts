@@ -2,7 +2,7 @@ import type { DuckDBConnection } from '@duckdb/node-api';
 import { quotedName } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import { DATA_EXCEPTION, NOT_NULL_VIOLATION } from '../core/sql-states.ts';
-import type { TableColumn } from '../core/table-columns.ts';
+import { isOrdered, type TableColumn } from '../core/table-columns.ts';
 
 /** Pairs a table column (`to`) with the result column that supplies its values. */
 export interface AssignedColumn {
@@ -63,10 +63,12 @@ const isLossless = (from: string, to: string): boolean => from === to || to === 
 
 /** Builds a SQL condition that is true if casting the value from type `from` to type `to` is lossy. */
 function isLossySql(value: string, from: string, to: string): string {
-  // Most texts are spelled as their value prints, which spares them the slow checks.
-  if (from === 'VARCHAR')
-    return `case when try_cast(${value} as ${to})::varchar is not distinct from ${value} and ${to !== 'BLOB' && !to.endsWith('[]')} then false
-      else ${value} is not null and (try_cast(${value} as ${to}) is null or ${isLossyTextSql(value, to)}) end`;
+  if (from === 'VARCHAR') {
+    const [cast, isLossy] = [`try_cast(${value} as ${to})`, isLossyTextSql(value, to)];
+    // Most numbers and times are spelled as their value prints, which spares them the slow checks.
+    const shortcut = isOrdered(to) && isLossy !== 'false' ? `when ${cast}::varchar = ${value} then false` : '';
+    return `case when ${value} is null then false ${shortcut} else ${cast} is null or ${isLossy} end`;
+  }
   if (from === 'VARCHAR[]' && to.endsWith('[]')) return isLossyListSql(value, to);
   const differs = (stored: string): string => `cast(${stored} as ${from}) is distinct from ${value}`;
   const cast = `try_cast(${value} as ${to})`;

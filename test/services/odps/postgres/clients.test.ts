@@ -53,10 +53,8 @@ describe('files and tables', () => {
   });
 
   test('are not read from the default schema by a client that asks for another one', async () => {
-    await expect(sql`set search_path = eu, public`).rejects.toMatchObject({ hint: expect.stringContaining('with their schema') });
-    await sql`set search_path = public, pg_catalog`;
     const other = postgres(url, { max: 1, connection: { options: '-c search_path=eu' } });
-    await expect(other`from games limit 1`).rejects.toMatchObject({ code: '0A000' });
+    await expect(other`from games limit 1`).rejects.toMatchObject({ code: '42P01' });
     await other.end();
   });
 

@@ -1,0 +1,1 @@
+pytest_plugins = ["dbt.tests.fixtures.project"]
