@@ -67,6 +67,12 @@ const KEEPALIVE = {
   keepAliveServerConfig: { keepAliveServerParameters: PINGS, keepAliveEnforcementPolicy: { minTime: '5s', permitWithoutStream: true } },
 };
 
+/**
+ * A server also exits unless all its services start within twice this time. On a busy host, the worker service starts slowly while the shards load,
+ * and each exit would move the shards again.
+ */
+const JOIN_DURATION_MAX = '60s';
+
 /** It has neither an HTTP API nor a pprof port. */
 export function staticConfig({ databaseUrl, listen, tls, metrics, shards = HISTORY_SHARDS }: ServerSettings, dynamicFile: string): object {
   const { host, port } = splitAddress(listen);
@@ -86,7 +92,7 @@ export function staticConfig({ databaseUrl, listen, tls, metrics, shards = HISTO
       datastores: { main: storeOf(databaseUrl, names.temporal, 12), visibility: storeOf(databaseUrl, names.visibility, 4) },
     },
     global: {
-      membership: { broadcastAddress: host, maxJoinDuration: '15s' },
+      membership: { broadcastAddress: host, maxJoinDuration: JOIN_DURATION_MAX },
       ...(tls ? { tls: mutualTls(tls) } : {}),
       ...(metrics ? { metrics: { prometheus: { listenAddress: metrics, handlerPath: '/metrics', timerType: 'histogram' } } } : {}),
     },
