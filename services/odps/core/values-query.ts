@@ -9,7 +9,7 @@ import type { TableColumn } from './table-columns.ts';
 
 type SqlPieces = (string | SqlSpan)[];
 
-const NUMBER_TYPE = /^(U?(TINY|SMALL|BIG)INT|U?INTEGER|DECIMAL\([\d,]*\)|FLOAT|DOUBLE)$/;
+export const NUMBER_TYPE = /^(U?(TINY|SMALL|BIG)INT|U?INTEGER|DECIMAL\([\d,]*\)|FLOAT|DOUBLE)$/;
 /** Non-numeric types that can be parsed from the text of any compatible value. */
 const TEXT_TYPE = /^(VARCHAR|BOOLEAN|UUID|INTERVAL|DATE|TIME(STAMP)?(_\w+| WITH TIME ZONE)?)$/;
 const TEXT_OR_NULL = /^('[^']*'|null)$/i;

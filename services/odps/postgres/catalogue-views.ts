@@ -207,7 +207,7 @@ const MACROS: Readonly<Record<string, string>> = {
   // The last part of a qualified name: `a.b` for `"public"."a.b"`.
   last_name: `(path) as replace(trim(regexp_extract(path, '("([^"]|"")*"|[^."]*)$'), '"'), '""', '"')`,
   schemas_for: `(path) as if(schema_in(path) = '', searched_schemas(), [schema_in(path)])`,
-  schema_in: `(path) as lower(last_name(regexp_replace(path, '\\.?("([^"]|"")*"|[^."]*)$', '')))`,
+  schema_in: `(path) as lower(last_name(regexp_replace(path, '( *\\. *)?("([^"]|"")*"|[^."]*)$', '')))`,
   // The oids of other roles only need to be distinct.
   role_of: '(role) as if(role = current_user, 10, 16384 + (hash(role) % 1000000000)::bigint)',
   to_regtype: `(given) as coalesce(try_cast(given as bigint),

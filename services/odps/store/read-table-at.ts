@@ -24,7 +24,7 @@ export async function readTableAt(db: Queryable, name: string, choice: VersionCh
 
 /** Like `readTableAt`, but ignores versions newer than the given row. Errors: UnknownState. */
 export async function readTableRowAt(db: Queryable, table: TableRow, choice: VersionChoice): Promise<StoredTable> {
-  const { pastColumns, ...current } = table;
+  const { pastColumns, dependsOn: _, spelling: __, ...current } = table;
   const versions = (await readVersions(db, table.id)).filter(({ version }) => version <= table.version);
   const state = versions.findLast((each) => ('version' in choice ? each.version === choice.version : each.atMs <= choice.atMs));
   if (!state?.isKept)

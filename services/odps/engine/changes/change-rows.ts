@@ -4,9 +4,10 @@
  */
 import { hasCode } from '../../../base/errors.ts';
 import { SqlError } from '../../contract.ts';
-import { columnsOfParameters } from '../../core/values-query.ts';
+import type { RowAction } from '../../core/change.ts';
+import { columnsOfParameters, NUMBER_TYPE } from '../../core/values-query.ts';
 import type { TableFile } from '../../store/stored-table.ts';
-import { checkValues } from '../check-values.ts';
+import { type AssignedColumn, checkValues } from '../check-values.ts';
 import type { OpenQuery } from '../open-query.ts';
 import { withColumnTypes } from '../parameter-types.ts';
 import { notesOf, RESULT_TABLE } from '../run-query.ts';
@@ -55,6 +56,7 @@ async function changeMatchingRows(context: ChangeContext, change: RowChange, que
   for (const [index, action] of actions.entries()) {
     const rows = `(from ${RESULT_TABLE} where ${ACTION} = ${index})`;
     const assigned = columnsOfAction(table, action).map((to, i) => ({ ...found.find(({ name }) => name === valueColumn(index, i))!, to }));
+    refuseRegionalText(context.sql, query, action, assigned);
     if (action.kind === 'insert') inserted.push(...(await saveRows(query, rows, table, assigned)));
     if (action.kind === 'update') await checkValues(query.connection, rows, assigned);
     if (action.kind === 'update' || action.kind === 'delete') rewrites.push({ index, assigned });
@@ -71,4 +73,15 @@ async function changeMatchingRows(context: ChangeContext, change: RowChange, que
     if (changed > 0) await context.services.store.publish(table.id, { change: change.kind, add, remove, columns: table.columns });
   });
   return { command: change.kind.toUpperCase(), changed, notes: notesOf(query), result };
+}
+
+/** Casting the locale-formatted text `1.000` would give 1. So if a file has such a column, no computed text may go into a numeric column. */
+function refuseRegionalText(sql: string, { tables }: OpenQuery, { values }: RowAction, assigned: readonly AssignedColumn[]): void {
+  const text = tables.flatMap(({ columns }) => columns).find(({ alsoWritten, isNeeded }) => alsoWritten && !isNeeded);
+  const isLiteral = (i: number): boolean => /^[-'$\d]/.test(sql[values[i]!.start]!);
+  const misread = assigned.find(({ type, to }, i) => type === 'VARCHAR' && NUMBER_TYPE.test(to.type) && !isLiteral(i));
+  if (text && misread)
+    throw new SqlError('InvalidSql', `${text.name} is text with regional numbers here, which the column ${misread.to.name} could misread`, {
+      details: { hint: 'Load the file into a table first, with copy … from.' },
+    });
 }

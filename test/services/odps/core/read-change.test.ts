@@ -11,6 +11,7 @@ test.each([
     {
       kind: 'create table',
       table: 'my t',
+      spelling: 'My t',
       ifNotExists: false,
       columns: [
         { name: 'a', type: 'bigint', isRequired: true },

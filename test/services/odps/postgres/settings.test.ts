@@ -62,8 +62,7 @@ const withOurDefault = (answer: unknown): unknown => (String(answer) === 'read c
 test.each([
   'set extra_float_digits = 0',
   "set datestyle = 'ISO, DMY'",
-  'set search_path = public, eu',
-  "set schema 'eu'",
+  'set search_path = information_schema',
   'set synchronous_commit = remote_apply',
   "begin; set transaction snapshot '1-1'",
   "select set_config('default_transaction_read_only', 'on', false)",

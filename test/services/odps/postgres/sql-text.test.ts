@@ -40,7 +40,7 @@ describe('the server runs by itself', () => {
     ['END', { kind: 'commit', chains: false }],
     ['rollback to savepoint a', { kind: 'rollback to', name: 'a' }],
     ["set session time zone 'UTC'", sets('timezone', 'UTC')],
-    ['set search_path to a, "B"', sets('search_path', 'a, B')],
+    ['set search_path to a, "B"', sets('search_path', 'a, "B"')],
     ["set names 'utf8'", sets('client_encoding', 'utf8')],
     ['set x to default', sets('x', undefined)],
     ['set session authorization default', sets('session_authorization', undefined)],

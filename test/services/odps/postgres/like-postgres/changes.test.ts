@@ -153,3 +153,13 @@ test.for(["(from read_text('x'))", '(select 1)', 'unnest([1, 2])', '1.5', 'a', '
     });
   },
 );
+
+test.for([
+  "merge into prices using 'pangu://test/prices.csv' f on prices.id = f.id when matched then update set amount = f.amount",
+  "update prices set amount = f.amount from 'pangu://test/prices.csv' f where prices.id = f.id",
+])('a regional number is not misread: %s', async (sql) => {
+  const client = await connect();
+  await servers.odps.pangu.writeFile('/prices.csv', 'id;amount\n1;1.000\n2;1.234,50\n');
+  await client.query('create or replace table prices as select 1 as id, 0 as amount');
+  await expect(client.query(sql)).rejects.toThrow('regional numbers');
+});

@@ -89,6 +89,13 @@ test.for(['', 'csv', "csv escape '\\'", '(format csv, force_null (a), force_not_
   },
 );
 
+test('other spellings of values mean what they mean in Postgres', async () => {
+  await recreate('t timestamp, z timestamptz, h time, b bool, i int, v interval');
+  const data = Buffer.from('2026-01-01T10:00:00+02,2026-01-01T10:00:00+02,10:00:00+02,yes, +1 ,1 mon 02:00:00\n');
+  expect(await inBoth((client) => copyIn(client, 'copy t from stdin csv', data))).toEqual([1, 1]);
+  expect(await rowsOf(feitian)).toEqual(await rowsOf(postgres));
+});
+
 test('a file with a byte order mark, Windows line ends and an end marker is loaded', async () => {
   await recreate('a text');
   expect(await copyIn(feitian, 'copy t from stdin csv', Buffer.from('\ufeffx\r\n\r\n""\r\n\\.\r\n'))).toBe(3);
