@@ -4,11 +4,11 @@ import { sqlTokens, type Token } from '../../../services/odps/core/sql-tokens.ts
 import { is, isDistinctFrom } from '../../../services/odps/core/token-reader.ts';
 
 /** Keywords that are followed by a table or query. */
-const BEFORE_TABLES: readonly string[] = ['from', 'join', 'describe', 'desc', 'summarize'];
+const BEFORE_TABLES: readonly string[] = ['from', 'join', 'using', 'describe', 'desc', 'summarize'];
 /** Tokens that begin a subquery in parentheses. Other parentheses belong to functions, such as `extract(year from day)`. */
 const SUBQUERY_STARTS: readonly string[] = ['select', 'from', 'with', 'describe', 'summarize', '('];
 /** Keywords that end a list of tables. */
-const CLAUSES: readonly string[] = 'select where group order having limit offset window qualify using on union intersect except'.split(' ');
+const CLAUSES: readonly string[] = 'select where group order having limit offset window qualify on union intersect except'.split(' ');
 
 export function localFileTokens(sql: string): Token[] {
   const found: Token[] = [];
