@@ -11,7 +11,7 @@ import { answerOn } from '../terminal/answer.ts';
 import { commandIdentity } from './identity.ts';
 
 const NOTICE_AFTER_MS = 5_000;
-const WAITING_NOTICE = 'feitian: waiting for a majority of the control hosts; "feitian status" shows which are down';
+const WAITING_NOTICE = 'feitian: waiting for a majority of the control hosts …';
 
 /** Reads `cluster.json` in a cluster's directory. If the file is damaged, the error says how to repair it. */
 export async function readClusterFile(dir: string): Promise<ClusterInfo> {

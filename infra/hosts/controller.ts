@@ -13,6 +13,7 @@ import { controlOf } from './host.ts';
 import { revokeHost } from './keys/host-keys.ts';
 
 const ROUND_MS = 3_000;
+const SWITCHOVER_MS_MAX = 30_000;
 
 export const controllerModule: AgentModule = (agent) => {
   const { log, signal } = agent;
@@ -65,7 +66,7 @@ async function freeFromDatabase(
   { name }: ControlHost,
 ): Promise<void> {
   const { primary, members: instances } = await readPostgresGroup({ ...host, control }, (await connected).nuwa);
-  if (primary === undefined) throw new Error('Postgres has no primary');
+  if (primary === undefined) throw new Error('no primary of Postgres answers');
   const staying = members.filter((each) => each.name !== name && !each.isLeaving && alive.has(each.name)).map((each) => each.name);
   const standbys = instances.filter((each) => each.name !== primary && staying.includes(each.name));
   const behind = standbys.find(({ isSynchronous }) => !isSynchronous);
@@ -73,7 +74,7 @@ async function freeFromDatabase(
   if (primary !== name) return;
   const candidate = standbys.find(({ isSynchronous }) => isSynchronous)?.name;
   if (!candidate) throw new Error('no standby can take over');
-  await callPatroni(host, 'POST', '/switchover', { leader: name, candidate });
+  await callPatroni(host, 'POST', '/switchover', { leader: name, candidate }, SWITCHOVER_MS_MAX);
   throw new Error(`the primary is moving to ${candidate}`);
 }
 

@@ -60,7 +60,7 @@ const load = SOAKS[positionals[0] ?? ''];
 const minutes = Number(values.minutes);
 const faults = Number(values.faults);
 const seed = values.seed === undefined ? undefined : Number(values.seed);
-if (!load || !(minutes > 0) || !(faults >= 1) || (seed !== undefined && !Number.isInteger(seed))) {
+if (!load || !(minutes > 0) || !(faults >= 0) || (seed !== undefined && !Number.isInteger(seed))) {
   console.error(USAGE);
   process.exit(2);
 }
