@@ -123,7 +123,7 @@ describe.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))('b
   it("restores it on a host that loses power meanwhile, and lets a host with the original's name join", async () => {
     await first.wipe();
     await first.shell(
-      `nft 'add table ip watch; add chain ip watch in { type filter hook input priority 0; }; add rule ip watch in ip saddr { ${copy.address}, ${joiner.address} } counter'`,
+      `nft 'add table ip watch; add set ip watch callers { type ipv4_addr . inet_service; flags dynamic; timeout 1h; }; add chain ip watch in { type filter hook input priority 0; }; add rule ip watch in ip saddr { ${copy.address}, ${joiner.address} } counter add @callers { ip saddr . th dport }'`,
     );
     const flags = [...SIZE, '--restore', at('of-host')];
     copy.init(...flags).catch(() => {});
