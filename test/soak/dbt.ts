@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { startServers } from '../services/odps/postgres/like-postgres/compare.ts';
 import { pythonPackages } from '../services/odps/postgres/python-packages.ts';
 
-const TESTS = fileURLToPath(new URL('dbt', import.meta.url));
+const TESTS = fileURLToPath(new URL('dbt/adapter.py', import.meta.url));
 
 export async function run({ say }: { say: (line: string) => void }): Promise<void> {
   const packages = await pythonPackages('dbt-core<1.11', 'dbt-postgres<1.10', 'dbt-tests-adapter', 'pytest');

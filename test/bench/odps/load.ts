@@ -24,7 +24,7 @@ export async function measureLoad(rows: number, rounds: number): Promise<Row[]> 
     await (await (await DuckDBInstance.create()).connect()).run(`copy (select ${VALUES} from range(${rows}) r(i)) to '${file}'`);
     const { address, user, passwordFile } = cluster.cluster.info.sql!;
     const urls = {
-      Feitian: `postgresql://${user}:${(await readFile(passwordFile, 'utf8')).trim()}@${address}/feitian`,
+      Feitian: `postgresql://${user}:${(await readFile(passwordFile!, 'utf8')).trim()}@${address}/feitian`,
       Postgres: postgres.url,
     };
     const measured: Row[] = [];

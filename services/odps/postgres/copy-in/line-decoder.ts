@@ -111,7 +111,7 @@ export class LineDecoder implements RowDecoder {
     const column = this.#columns[index];
     if (!column) throw badFormat('extra data after last expected column');
     if (isNull ? !column.forcesNotNull : column.forcesNull && this.#isNull(rows.bytes, start, rows.length)) rows.length = start - 1;
-    // Of dates and times, only those that end in BC differ.
+    // A date or time is spelled differently only if it ends in BC.
     else if (column.isConverted || (column.isTime && rows.bytes[rows.length - 1] === LETTER_C)) {
       const value = Buffer.from(rows.bytes.toString('latin1', start, rows.length).replaceAll('""', '"'), 'latin1');
       rows.length = start - 2;

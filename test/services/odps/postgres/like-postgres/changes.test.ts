@@ -161,5 +161,6 @@ test.for([
   const client = await connect();
   await servers.odps.pangu.writeFile('/prices.csv', 'id;amount\n1;1.000\n2;1.234,50\n');
   await client.query('create or replace table prices as select 1 as id, 0 as amount');
-  await expect(client.query(sql)).rejects.toThrow('regional numbers');
+  await client.query(sql);
+  expect((await client.query('select amount from prices')).rows).toEqual([{ amount: 1000 }]);
 });
