@@ -56,7 +56,7 @@ async function changeMatchingRows(context: ChangeContext, change: RowChange, que
   for (const [index, action] of actions.entries()) {
     const rows = `(from ${RESULT_TABLE} where ${ACTION} = ${index})`;
     const assigned = columnsOfAction(table, action).map((to, i) => ({ ...found.find(({ name }) => name === valueColumn(index, i))!, to }));
-    refuseRegionalText(context.sql, query, action, assigned);
+    if (change.kind === 'merge' || change.from) refuseRegionalText(context.sql, query, action, assigned);
     if (action.kind === 'insert') inserted.push(...(await saveRows(query, rows, table, assigned)));
     if (action.kind === 'update') await checkValues(query.connection, rows, assigned);
     if (action.kind === 'update' || action.kind === 'delete') rewrites.push({ index, assigned });

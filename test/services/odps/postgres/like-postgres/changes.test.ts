@@ -163,4 +163,5 @@ test.for([
   await client.query('create or replace table prices as select 1 as id, 0 as amount');
   await client.query(sql);
   expect((await client.query('select amount from prices')).rows).toEqual([{ amount: 1000 }]);
+  await expect(client.query(sql.replace('f.amount', 'trim(f.amount)'))).rejects.toThrow('regional numbers');
 });
