@@ -55,12 +55,13 @@ export async function restoreKeysAndNuwa(host: Host, context: RestoreContext): P
   await runProgram('sync', ['--file-system', host.layout.keys], { timeoutMs: SYNC_MS_MAX });
 
   const own = controlOf(host)!;
+  const members = [{ id: own.nuwaId, address: nuwaAddress(own) }];
   const [saved, adapted] = ['saved.snapshot', 'adapted.snapshot'];
   await copyFromStore(store, manifest.parts.nuwa.file, join(scratch, saved));
-  await endSessions(join(scratch, saved), scratch, adapted, changesToForgetNodes);
+  await endSessions(join(scratch, saved), scratch, adapted, members, changesToForgetNodes);
   await restoreNuwaServer(
     { restoreFiles: restoreServerFiles, snapshotMark: readSnapshotMetadata },
-    { file: join(scratch, adapted), dir: host.layout.dataOfNuwa(own.nuwaId), members: [{ id: own.nuwaId, address: nuwaAddress(own) }] },
+    { file: join(scratch, adapted), dir: host.layout.dataOfNuwa(own.nuwaId), members },
     () => ({ add: () => {}, stop: () => {} }),
   );
 }
