@@ -84,6 +84,9 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
       at = replace(at + 3, at + 3, "'-'");
     } else if (is(at, 'oid', '=') && REGPROC_COLUMN.test(tokens[at + (is(at + 3, '.') ? 4 : 2)]?.value ?? '')) {
       at = replace(at, at, 'proname');
+    } else if (is(at + 1, '.', 'information_schema', '.') || is(at + 1, '.', 'pg_catalog', '.')) {
+      // There is one database, under any name.
+      at = replace(at, at + 1, '');
     } else if (is(at, 'collate')) {
       at = replace(at, at + (is(at + 1, 'pg_catalog', '.') ? 3 : 1), '');
     } else if (afterCast && type && REG_TYPE.test(type)) {

@@ -24,7 +24,7 @@ test('random changes have the outcomes of a real Postgres', { timeout: 300_000 }
   expect(await firstDifference(servers, driver, changeSteps(seededRandom(1), 'random', 80))).toBeUndefined();
 });
 
-const TABLES = 'select table_name::text from information_schema.tables where table_schema = current_schema() order by 1';
+const TABLES = 'select table_name::text from postgres.information_schema.tables where table_schema = current_schema() order by 1';
 
 /** One statement a line. Those with `!` fail. */
 test.for(
