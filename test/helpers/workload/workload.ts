@@ -10,8 +10,7 @@ import { objectsLoad } from './objects.ts';
 import { scheduleLoad } from './schedule.ts';
 import { sqlLoad } from './sql.ts';
 
-/** After a power loss, three hosts on two slow cores need minutes for their backlog. */
-const GIVE_UP_MS = 420_000;
+const GIVE_UP_MS = 240_000;
 
 /** A number for each load, by its name. */
 export type Figures = Record<string, number>;
