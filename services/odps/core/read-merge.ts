@@ -4,6 +4,8 @@ import { closingParenthesis } from './rename-tables.ts';
 import type { Token } from './sql-tokens.ts';
 import { is, type TokenReader } from './token-reader.ts';
 
+const VOLATILE_FUNCTION = /^(random|gen_random_uuid|uuid(v[47])?)$/;
+
 /** Parses `merge into t using source on condition when …`, after the first keyword. */
 export function readMerge(reader: TokenReader): Change {
   reader.expect('into');
@@ -18,6 +20,11 @@ export function readMerge(reader: TokenReader): Change {
   const actions: RowAction[] = [];
   do actions.push(readAction(reader));
   while (reader.next);
+  // Each clause evaluates the conditions again, so they must give the same answer each time.
+  const conditions = [on, ...actions.slice(0, -1).flatMap(({ condition }) => condition ?? [])];
+  const calls = rest.filter(({ value }, at) => VOLATILE_FUNCTION.test(value) && is(rest[at + 1], '('));
+  if (actions.length > 1 && calls.some((call) => conditions.some(({ start, end }) => start <= call.start && call.end <= end)))
+    reader.refuse("the conditions of a merge can't be random: compute that value in the source");
   return { kind: 'merge', ...target, source, sourceName, on, actions };
 }
 

@@ -64,6 +64,7 @@ function checkOptions(given: ReadonlyMap<string, string>): Omit<CopyOptions, 'fo
     throw new PostgresError('featureNotSupported', 'force_quote is only supported for all columns: *');
   const header = given.get('header')?.toLowerCase() ?? 'off';
   if (header === 'match') throw new PostgresError('featureNotSupported', 'header match is not supported');
+  if (!/^(true|on|1|false|off|0)$/.test(header)) throw new PostgresError('syntaxError', 'COPY header must be true or false');
   const isCsv = format === 'csv';
   const delimiter = singleCharacter(given, 'delimiter', isCsv ? ',' : '\t');
   // In the text format, these characters can't be delimiters, because they form escape sequences after a backslash.

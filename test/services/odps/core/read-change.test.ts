@@ -142,6 +142,7 @@ test.each([
   ['create table t (a int) partitioned by (days(a))', 44, 'by columns'],
   ['insert into t values (1) on conflict do nothing', 8, 'use merge'],
   ['delete from t using u union select 0, 0, 0', 23, 'the end is expected'],
+  ['merge into t using u on true when matched and random() < 0.5 then delete when matched then do nothing', 102, 'random'],
   ['create temp table s.t (a int)', 23, 'no schema'],
   ['create function f(text) returns text', 23, 'a type'],
   ['create function "a b"() returns text', 17, 'letters, digits'],

@@ -61,6 +61,7 @@ describe('an error', () => {
     ['set nothing = 1', '42704'],
     ["set client_encoding = 'latin1'", '0A000'],
     ['copy games from stdin (header match)', '0A000'],
+    ['copy games to stdout (header no)', '42601'],
     ['fetch 1 from nothing', '34000'],
     ['deallocate nothing', '26000'],
   ])('of %s is %s', async (sql, code) => {
