@@ -66,8 +66,7 @@ export function readDrop(reader: TokenReader): Change {
   const isView = reader.accept('view');
   if (!isView) reader.expect('table');
   const ifExists = reader.accept('if', 'exists');
-  const tables = [tableName(reader)];
-  while (reader.accept(',')) tables.push(tableName(reader));
+  const tables = reader.commaSeparated(() => tableName(reader));
   const cascade = readCascade(reader);
   return asOneChange(tables.map((table) => ({ kind: isView ? 'drop view' : 'drop table', table, ifExists, ...cascade })));
 }
@@ -75,11 +74,7 @@ export function readDrop(reader: TokenReader): Change {
 export const readCascade = (reader: TokenReader): { cascades?: true } => (reader.accept('cascade') ? { cascades: true } : {});
 
 /** Parses changes that are separated by commas. */
-export function readSeveral(reader: TokenReader, read: () => Change): Change {
-  const changes = [read()];
-  while (reader.accept(',')) changes.push(read());
-  return asOneChange(changes);
-}
+export const readSeveral = (reader: TokenReader, read: () => Change): Change => asOneChange(reader.commaSeparated(read));
 
 const asOneChange = (changes: Change[]): Change => (changes.length === 1 ? changes[0]! : { kind: 'several', changes });
 

@@ -15,6 +15,10 @@ export const isDefaultSchema = (schema: string): boolean => schema === DEFAULT_S
 export const isSystemSchema = (schema: string): boolean => SYSTEM_SCHEMAS.includes(schema);
 export const isTemporary = (table: string): boolean => table.startsWith(`${TEMPORARY_SCHEMA}.`);
 
+/** Temporary tables come first, unless the search path places them. */
+export const searchOrder = (path: readonly string[]): readonly string[] =>
+  path.includes(TEMPORARY_SCHEMA) ? path : [TEMPORARY_SCHEMA, ...path];
+
 export function splitTableName(name: string): { schema: string; table: string } {
   const dot = name.indexOf('.');
   return dot < 0 ? { schema: DEFAULT_SCHEMA, table: name } : { schema: name.slice(0, dot), table: name.slice(dot + 1) };

@@ -99,10 +99,15 @@ export class TokenReader {
     return span;
   }
 
-  list<Item>(read: () => Item): Item[] {
-    this.expect('(');
+  commaSeparated<Item>(read: () => Item): Item[] {
     const items = [read()];
     while (this.accept(',')) items.push(read());
+    return items;
+  }
+
+  list<Item>(read: () => Item): Item[] {
+    this.expect('(');
+    const items = this.commaSeparated(read);
     this.expect(')');
     return items;
   }

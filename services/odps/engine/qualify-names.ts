@@ -11,7 +11,7 @@ import { readExplain } from '../core/read-explain.ts';
 import { readListing } from '../core/read-listing.ts';
 import { withoutStars } from '../core/rename-tables.ts';
 import { sqlTokens } from '../core/sql-tokens.ts';
-import { catalogueName, DEFAULT_SCHEMA, TEMPORARY_SCHEMA } from '../core/table-name.ts';
+import { catalogueName, DEFAULT_SCHEMA, searchOrder, TEMPORARY_SCHEMA } from '../core/table-name.ts';
 import { is, type PartKind, type UnqualifiedName } from '../core/token-reader.ts';
 import { noSchema } from '../store/schema-store.ts';
 import { cteReferences } from './cte-references.ts';
@@ -24,7 +24,7 @@ const PREFIXES: Partial<Record<PartKind, string>> = { 'a query': '', 'a table': 
 export async function qualifyNames({ database, store }: QueryServices, sql: string, path: readonly string[]): Promise<Edit[]> {
   // A name with a dot has its schema, and one with a slash is a file.
   const names = (await findUnqualified(database.connection, sql)).filter(({ name }) => !/[./\\]/.test(name));
-  const searched = path.includes(TEMPORARY_SCHEMA) ? path : [TEMPORARY_SCHEMA, ...path];
+  const searched = searchOrder(path);
   const inSchema = (schema: string, name: string): string => catalogueName(`${schema}.${name.toLowerCase()}`);
   const tables = await store.read(names.flatMap(({ name }) => searched.map((schema) => inSchema(schema, name))));
   const schemas = names.some(({ isNew }) => isNew) ? [TEMPORARY_SCHEMA, ...(await store.schemas.list()).map(({ name }) => name)] : [];

@@ -94,10 +94,10 @@ export class Session implements SqlSession {
       let qualified = await this.#qualify(sql);
       let prepared = await this.#prepareQualified(qualified, { signal, runsAtOnce });
       // The keyword `default` is replaced at prepare time, and a column's default can change too.
-      const mayHaveDefault = /\bdefault\b/i.test(sql) && readChange(sql) !== undefined;
+      const mayHaveDefault = !runsAtOnce && /\bdefault\b/i.test(sql) && readChange(sql) !== undefined;
       const run: PreparedSql['run'] = async (values, signal, input) => {
         const current = runsAtOnce ? qualified : await this.#qualify(sql);
-        if (current.sql !== qualified.sql || (mayHaveDefault && !runsAtOnce)) {
+        if (current.sql !== qualified.sql || mayHaveDefault) {
           const next = await this.#prepareQualified(current, { signal, runsAtOnce: true });
           prepared.close();
           [qualified, prepared] = [current, next];
@@ -193,7 +193,7 @@ export class Session implements SqlSession {
         try {
           const { result, ...outcome } = await recordingChange(this.#user, change, services.cluster, prepared.run(values, signal, input));
           if (!result) return { columns: [], rows: noRows(), ...outcome };
-          // The change may be committed, so a cancellation must no longer make it look failed.
+          // The change may be committed, so a cancellation must not make it look failed.
           const { columns, rows } = await streamResult(result, result.columns, this.#closing.signal);
           return { columns, rows: this.#closingAfter(result, rows, this.#closing.signal), ...outcome };
         } finally {

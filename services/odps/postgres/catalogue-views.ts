@@ -1,5 +1,5 @@
 import { quoted } from '../../datasets/client.ts';
-import { DEFAULT_SCHEMA, TEMPORARY_SCHEMA } from '../core/table-name.ts';
+import { DEFAULT_SCHEMA, searchOrder, TEMPORARY_SCHEMA } from '../core/table-name.ts';
 import { searchedSchemas } from './known-settings.ts';
 import { POSTGRES_TYPES } from './postgres-types.ts';
 
@@ -300,7 +300,7 @@ export function catalogueDefinitions({ user, database, version, settings }: Conn
     current_role: role,
     current_database: `() as ${quoted(database)}`,
     current_catalog: `() as ${quoted(database)}`,
-    searched_schemas: `() as [${(path.includes(TEMPORARY_SCHEMA) ? path : [TEMPORARY_SCHEMA, ...path]).map(quoted)}]`,
+    searched_schemas: `() as [${(searchOrder(path)).map(quoted)}]`,
     current_schema: '() as current_schemas(false)[1]',
     // Clients call this when they connect. The default path needs no lookup of which schemas exist.
     current_schemas: `(implicit) as ${String(path) === DEFAULT_SCHEMA ? `['${DEFAULT_SCHEMA}']` : existingSchemas(path)}`,
