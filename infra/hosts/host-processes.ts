@@ -23,8 +23,7 @@ export class HostProcesses {
 
   constructor({ variables }: Pick<Host, 'variables'>, log: Logger, onChange: () => void) {
     this.supervisor = new Supervisor(log, () => {
-      // Every lock and registration ends if Nuwa gets no CPU time for some seconds, and all queries pass through the balancer.
-      for (const { name, pid } of this.supervisor.started()) if (name === 'nuwa' || name === 'balancer') raisePriority(pid);
+      for (const each of this.supervisor.started()) raisePriority(each);
       onChange();
     });
     this.#settings = JSON.stringify(variables);
