@@ -163,7 +163,7 @@ export const monitoringSuite = (cluster: () => TestCluster) =>
         for (const { name, type, definition } of build(DEFAULT_DASHBOARD_SETTINGS).templating.list ?? []) {
           const metric = /^label_values\((\w+), /.exec(definition ?? '')?.[1];
           if (type !== 'query') continue;
-          expect(await ask(prometheus, `count by (${name}) (${metric})`), `$${name}`).not.toEqual([]);
+          await expect.poll(() => ask(prometheus, `count by (${name}) (${metric})`), { message: `$${name}` }).not.toEqual([]);
         }
       }
     });
@@ -181,7 +181,7 @@ export const monitoringSuite = (cluster: () => TestCluster) =>
           // What an alert excludes may be all that is there.
           const selector = found.replace(/\w+![=~]"[^"]*",?/g, '');
           if (Object.hasOwn(QUIET_SERIES, selector)) continue;
-          expect((await ask(prometheus, selector)).length, `${name} goes by ${selector}`).toBeGreaterThan(0);
+          await expect.poll(() => ask(prometheus, selector), { message: `${name} goes by ${selector}` }).not.toEqual([]);
         }
       }
     });

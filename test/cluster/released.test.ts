@@ -98,7 +98,7 @@ describe('a cluster of the released version', () => {
   });
 
   it('runs its database, with the same address and rows', async () => {
-    expect((await run('rds', 'url', 'shop')).trim()).toBe(made.databaseUrl);
+    expect((await run('rds', 'url', 'shop')).trim()).toBe(made.databaseUrl.replace('postgres:', 'postgresql:'));
     await expect.poll(() => rowsOf('shop').catch(String), { timeout: 180_000 }).toBe(DATABASE_ROWS);
   });
 

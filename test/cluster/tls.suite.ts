@@ -104,7 +104,7 @@ export const tlsSuite = (shared: () => TestCluster) =>
         expect(await health(address, keeper), address).toMatch(/^serves \d+ services$/);
         expect(await health(address.replace('tls:', 'tcp:')), address).toMatch(/Unavailable|DeadlineExceeded/);
         const told = address === authority ? /^serves 2 services$/ : /certificate is missing/;
-        expect(await health(address, stranger), address).toMatch(told);
+        await expect.poll(() => health(address, stranger), { message: address }).toMatch(told);
       };
       await Promise.all(known.map(refusesStrangers));
       // There, too, a stranger calls only what is open.

@@ -91,9 +91,18 @@ export async function openCluster(
   };
 }
 
+/** All test processes have one share of the CPU together, so they may stall for longer than the default TTL. */
+const SESSION_TTL_MS = 30_000;
+
 /** A member of a local cluster that may do everything. */
 export async function joinAsAdmin(info: ClusterInfo, creator: string): ReturnType<typeof joinCluster> {
-  return await joinCluster({ cluster: info.name, nuwa: info.nuwa.kuafu, creator, identity: await commandIdentity(info) });
+  return await joinCluster({
+    cluster: info.name,
+    nuwa: info.nuwa.kuafu,
+    creator,
+    ttlMs: SESSION_TTL_MS,
+    identity: await commandIdentity(info),
+  });
 }
 
 /** The name of the Nuwa server that leads, once one does. */

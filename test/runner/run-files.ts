@@ -7,8 +7,8 @@ import type { FileResult } from './summary.ts';
 
 /** Tests wait for disks and timers a third of their time, so there is one more worker than there are cores. */
 const WORKERS = availableParallelism() + 1;
-/** Three clusters keep two cores busy. */
-const CLUSTER_WORKERS = Math.max(3, Math.ceil(availableParallelism() / 2));
+/** More than two clusters on two cores starve each other. */
+const CLUSTER_WORKERS = Math.max(2, Math.ceil(availableParallelism() / 2));
 const PROGRESS_LINES = 5;
 
 /**

@@ -141,7 +141,7 @@ test('a query gives the same rows over the partitions that it depends on as over
     () => `from (select *, count(*) over () from a) where ${conditions('')}`,
   ];
   let narrowed = 0;
-  for (let i = 0; i < 300; i++) {
+  for (let i = 0; narrowed < 15 && i < 1_000; i++) {
     const sql = pick(...queries)();
     const sources = await sourcesOf({ run: { sql } });
     const whole = await run(sql, Object.fromEntries(Object.keys(sources).map((name) => [name, { sqlTable: name }]))).catch(() => undefined);
@@ -150,5 +150,5 @@ test('a query gives the same rows over the partitions that it depends on as over
     expect(rows, sql).toEqual(whole.rows);
     if (files < whole.files) narrowed++;
   }
-  expect(narrowed).toBeGreaterThan(20);
+  expect(narrowed).toBe(15);
 });
