@@ -79,7 +79,7 @@ async function restoreFrom(
   }
 }
 
-export function configOf(members: NuwaRestoreRequest['members']): GroupConfig {
+function configOf(members: NuwaRestoreRequest['members']): GroupConfig {
   const voters = members.map(({ id, address }): GroupMember => ({ id, address, role: 'voter' }));
   return { members: voters.sort((a, b) => (a.id < b.id ? -1 : 1)) };
 }

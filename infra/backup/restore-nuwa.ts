@@ -11,7 +11,7 @@ import { removeTree } from '../cluster/remove-tree.ts';
 import { readSecureSettings, writeSecureSettings } from '../cluster/secure-file.ts';
 import { ensureHostCertificate, resolveTls } from '../cluster/tls.ts';
 import type { RestoreContext } from './restore-cluster.ts';
-import { configOf, type NuwaRestoreRequest, restoreNuwaServer } from './restore-nuwa-server.ts';
+import { restoreNuwaServer } from './restore-nuwa-server.ts';
 import { copyFromStore } from './write-stored.ts';
 
 /** A step of a cluster's restore: writes the files of a new Nuwa group with as many servers as the old one. New ports keep the two groups apart. */
@@ -28,7 +28,7 @@ export async function restoreNuwa({ store, manifest, dir, scratch, secure }: Res
   const members = servers.map(({ id, port }) => ({ id, address: `${scheme}://127.0.0.1:${port}` }));
   const [saved, ended] = ['saved.snapshot', 'ended.snapshot'];
   await copyFromStore(store, manifest.parts.nuwa.file, join(scratch, saved));
-  await endSessions(join(scratch, saved), scratch, ended, members);
+  await endSessions(join(scratch, saved), scratch, ended);
   const file = join(scratch, ended);
   const noBar = { add: () => {}, stop: () => {} };
   let revision = 0;
@@ -47,14 +47,12 @@ export async function restoreNuwa({ store, manifest, dir, scratch, secure }: Res
 /**
  * Copies the snapshot `file` to `<dir>/<name>` with all sessions expired, as one more entry after the snapshot's Raft log position (`mark`).
  * Otherwise the original cluster's sessions and registered addresses would live on until their TTL, and for some seconds the new cluster would call
- * the old one, which may still run and accepts the same keys. The copy also names the new group's `members`, because a server that
- * joins later calls those of the snapshot that it fetches. `changesOf` gives further changes to the tree.
+ * the old one, which may still run and accepts the same keys. `changesOf` gives further changes to the tree.
  */
 export async function endSessions(
   file: string,
   dir: string,
   name: string,
-  members: NuwaRestoreRequest['members'],
   changesOf: (state: TreeState) => Change[] = () => [],
 ): Promise<void> {
   const { mark, state, events } = await loadSnapshot(file);
@@ -67,5 +65,5 @@ export async function endSessions(
   const applied = applyBatch(state, [...inSession, ...closeCommands], { index, nowMs: Date.now() });
   for (const { reply } of applied) if (reply.kind === 'refused') throw new Error(`Nuwa's tree cannot be adapted: ${reply.reason}`);
   const closeEvents = applied.flatMap((each) => each.events);
-  await writeSnapshot(dir, name, { mark: { ...mark, index, config: configOf(members) }, state, events: [...events, ...closeEvents] });
+  await writeSnapshot(dir, name, { mark: { ...mark, index }, state, events: [...events, ...closeEvents] });
 }

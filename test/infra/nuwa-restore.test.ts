@@ -57,7 +57,7 @@ describe('a group that is restored', () => {
       const { hardState, snapshot, entries } = storage.stored;
       expect({ hardState, snapshot, entries }).toMatchObject({
         hardState: { term: 7, vote: undefined },
-        snapshot: { index: mark.index, term: 7 },
+        snapshot: { index: mark.index, term: 7, config: { members } },
         entries: [{ index: mark.index + 1, term: 7, kind: 'config', timeMs: 0, config: { members } }],
       });
       await storage.close();

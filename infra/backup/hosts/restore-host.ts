@@ -58,7 +58,7 @@ export async function restoreKeysAndNuwa(host: Host, context: RestoreContext): P
   const members = [{ id: own.nuwaId, address: nuwaAddress(own) }];
   const [saved, adapted] = ['saved.snapshot', 'adapted.snapshot'];
   await copyFromStore(store, manifest.parts.nuwa.file, join(scratch, saved));
-  await endSessions(join(scratch, saved), scratch, adapted, members, changesToForgetNodes);
+  await endSessions(join(scratch, saved), scratch, adapted, changesToForgetNodes);
   await restoreNuwaServer(
     { restoreFiles: restoreServerFiles, snapshotMark: readSnapshotMetadata },
     { file: join(scratch, adapted), dir: host.layout.dataOfNuwa(own.nuwaId), members },

@@ -39,9 +39,14 @@ export interface Storage {
   readSnapshot(index: number, offset: number, bytes: number): Promise<Buffer | undefined>;
   /**
    * Installs a snapshot from another server: saves it under a temporary name, checks it, and then replaces the log and the old snapshot. `read`
-   * returns its pieces.
+   * returns its pieces. With `config`, the stored snapshot names that group instead of its own.
    */
-  installSnapshot(index: number, bytes: number, read: (offset: number, bytes: number) => Promise<Uint8Array>): Promise<LoadedSnapshot>;
+  installSnapshot(
+    index: number,
+    bytes: number,
+    read: (offset: number, bytes: number) => Promise<Uint8Array>,
+    config?: GroupConfig,
+  ): Promise<LoadedSnapshot>;
   close(): Promise<void>;
 }
 

@@ -21,11 +21,11 @@ export interface RestoreOptions {
 /**
  * Turns a backed-up snapshot into the files of one Nuwa server of a new Raft group. Fails if the directory has files that do not come from a restore.
  *
- * The snapshot has the configuration of its old group. So the first entry after it has the configuration of the new group, because a server uses the
- * latest configuration in its log, committed or not (Ongaro, section 4.1). This entry is identical on all new servers, so their logs match before
+ * The snapshot gets the configuration of the new group, because a server that joins later calls the members of the snapshot that it fetches. The first
+ * entry after it has that configuration too, and marks the restore. This entry is identical on all new servers, so their logs match before
  * they have communicated. They start in the term of the snapshot without a vote, because nobody in the new group has voted yet.
  *
- * While this runs, the files temporarily look like those of an empty server, and then like those of the old group. So a marker file exists until all
+ * While this runs, the files temporarily look like those of an empty server. So a marker file exists until all
  * files are durable. While it exists, no server starts from the directory, and the restore can be repeated.
  */
 export async function restoreServerFiles(
@@ -46,7 +46,7 @@ export async function restoreServerFiles(
   const storage = await openStorage({ dir, initialConfig: config, restoring: true }, log, clock, environment);
   let loaded: LoadedSnapshot;
   try {
-    loaded = await storage.installSnapshot(index, bytes, read);
+    loaded = await storage.installSnapshot(index, bytes, read, config);
     const { term } = loaded.mark;
     // The entry's time is a sentinel (0) that marks the restore. Times of entries never decrease, so any real clock time can follow it. A server with
     // new files normally asks its peers before it votes; marking the files' identity (`birth`) as a voter's skips that.

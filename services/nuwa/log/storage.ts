@@ -3,7 +3,7 @@ import { assertInvariant } from '../../base/assert.ts';
 import { type Clock, systemClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
-import type { DiskWrite, HardState, RaftStored, SnapshotMetadata } from '../core/raft/types.ts';
+import type { DiskWrite, GroupConfig, HardState, RaftStored, SnapshotMetadata } from '../core/raft/types.ts';
 import { newState } from '../core/tree/state.ts';
 import { Birth, type BirthRecord, openBirth, saveBirth } from './birth.ts';
 import { LogDamage } from './damage.ts';
@@ -292,6 +292,7 @@ class StorageFiles implements Storage {
     index: number,
     bytes: number,
     read: (offset: number, bytes: number) => Promise<Uint8Array>,
+    config?: GroupConfig,
   ): Promise<LoadedSnapshot> {
     const temporaryName = `fetched-${index}.tmp`;
     try {
@@ -300,10 +301,12 @@ class StorageFiles implements Storage {
       const loaded = await loadSnapshot(join(this.#dir, temporaryName), this.#files);
       if (loaded.mark.index !== index)
         throw new LogDamage(join(this.#dir, temporaryName), `it has index ${loaded.mark.index}, not ${index}`);
+      if (config) await writeSnapshot(this.#dir, temporaryName, { ...loaded, mark: { ...loaded.mark, config } }, this.#files);
+      const storedBytes = config ? await this.#files.bytesOf(join(this.#dir, temporaryName)) : bytes;
       await this.#enqueue(async () => {
         await this.#rotate();
         const name = { index, segment: this.#openSegment.number };
-        await this.#makeCurrent(name, loaded.mark.term, bytes, temporaryName);
+        await this.#makeCurrent(name, loaded.mark.term, storedBytes, temporaryName);
         this.#openSegment.maxIndex = 0;
       });
       return loaded;

@@ -35,11 +35,10 @@ it('a restored tree has no sessions of the original, and nothing that they owned
     const pathsIn = async (name: string): Promise<string[]> =>
       [...nodeRows((await loadSnapshot(join(dir, name))).state)].map(([path]) => path);
     expect(await pathsIn('saved')).toContain('/services/master/one');
-    await endSessions(join(dir, 'saved'), dir, 'ended', [{ id: 'new', address: 'tcp://new:1' }]);
+    await endSessions(join(dir, 'saved'), dir, 'ended');
     expect(await pathsIn('ended')).toEqual(['/', '/config', '/config/limit', '/services', '/services/master']);
     const ended = await loadSnapshot(join(dir, 'ended'));
     expect([ended.mark.index, ended.state.sessions.size]).toEqual([2, 0]);
-    expect(ended.mark.config.members).toEqual([{ id: 'new', address: 'tcp://new:1', role: 'voter' }]);
     expect(ended.state.revision).toBeGreaterThan(state.revision);
   } finally {
     await rm(dir, { recursive: true, force: true });

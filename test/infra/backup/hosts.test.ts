@@ -94,7 +94,7 @@ it("a restored tree has none of the original's hosts, and its volumes are free",
   );
   applyBatch(state, [{ kind: 'openSession', session: 's', ttlMs: 10_000, creator: 'test' }, ...creations], { index: 1, nowMs: 1 });
   await writeSnapshot(dir, 'saved', { mark: { index: 1, term: 1, config: { members: [] } }, state, events: [] } as never);
-  await endSessions(join(dir, 'saved'), dir, 'adapted', [], changesToForgetNodes);
+  await endSessions(join(dir, 'saved'), dir, 'adapted', changesToForgetNodes);
   const rows = [...nodeRows((await loadSnapshot(join(dir, 'adapted'))).state)].filter(([path]) => paths.includes(path));
   expect(Object.fromEntries(rows.map(([path, bytes]) => [path, JSON.parse(Buffer.from(unpackBytes(bytes)).toString())]))).toEqual({
     '/fuxi/epoch': {},
