@@ -58,6 +58,7 @@ import type { createResumeBatch, createRunBatch } from './fuxi/run-batch.ts';
 import type { FuxiServices } from './fuxi/services.ts';
 import { createUpgradeActivities } from './hosts/index.ts';
 import type { UpgradeServices } from './hosts/services.ts';
+import { createCompactTable } from './odps/compact-table.ts';
 import { createPlanQuery } from './odps/plan-query.ts';
 import type { OdpsServices } from './odps/services.ts';
 import { createOssStep } from './oss/oss-step.ts';
@@ -150,6 +151,7 @@ export function createActivities(
     releaseBeside: createReleaseBeside(services),
     ossStep: createOssStep(services),
     ...createOtsSteps(services),
+    compactTable: createCompactTable(services),
     planQuery: createPlanQuery(services),
     ...createRdsActivities(services),
     ...createEcsActivities(services),

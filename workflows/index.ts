@@ -23,6 +23,7 @@ export { fuxiReport } from './fuxi/fuxi-report.ts';
 export { fuxiTask } from './fuxi/fuxi-task.ts';
 export { fuxiTrigger } from './fuxi/fuxi-trigger.ts';
 export { clusterUpgrade } from './hosts/cluster-upgrade.ts';
+export { odpsCompact } from './odps/compact.ts';
 export { odpsQuery } from './odps/query.ts';
 export { ossCompact, ossEmpty, ossImport, ossLifecycle } from './oss/work.ts';
 export { otsAddIndex, otsExpire, otsExport, otsImport, otsRestore } from './ots/work.ts';

@@ -3,7 +3,7 @@ import type { odpsService } from '../../services/odps/contract.ts';
 import type { Submitters } from '../fuxi/check-submitter.ts';
 
 export interface OdpsServices {
-  odps: Pick<ServiceClient<typeof odpsService>, 'plan'>;
+  odps: Pick<ServiceClient<typeof odpsService>, 'plan' | 'compact'>;
   /** Verifies who submitted a job. Set only if the cluster requires signed jobs. */
   submitters?: Submitters;
 }

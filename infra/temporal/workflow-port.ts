@@ -1,6 +1,7 @@
 import { WorkflowExecutionAlreadyStartedError, WorkflowNotFoundError } from '@temporalio/client';
 import type { RolloutPort } from '../../services/dayu/contract.ts';
 import { FEITIAN_QUEUE, type WorkflowPort } from '../../services/fuxi/contract.ts';
+import { type CompactionPort, compactionId, ODPS_COMPACT } from '../../services/odps/compaction-contract.ts';
 import type { QueryPort } from '../../services/odps/query-contract.ts';
 import { OTS_WORKFLOWS, type OtsWorkPort, otsWorkflowId } from '../../services/ots/work-contract.ts';
 import type { TemporalConfig } from '../../services/roles/config-contract.ts';
@@ -13,7 +14,7 @@ import { isRunning, OPEN_WORKFLOWS_QUERY } from './running-workflows.ts';
 import { startQuery } from './start-query.ts';
 import { startRollout } from './start-rollout.ts';
 
-interface AllWorkflowPorts extends WorkflowPort, RolloutPort, QueryPort, OtsWorkPort, WorkflowCounter, JobRunsPort {
+interface AllWorkflowPorts extends WorkflowPort, RolloutPort, QueryPort, CompactionPort, OtsWorkPort, WorkflowCounter, JobRunsPort {
   close(): Promise<void>;
 }
 
@@ -49,6 +50,14 @@ export async function createWorkflowPort(config: TemporalConfig): Promise<AllWor
       }
     },
     startQuery: (workflowId, document) => startQuery(client, workflowId, document),
+    async startCompaction(table) {
+      await client.workflow.start(ODPS_COMPACT, {
+        taskQueue: FEITIAN_QUEUE,
+        workflowId: compactionId(table),
+        workflowIdConflictPolicy: 'USE_EXISTING',
+        args: [{ table }],
+      });
+    },
     async startOtsWork(kind, document) {
       // A restore from a backup can pause the expiry of items.
       if (kind === 'expire' && (await isExpiryPaused(process.env.FEITIAN_DIR))) return;

@@ -79,6 +79,13 @@ export const odpsService = defineService(ODPS_SERVICE, {
       response: z.object({}),
       access: 'identified',
     }),
+    /** Merges some of a table's small files, for the workflow `odpsCompact`. Answers how many it has replaced. */
+    compact: idempotentMethod({
+      request: z.object({ table: z.string() }),
+      response: z.object({ files: z.int() }),
+      idempotent: true,
+      access: { operation: 'admin', on: rootResourceOf('pangu') },
+    }),
     /** Plans a query's stages for the workflow `odpsQuery`. Checks no table or file rights, so callers need admin rights. Errors: all of SqlError. */
     plan: idempotentMethod({
       request: planRequestSchema,

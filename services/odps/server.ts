@@ -13,6 +13,7 @@ import { ossFilesService } from '../oss/files-contract.ts';
 import { runRole } from '../roles/client.ts';
 import type { RoleConfig, RunningRole, StartRole } from '../roles/config-contract.ts';
 import { queryHandlers } from './answer-queries.ts';
+import { createDueTables } from './compaction/due-tables.ts';
 import { ODPS_SERVICE, odpsService } from './contract.ts';
 import { countReads } from './count-reads.ts';
 import { createSqlEngine } from './engine/engine.ts';
@@ -32,12 +33,13 @@ import { createTableStore } from './store/table-store.ts';
 /** Limit on spilled data, as a multiple of the memory limit. */
 const SPILL_FACTOR = 16;
 const LEFTOVERS_MS = 3_600_000;
+const COMPACTION_CHECK_MS = 10_000;
 
 export const start: StartRole = (config) => startOdps(config);
 
 /**
  * Starts the role `odps`. Tables are in Postgres and Pangu, so any number of processes can run. One loop deletes expired table versions and old
- * queries; another renews the leases on unpublished files. Clients upload local files to Pangu for their queries with the RPC `lend`.
+ * queries, another renews the leases on unpublished files, and a third starts compactions.
  */
 export function startOdps(
   config: RoleConfig,
@@ -69,6 +71,18 @@ export function startOdps(
       round: () => store.sweep(),
     });
     addCleanup(() => sweeping.stop());
+    const dueTables = createDueTables(db);
+    const compacting = startLoop({
+      name: 'odps.compaction',
+      intervalMs: COMPACTION_CHECK_MS,
+      isTransient: isDatabaseUnavailable,
+      clock: systemClock,
+      log,
+      round: async () => {
+        for (const table of await dueTables()) await (await config.workflows!()).startCompaction(table);
+      },
+    });
+    addCleanup(() => compacting.stop());
     const metrics = createMetrics(ODPS_METRICS);
     const measure = measureQueries(metrics);
     const spillMiB = SPILL_FACTOR * memoryMiB;
@@ -93,7 +107,13 @@ export function startOdps(
     addCleanup(() => postgres.stop());
     addCleanup(reportUse(metrics, { postgres, engine, memoryMiB, spillMiB }));
     return {
-      implementations: [implement(odpsService, { ...queryHandlers(engine, measure, audit), lend: lendFiles(pangu, cluster) })],
+      implementations: [
+        implement(odpsService, {
+          ...queryHandlers(engine, measure, audit),
+          lend: lendFiles(pangu, cluster),
+          compact: async ({ table }, { signal }) => ({ files: await engine.compact(table, signal) }),
+        }),
+      ],
       begin: () => ({ sql: postgres.address }),
     };
   });

@@ -4,6 +4,7 @@ import type { CertificateFiles } from '../base/server-certificate.ts';
 import type { RolloutPort } from '../dayu/contract.ts';
 import type { WorkflowPort } from '../fuxi/contract.ts';
 import type { Guard } from '../kuafu/guard-contract.ts';
+import type { CompactionPort } from '../odps/compaction-contract.ts';
 import type { QueryPort } from '../odps/query-contract.ts';
 import type { OtsWorkPort } from '../ots/work-contract.ts';
 import type { WorkflowCounter } from '../shennong/contract.ts';
@@ -52,7 +53,7 @@ export interface RoleConfig {
   databaseUrl?: string;
   temporal?: TemporalConfig;
   /** Returns the role's Temporal client. It is created once and stays open until the role stops. */
-  workflows?: () => Promise<WorkflowPort & RolloutPort & QueryPort & OtsWorkPort & WorkflowCounter & JobRunsPort>;
+  workflows?: () => Promise<WorkflowPort & RolloutPort & QueryPort & CompactionPort & OtsWorkPort & WorkflowCounter & JobRunsPort>;
   /** Decides which calls this role accepts. @default all */
   guard?: Guard;
   /** Where the role records what its clients do. The guard records RPCs by itself. @default none */

@@ -15,6 +15,7 @@ import { createTableStore } from '../../services/odps/store/table-store.ts';
 import { ossFilesService } from '../../services/oss/files-contract.ts';
 import { joinAsAdmin, outputLines, resultOf, type TestCluster } from '../helpers/cluster.ts';
 import { feitian } from '../infra/feitian.ts';
+import { askIn } from '../services/odps/engine/engine-under-test.ts';
 
 const ORDERS = 400_000;
 const CITIES = 10;
@@ -81,6 +82,14 @@ $$`;
       await ask('drop function slug; drop function half');
     });
 
+    it('finds the small files of a table merged by a workflow', async () => {
+      const inserts = Array.from({ length: 16 }, (_, i) => `insert into trickle values (${i})`).join(';');
+      const ask = async (sql: string) => (await feitian(['sql', '--csv', '-e', sql, '--dir', test.dir])).stdout;
+      await ask(`create table trickle (n int); ${inserts}`);
+      await expect.poll(() => ask('show versions trickle'), { interval: 3_000 }).toContain('compact');
+      expect(await ask('select count(*), sum(n) from trickle; drop table trickle')).toContain('16,120');
+    });
+
     it('runs as stages on several nodes, and is answered by the service as if it had run there', async () => {
       const { info } = test.cluster;
       const [member, workflows, database] = [
@@ -123,6 +132,22 @@ $$`;
         await expect(running).rejects.toMatchObject({ code: 'Cancelled' });
         await expect.poll(() => workflows.listRunning(ODPS_QUERY)).toEqual([]);
         expect(await plans()).toEqual(before);
+
+        const orders = `'pangu://local${directory}/orders.parquet'`;
+        const half = (rest: number) => `select id, city, token from ${orders} where id % 2 = ${rest} and id >= 10`;
+        await feitian(['sql', '-e', `create table staged as ${half(0)}; insert into staged ${half(1)}`, '--dir', test.dir]);
+        seen.length = 0;
+        await askIn(
+          session,
+          `merge into staged t using ${orders} s on t.token = s.token when matched and s.id % 1000 = 1 then delete
+            when matched and s.id % 7 = 0 then update set city = -s.id when not matched then insert values (s.id, 0, s.token)`,
+        );
+        expect(seen.at(-1)?.[0]).toMatchObject({ instances: 4 });
+        const merged = `(select id, if(id < 10, 0, if(id % 7 = 0, -id, city)), token from ${orders} where id < 10 or id % 1000 <> 1)`;
+        const differences = `select count(*) as n from ((from staged except all ${merged}) union all (${merged} except all from staged))`;
+        expect((await feitian(['sql', '--csv', '-e', `${differences}; drop table staged`, '--dir', test.dir])).stdout).toMatch(
+          /^n\r?\n0\r?\n/,
+        );
       } finally {
         await engine.close();
         await database.close();

@@ -78,6 +78,7 @@ export const DECLARATIONS: Readonly<Record<keyof typeof workflows, Declaration>>
   fuxiReport: { ...internal(job), messages: NONE },
   fuxiTask: { ...internal(innerJob), messages: TASK },
   fuxiTrigger: { ...internal(job), messages: NONE },
+  odpsCompact: { ...internal(adminOf('odps')), messages: NONE },
   odpsQuery: { ...query, messages: PROGRESS },
   ossCompact: { ...adminOf('oss'), messages: LONG_WORK },
   ossEmpty: { ...bucket('write', bucketRemoval), messages: LONG_WORK },

@@ -2,6 +2,7 @@ import { mkdir, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LocalFiles, openDatabase, openPlanner, type Storage } from '../../datasets/client.ts';
 import type { Identity } from '../../kuafu/guard-contract.ts';
+import { compactTable } from '../compaction/compact-table.ts';
 import type { QueryPort } from '../query-contract.ts';
 import type { QueryPlanner, SqlEngine } from '../session-contract.ts';
 import { createStageRunner } from '../stages/run-stages.ts';
@@ -44,8 +45,14 @@ export interface UsedSpace {
   diskBytes: number;
 }
 
+export interface Engine extends SqlEngine, QueryPlanner {
+  used(): Promise<UsedSpace>;
+  /** @returns the number of files that were replaced */
+  compact(table: string, signal: AbortSignal): Promise<number>;
+}
+
 /** Creates the engine, which runs queries in one in-process DuckDB. DuckDB is loaded on the first query. */
-export async function createSqlEngine(options: EngineOptions): Promise<SqlEngine & QueryPlanner & { used(): Promise<UsedSpace> }> {
+export async function createSqlEngine(options: EngineOptions): Promise<Engine> {
   const { memoryMiB, threads, spillMiB, workflows, identity, ...others } = options;
   await rm(options.scratchDirectory, { recursive: true, force: true });
   const directory = (name: string): string => join(options.scratchDirectory, name);
@@ -92,6 +99,7 @@ export async function createSqlEngine(options: EngineOptions): Promise<SqlEngine
         await query.close();
       }
     },
+    compact: async (table, signal) => compactTable(await services(), table, signal),
     async used() {
       const answer = await (await database.opened())?.connection.runAndReadAll(
         'select sum(memory_usage_bytes)::double, sum(temporary_storage_bytes)::double from duckdb_memory()',

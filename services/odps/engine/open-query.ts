@@ -180,8 +180,9 @@ export async function openQuery(
     let pruning: Promise<NeededByTable> | undefined;
     const needed = (): Promise<NeededByTable> => (pruning ??= pruneInput(opened));
     const bytes = async (): Promise<number> => bytesRead(opened.tables, await needed());
-    // `small` means that the query runs in this process. Updates and deletes must, because other nodes would number the files and rows differently.
-    const size = async (): Promise<QuerySize> => (target === undefined ? sizeOf(await bytes(), services.inputBytesMax) : 'small');
+    // No job can read OTS tables, so a change of rows that joins them runs in this process at any size.
+    const mustRunHere = target !== undefined && otsSources.length > 0;
+    const size = async (): Promise<QuerySize> => (mustRunHere ? 'small' : sizeOf(await bytes(), services.inputBytesMax));
     const overLimit = async (): Promise<SqlError | undefined> => limitProblem(await bytes(), await services.limitOf(quotaGroup));
     const fill = async (): Promise<void> => {
       const problem = await overLimit();

@@ -5,6 +5,7 @@ import { type SuggestedTypes, withSuggestedTypes } from '../../datasets/client.t
 import { SqlError } from '../contract.ts';
 import type { Change } from '../core/change.ts';
 import { EditedSql } from '../core/edited-sql.ts';
+import { heldTables } from '../core/held-tables.ts';
 import { POSTGRES_FUNCTIONS, postgresFunctionEdits } from '../core/postgres-functions.ts';
 import { readChange } from '../core/read-change.ts';
 import { type Explanation, readExplain } from '../core/read-explain.ts';
@@ -31,7 +32,6 @@ import { isOtsTable } from './open-source.ts';
 import { qualifyNames } from './qualify-names.ts';
 import { actionOf, recordingChange, recordingRefusal } from './record-statement.ts';
 import { runQuery, streamResult } from './run-query.ts';
-import { TARGET_TABLE } from './target.ts';
 
 /** Runs a query and leaves its result in RESULT_TABLE. */
 type RunQuery = (query: OpenQuery, values: readonly DuckDBValue[], signal: AbortSignal) => Promise<void>;
@@ -191,6 +191,8 @@ export class Session implements SqlSession {
       run: async (values, signal, input) => {
         this.#checkAllowed(change);
         try {
+          const held = heldTables(change, this.#tables.transaction !== undefined);
+          if (held.length > 0) await services.store.hold(held);
           const { result, ...outcome } = await recordingChange(this.#user, change, services.cluster, prepared.run(values, signal, input));
           if (!result) return { columns: [], rows: noRows(), ...outcome };
           // The change may be committed, so a cancellation must not make it look failed.
@@ -279,8 +281,7 @@ export class Session implements SqlSession {
 
   /** Falls back to a job if the query failed for being too large for this process. */
   async #fallBackToJob(query: OpenQuery, asked: Pick<QueryRequest, 'text' | 'values'>, signal: AbortSignal, error: unknown): Promise<void> {
-    const isUpdateOrDelete = query.tables.some(({ name }) => name === TARGET_TABLE);
-    if (query.tables.length === 0 || isUpdateOrDelete || !hasCode(sqlErrorOf(error), 'TooLarge')) throw error;
+    if (query.tables.length === 0 || !hasCode(sqlErrorOf(error), 'TooLarge')) throw error;
     await this.#runInStages(query, asked, signal);
   }
 

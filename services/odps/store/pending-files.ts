@@ -1,6 +1,8 @@
 /**
  * Tracks data files that are in Pangu but not yet published in a table version. Each has a row with a lease that its writer renews, so a dead
  * process's files are soon deleted. Publishing removes the rows in its own transaction, so no file is both published and deleted as abandoned.
+ *
+ * A *hold* is such a row without a file. While a table has one, it is not compacted, so a writer never loses a conflict to a compaction.
  */
 import { sql } from 'drizzle-orm';
 import { type Database, type Queryable, rows } from '../../base/database.ts';
@@ -8,11 +10,13 @@ import { newId } from '../../base/ids.ts';
 import { inParallel } from '../../base/in-parallel.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { SqlError } from '../contract.ts';
+import { TABLES_DIRECTORY } from './store-files.ts';
 import { textRowsSql } from './text-list.ts';
 
 export const RENEW_EVERY_MS = 10_000;
 const LEASE_MS = 60_000;
 const FILES_AT_ONCE = 4;
+const HOLDS = `${TABLES_DIRECTORY}/holds`;
 
 export class PendingFiles {
   readonly #db: Database;
@@ -30,6 +34,17 @@ export class PendingFiles {
       await this.#db.execute(
         sql`insert into odps.pending_files (path, writer) select *, ${this.#writer} from (${textRowsSql(paths)}) as paths`,
       );
+  }
+
+  /** Takes holds on tables, or on all of a schema such as `eu.`. The row lock orders this with a compaction's commit. @returns their paths */
+  async hold(names: readonly string[]): Promise<string[]> {
+    const held = await rows<{ path: string }>(
+      this.#db,
+      sql`insert into odps.pending_files (path, writer)
+        select ${`${HOLDS}/`} || id || ${`/${newId()}`}, ${this.#writer} from odps.tables
+        where name in (${textRowsSql(names)}) or substring(name from '^[^.]+[.]') in (${textRowsSql(names)}) order by id for share returning path`,
+    );
+    return held.map(({ path }) => path);
   }
 
   /** Deletes files that will never be published. Never throws: an hourly cleanup (remove-leftovers.ts) deletes any that remain. */
@@ -52,7 +67,7 @@ export class PendingFiles {
 
   #unlink(paths: readonly string[]): Promise<void> {
     return inParallel(
-      paths,
+      paths.filter((path) => !path.startsWith(HOLDS)),
       FILES_AT_ONCE,
       () => true,
       (path) => this.#pangu.unlink(path, { skipTrash: true }).catch(() => {}),
@@ -72,3 +87,7 @@ export async function claimFiles(tx: Queryable, paths: readonly string[]): Promi
       details: { hint: 'Nothing is stored. Run it again.' },
     });
 }
+
+export const isHeld = async (db: Queryable, id: string): Promise<boolean> =>
+  (await rows(db, sql`select from odps.pending_files where starts_with(path, ${`${HOLDS}/${id}/`}) and not is_abandoned limit 1`)).length >
+  0;

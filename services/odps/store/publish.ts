@@ -3,14 +3,14 @@ import { type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
 import type { PartitionPattern } from '../core/replaced-partitions.ts';
 import { fitsColumns, type TableColumn } from '../core/table-columns.ts';
-import { claimFiles } from './pending-files.ts';
+import { claimFiles, isHeld } from './pending-files.ts';
 import { withColumnIds } from './read-tables.ts';
 import type { TableFile } from './stored-table.ts';
 import { textRowsSql } from './text-list.ts';
 
 /** The files that a table's next version adds and removes. */
 export interface Publication {
-  change: 'create' | 'alter' | 'insert' | 'overwrite' | 'delete' | 'update' | 'merge' | 'truncate';
+  change: 'create' | 'alter' | 'insert' | 'overwrite' | 'delete' | 'update' | 'merge' | 'truncate' | 'compact';
   add: readonly TableFile[];
   /** The columns that the added files were written for, if the table may have been altered since. */
   columns?: readonly TableColumn[];
@@ -30,6 +30,7 @@ export async function publish(tx: Queryable, id: string, { change, add, remove, 
   const { name, version } = table;
   if (columns && !fitsColumns(columns, withColumnIds(table.columns))) throw conflict(name);
   if (replaced && (await isOverwrittenSince(tx, id, replaced))) throw conflict(name);
+  if (change === 'compact' && (await isHeld(tx, id))) throw conflict(name);
   await addVersion(tx, id, version, change);
   if (remove.length > 0 && (await retireFiles(tx, id, name, version, sql`path in (${textRowsSql(remove)})`)) < remove.length)
     throw conflict(name);
@@ -51,10 +52,14 @@ export async function isOverwrittenSince(
       ? sql`true`
       : sql`exists (select from jsonb_array_elements(${JSON.stringify(partitions)}::jsonb) pattern
           where not exists (select from jsonb_each(pattern) named where named.value <> f.partition -> named.key::int))`;
+  // The other overwrite's files may have been rewritten or compacted since.
   const found = await rows(
     tx,
-    sql`select from odps.table_files f join odps.table_states s on s.table_id = ${id} and s.version = f.added
-      where f."table" = (select name from odps.tables where id = ${id}) and f.added > ${version} and s.change = 'overwrite' and ${isInPartitions} limit 1`,
+    sql`select from (
+        select added, partition from odps.table_files where "table" = (select name from odps.tables where id = ${id})
+        union all select added, partition from odps.past_files where table_id = ${id} and removed > ${version}
+      ) f join odps.table_states s on s.table_id = ${id} and s.version = f.added
+      where f.added > ${version} and s.change = 'overwrite' and ${isInPartitions} limit 1`,
   );
   return found.length > 0;
 }
@@ -66,7 +71,7 @@ export const areFilesCurrent = async (db: Queryable, paths: readonly string[]): 
 export async function addVersion(tx: Queryable, id: string, version: number, change: string): Promise<void> {
   await tx.execute(
     sql`insert into odps.table_states (table_id, version, at, change) select ${id}, ${version},
-      greatest(date_trunc('milliseconds', clock_timestamp()), (select max(at) from odps.table_states where table_id = ${id})), ${change}`,
+      greatest(date_trunc('milliseconds', clock_timestamp()), (select at from odps.table_states where table_id = ${id} order by version desc limit 1)), ${change}`,
   );
 }
 

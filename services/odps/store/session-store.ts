@@ -39,6 +39,13 @@ export class SessionStore {
         for (const { path } of stored) this.#unpublished.add(path);
         return stored;
       },
+      hold: async (names) => {
+        const paths = await shared.hold(names);
+        for (const path of paths) this.#unpublished.add(path);
+        // A compaction may have been committed since the statement's snapshot.
+        if (paths.length > 0) await this.#transaction?.startStatement();
+        return paths;
+      },
       get functions() {
         return current().functions;
       },

@@ -11,7 +11,7 @@ import { createTable, createView, type NewTable, type NewView } from './create-t
 import { dropTable } from './drop-table.ts';
 import { createFunctionStore, type FunctionStore } from './function-store.ts';
 import { listTables, type TableSummary } from './list-tables.ts';
-import { PendingFiles } from './pending-files.ts';
+import { isHeld, PendingFiles } from './pending-files.ts';
 import { type Publication, publish } from './publish.ts';
 import { readTableAt, readVersions, type VersionInfo } from './read-table-at.ts';
 import { areCurrent, readTables } from './read-tables.ts';
@@ -55,6 +55,9 @@ export interface TableStore extends Catalogue {
   beginTemporary(): Transaction;
   /** Uploads local files for a table. They are invisible until `create` or `publish`, which must follow within hours. */
   store(id: string, files: readonly TableFile[], signal: AbortSignal): Promise<TableFile[]>;
+  /** Keeps tables from being compacted, until the returned paths are discarded. */
+  hold(names: readonly string[]): Promise<string[]>;
+  isHeld(id: string): Promise<boolean>;
   /** Deletes stored files that will never be published. */
   discard(paths: readonly string[]): Promise<void>;
   /** Renews this process's leases on unpublished files, and deletes the files of dead processes. */
@@ -74,6 +77,8 @@ export function createTableStore(db: Database, pangu: PanguClient): TableStore {
     readAt: (name, choice) => readTableAt(db, name, choice),
     states: (id) => readVersions(db, id),
     store: (id, files, signal) => storeFiles({ pangu, pending }, id, files, signal),
+    hold: (names) => pending.hold(names),
+    isHeld: (id) => isHeld(db, id),
     discard: (paths) => pending.discard(paths),
     sweep: () => pending.sweep(),
     create: (table) => inTransaction(db, (tx) => createTable(tx, table)),

@@ -51,7 +51,7 @@ const ROWS: Row[] = [
   ['otsAddIndex otsExpire otsExport otsImport otsRestore', { table: 'sales' }, 'cluster', 'member', 'member'],
   ['clusterBackup clusterUpgrade dayuExpand dayuShrink ossCompact', { bucket: 'sales' }, 'administrator', 'administrator', 'administrator'],
   ['panguBalance panguDrain panguRepair', {}, 'administrator', 'administrator', 'administrator'],
-  ['shennongRemedy', {}, 'cluster', 'administrator', 'administrator'],
+  ['odpsCompact shennongRemedy', {}, 'cluster', 'administrator', 'administrator'],
 ];
 
 const ALLOWED: Record<Who, string[]> = { member: ['member', 'administrator'], administrator: ['administrator'], cluster: [] };

@@ -38,6 +38,7 @@ export async function prepareRowChange(context: ChangeContext, change: RowChange
           return await changeMatchingRows(context, change, query, signal);
         } catch (error) {
           if (!hasCode(error, 'Conflict') || tries === CONFLICT_TRIES_MAX) throw error;
+          await context.services.store.hold([change.table]);
         } finally {
           await context.close(query);
         }

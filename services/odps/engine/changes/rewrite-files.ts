@@ -16,6 +16,7 @@ import { checkUnpublishedAge } from './context.ts';
 import { ACTION } from './matching-rows.ts';
 
 const [file, row] = [quotedName(FILE_COLUMN), quotedName(ROW_COLUMN)];
+const CHOSEN = quotedName('/chosen');
 
 /** An action on existing rows. `assigned` has the result columns with the new values, and is empty for a delete. */
 export interface Rewrite {
@@ -42,10 +43,11 @@ export async function rewriteFiles(
   { table, rewrites, returns }: { table: StoredTable; rewrites: readonly Rewrite[]; returns: boolean },
   signal: AbortSignal,
 ): Promise<Rewritten> {
-  const chosen = `from ${RESULT_TABLE} where ${hasAction(rewrites)}`;
+  // Sorting lets DuckDB skip the rows of other files. Stages deliver them in any order.
+  await connection.run(`create temp table ${CHOSEN} as from ${RESULT_TABLE} where ${hasAction(rewrites)} order by ${file}`);
   const isDeleted = hasAction(rewrites.filter(({ assigned }) => assigned.length === 0));
   const found = await connection.runAndReadAll(
-    `select ${file}::int, count(*)::int, count(distinct ${row})::int, count_if(${isDeleted})::int ${chosen} group by all order by all`,
+    `select ${file}::int, count(*)::int, count(distinct ${row})::int, count_if(${isDeleted})::int from ${CHOSEN} group by all order by all`,
   );
   const matches = found.getRows() as [file: number, rows: number, different: number, deleted: number][];
   if (matches.some(([, rows, distinctRows]) => rows > distinctRows))
@@ -70,7 +72,7 @@ export async function rewriteFiles(
     await pipeline(storage.pangu.createReadStream(old.path), createWriteStream(local), { signal });
     const oldRows = await parquetQuery(connection, [{ path: local, source: old.path }], [...table.columns, ...ROW_ID_COLUMNS]);
     const newRows = `select ${table.columns.map((column) => newValue(column, rewrites))} from (${oldRows.query}) as old
-      left join (${chosen} and ${file} = ${fileIndex}) as chosen on chosen.${row} = old.${row}`;
+      left join (from ${CHOSEN} where ${file} = ${fileIndex}) as chosen on chosen.${row} = old.${row}`;
     done.add.push(...(await save(`${newRows} where (${isDeleted}) is not true`)));
     if (returns) done.returned.push(...(await save(`${newRows} where ${ACTION} is not null`)));
   }

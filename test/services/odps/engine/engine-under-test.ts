@@ -6,8 +6,8 @@ import { type Database, openDatabase } from '../../../../services/base/database.
 import { connectObjects } from '../../../../services/datasets/client.ts';
 import { FuxiError } from '../../../../services/fuxi/contract.ts';
 import type { QueryPlan } from '../../../../services/fuxi/query-contract.ts';
-import { createSqlEngine, type EngineOptions } from '../../../../services/odps/engine/engine.ts';
-import type { SqlEngine, SqlSession, SqlUser } from '../../../../services/odps/session-contract.ts';
+import { createSqlEngine, type Engine, type EngineOptions } from '../../../../services/odps/engine/engine.ts';
+import type { SqlSession, SqlUser } from '../../../../services/odps/session-contract.ts';
 import { createTableStore, type TableStore } from '../../../../services/odps/store/table-store.ts';
 import { ossFilesService } from '../../../../services/oss/files-contract.ts';
 import { type PanguCluster, type PanguClusterOptions, startPanguCluster } from '../../../helpers/pangu-cluster.ts';
@@ -18,7 +18,7 @@ export interface LargeQuery {
 }
 
 export interface EngineUnderTest {
-  engine: SqlEngine;
+  engine: Engine;
   cluster: PanguCluster;
   pangu: PanguCluster['pangu'];
   db: Database;

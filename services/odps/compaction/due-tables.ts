@@ -1,0 +1,32 @@
+import { sql } from 'drizzle-orm';
+import { type Queryable, rows } from '../../base/database.ts';
+import { planCompaction, SMALL_BYTES_MAX, STATEMENTS_MIN } from '../core/plan-compaction.ts';
+import { isHeld } from '../store/pending-files.ts';
+import type { TableFile } from '../store/stored-table.ts';
+
+/** Creates a function that lists the tables with files to merge. It reads a table's files again only after the table has changed. */
+export function createDueTables(db: Queryable): () => Promise<string[]> {
+  let compactVersions = new Map<string, number>();
+  return async () => {
+    const tables = await rows<{ id: string; name: string; version: number }>(
+      db,
+      sql`select id, name, version from odps.tables where query is null`,
+    );
+    const [due, versions]: [string[], typeof compactVersions] = [[], new Map()];
+    for (const { id, name, version } of tables) {
+      if (compactVersions.get(id) === version || planCompaction(await crowdedFiles(db, name)).length === 0) versions.set(id, version);
+      else if (!(await isHeld(db, id))) due.push(name);
+    }
+    compactVersions = versions;
+    return due;
+  };
+}
+
+/** The small files of the partitions that have many. */
+const crowdedFiles = (db: Queryable, name: string): Promise<Pick<TableFile, 'path' | 'size' | 'partition'>[]> =>
+  rows(
+    db,
+    sql`select path, size, partition from (
+        select path, bytes as size, partition, count(*) over (partition by partition) from odps.table_files where "table" = ${name} and bytes < ${SMALL_BYTES_MAX}
+      ) small where count >= ${STATEMENTS_MIN}`,
+  );
