@@ -33,5 +33,6 @@ export { panguRepair } from './pangu/repair.ts';
 export { rdsChange, rdsSwitchover } from './rds/change.ts';
 export { rdsCreate, rdsRestore } from './rds/create.ts';
 export { rdsRemove } from './rds/remove.ts';
+export { rdsExport, rdsImport } from './rds/transfer.ts';
 export { rdsUpgrade } from './rds/upgrade.ts';
 export { shennongRemedy } from './shennong/remedy.ts';

@@ -7,6 +7,7 @@ import { createNodeActivities } from './nodes.ts';
 import { createPlanRestore } from './plan-restore.ts';
 import { createRecordActivities } from './record.ts';
 import type { RdsServices } from './services.ts';
+import { createTransferActivities } from './transfer.ts';
 
 /** The RDS activities on the task queue `feitian`. `withRefusals` makes errors of the listed classes non-retryable. */
 export function createRdsActivities(services: RdsServices) {
@@ -14,6 +15,7 @@ export function createRdsActivities(services: RdsServices) {
     ...createRecordActivities(services),
     ...createNodeActivities(services),
     ...createKeeperActivities(services),
+    ...createTransferActivities(services),
     awaitDatabase: createAwaitDatabase(services),
     planRestore: createPlanRestore(services),
   });

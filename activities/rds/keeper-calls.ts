@@ -16,10 +16,14 @@ const CALL_MS_MAX = 7 * 86_400_000;
 
 const INSPECT_MS_MAX = 120_000;
 
-const longCallOptions = () => ({ timeoutMs: CALL_MS_MAX, signal: Context.current().cancellationSignal });
+export const longCallOptions = () => ({ timeoutMs: CALL_MS_MAX, signal: Context.current().cancellationSignal });
 
 /** Calls `use` with the primary's keeper. Retries while there is no primary or the call fails with NotPossible. */
-function withPrimary<T>(services: RdsServices, database: Database, use: (keeper: KeeperClient, node: string) => Promise<T>): Promise<T> {
+export function withPrimary<T>(
+  services: RdsServices,
+  database: Database,
+  use: (keeper: KeeperClient, node: string) => Promise<T>,
+): Promise<T> {
   const keepers = new Keepers(services);
   const untilMs = performance.now() + PRIMARY_MS_MAX;
   return withHeartbeats(async ({ sleep }) => {
@@ -80,6 +84,10 @@ export function createKeeperActivities(services: RdsServices) {
         database,
         async (keeper) => void (await keeper.checkUpgrade({ database: database.name, to }, longCallOptions())),
       ),
+
+    /** Failures: PostgresFailed. */
+    createDatabaseExtensions: ({ database, extensions }: { database: Database; extensions: string[] }): Promise<object> =>
+      withPrimary(services, database, (keeper) => keeper.createExtensions({ database: database.name, extensions }, longCallOptions())),
 
     restartDatabaseIfNeeded: ({ database, node }: { database: Database; node: string }): Promise<void> =>
       withHeartbeats(async () => {

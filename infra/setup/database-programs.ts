@@ -35,8 +35,8 @@ export function databasePrograms(host: string): DatabasePrograms {
       const other = extensions.length === 0 ? undefined : await findBuild({ ...wanted, extensions: [] });
       if (other) {
         const names = (await extensionsMissingIn(other.bin, version, extensions)).join(', ');
-        const advice = `Install it for the build in ${other.bin}, or drop the extension`;
-        throw missing(`lacks the extension ${names} for Postgres ${version}`, `the database uses it. ${advice}`);
+        const advice = `install it for the build in ${other.bin}. With micromamba on PATH, Feitian installs vector and postgis by itself`;
+        throw missing(`lacks the extension ${names} for Postgres ${version}`, advice);
       }
       const howToInstall = `Install it there (on Debian: the package postgresql-${version}), or name its directory in ${BUILDS_VARIABLE}`;
       throw missing(`lacks Postgres ${version}${tools ? ' with its tools' : ''}`, `${why}. ${howToInstall}`);

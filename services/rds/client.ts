@@ -6,4 +6,5 @@ export { passwordOf, readKey } from './passwords.ts';
 export { purgeDatabase } from './purge.ts';
 export { DatabaseRecords, deleteTree } from './records.ts';
 export { rejectedParameters } from './rejected-parameters.ts';
+export { sealUrl } from './sealed-url.ts';
 export { zookeeperAddresses } from './zookeeper.ts';

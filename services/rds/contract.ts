@@ -21,6 +21,7 @@ export const RDS_CODES = [
   'NoMoment', // the backups can't restore this point in time
   'PostgresFailed', // Postgres or one of its tools ended with an error; details.log
   'BackupFailed',
+  'TransferFailed', // an import or export has failed, and the database has its old data
   'UpgradeFailed', // the upgrade was rolled back, and the old version runs again
 ] as const;
 
@@ -90,6 +91,8 @@ export const databaseSchema = backupsSchema.extend({
    */
   state: z.enum(['creating', 'open', 'closed', 'removing']),
   version: majorVersion,
+  /** As `rds create` was given it. */
+  locale: z.string().optional(),
   ...sizeFields,
   /** During a change, there may be more nodes than `instances`. The first node initializes a new database. */
   nodes: z.array(z.string()),
@@ -107,6 +110,8 @@ export const databaseSchema = backupsSchema.extend({
   nextPrimary: z.string().optional(),
   /** Incremented to let the keepers choose another Postgres build (installation of its binaries). Until then each keeps its own. */
   build: z.int(),
+  /** Extensions that the data does not use yet, and that a newly chosen build must have too. */
+  newExtensions: z.array(z.string()).optional(),
   /** A major upgrade, during which only the instance on `node` runs. Once `begun`, it stops too, and creates the new data directory beside the old. */
   upgrade: z.object({ to: majorVersion, node: z.string(), begun: z.boolean() }).optional(),
   /** The previous major version, whose data directory is kept until the new one has a backup. */

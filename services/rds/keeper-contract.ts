@@ -2,9 +2,10 @@
 import { z } from 'zod';
 import { archiveStatusSchema } from '../archive/contract.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
-import { resourceOf } from '../kuafu/resource-contract.ts';
+import { resourceOf, rootResourceOf } from '../kuafu/resource-contract.ts';
 import { internalsOf } from '../zhongkui/owners-contract.ts';
 import { applicationOf, majorVersion, RdsError } from './contract.ts';
+import { countsSchema, dumpSourceSchema, panguPath } from './transfer-contract.ts';
 
 /** How full the disk is. `warning` changes nothing. At `readOnly` writes are refused, at `closed` also connections. */
 export const DISK_LEVELS = ['ok', 'warning', 'readOnly', 'closed'] as const;
@@ -36,7 +37,12 @@ export const buildRecordSchema = z.object({ bin: z.string(), version: z.string()
 export type BuildRecord = z.output<typeof buildRecordSchema>;
 
 /** `notes`: what the last restore or upgrade changed or left out. `rebuiltIndexes`: the count since Postgres started. */
-const inspectionSchema = z.object({ inventory: inventorySchema.optional(), notes: names, rebuiltIndexes: z.int() });
+const inspectionSchema = z.object({
+  inventory: inventorySchema.optional(),
+  notes: names,
+  rebuiltIndexes: z.int(),
+  availableExtensions: names.optional(),
+});
 export type Inspection = z.output<typeof inspectionSchema>;
 
 export const instanceSchema = z.object({
@@ -81,6 +87,11 @@ const access = (operation: 'read' | 'run') =>
       operation === 'read' ? resourceOf('dayu', cluster, applicationOf(database)) : internalsOf(applicationOf(database), cluster),
   }) as const;
 
+/** A transfer names any file of Pangu, and runs a dump as the superuser. */
+const transferAccess = { operation: 'admin', on: rootResourceOf('pangu') } as const;
+const importRequest = keeperRequest.extend({ source: dumpSourceSchema });
+const notes = z.object({ notes: names });
+
 export const keeperService = defineService(KEEPER_SERVICE, {
   errors: RdsError,
   methods: {
@@ -107,5 +118,18 @@ export const keeperService = defineService(KEEPER_SERVICE, {
     }),
     /** Primary only: runs the checks for an upgrade while Postgres is online. Errors: PostgresFailed, NoRoom. */
     checkUpgrade: idempotentMethod({ request: keeperRequest.extend({ to: majorVersion }), access: access('run') }),
+    /** Primary only. Errors: PostgresFailed. */
+    createExtensions: idempotentMethod({ request: keeperRequest.extend({ extensions: names }), access: access('run') }),
+    /** Primary only, like the following. See `transfer/`. Errors: TransferFailed; NotPossible, which is transient. */
+    planImport: idempotentMethod({ request: importRequest, response: notes.extend({ extensions: names }), access: transferAccess }),
+    loadImport: idempotentMethod({ request: importRequest, response: countsSchema.extend({ oid: z.string() }), access: transferAccess }),
+    publishImport: idempotentMethod({
+      request: keeperRequest.extend({ oid: z.string().regex(/^\d+$/) }),
+      response: notes,
+      access: transferAccess,
+    }),
+    discardImport: idempotentMethod({ request: keeperRequest, access: transferAccess }),
+    planExport: idempotentMethod({ request: keeperRequest, response: notes, access: transferAccess }),
+    exportDump: idempotentMethod({ request: keeperRequest.extend({ file: panguPath }), response: countsSchema, access: transferAccess }),
   },
 });

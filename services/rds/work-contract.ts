@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { ACCESSES, databaseName, majorVersion, sizeFields, userName } from './contract.ts';
 import { parameterProblem } from './core/parameters.ts';
 
-const common = { database: databaseName, user: z.string().min(1).max(100).default('default') };
+export const commonFields = { database: databaseName, user: z.string().min(1).max(100).default('default') };
 const size = z.object(sizeFields).partial().shape;
 const port = z.int().min(1_024).max(65_534);
 
@@ -26,17 +26,22 @@ const locationFields = {
 };
 
 export const createSchema = z.strictObject({
-  ...common,
+  ...commonFields,
   ...size,
   ...locationFields,
   version: majorVersion.optional(),
+  /** The default sort order of text. @default by code point */
+  locale: z
+    .string()
+    .regex(/^(C|POSIX|[a-z]{2,3}([-_][A-Za-z0-9]{1,8})*)(\.(UTF|utf)-?8)?$/, 'must be a locale such as de-DE or en_US.UTF-8')
+    .optional(),
   parameters: parametersOf(z.string()).optional(),
 });
 export type Create = z.output<typeof createSchema>;
 
 /** Restores the database `from`, as of the time `to`, as a new database. Omitted fields default to those of the source. */
 export const restoreSchema = z.strictObject({
-  ...common,
+  ...commonFields,
   ...size,
   ...locationFields,
   /** The name or id of a database, which may have been removed. */
@@ -46,13 +51,18 @@ export const restoreSchema = z.strictObject({
 export type Restore = z.output<typeof restoreSchema>;
 
 export const changeSchema = z.strictObject({
-  ...common,
+  ...commonFields,
   ...size,
   /** Null resets a parameter to its default. */
   parameters: parametersOf(z.string().nullable()).optional(),
   /** Null removes a user. */
   users: z.record(userName, z.enum(ACCESSES).nullable()).optional(),
   newPasswords: z.array(userName).optional(),
+  /** Installs these on all nodes, and creates them in the database. */
+  extensions: z
+    .array(z.string().regex(/^[\w-]{1,63}$/, 'must be the name of an extension'))
+    .min(1)
+    .optional(),
   /** Moves the instances on these nodes to other nodes. */
   leave: z.array(z.string().min(1)).optional(),
   /** Restarts all instances, one after the other. */
@@ -63,11 +73,11 @@ export const changeSchema = z.strictObject({
 export type Change = z.output<typeof changeSchema>;
 
 /** `to`: a node. @default the synchronous standby */
-export const switchoverSchema = z.strictObject({ ...common, to: z.string().min(1).optional() });
+export const switchoverSchema = z.strictObject({ ...commonFields, to: z.string().min(1).optional() });
 /** Without a version, upgrades to the newest minor version. */
-export const upgradeSchema = z.strictObject({ ...common, version: majorVersion.optional() });
+export const upgradeSchema = z.strictObject({ ...commonFields, version: majorVersion.optional() });
 /** `force`: remove the database even if no final backup can be made. */
-export const removeSchema = z.strictObject({ ...common, force: z.boolean().default(false) });
+export const removeSchema = z.strictObject({ ...commonFields, force: z.boolean().default(false) });
 
 /** The result of each workflow. It never contains a password. */
 export interface DatabaseResult {

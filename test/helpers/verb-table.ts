@@ -154,6 +154,7 @@ const databases: Row[] = [
     ...['add', 'password', 'remove'].map((verb) => `rds user ${verb} tulip reader`),
   ),
   ...filtered('rds ls'),
+  ...admin(...terminated('rds import tulip plain.json', 'rds export tulip tulip.dump')),
   ...team(
     ['rds switchover tulip', /standby/],
     ...terminated('rds set tulip work_mem=8MB', ...['backup', 'upgrade', 'restart'].map((verb) => `rds ${verb} tulip`)),

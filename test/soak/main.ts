@@ -13,6 +13,7 @@ const SOAKS: Record<
   'database-faults': testFile('database-faults'),
   'database-moves': testFile('database-moves'),
   'database-standbys': testFile('database-standbys'),
+  'database-transfer': testFile('database-transfer'),
   day: () => import('./day.ts'),
   dbt: () => import('./dbt.ts'),
   deployment: () => import('./deployment.ts'),

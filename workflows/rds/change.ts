@@ -18,6 +18,7 @@ import {
 } from '../../services/rds/core/change.ts';
 import { changeSchema, type DatabaseResult, switchoverSchema } from '../../services/rds/work-contract.ts';
 import { orUndo } from '../keepers/steps.ts';
+import { addExtensions } from './extensions.ts';
 import { checksBeforeMoves, type DatabaseRun, failure, longActivity, type ObservedDatabase, quickActivity, withDatabase } from './run.ts';
 import { prepareMove, recoverInterrupted, reportRebuiltIndexes, requirePrimary, restartAll, switchTo } from './switchover-steps.ts';
 
@@ -68,6 +69,7 @@ export function rdsChange(document: unknown): Promise<DatabaseResult> {
 
     if (movesNodes) await moveInstances(run, observed, { staying, added, instances });
     await apply(run, { before, after, restarts: needsRestart || newKeepers || change.restart === true });
+    if (change.extensions) await addExtensions(run, change.extensions);
     if (!change.backUp) return `${run.name} is ${change.restart ? 'restarted' : 'changed'}`;
     const problem = await run.backUp({ isNew: true });
     if (problem !== null) throw failure('BackupFailed', `the backup was made, but its trial restore failed: ${problem}`);

@@ -94,6 +94,8 @@ export const DECLARATIONS: Readonly<Record<keyof typeof workflows, Declaration>>
   panguRepair: { ...adminOf('pangu'), messages: LONG_WORK },
   rdsChange: { ...database('write', databaseOptions), messages: PROGRESS },
   rdsCreate: { ...database('write', databaseOptions), creates: newDatabaseNames, messages: PROGRESS },
+  rdsExport: { ...database('write', administrator), messages: PROGRESS },
+  rdsImport: { ...database('write', administrator), messages: PROGRESS },
   rdsRemove: { ...database('write'), messages: PROGRESS },
   rdsRestore: { ...database('write', restoreSource), creates: newDatabaseNames, messages: PROGRESS },
   rdsSwitchover: { ...database('write'), messages: PROGRESS },

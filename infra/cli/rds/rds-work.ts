@@ -86,11 +86,20 @@ export function registerCreate(rds: Command): void {
     'make a database, and print its address; parameters of Postgres are NAME=VALUE',
     'feitian rds create shop',
     'feitian rds create shop --instances 3 --memory 4GiB --disk 100GiB',
-  ).option('--version <major>', 'version of Postgres (default: 18)', wholeNumber);
+  )
+    .option('--version <major>', 'version of Postgres (default: 18)', wholeNumber)
+    .option('--locale <locale>', 'the language by which text sorts, such as de-DE or en_US.UTF-8 (default: by code point)');
   withPortAndBackups(withSize(create, true)).answer(
-    (database: string, changes: string[], options: CreateOptions & { version?: number }) => {
+    (database: string, changes: string[], options: CreateOptions & { version?: number; locale?: string }) => {
       const parameters = parametersOf(changes) as Record<string, string>;
-      const document = { database, version: options.version, parameters, ...sizeOf(options), ...portAndBackupsOf(options) };
+      const document = {
+        database,
+        version: options.version,
+        locale: options.locale,
+        parameters,
+        ...sizeOf(options),
+        ...portAndBackupsOf(options),
+      };
       return runCreation(options, () => runRdsWorkflow(options.dir, 'rdsCreate', createSchema, document));
     },
     ({ url }) => url,
@@ -103,13 +112,25 @@ export function registerChanges(rds: Command): void {
     'set <name> [parameters...]',
     'change the size or the instances of a database, or set (NAME=VALUE) and reset (NAME-) parameters of Postgres',
     'feitian rds set shop --instances 3 --disk 50GiB',
+    'feitian rds set shop --extension vector',
     'feitian rds set shop work_mem=16MB max_connections-',
   );
   withSize(set)
     .option('--no-pool', 'connect clients to Postgres itself again')
+    .option(
+      '--extension <name>',
+      'install an extension on all instances and create it, such as vector or postgis; can be repeated',
+      collect,
+    )
     .option('--leave <node>', 'move the instance on this node to another one; can be repeated', collect)
-    .answer((database: string, changes: string[], options: SizeOptions & { leave?: string[] }) => {
-      const change = { ...sizeOf(options), leave: options.leave, parameters: changes.length > 0 ? parametersOf(changes) : undefined };
+    .answer((database: string, changes: string[], options: SizeOptions & { leave?: string[]; extension?: string[] }) => {
+      const extensions = options.extension?.map((name) => name.toLowerCase().replace(/^pgvector$/, 'vector'));
+      const change = {
+        ...sizeOf(options),
+        leave: options.leave,
+        extensions,
+        parameters: changes.length > 0 ? parametersOf(changes) : undefined,
+      };
       if (Object.values(change).every((value) => value === undefined))
         throw new UsageError('say what to change; see: feitian rds set --help');
       return runRdsWorkflow(options.dir, 'rdsChange', changeSchema, { database, ...change });

@@ -11,6 +11,7 @@ import { registerKeep } from '../shared/run-keeper.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { databaseAddress, databaseLogin } from './address.ts';
 import { runPsql } from './psql.ts';
+import { registerTransfers } from './rds-transfer.ts';
 import { registerUsers } from './rds-users.ts';
 import { registerChanges, registerCreate } from './rds-work.ts';
 import { allStatuses, databaseStatus, databaseTable, removedText, statusText } from './status.ts';
@@ -82,6 +83,7 @@ export function register(program: Command): void {
     });
 
   registerChanges(rds);
+  registerTransfers(rds);
   registerUsers(rds);
 
   verb(rds, 'logs <name>', 'print the end of what Postgres, Patroni and their keepers have written', 'feitian rds logs shop -f')

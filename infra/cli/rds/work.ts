@@ -2,7 +2,7 @@ import type { z } from 'zod';
 import { type DatabaseResult, databaseWorkflowId } from '../../../services/rds/work-contract.ts';
 import { runChangeWorkflow } from '../shared/run-steps.ts';
 
-const OPTION_NAMES = { database: 'the name', memoryMiB: '--memory', diskBytes: '--disk', keepMs: '--keep' };
+const OPTION_NAMES = { database: 'the name', memoryMiB: '--memory', diskBytes: '--disk', keepMs: '--keep', 'extensions.0': '--extension' };
 
 /** Runs a workflow that changes an RDS database, and shows its steps. @returns undefined after Ctrl-C, which does not stop the workflow */
 export function runRdsWorkflow<Schema extends z.ZodType<{ database: string }>>(

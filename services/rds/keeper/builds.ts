@@ -24,10 +24,12 @@ interface Choice {
 export class Builds {
   readonly #context: KeeperContext;
   readonly #build: number;
+  readonly #newExtensions: () => readonly string[];
 
-  constructor(context: KeeperContext, build: number) {
+  constructor(context: KeeperContext, build: number, newExtensions: () => readonly string[]) {
     this.#context = context;
     this.#build = build;
+    this.#newExtensions = newExtensions;
   }
 
   /** The extensions and collations that the data used in the instance's last run, as saved by the method `record`. */
@@ -50,10 +52,11 @@ export class Builds {
     const choices = [last, ...earlier].filter((each) => each.build !== undefined && each.build <= build);
     const pinned = choices.find((each) => each.build === build && (each.version ?? version) === version);
     const preferred = source?.bin ?? pinned?.bin;
-    const { extensions } = source?.inventory ?? (await this.inventory()) ?? {};
+    const { extensions: used = [] } = source?.inventory ?? (await this.inventory()) ?? {};
+    const extensions = [...used, ...this.#newExtensions()];
     // Fall back to a build without the extensions: a missing one must not keep the database down, and is reported once Postgres runs.
     const found = await programs.postgres({ version, tools, extensions }, preferred).catch((error) => {
-      if (!hasCode(error, 'ProgramMissing') || !extensions?.length) throw error;
+      if (!hasCode(error, 'ProgramMissing') || extensions.length === 0) throw error;
       return programs.postgres({ version, tools }, preferred);
     });
     const others = choices.filter((each) => each !== pinned || each.bin !== found.bin).slice(0, EARLIER_MAX);

@@ -17,6 +17,7 @@ import type { PostgresBuild } from '../programs-contract.ts';
 import { storedBuild, writeArchiveMarker } from './backups.ts';
 import { Builds } from './builds.ts';
 import type { KeeperContext } from './engine.ts';
+import { availableExtensions } from './extensions.ts';
 import { hasData, removeFromHome, writePrivateFile } from './home.ts';
 import { killPostgres } from './kill-postgres.ts';
 import { createDataDirectory } from './make-data.ts';
@@ -58,7 +59,7 @@ export class Keeper {
   constructor(options: KeeperOptions, database: Database) {
     this.#options = options;
     this.#database = this.#atStart = database;
-    this.#builds = new Builds(options.context, database.build);
+    this.#builds = new Builds(options.context, database.build, () => this.#database.newExtensions ?? []);
     const { ports } = options.context;
     this.#routes = new InstanceRoutes(options.context, database.name, database.pool ? ports.pool : ports.postgres, this.#stopping.signal);
     this.#workLoop = this.#work();
@@ -91,7 +92,13 @@ export class Keeper {
   async inspect(): Promise<Inspection> {
     const { running } = this;
     const notes = await readNotes(this.#options.context.home, this.#database.version);
-    return { inventory: await running?.takeInventory(), notes, rebuiltIndexes: running?.guard.rebuiltIndexes ?? 0 };
+    const inventory = await running?.takeInventory();
+    return {
+      inventory,
+      availableExtensions: inventory && (await availableExtensions(running!.socket)),
+      notes,
+      rebuiltIndexes: running?.guard.rebuiltIndexes ?? 0,
+    };
   }
 
   async upgradeOf(to: number, signal: AbortSignal): Promise<Upgrade> {

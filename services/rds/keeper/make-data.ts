@@ -10,12 +10,14 @@ import { syncDirectory } from '../../base/replace-file.ts';
 import { quotedName } from '../../base/sql-quote.ts';
 import { ADMIN, type Database, RdsError } from '../contract.ts';
 import { notesOnRebuild } from '../core/build-mismatch.ts';
+import { icuLocaleOf } from '../core/locale.ts';
 import { replacesSource } from '../core/new-database.ts';
 import type { Settings } from '../core/postgres-settings.ts';
 import { isTransferable, notesOnLeftOut, type SystemSetting } from '../core/system-settings.ts';
 import type { BuildRecord } from '../keeper-contract.ts';
 import { runTool } from './child.ts';
 import { inDatabaseAt, type PostgresSocket, withSql } from './connect.ts';
+import { createDatabase } from './create-database.ts';
 import { removeFromHome } from './home.ts';
 import { inventoryOf } from './inventory.ts';
 import { writeNotes } from './notes.ts';
@@ -98,9 +100,10 @@ export async function createDataDirectory(
   } else {
     await runInitdb(newDirectory, version);
     await withPrivatePostgres(newDirectory, settings, async (socket) => {
-      const quoted = quotedName(name);
-      for (const text of [`create role ${quoted}`, `create database ${quoted} owner ${quoted}`])
-        await withSql(socket, (sql) => sql.unsafe(text));
+      await withSql(socket, async (sql) => {
+        await sql.unsafe(`create role ${quotedName(name)}`);
+        await createDatabase(sql, name, name, icuLocaleOf(database.locale));
+      });
       await applyRoles(socket, database, key);
     });
   }

@@ -8,9 +8,10 @@ import { type Database, RdsError } from '../contract.ts';
 import { inEachDatabase, type PostgresSocket, type Sql, withSql } from './connect.ts';
 import { applyUsers } from './users.ts';
 
-/** The role that `applyUsers` has marked as the owner. */
-async function ownerRole(sql: Sql): Promise<string | undefined> {
-  const [found] = await sql`select rolname from pg_authid where shobj_description(oid, 'pg_authid') like 'feitian rds user: owner of %'`;
+/** The role that `applyUsers` has marked as the owner. It is the oldest, as the owner can give its own roles the same comment. */
+export async function ownerRole(sql: Sql): Promise<string | undefined> {
+  const [found] =
+    await sql`select rolname from pg_authid where shobj_description(oid, 'pg_authid') like 'feitian rds user: owner of %' order by oid`;
   return found?.rolname;
 }
 

@@ -64,7 +64,8 @@ export async function startKeeper(config: RoleConfig, start: KeeperStart & { pro
           return Object.values(found);
         },
       };
-      const keeper = new Keeper({ context, pangu: await openPangu(), keepers: new Keepers({ nuwa, kuafu }) }, database);
+      const pangu = await openPangu();
+      const keeper = new Keeper({ context, pangu, keepers: new Keepers({ nuwa, kuafu }) }, database);
       addCleanup(() => keeper.stop());
       // Postgres gets this signal too, and must not be restarted while the rest of this process stops.
       process.once('SIGTERM', () => void keeper.stop());
@@ -87,7 +88,7 @@ export async function startKeeper(config: RoleConfig, start: KeeperStart & { pro
       });
 
       return {
-        implementations: [createKeeperHandlers(keeper, context)],
+        implementations: [createKeeperHandlers(keeper, context, pangu)],
         async begin() {
           await serveHealthCheck(env, (response) => {
             // Postgres can't start without its socket directory; a restarted keeper creates a new one.

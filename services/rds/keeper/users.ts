@@ -1,6 +1,6 @@
 /** Reconciles Postgres's roles with the users in the database's record (its desired state). Roles created by SQL are left alone. */
 
-import { quotedName } from '../../base/sql-quote.ts';
+import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { ADMIN, type Database } from '../contract.ts';
 import { REPLICATOR } from '../core/postgres-settings.ts';
 import { passwordOf, verifierOf } from '../passwords.ts';
@@ -9,6 +9,8 @@ import { grantToReaders, READERS, readersOf } from './readers.ts';
 
 /** Prefix of the comment on each role that the keeper manages, so that it knows which roles to change and to remove. */
 const COMMENT_PREFIX = 'feitian rds user: ';
+/** Before this version, a role that may create roles can grant itself the right to run programs on the node. */
+export const CREATES_ROLES_FROM = 16;
 
 export async function applyUsers(socket: PostgresSocket, database: Database, passwordKey: string): Promise<void> {
   const owner = quotedName(database.name);
@@ -19,7 +21,8 @@ export async function applyUsers(socket: PostgresSocket, database: Database, pas
   ]);
   const readers = readersOf(database);
   const removed = await withSql(socket, async (sql) => {
-    const roles = await sql`select rolname as name, rolpassword as verifier, shobj_description(oid, 'pg_authid') as comment from pg_authid`;
+    const roles =
+      await sql`select rolname as name, rolpassword as verifier, rolcreaterole, shobj_description(oid, 'pg_authid') as comment from pg_authid`;
     if (!roles.some(({ name }) => name === READERS)) await sql.unsafe(`create role ${READERS}`);
     for (const [name, access] of wanted) {
       const found = roles.find((role) => role.name === name);
@@ -31,8 +34,10 @@ export async function applyUsers(socket: PostgresSocket, database: Database, pas
         ...(found ? [] : [`create role ${user}`]),
         ...(found?.verifier === verifier ? [] : [`alter role ${user} password '${verifier}'`]),
         ...(found?.comment?.startsWith(`${COMMENT_PREFIX}read `) && access !== 'read' ? [`alter role ${user} nobypassrls`] : []),
-        ...(found?.comment === comment ? [] : [...rightsOf(access, user, owner), `comment on role ${user} is '${comment}'`]),
+        ...(found?.comment === comment ? [] : [...rightsOf(access, user, owner), `comment on role ${user} is ${quoted(comment)}`]),
       ];
+      if (access === 'owner' && !found?.rolcreaterole && database.version >= CREATES_ROLES_FROM)
+        statements.push(`alter role ${user} createrole`, `alter role ${user} set createrole_self_grant = 'set, inherit'`);
       // Several statements in one query run as one transaction.
       if (statements.length > 0) await sql.unsafe(statements.join('; '));
       // Open sessions would keep their old privileges.

@@ -41,6 +41,7 @@ const ROWS: Row[] = [
   ['dayuRollout dayuRemove aceCron', { cluster: 'local', application: 'sales' }, 'member', 'member', 'member'],
   ['acePush', PUSH, 'administrator', 'member', 'member'],
   ['rdsCreate rdsChange rdsSwitchover rdsUpgrade rdsRemove', { database: 'sales' }, 'member', 'member', 'member'],
+  ['rdsImport rdsExport', { database: 'sales' }, 'administrator', 'member', 'member'],
   ['rdsRestore', { database: 'sales', from: 'sales' }, 'member', 'member', 'member'],
   ['ecsCreate', { machine: 'sales', image: 'debian' }, 'member', 'member', 'member'],
   ['ecsStart ecsStop ecsRestart ecsMigrate ecsResize ecsRule ecsSnapshot ecsRemove', { machine: 'sales' }, 'member', 'member', 'member'],
