@@ -3,13 +3,12 @@ import { chmod } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { TRANSFERS_DIRECTORY } from '../../services/rds/transfer-contract.ts';
-import { lacks } from '../helpers/requirements.ts';
 import { useClusterForDatabases } from '../services/rds/cluster-for-databases.ts';
 import { commandsOf } from '../services/rds/commands.ts';
-import { type Server, SHOP, startServer } from '../services/rds/transfer/servers.ts';
+import { lacksServers, type Server, SHOP, startServer } from '../services/rds/transfer/servers.ts';
 import { query } from '../services/rds/writers.ts';
 
-describe.skipIf(lacks('micromamba'))('a database', { timeout: 600_000 }, () => {
+describe.skipIf(lacksServers())('a database', { timeout: 600_000 }, () => {
   const cluster = useClusterForDatabases();
   const { rds, refused } = commandsOf(cluster);
   let source: Server;

@@ -24,7 +24,7 @@ const LEFT_OUT: readonly [RegExp, string][] = [
   [pattern('^ALTER DATABASE % SET "?(default_transaction_read_only|default_tablespace)\\b'), 'These settings are left out'],
 ];
 const NEEDLESS = pattern(
-  '^(\\\\((un)?restrict|connect|encoding) |SET transaction_timeout|DROP |CREATE (DATABASE |SCHEMA "?public"?;)|' +
+  '^(\\\\((un)?restrict|connect|encoding) |SET transaction_timeout|DROP |SELECT pg_catalog.lo_unlink|CREATE (DATABASE |SCHEMA "?public"?;)|' +
     'ALTER (DATABASE|PUBLICATION|FOREIGN DATA WRAPPER) % OWNER )',
 );
 /** Only a superuser may own some of these. */

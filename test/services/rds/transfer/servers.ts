@@ -1,9 +1,11 @@
+import { existsSync } from 'node:fs';
 import { chown, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from '../../../../infra/cluster/ports.ts';
 import { databasePrograms } from '../../../../infra/setup/database-programs.ts';
 import { runProgram } from '../../../../services/base/run-program.ts';
+import { lacks } from '../../../helpers/requirements.ts';
 
 export type Server = Awaited<ReturnType<typeof startServer>>;
 
@@ -33,16 +35,28 @@ insert into books.sales select date '2025-12-01' + i, i / 3.0 from generate_seri
 alter default privileges grant select on tables to readers;
 `;
 
+export const lacksServers = () => lacks('micromamba') || lacks("Debian's Postgres 15", existsSync('/usr/lib/postgresql/15/bin/postgres'));
+
+/** conda-forge's Postgres 15 lacks ICU, and Debian 12 lacks pgvector. So this combines the two in `dir`. */
+async function debianWithVector(dir: string, vectorBin: string) {
+  const script = `cp -r --parents /usr/lib/postgresql/15/bin /usr/lib/postgresql/15/lib/*.so /usr/share/postgresql/15 .
+    cp "$("$0"/pg_config --pkglibdir)"/vector.so usr/lib/postgresql/15/lib
+    cp "$("$0"/pg_config --sharedir)"/extension/vector* usr/share/postgresql/15/extension`;
+  await runProgram('sh', ['-ec', script, vectorBin], { timeoutMs: 60_000, cwd: dir });
+  return join(dir, 'usr/lib/postgresql/15/bin');
+}
+
 /** A plain Postgres with pgvector. Its superuser has the password `p@ss/word`. */
 export async function startServer(version: number) {
   const programs = databasePrograms('this host');
-  const [{ bin }, runAs, port] = await Promise.all([
+  const [build, runAs, port] = await Promise.all([
     programs.postgres({ version, tools: true, extensions: ['vector'] }),
     programs.runAs(),
     freePort(),
   ]);
   const dir = await mkdtemp(join(tmpdir(), 'feitian-test-server-'));
   if (runAs) await chown(dir, runAs.uid, runAs.gid);
+  const bin = version === 15 ? await debianWithVector(dir, build.bin) : build.bin;
   const env = { PGHOST: dir, PGPORT: `${port}`, PGUSER: 'postgres', PGDATA: join(dir, 'data'), PGCLIENTENCODING: 'UTF8' };
   const run = async (tool: string, ...args: string[]) =>
     (await runProgram(join(bin, tool), args, { timeoutMs: 240_000, cwd: dir, env, ...runAs })).stdout;
@@ -59,7 +73,7 @@ export async function startServer(version: number) {
     '--auth-local=trust',
     '--auth-host=scram-sha-256',
   );
-  await run('pg_ctl', 'start', '--log=log', `--options=-k ${dir} -h 127.0.0.1 -c fsync=off`);
+  await run('pg_ctl', 'start', '--log=log', `--options=-k ${dir} -h 127.0.0.1 -c fsync=off -c jit=off`);
   await psql('postgres', "alter role postgres password 'p@ss/word'");
   return {
     ...{ bin, dir, port, runAs, run, psql },

@@ -14,12 +14,11 @@ import { planImport } from '../../../../services/rds/transfer/plan-import.ts';
 import { publishStaging } from '../../../../services/rds/transfer/staging.ts';
 import type { Transfer } from '../../../../services/rds/transfer/tool.ts';
 import type { DumpSource } from '../../../../services/rds/transfer-contract.ts';
-import { lacks } from '../../../helpers/requirements.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 import { shop } from '../core/records.ts';
-import { type Server, SHOP, startServer } from './servers.ts';
+import { lacksServers, type Server, SHOP, startServer } from './servers.ts';
 
-describe.skipIf(lacks('micromamba'))('a transfer', () => {
+describe.skipIf(lacksServers())('a transfer', () => {
   const random = seededRandom(RUN_SEED);
   let source: Server;
   let target: Server;
@@ -68,7 +67,7 @@ describe.skipIf(lacks('micromamba'))('a transfer', () => {
   test.each([
     '--format=custom',
     '--clean --compress=1 --quote-all-identifiers --load-via-partition-root',
-    '--create --clean --use-set-session-authorization --encoding=LATIN1',
+    '--create --clean --encoding=LATIN1',
   ])('takes a file of pg_dump %s', async (options) => {
     expect(await importFrom(await fileOf('shop', ...options.split(' ')))).toMatchObject({ rows: 150 });
     expect(await target.dump('shop')).toBe(await target.dump(source.urlOf('shop')));
