@@ -16,7 +16,8 @@ export type Fault = (typeof FAULTS)[number];
 
 const RECOVERY_SECONDS_MAX = 60;
 const WHOLE_MS_MAX = 300_000;
-const STATUS_PAUSE_MS = 4_000;
+/** Each `status` costs seconds of CPU time, which a returning host needs. */
+const STATUS_PAUSE_MS = 10_000;
 
 /** Each host offers more than its share of the processors, so that jobs fit beside the services. */
 export const HOST_FLAGS = ['--no-monitoring', '--cpu', '4', '--memory', '4096'];
@@ -125,7 +126,10 @@ export class HostFaults {
   }
 
   async #inflict(host: TestHost, fault: Fault): Promise<() => Promise<unknown>> {
-    if (fault === 'cut') return await this.#hosts.partition(host);
+    if (fault === 'cut') {
+      const [heal, restoreWeight] = [await this.#hosts.partition(host), host.yieldProcessors()];
+      return () => heal().finally(restoreWeight);
+    }
     await host[fault]();
     return () => (fault === 'kill' ? host.boot() : host.thaw());
   }

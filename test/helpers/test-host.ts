@@ -8,6 +8,7 @@ import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { COMMAND, type Ended, NODE_FLAG } from '../infra/feitian.ts';
+import { shareOneWeight } from './cpu-weight.ts';
 
 export const ip = (...args: string[]): string => execFileSync('ip', args, { encoding: 'utf8', stdio: 'pipe' });
 
@@ -143,6 +144,11 @@ export class TestHost {
 
   heal(): void {
     ip('link', 'set', this.#link, 'master', this.#bridge);
+  }
+
+  /** Keeps the host from taking the CPU time of the others, which real hosts don't share. @returns a function that ends this */
+  yieldProcessors(): () => void {
+    return shareOneWeight(this.#init!.pid);
   }
 
   /** Leaves an empty host with the same address. */
