@@ -6,6 +6,7 @@ import { renderTable } from '../../infra/terminal/table.ts';
 import { openCluster } from '../helpers/cluster.ts';
 import { runProcess } from './batch/peers.ts';
 import type { BenchOptions, Row } from './main.ts';
+import { measureInserts } from './odps/inserts.ts';
 import { measureLoad } from './odps/load.ts';
 import { smallQuestions } from './odps/small-questions.ts';
 import { type Answer, openDuckDb, openFeitian, openSpark, type System, storeTables } from './odps/systems.ts';
@@ -21,6 +22,7 @@ const MEMORY_MIB = 4096;
 
 export async function run({ quick, say, rounds = quick ? 1 : 3, scale = quick ? 0.1 : SCALE, peers, only }: BenchOptions): Promise<Row[]> {
   if (only === 'load') return measureLoad(quick ? 100_000 : 10_000_000, rounds).then((rows) => [...rows, ...totals(rows)]);
+  if (only === 'inserts') return measureInserts(quick ? 500 : 5_000);
   if (peers === undefined) throw new Error('--peers DIR is needed: a Python environment with duckdb, duckdb-extension-tpch and pyspark');
   const python = join(peers, 'bin/python');
   const limits = { threads: availableParallelism(), memoryMiB: MEMORY_MIB };
@@ -104,4 +106,5 @@ export function render(rows: readonly Row[]): string {
   return renderTable([{ title: 'query' }, ...names.map((title) => ({ title, align: 'right' as const }))], lines);
 }
 
-const show = (what: string, value: number): string => (what.startsWith('Feitian') ? value.toFixed(2) : `${(value / 1000).toFixed(2)} s`);
+const show = (what: string, value: number): string =>
+  what.startsWith('Feitian') ? value.toFixed(2) : `${(value / 1000).toFixed(value < 1000 ? 3 : 2)} s`;

@@ -1,4 +1,4 @@
-/** Runs dbt's own adapter tests against a real Postgres and against the SQL port. Each test that passes there must pass here, unless it is listed. */
+/** Runs dbt's own adapter tests against a real Postgres and against the SQL port. Each test that passes there must pass here. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -10,8 +10,6 @@ import { startServers } from '../services/odps/postgres/like-postgres/compare.ts
 import { pythonPackages } from '../services/odps/postgres/python-packages.ts';
 
 const TESTS = fileURLToPath(new URL('dbt/adapter.py', import.meta.url));
-/** This test's model writes a timestamp with the offset `-0`, and DuckDB needs two digits. */
-const KNOWN_FAILURES = ['TestMicrobatch::test_run_with_event_time'];
 
 export async function run({ say }: { say: (line: string) => void }): Promise<void> {
   const packages = await pythonPackages('dbt-core<1.11', 'dbt-postgres<1.10', 'dbt-tests-adapter', 'pytest');
@@ -23,7 +21,7 @@ export async function run({ say }: { say: (line: string) => void }): Promise<voi
     assert.notEqual(expected.length, 0);
     assert.deepEqual(
       expected.filter((name) => !passed.includes(name)),
-      KNOWN_FAILURES,
+      [],
     );
   } finally {
     await servers.stop();

@@ -1,14 +1,6 @@
 import type { Change } from './change.ts';
 
-const NEVER_CONFLICT: readonly Change['kind'][] = [
-  'copy to',
-  'copy from',
-  'copy stdin',
-  'create view',
-  'drop view',
-  'create index',
-  'comment',
-];
+const NEVER_CONFLICT: readonly Change['kind'][] = ['copy to', 'copy from', 'copy stdin', 'create view', 'drop view', 'create index'];
 const RETRY_THEMSELVES: readonly Change['kind'][] = ['update', 'delete', 'merge'];
 
 /** The tables whose compaction would make a statement or its transaction fail. `eu.` stands for all tables of that schema. */

@@ -102,7 +102,11 @@ export class Session implements SqlSession {
           prepared.close();
           [qualified, prepared] = [current, next];
         }
-        return prepared.run(values, signal, input).catch(relocating(qualified));
+        try {
+          return await prepared.run(values, signal, input).catch(relocating(qualified));
+        } finally {
+          if (this.#tables.transaction) this.#tables.transaction.isObserved = true;
+        }
       };
       return {
         ...prepared,

@@ -21,8 +21,8 @@ export function formatDate(days: number): string {
 /** In UTC. */
 export const formatTimestamp = (micros: bigint): string => formatTime(new DuckDBTimestampValue(micros).toString());
 
-/** Converts a BC time to the engine's format. All other times have the same format in both. */
-export const parseTime = (text: string): string => text.replace(/^(\S+)(.*) BC$/, '$1 (BC)$2');
+/** Converts a BC time, or an offset of one digit, to the engine's format. */
+export const parseTime = (text: string): string => text.replace(/^(\S+)(.*) BC$/, '$1 (BC)$2').replace(/(?<=:[\d.]+[-+])\d$/, '0$&');
 
 /** Formats an interval as Postgres does: `1 year -2 mons +3 days 04:05:06.7`. */
 export function formatInterval({ months, days, micros }: Pick<DuckDBIntervalValue, 'months' | 'days' | 'micros'>): string {

@@ -42,8 +42,7 @@ export class SessionStore {
       hold: async (names) => {
         const paths = await shared.hold(names);
         for (const path of paths) this.#unpublished.add(path);
-        // A compaction may have been committed since the statement's snapshot.
-        if (paths.length > 0) await this.#transaction?.startStatement();
+        if (paths.length > 0) await this.#transaction?.skipCompactions();
         return paths;
       },
       get functions() {

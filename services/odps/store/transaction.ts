@@ -15,6 +15,7 @@ import { DEFAULT_SCHEMA, splitTableName, TEMPORARY_SCHEMA } from '../core/table-
 import type { IsolationLevel } from '../session-contract.ts';
 import { withComment } from './alter-table.ts';
 import { commit, transactionConflict } from './commit.ts';
+import { compactionsSince } from './compactions-since.ts';
 import { tableExists } from './create-table.ts';
 import type { FunctionStore, StoredFunction } from './function-store.ts';
 import { sizesAt } from './list-tables.ts';
@@ -30,6 +31,8 @@ import type { Catalogue } from './table-store.ts';
 const AGE_HOURS_MAX = 12;
 
 export class Transaction {
+  /** Whether a statement has run, so that the client may rely on the snapshot. */
+  isObserved = false;
   readonly #db: Database;
   readonly #isolation: IsolationLevel;
   readonly #beginMs = Date.now();
@@ -72,6 +75,18 @@ export class Transaction {
     this.#files = new Map();
   }
 
+  /** Moves the snapshot past later compactions wherever the client can't tell, since changing the replaced files would be a conflict. */
+  async skipCompactions(): Promise<void> {
+    const compacted = await compactionsSince(this.#db, this.#snapshot.tables.values());
+    if (compacted.length === 0) return;
+    const tables = new Map(this.#snapshot.tables);
+    for (const { id, version } of compacted) tables.set(id, { ...tables.get(id)!, version });
+    const isFixed = this.isObserved && this.#isolation !== 'read committed';
+    this.#snapshot = isFixed ? { ...this.#snapshot, tables } : await readSnapshot(this.#db);
+    this.#files = new Map();
+    this.addReads([...this.#reads.values()]);
+  }
+
   addReads(tables: readonly Pick<StoredTable, 'id'>[]): void {
     if (this.#isolation !== 'serializable') return;
     for (const { id } of tables) if (this.#snapshot.tables.has(id)) this.#reads.set(id, this.#snapshot.tables.get(id)!);
@@ -89,6 +104,7 @@ export class Transaction {
   async commit(): Promise<void> {
     if (this.#pending === NO_CHANGES) return;
     this.#checkAge();
+    if (this.#reads.size > 0) await this.skipCompactions();
     faultPoint('odps.stored');
     await inTransaction(this.#db, (tx) => commit(tx, this.#pending, [...this.#reads.values()]));
     faultPoint('odps.committed');

@@ -47,6 +47,21 @@ test('a compaction yields to a transaction that has begun to change rows meanwhi
   expect(await totals('held')).toEqual([16, 220]);
 });
 
+test.each(['repeatable read', 'serializable'] as const)('a compaction within a %s transaction is no conflict', async (isolation) => {
+  const table = isolation.replace(' ', '_');
+  await createSmallFiles(table);
+  const session = await sql.engine.open(ROOT);
+  onTestFinished(() => session.close());
+  const transaction = await session.begin(isolation);
+  await askIn(session, `from ${table}`);
+  expect(await compact(table)).toBe(16);
+  // The snapshot must not move past this row.
+  if (isolation !== 'serializable') await sql.ask(`insert into ${table} values (0)`);
+  await askIn(session, `update ${table} set n = n + 1`);
+  await transaction.commit();
+  expect((await totals(table))![1]).toBe(136);
+});
+
 test('a deleted row does not come back with the merged file, which is removed', async () => {
   await createSmallFiles('raced');
   afterNextUpload(() => sql.ask('delete from raced where n = 15'));

@@ -81,6 +81,10 @@ test.each<[string, string[]]>([
       'select *, x = 0.9477797415459599, x = -0.9477797415459599, x in (1, 0.9477797415459599) from d order by x, list',
     ],
   ],
+  [
+    'offsets of one digit',
+    ["select timestamp '2020-01-01 00:00:00-0', timestamp '2020-01-01 00:00:00+2', timestamptz '2020-01-01 00:00:00+2'"],
+  ],
   ['dates before the first year', ["select '0044-03-15 BC'::date < date '0001-01-01', timestamp '0044-03-15 10:00:00 BC'"]],
   [
     'columns that are named like parts of the catalogue',
