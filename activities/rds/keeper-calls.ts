@@ -26,13 +26,14 @@ export function withPrimary<T>(
 ): Promise<T> {
   const keepers = new Keepers(services);
   const untilMs = performance.now() + PRIMARY_MS_MAX;
-  return withHeartbeats(async ({ sleep }) => {
+  return withHeartbeats(async ({ sleep, check }) => {
     for (;;) {
       try {
         const primary = await keepers.primary(database);
         if (!primary) throw new RdsError('NotPossible', `${database.name} has no primary; see: feitian rds status ${database.name}`);
         return await use(primary.keeper, primary.instance.node);
       } catch (error) {
+        check();
         if (!hasCode(error, 'NotPossible') || performance.now() > untilMs) throw error;
         await sleep(RETRY_MS);
       }

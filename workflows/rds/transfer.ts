@@ -12,7 +12,8 @@ import { recoverInterrupted, requirePrimary } from './switchover-steps.ts';
 export function rdsImport(document: unknown): Promise<DatabaseResult> {
   return withDatabase(importSchema, document, async (run, { source }) => {
     try {
-      return `${run.name} has ${describe(await importDump(run, source))}, as the source has`;
+      const counts = await importDump(run, source);
+      return counts.tables === 0 ? `${run.name} is imported` : `${run.name} has ${describe(counts)}, as the dump has`;
     } finally {
       if ('file' in source) await CancellationScope.nonCancellable(() => quickActivity.removeTransferredDump(source));
     }
@@ -24,6 +25,8 @@ export function rdsExport(document: unknown): Promise<DatabaseResult> {
     await installTools(run);
     const { database } = run;
     announce(run, await longActivity.planDatabaseExport.executeWithOptions(run.step('check what moves'), [{ database, file }]));
+    if (/\.sql(\.gz)?$/.test(file))
+      announce(run, ['A script lacks the locale and the settings of the database; the custom format has them']);
     const counts = await orUndo(
       () => longActivity.exportDatabase.executeWithOptions(run.step('write the dump, and compare its rows'), [{ database, file }]),
       () => quickActivity.removeTransferredDump({ file }),

@@ -36,6 +36,8 @@ export class DumpReader {
   #openQuote = '';
   #table: string | undefined;
   #isComplete = false;
+  /** On Windows, pg_dump puts a carriage return before every line feed, also within quotes. */
+  #hasReturns = false;
 
   *read(chunk: string): Generator<DumpPart> {
     const end = chunk.lastIndexOf('\n') + 1;
@@ -72,11 +74,12 @@ export class DumpReader {
   /** @returns the statement that this line ends. A command of psql is one too */
   #addLine(line: string): string | undefined {
     if (this.#statement === '') {
-      if (line.startsWith('-- PostgreSQL database dump')) this.#isComplete = line.includes('complete');
+      if (line.startsWith('-- PostgreSQL database dump'))
+        [this.#isComplete, this.#hasReturns] = [line.includes('complete'), line.endsWith('\r\n')];
       if (/^(\xef\xbb\xbf)?(--|\s*$)/.test(line)) return undefined;
       if (line.startsWith('\\')) return line;
     }
-    this.#statement += line;
+    this.#statement += this.#hasReturns ? line.replace(/\r\n$/, '\n') : line;
     if (!this.#unquotedEnd(line).trimEnd().endsWith(';')) return undefined;
     const statement = this.#statement;
     const table = COPY.exec(statement)?.[1];

@@ -6,8 +6,14 @@ import { invalidDump } from './dump-reader.ts';
  * @param creation the dump's statement `CREATE DATABASE`
  */
 export function localeOfDump(creation: string | undefined, chosen: string | undefined): { icu: string | undefined; notes: string[] } {
+  if (creation === undefined) {
+    const order = `Text sorts by ${icuLocaleOf(chosen) ?? 'code point'}`;
+    return {
+      icu: icuLocaleOf(chosen),
+      notes: [`A plain dump without --create lacks the locale and the settings of its database. ${order}`],
+    };
+  }
   if (chosen !== undefined) return { icu: icuLocaleOf(chosen), notes: [] };
-  if (creation === undefined) return { icu: undefined, notes: ['The dump does not name its locale, so text sorts by code point'] };
   const option = (name: string): string | undefined => new RegExp(` ${name} = '([^']*)'`).exec(creation)?.[1];
   if (option('ICU_RULES')) throw invalidDump("the source's ICU rules can't move; create the database with --locale");
   if (option('ICU_LOCALE') || option('BUILTIN_LOCALE')) return { icu: option('ICU_LOCALE'), notes: [] };

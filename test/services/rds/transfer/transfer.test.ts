@@ -35,7 +35,8 @@ describe.skipIf(lacksServers())('a transfer', () => {
     await target.psql('postgres', 'create role shop');
     await applyRoles(transfer.socket, shop(), 'key');
   });
-  beforeEach(async () => void (await target.psql('postgres', 'drop database if exists shop; create database shop owner shop')));
+  const emptyTarget = async () => void (await target.psql('postgres', 'drop database if exists shop; create database shop owner shop'));
+  beforeEach(emptyTarget);
   afterAll(() => Promise.all([source?.stop(), target?.stop()]));
 
   const addressOf = (database: string) => ({ sealedUrl: sealUrl('key', source.urlOf(database)) });
@@ -100,8 +101,13 @@ describe.skipIf(lacksServers())('a transfer', () => {
         comment on table ${name} is ${quoted(text(8))}; create function ${name}() returns int language sql as ${quoted(text(8))};`;
     });
     await source.psql('postgres', `create database odd owner shop;\n\\c odd shop\nset check_function_bodies = off; ${objects.join('\n')}`);
-    expect(await importFrom(await fileOf('odd'))).toEqual({ tables: 20, rows: 60 });
-    expect(await target.dump('shop')).toBe(await target.dump(source.urlOf('odd')));
+    const { file } = await fileOf('odd');
+    for (const lineEnd of ['\n', '\r\n']) {
+      writeFileSync(file, readFileSync(file, 'utf8').replaceAll('\n', lineEnd));
+      await emptyTarget();
+      expect(await importFrom({ file })).toEqual({ tables: 20, rows: 60 });
+      expect(await target.dump('shop')).toBe(await target.dump(source.urlOf('odd')));
+    }
   });
 
   test('gives the owner what belonged to the superuser, and names what does not move', async () => {
