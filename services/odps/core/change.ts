@@ -75,7 +75,7 @@ export interface FunctionDefinition {
 /** A parsed DDL or DML statement. Table and function names are lowercase. */
 export type Change =
   | { kind: 'several'; changes: Change[] }
-  | ({ kind: 'create table'; columns: ColumnDefinition[] } & NewTable)
+  | ({ kind: 'create table'; columns: ColumnDefinition[]; like?: { table: string; hasDefaults: boolean; hasComments: boolean } } & NewTable)
   | ({ kind: 'create table as'; query: SqlSpan } & NewTable)
   | {
       kind: 'insert';

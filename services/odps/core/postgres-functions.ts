@@ -69,6 +69,7 @@ export function postgresFunctionEdits(sql: string, names: readonly string[]): Ed
     if (name.value === 'to_char') return wrap(['list_transform([', `], lambda v: ${parts.map(formatSql).join(' || ')})[1]`], last - 2);
     const specifiers = parts.map((part) => ('text' in part ? part.text.replaceAll('%', '%%') : PARSED[part.pattern]));
     if (!specifiers.includes('%Y')) refuse('needs a format with YYYY');
+    if (specifiers.includes('%I') && !specifiers.includes('%p')) refuse('needs AM or PM for HH, which has 12 hours. Or write HH24');
     return wrap(['cast(strptime(', `, ${quoted(specifiers.join(''))}) as ${name.value === 'to_date' ? 'date' : 'timestamptz'})`], last - 2);
   });
 }

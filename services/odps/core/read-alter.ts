@@ -1,7 +1,7 @@
 import type { Change } from './change.ts';
 import { readColumn, readKey, seesTableConstraint } from './read-columns.ts';
 import { readCascade, readSeveral } from './read-definition.ts';
-import { renamedTableName, spellingOf, tableName } from './table-name.ts';
+import { catalogueName, renamedTableName, schemaName, spellingOf, splitTableName, tableName } from './table-name.ts';
 import type { TokenReader } from './token-reader.ts';
 
 /** Parses `alter table` and `alter view`, after the first keyword. */
@@ -9,6 +9,9 @@ export function readAlter(reader: TokenReader): Change {
   const isView = reader.accept('view');
   if (!isView) reader.expect('table');
   const table = tableName(reader);
+  const spelling = spellingOf(reader);
+  if (reader.accept('set', 'schema'))
+    return { kind: 'rename table', table, to: catalogueName(`${schemaName(reader)}.${splitTableName(table).table}`), ...spelling };
   if (reader.accept('rename', 'to')) return { kind: 'rename table', table, to: renamedTableName(reader, table), ...spellingOf(reader) };
   return isView ? reader.fail('rename to') : readSeveral(reader, () => readAction(reader, table));
 }

@@ -32,14 +32,24 @@ export function readCreate(reader: TokenReader): Change {
     reader.expect('as');
     return { kind: 'create view', ...named, replaces, query: reader.part('a query') };
   }
-  const columns = reader.sees('(') ? readColumns(reader) : undefined;
+  const like = reader.accept('(', 'like') && readLike(reader);
+  const columns = !like && reader.sees('(') ? readColumns(reader) : undefined;
   const partitionedBy = reader.accept('partitioned', 'by') ? reader.list(() => readPartitionColumn(reader, columns)) : [];
   reader.accept('on', 'commit', 'preserve', 'rows');
   if (reader.sees('on')) reader.refuse('a temporary table keeps its rows at a commit: drop or truncate it yourself');
   const table = { ...named, partitionedBy, ...(replaces && { replaces }) };
+  if (like) return { kind: 'create table', ...table, columns: [], like };
   if (columns) return { kind: 'create table', ...table, columns };
   if (!reader.accept('as')) reader.fail(partitionedBy.length > 0 ? 'as and a query' : 'a list of columns, or as and a query');
   return { kind: 'create table as', ...table, query: reader.part('a query') };
+}
+
+function readLike(reader: TokenReader): ChangeOf<'create table'>['like'] {
+  const table = tableName(reader);
+  const hasAll = reader.accept('including', 'all');
+  const hasDefaults = hasAll || reader.accept('including', 'defaults');
+  reader.expect(')');
+  return { table, hasDefaults, hasComments: hasAll };
 }
 
 /** Accepts `create index`, because pandas runs it for each table that it writes. */

@@ -3,6 +3,7 @@ import { quotedName } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import { DATA_EXCEPTION, NOT_NULL_VIOLATION } from '../core/sql-states.ts';
 import { isOrdered, type TableColumn } from '../core/table-columns.ts';
+import { checkMixedZones, hasMisreadZoneSql } from './check-zones.ts';
 
 /** Pairs a table column (`to`) with the result column that supplies its values. */
 export interface AssignedColumn {
@@ -25,6 +26,7 @@ export async function checkValues(connection: DuckDBConnection, rows: string, gi
     rows,
     given.map(({ name, to }) => ({ name, type: to.type })),
   );
+  await checkMixedZones(connection, rows, given);
   if (checks.length === 0) return;
   const [row] = (await connection.runAndReadAll(`select ${checks.map(({ sql }) => sql).join(', ')} from ${rows}`)).getRows();
   for (const [i, { to, isNull }] of checks.entries()) {
@@ -93,8 +95,12 @@ function isLossyTextSql(text: string, to: string): string {
   // DuckDB parses 01/02/03 as a date in the year 1. It also ignores text after a date, such as Postgres' `BC`.
   const hasShortYear = matches('^\\s*[0-9]{1,2}[-/]');
   if (to === 'DATE') return `${hasShortYear} or try_cast(${cast} as timestamp) is distinct from try_cast(${text} as timestamp)`;
-  if (/^TIME(STAMP)?(_MS| WITH TIME ZONE)?$/.test(to))
-    return `${hasShortYear} or ${matches(`:[0-9]+\\.[0-9]{${to.endsWith('_MS') ? 3 : 6}}0*[1-9]`)}`;
+  if (/^TIME(STAMP)?(_MS| WITH TIME ZONE)?$/.test(to)) {
+    const isCut = `${hasShortYear} or ${matches(`:[0-9]+\\.[0-9]{${to.endsWith('_MS') ? 3 : 6}}0*[1-9]`)}`;
+    // DuckDB ignores words after a time of day, even PM.
+    if (!to.startsWith('TIMESTAMP')) return `${isCut} or (${matches(':.*[a-z]')} and not ${matches('[0-9] ?(z|utc)$')})`;
+    return to.endsWith('ZONE') ? `${isCut} or ${hasMisreadZoneSql(text)}` : isCut;
+  }
   // DuckDB would decode only the first pair of hex digits as a byte, and the rest as characters.
   return to === 'BLOB' ? matches('^\\\\x([0-9a-f]{2}){2,}$') : 'false';
 }

@@ -114,7 +114,8 @@ async function loadTable(
     'metadata-location': metadataLocation(history, 'table'),
     metadata: tableMetadata(isPresentOnly ? { ...history, states: history.states.slice(-1) } : history),
     config: {
-      's3.endpoint': s3.endpoint,
+      // Without the slash, ClickHouse joins the endpoint and a table's location wrongly.
+      's3.endpoint': `${s3.endpoint}/`,
       's3.region': s3.region,
       'client.region': s3.region,
       's3.path-style-access': 'true',

@@ -16,12 +16,13 @@ import type { Rewrite } from './type-rewrites.ts';
 const HEX_BYTES = /^\\x[\da-f\s]*$/i;
 /** Postgres rejects `'\xAA\xBB'`, so such a literal can keep its DuckDB meaning. */
 const DUCKDB_BYTES = /^\\x.*\\x/s;
-/** Matches the literals that may need rewriting: bytea, an array (but not a JSON object), a BC date, an interval with mixed signs. */
-const SPECIAL = /^\\x|\\\\|\\[0-3][0-7]{2}|^\s*\{(?!\s*"[^"]*"\s*:)|^\d.* BC$|^-\d+ \w+ .*\+\d/;
+/** Matches the literals that may need rewriting: bytea, an array (but not a JSON object), a BC date, a PM time, an interval with mixed signs. */
+const SPECIAL = /^\\x|\\\\|\\[0-3][0-7]{2}|^\s*\{(?!\s*"[^"]*"\s*:)|^\d.* BC$|^\d.*:[\d.]+ ?[APap][Mm]$|^-\d+ \w+ .*\+\d/;
 
 const TYPES: Readonly<Record<string, string>> = {
   bytea: 'bytea',
   date: 'date',
+  time: 'time',
   timestamp: 'timestamp',
   timestamptz: 'timestamptz',
   interval: 'interval',

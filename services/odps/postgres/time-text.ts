@@ -21,8 +21,12 @@ export function formatDate(days: number): string {
 /** In UTC. */
 export const formatTimestamp = (micros: bigint): string => formatTime(new DuckDBTimestampValue(micros).toString());
 
-/** Converts a BC time, or an offset of one digit, to the engine's format. */
-export const parseTime = (text: string): string => text.replace(/^(\S+)(.*) BC$/, '$1 (BC)$2').replace(/(?<=:[\d.]+[-+])\d$/, '0$&');
+/** Converts a time with BC, AM, PM or an offset of one digit to the engine's format. */
+export const parseTime = (text: string): string =>
+  text
+    .replace(/^(\S+)(.*) BC$/, '$1 (BC)$2')
+    .replace(/(?<=:[\d.]+[-+])\d$/, '0$&')
+    .replace(/(?<=^| )(0?\d|1[0-2])(:[\d:.]+) ?(?:(P)|A)M$/i, (_, hour, rest, isPm) => `${(hour % 12) + (isPm ? 12 : 0)}${rest}`);
 
 /** Formats an interval as Postgres does: `1 year -2 mons +3 days 04:05:06.7`. */
 export function formatInterval({ months, days, micros }: Pick<DuckDBIntervalValue, 'months' | 'days' | 'micros'>): string {

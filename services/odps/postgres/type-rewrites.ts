@@ -24,6 +24,7 @@ const NUMERIC_NAMES: readonly string[] = ['numeric', 'decimal', 'dec'];
 const decimal = (scale: number): string => `decimal(38, ${scale})`;
 const ADVICE = 'For other limits, write numeric(precision, scale) or double precision';
 const COLUMN_NOTE = `numeric without a precision is numeric(38, ${FACTOR_SCALE}) here, so values with more decimals are refused. ${ADVICE}`;
+const JSONB_NOTE = 'a jsonb column is json here, so values keep their spaces and the order of their keys, and compare as text';
 const castNote = (scale: number): string => `a cast to numeric without a precision rounds to ${scale} decimals here. ${ADVICE}`;
 
 const AS_BYTES = String.raw`lambda v: case when typeof(v) <> 'VARCHAR' then v::blob
@@ -31,7 +32,12 @@ const AS_BYTES = String.raw`lambda v: case when typeof(v) <> 'VARCHAR' then v::b
   when not contains(v::varchar, '\') then encode(v::varchar) else v::blob end`;
 
 export function typeRewrites(tokens: readonly Token[], casts: readonly Cast[], definitions: readonly Definition[]): Rewrite[] {
-  const defined = definitions.map(({ type }) => renameTypes(tokens, type, FACTOR_SCALE, COLUMN_NOTE));
+  const defined = definitions.map(({ type }): Rewrite => {
+    const name = tokens[type[0]]!;
+    return is(name, 'jsonb')
+      ? { edits: [replace(name, name, 'json')], note: JSONB_NOTE }
+      : renameTypes(tokens, type, FACTOR_SCALE, COLUMN_NOTE);
+  });
   return [...defined, ...casts.map((cast) => castRewrite(tokens, cast))].filter(({ edits }) => edits.length > 0);
 }
 

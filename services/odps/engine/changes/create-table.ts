@@ -4,6 +4,7 @@ import { SqlError } from '../../contract.ts';
 import type { ChangeOf } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';
 import { findColumn, isOrdered, type TableColumn } from '../../core/table-columns.ts';
+import { splitTableName } from '../../core/table-name.ts';
 import { tableExists } from '../../store/create-table.ts';
 import { checkTableRight } from '../check-rights.ts';
 import { storableColumns } from '../new-columns.ts';
@@ -45,7 +46,7 @@ async function createFromResult(context: ChangeContext, change: Create, query: O
   const { store } = context.services;
   const { table: name, spelling = null } = change;
   const found = (await resultColumns(query)).map((column, i): TableColumn => ({ id: i + 1, ...column }));
-  const columns = await storableColumns(query, withConstraints(found, change));
+  const columns = await storableColumns(query, withConstraints(found, change, query));
   const defined = change.kind === 'create table' ? change.columns : [];
   for (const [i, { default: value }] of defined.entries())
     if (value) columns[i]!.default = await checkedDefault(context, value, columns[i]!, signal);
@@ -60,14 +61,27 @@ async function createFromResult(context: ChangeContext, change: Create, query: O
 function queryOf(sql: string, change: Create): ComposedSql {
   const query = new ComposedSql(sql);
   if (change.kind === 'create table as') return query.add(change.query);
+  if (change.like) return query.add(`from ${Object.values(splitTableName(change.like.table)).map(quotedName).join('.')} where false`);
   for (const [i, { name, type }] of change.columns.entries())
     query.add(i === 0 ? 'select ' : ', ', 'cast(null as ', type, `) as ${quotedName(name)}`);
   return query.add(' where false');
 }
 
-/** Adds the `not null` flags. DuckDB renames duplicate result columns, so a changed name means a duplicate. */
-function withConstraints(found: TableColumn[], change: Create): TableColumn[] {
+/** Adds `not null`, and what `like` copies. DuckDB renames duplicate result columns, so a changed name means a duplicate. */
+function withConstraints(found: TableColumn[], change: Create, { stored }: OpenQuery): TableColumn[] {
   if (change.kind === 'create table as') return found;
+  const { like } = change;
+  if (like)
+    return found.map((column) => {
+      const model = findColumn(stored.find(({ name }) => name === like.table)?.columns ?? [], column.name);
+      const { isRequired, default: value, comment } = model ?? {};
+      return {
+        ...column,
+        ...(isRequired && { isRequired }),
+        ...(like.hasDefaults && value && { default: value }),
+        ...(like.hasComments && comment && { comment }),
+      };
+    });
   return found.map((column, i) => {
     const { name, isRequired } = change.columns[i]!;
     if (column.name !== name) throw new SqlError('InvalidSql', `the table has two columns with the name ${name}`);

@@ -3,7 +3,7 @@ import { parameterText } from '../parameter-text.ts';
 import type { PostgresType } from '../postgres-types.ts';
 import { badFormat, COMMA, ENDED, INCOMPLETE, NEWLINE, QUOTE, type RowBuffer, type RowDecoder } from './row-buffer.ts';
 
-const [RETURN, BACKSLASH, DOT, LETTER_C] = [0x0d, 0x5c, 0x2e, 0x43];
+const [RETURN, BACKSLASH, DOT, NINE] = [0x0d, 0x5c, 0x2e, 0x39];
 const ESCAPED: Readonly<Record<string, number>> = { b: 8, f: 12, n: 10, r: 13, t: 9, v: 11 };
 
 /** Decodes COPY's text and CSV formats. It works on bytes, and makes a string only of a value that DuckDB spells differently. */
@@ -111,8 +111,8 @@ export class LineDecoder implements RowDecoder {
     const column = this.#columns[index];
     if (!column) throw badFormat('extra data after last expected column');
     if (isNull ? !column.forcesNotNull : column.forcesNull && this.#isNull(rows.bytes, start, rows.length)) rows.length = start - 1;
-    // A date or time is spelled differently only if it ends in BC.
-    else if (column.isConverted || (column.isTime && rows.bytes[rows.length - 1] === LETTER_C)) {
+    // A date or time that ends in a letter may have BC or PM.
+    else if (column.isConverted || (column.isTime && rows.bytes[rows.length - 1]! > NINE)) {
       const value = Buffer.from(rows.bytes.toString('latin1', start, rows.length).replaceAll('""', '"'), 'latin1');
       rows.length = start - 2;
       rows.addValue(parameterText(value, column.type, false));

@@ -30,7 +30,7 @@ const s3Client = (accessKeyId: string, secretAccessKey: string): S3Client =>
 /** A client with the key that comes with a table. */
 async function clientOf(name: string, table: string): Promise<S3Client> {
   const { config } = (await ask(name, `namespaces/default/tables/${table}`)).body;
-  expect(config).toMatchObject({ 's3.endpoint': odps.endpoint, 's3.region': 'local' });
+  expect(config).toMatchObject({ 's3.endpoint': `${odps.endpoint}/`, 's3.region': 'local' });
   return s3Client(config['s3.access-key-id'], config['s3.secret-access-key']);
 }
 

@@ -87,6 +87,13 @@ test.for(
       ${TABLES}
       select attname::text from pg_attribute where attrelid = '"MyTable"'::regclass and attnum > 0
       create schema "Sales"
+      create table staged (a int not null default 7, j jsonb)
+      alter table staged set schema "Sales"
+      create table alike (like "Sales".staged including all)
+      create table bare (like "Sales".staged)
+      insert into alike (j) values ('{"k": 1}') returning a, j ->> 'k'
+      !insert into bare (j) values ('1')
+      drop table "Sales".staged, alike, bare
       create table "Sales"."Orders" (a int)
       select tablename::text from pg_tables where schemaname = 'Sales'`,
     functions: `select initcap('hi THOMAS o''neil a1b-c_d'), initcap(''), initcap(null::text)

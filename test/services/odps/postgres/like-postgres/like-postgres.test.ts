@@ -85,6 +85,14 @@ test.each<[string, string[]]>([
     'offsets of one digit',
     ["select timestamp '2020-01-01 00:00:00-0', timestamp '2020-01-01 00:00:00+2', timestamptz '2020-01-01 00:00:00+2'"],
   ],
+  [
+    'times with PM and zones',
+    [
+      'create table clock (t time, z timestamptz)',
+      "insert into clock values ('01:02:03 PM', '2026-01-01 01:02:03 PST'), ('12:30 am', '2026-01-01 12:05:00+01')",
+      "select *, '1:02 PM'::time from clock",
+    ],
+  ],
   ['dates before the first year', ["select '0044-03-15 BC'::date < date '0001-01-01', timestamp '0044-03-15 10:00:00 BC'"]],
   [
     'columns that are named like parts of the catalogue',
