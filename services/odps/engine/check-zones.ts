@@ -17,13 +17,14 @@ const ZONE_OFFSETS = {
   CET: '+01',
   MET: '+01',
   EET: '+02',
+  IST: '+02',
 };
 
 export function hasMisreadZoneSql(text: string): string {
-  const offset = `case upper(right(${text}, 4)) ${Object.entries(ZONE_OFFSETS)
+  const offset = `case upper(right(rtrim(${text}), 4)) ${Object.entries(ZONE_OFFSETS)
     .map(([zone, hours]) => `when ' ${zone}' then '${hours}'`)
     .join(' ')} end`;
-  return `try_cast(${text} as timestamptz) <> try_cast(left(${text}, -4) || ${offset} as timestamptz)`;
+  return `try_cast(${text} as timestamptz) <> try_cast(left(rtrim(${text}), -4) || ${offset} as timestamptz)`;
 }
 
 /** DuckDB applies a zone's name to the following values that have no zone. So a column must not get both kinds. Errors: InvalidSql. */
