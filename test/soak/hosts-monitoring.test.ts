@@ -84,8 +84,8 @@ describe.skipIf(isSkipped)('monitored hosts', { timeout: 600_000 }, () => {
       const samples = await ask(h1, substituted(expression));
       if (panel !== 'Cut connections') expect.soft(samples, expression).not.toEqual([]);
     }
-    expect(await ask(h1, 'numshards_gauge')).toHaveLength(3);
-    expect(await ask(h1, 'alertmanager_cluster_members == 3')).toHaveLength(3);
+    await expect.poll(() => ask(h1, 'numshards_gauge'), PATIENT).toHaveLength(3);
+    await expect.poll(() => ask(h1, 'alertmanager_cluster_members == 3'), PATIENT).toHaveLength(3);
   });
 
   it('tell once that the first host is frozen', async () => {
