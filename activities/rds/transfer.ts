@@ -26,10 +26,10 @@ export function createTransferActivities(services: RdsServices) {
     planDatabaseImport: ({ database, source }: Import): Promise<{ extensions: string[]; notes: string[] }> =>
       call(database, (keeper) => keeper.planImport({ database: database.name, source }, longCallOptions())),
 
-    loadDatabaseImport: ({ database, source }: Import): Promise<Counts & { oid: string }> =>
+    loadDatabaseImport: ({ database, source }: Import): Promise<Counts & { oid: number }> =>
       call(database, (keeper) => keeper.loadImport({ database: database.name, source }, longCallOptions())),
 
-    publishDatabaseImport: ({ database, oid }: { database: Database; oid: string }): Promise<string[]> =>
+    publishDatabaseImport: ({ database, oid }: { database: Database; oid: number }): Promise<string[]> =>
       call(database, async (keeper) => (await keeper.publishImport({ database: database.name, oid }, longCallOptions())).notes),
 
     discardDatabaseImport: (database: Database): Promise<object> =>

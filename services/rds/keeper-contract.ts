@@ -122,9 +122,9 @@ export const keeperService = defineService(KEEPER_SERVICE, {
     createExtensions: idempotentMethod({ request: keeperRequest.extend({ extensions: names }), access: access('run') }),
     /** Primary only, like the following. See `transfer/`. Errors: TransferFailed; NotPossible, which is transient. */
     planImport: idempotentMethod({ request: importRequest, response: notes.extend({ extensions: names }), access: transferAccess }),
-    loadImport: idempotentMethod({ request: importRequest, response: countsSchema.extend({ oid: z.string() }), access: transferAccess }),
+    loadImport: idempotentMethod({ request: importRequest, response: countsSchema.extend({ oid: z.int() }), access: transferAccess }),
     publishImport: idempotentMethod({
-      request: keeperRequest.extend({ oid: z.string().regex(/^\d+$/) }),
+      request: keeperRequest.extend({ oid: z.int().positive() }),
       response: notes,
       access: transferAccess,
     }),

@@ -16,7 +16,7 @@ import { dropStaging } from './staging.ts';
 import { localLogin, type Transfer, toolOutput } from './tool.ts';
 
 /** Fills a new staging database, and compares its rows with the dump. Errors: TransferFailed. */
-export async function loadDump(transfer: Transfer, source: DumpSource): Promise<Counts & { oid: string }> {
+export async function loadDump(transfer: Transfer, source: DumpSource): Promise<Counts & { oid: number }> {
   const { socket, database } = transfer;
   const plan = await planImport(transfer, source);
   const owner = quotedName(plan.owner);
@@ -42,10 +42,10 @@ export async function loadDump(transfer: Transfer, source: DumpSource): Promise<
   const args = ['--no-psqlrc', '--quiet', '--output=/dev/null', '--set=ON_ERROR_STOP=on'];
   await text(toolOutput(transfer, 'psql', { args, env: localLogin(socket, STAGING), input: script() }));
 
-  const verify = async (sql: Sql): Promise<Counts & { oid: string }> => {
+  const verify = async (sql: Sql): Promise<Counts & { oid: number }> => {
     await disableTimeouts(sql);
-    const [staging] = await sql`select oid::text from pg_database where datname = ${STAGING}`;
-    return { ...(await compareRows(sql, reader.rows)), oid: staging!.oid };
+    const [staging] = await sql`select oid from pg_database where datname = ${STAGING}`;
+    return { ...(await compareRows(sql, reader.rows)), oid: Number(staging!.oid) };
   };
   return await withSql(socket, verify, STAGING);
 }

@@ -35,10 +35,10 @@ export async function dropStaging(socket: PostgresSocket): Promise<void> {
 }
 
 /** Gives the staging database with this `oid` its name. @returns notes for the user. Errors: TransferFailed; NotPossible, which is transient. */
-export async function publishStaging(socket: PostgresSocket, name: string, oid: string): Promise<string[]> {
+export async function publishStaging(socket: PostgresSocket, name: string, oid: number): Promise<string[]> {
   const replaced = `feitian_replaced_${oid}`;
   await withSql(socket, async (sql) => {
-    const [loaded] = await sql`select datname from pg_database where oid::text = ${oid}`;
+    const [loaded] = await sql`select datname from pg_database where oid = ${oid}`;
     if (!loaded) throw new RdsError('TransferFailed', 'the imported data is gone; import again');
     if (loaded.datname === name) return;
     await assertEmpty(socket, name);
