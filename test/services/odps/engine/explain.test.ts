@@ -57,10 +57,11 @@ test('a query that reads a little too much for this service is one task', async 
   ]);
 });
 
-test('a change of rows runs in this service, however much it reads', async () => {
+test('a large change of rows runs as a job, and changes nothing if that fails', async () => {
   await odps.ask('create table copied as select range as id, repeat(hash(range)::varchar, 3) as text from range(1000)');
-  await odps.ask('delete from copied where text in (select text from wide where id > 0)');
-  expect((await odps.ask('select id from copied')).rows).toEqual([[0n]]);
+  await expect(odps.ask('delete from copied where text in (select text from wide where id > 0)')).rejects.toMatchObject({ code: 'Killed' });
+  expect(Object.keys(odps.large.pop()!.plan.tables).sort()).toEqual(['/target', 'wide']);
+  expect((await odps.ask('select count(*) from copied')).rows).toEqual([[1000n]]);
 });
 
 test('a query that one instance has to run alone says why', async () => {
