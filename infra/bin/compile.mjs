@@ -207,9 +207,9 @@ async function build(directory, programs) {
  * name only the classes and constructors that esbuild has renamed, such as errors.
  */
 function nameOnlyClasses(file) {
-  const helper = 'var __name = (target, value) => ';
+  const helper = /var __name = \((\w+), (\w+)\) => /;
   const code = readFileSync(file, 'latin1');
-  writeFileSync(file, code.replace(helper, `${helper}!target.prototype || target.name === value ? target : `), 'latin1');
+  writeFileSync(file, code.replace(helper, '$&!$1.prototype || $1.name === $2 ? $1 : '), 'latin1');
 }
 
 /** Files that only Node can load are not bundled: binaries of packages, and import-module.cjs, which explains why. */

@@ -1,8 +1,8 @@
 import { execFile } from 'node:child_process';
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, it } from 'vitest';
-import { compiledTestProgram } from '../../infra/bin/compile.mjs';
+import { compiledMain, compiledTestProgram } from '../../infra/bin/compile.mjs';
 
 /** @returns what it printed and said at its end. */
 const run = (program: string) =>
@@ -20,4 +20,10 @@ it('a compiled program names the lines of its sources, whether V8 compiled it no
   expect(readdirSync(dirname(program)).filter((name) => name.endsWith('.v8'))).toHaveLength(1);
   const second = await run(program);
   expect(second.stdout).toBe(first.stdout);
+});
+
+it('the compiled command restores the names of classes, and leaves closures alone', async () => {
+  const code = readFileSync(`${dirname(await compiledMain())}/main.code.js`, 'latin1');
+  const name = new Function('__defProp', `return ${/var __name = (.*)/.exec(code)![1]}`)(Object.defineProperty);
+  expect([name(class Renamed {}, 'Original').name, name(() => {}, 'closure').name]).toEqual(['Original', '']);
 });
