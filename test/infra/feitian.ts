@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { runWarm } from '../helpers/warm-command.ts';
 
 export const COMMAND = fileURLToPath(new URL('../../infra/bin/feitian.mjs', import.meta.url));
 
@@ -41,6 +42,11 @@ export function startFeitian(
   return { child, ended, said };
 }
 
+/** These start or stop processes that outlive the command. */
+const COLD_VERBS = new Set(['up', 'down', 'run', 'restore', 'upgrade', 'demo', 'init', 'join', 'agent', 'backup']);
+
 export function feitian(args: readonly string[], env: Record<string, string | undefined> = {}): Promise<Ended> {
-  return startFeitian(args, env).ended;
+  const whole: NodeJS.ProcessEnv = { ...process.env, NO_COLOR: '1', ...env };
+  const isWarm = whole.VITEST && whole.FEITIAN_BUILD && !args.some((word) => COLD_VERBS.has(word));
+  return isWarm ? runWarm(COMMAND, args, whole, [NODE_FLAG]) : startFeitian(args, env).ended;
 }

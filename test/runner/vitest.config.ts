@@ -19,6 +19,7 @@ export default defineConfig({
     env: { npm_command: '' },
     setupFiles: ['test/runner/setup.ts'],
     pool: 'forks',
+    execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=64'],
     // A worker process runs several files and keeps the loaded modules. Loading them again for each file takes a quarter of the total time.
     isolate: false,
     // Long time limits, only for tests that would never end: a computer may be ten times slower than the one where a test was written.
