@@ -13,7 +13,15 @@ const pages = [
   'CHANGELOG.md',
   ...FOLDERS.flatMap((folder) => filesBelow(ROOT, folder)).filter((path) => path.endsWith('.md')),
 ];
+/** Pages for look-up, which may have any length. Every other page directly in `docs/` is a guide. */
+const REFERENCE = /\/(architecture|command-line|configuration|job-document|limits|permissions|roles-by-hand|troubleshooting)\.md$/;
+const guides = pages.filter((page) => dirname(page) === 'docs' && !REFERENCE.test(page));
+/** About 1,500 words, plus the bars of tables, which count as words here. */
+const GUIDE_WORDS_MAX = 1600;
+/** Headings and a short paragraph. */
+const INTRODUCTION_WORDS_MAX = 100;
 
+const countWords = (text: string): number => text.trim().split(/\s+/).length;
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
 const linksOf = (text: string): string[] =>
   [...text.matchAll(/\]\(([^)\s]+)\)/g)].map(([, target]) => target!).filter((target) => !/^https?:/.test(target));
@@ -35,6 +43,12 @@ describe('pages', () => {
       return anchor !== undefined && !anchorsOf(read(file)).includes(anchor);
     });
     expect(broken).toEqual([]);
+  });
+
+  test.each(guides)('%s begins with an example and is short', (page) => {
+    const text = read(page);
+    expect(countWords(text.split('```')[0]!), 'words before the first example').toBeLessThanOrEqual(INTRODUCTION_WORDS_MAX);
+    expect(countWords(text), 'words in all; move details to docs/reference/').toBeLessThanOrEqual(GUIDE_WORDS_MAX);
   });
 
   test('README.zh-CN.md is in step with README.md: the same commands, the same links, in the same order', () => {

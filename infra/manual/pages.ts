@@ -21,7 +21,7 @@ const PAGES_BY_GROUP: PagesByGroup = {
   'cluster-file': '[Roles by hand](roles-by-hand.md#7-use-the-cluster)',
   logs: '[Operations](operations.md#logs-and-load)',
   top: '[Operations](operations.md#logs-and-load)',
-  dashboards: '[Operations](operations.md#dashboards-and-alert-rules-for-your-own-grafana)',
+  dashboards: '[Operations](reference/operations.md#dashboards-and-alert-rules-for-your-own-grafana)',
   dayu: '[Services](services.md), [nodes](operations.md#add-and-remove-nodes), [upgrades](operations.md#upgrade)',
   demo: '[README](../README.md#try-it)',
   ecs: '[VMs and containers](ecs.md)',

@@ -150,7 +150,7 @@ test.each<[string, string[]]>([
   ['`timestamptz(3)`', ["select '2026-01-01'::timestamptz(3)"]],
   ['`insert … select`', ['create table u4 (v bytea)', String.raw`insert into u4 select '\x6869'`]],
 ])('"Unlike Postgres" has the difference %s', async (words, statements) => {
-  const manual = await readFile(new URL('../../../../../docs/sql.md', import.meta.url), 'utf8');
+  const manual = await readFile(new URL('../../../../../docs/reference/sql.md', import.meta.url), 'utf8');
   expect(/### Unlike Postgres\n([^#]*)/.exec(manual)![1]).toContain(words);
   expect((await firstDifference(servers, node, stepsOf(statements)))?.step.sql).toBe(statements.at(-1));
 });
