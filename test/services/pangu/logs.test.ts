@@ -160,6 +160,19 @@ describe('a log', () => {
     await expect(log.append(Buffer.alloc(BLOCK_BYTES))).rejects.toEqual(withCode('ENOENT'));
   });
 
+  it('gives up an unused chunk with one replica, so that its next record gets three', async () => {
+    const master = cluster.cluster.kuafu.service(masterService, 'nuwa://test/pangu-master/');
+    const open = () => master.openLog({ file: newId('f'), path: '/thin', replicas: 3, minReplicas: 1, parents: false });
+    const { file, chunk } = await open();
+    const exclude = (await master.space({})).servers.slice(1).map(({ node }) => node);
+    expect((await master.continueLog({ file, chunk, writer: newId('log'), exclude })).replicas).toHaveLength(1);
+    const log = await pangu.openLog('/thin');
+    await expect.poll(async () => (await open()).replicas).toHaveLength(3);
+    await log.append('one');
+    await log.close();
+    expect(`${await pangu.readFile('/thin')}`).toBe('one');
+  });
+
   it('has the record of a writer that comes late to a chunk, which others ended before anybody had used it', async () => {
     const late = await pangu.openLog('/late');
     const master = cluster.cluster.kuafu.service(masterService, 'nuwa://test/pangu-master/');

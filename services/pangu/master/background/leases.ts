@@ -28,6 +28,8 @@ const PARALLEL_MAX = 8;
 const BATCH = 1_000;
 /** A server that is down for a shorter time is probably restarting. */
 const ABSENT_MS = 30_000;
+/** A new chunk of a log is left alone for this long, so that its writer can append to it. */
+const FIRST_APPEND_MS = 5_000;
 /** How long each log writer's last call stays in `log_marks`: much longer than a writer tries to find out whether its records are in the log. */
 const MARK_KEEP_HOURS = 24;
 
@@ -88,7 +90,8 @@ async function sealUnderReplicatedLogs(context: MasterContext): Promise<void> {
       select chunk, held, replicas, "chunkBytes" from (
         select c.id as chunk, i.replicas, i.chunk_bytes as "chunkBytes", (select count(*)::int from pangu.replicas r where r.chunk = c.id) as held
         from pangu.chunks c join pangu.inodes i on i.id = c.file
-        where c.state = 'open' and c.primary_node is not null and c.length > 0 and i.deleted_at is null
+        where c.state = 'open' and c.primary_node is not null and i.deleted_at is null
+          and (c.length > 0 or i.modified_at < now() - make_interval(secs => ${FIRST_APPEND_MS / 1000}))
       ) open where held < replicas limit ${BATCH}`,
   );
   const servers = chunkServers.list();
