@@ -94,6 +94,9 @@ export function createActivities(
     planJob: createPlanJob(services),
     readFacts: createReadFacts(services),
     exchange: createExchange(services),
+    // The same, under the names that the Web UI shows (workflows/fuxi/short-steps.ts).
+    requestContainers: createExchange(services),
+    returnContainers: createExchange(services),
     // A worker of version 0.1 lacks this name, so it can't plan a job whose fields it would ignore.
     planTableJob: createPlanJob(services),
     forecastJob: createForecastJob(services),

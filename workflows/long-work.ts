@@ -155,7 +155,7 @@ export class LongWork<Phase extends string> {
   async holdWhilePaused(hold: () => Promise<void>): Promise<void> {
     while (this.#state.paused) {
       await hold();
-      await condition(() => !this.#state.paused, RENEW_HOLD_MS);
+      await condition(() => !this.#state.paused, RENEW_HOLD_MS, { summary: 'paused' });
     }
   }
 

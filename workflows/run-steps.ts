@@ -47,7 +47,7 @@ export async function runSteps(work: LongWork<SteppedState['phase']>, state: Ste
     work.record();
     if (step?.obstacle === undefined) waitMs = WAIT_MS;
     else {
-      await sleep(waitMs);
+      await sleep(waitMs, { summary: 'wait before trying again' });
       waitMs = Math.min(2 * waitMs, WAIT_MS_MAX);
     }
     if (!workflowInfo().continueAsNewSuggested) continue;

@@ -3,14 +3,14 @@ import { wrapText } from './wrap.ts';
 
 const longestBackticks = (text: string): number => (text.match(/`+/g) ?? []).reduce((longest, run) => Math.max(longest, run.length), 0);
 
-/** Returns the lines of a code block with these lines, which are not wrapped: for tables. */
+/** Returns the lines of a code block with these lines. Long ones are wrapped, because the Web UI would cut them off. */
 export function fencedLines(lines: readonly string[]): string[] {
   const fence = '`'.repeat(Math.max(3, longestBackticks(lines.join('\n')) + 1));
-  return [fence, ...lines, fence];
+  return [fence, ...lines.map((line) => wrapText(line)), fence];
 }
 
 /** Returns the lines of a code block with the wrapped text. */
-export const codeBlock = (text: string): string[] => fencedLines([wrapText(text)]);
+export const codeBlock = (text: string): string[] => fencedLines([text]);
 
 /** Inline code. Line breaks become spaces, because a new line could end the paragraph. */
 export function codeSpan(text: string): string {

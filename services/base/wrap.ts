@@ -1,16 +1,16 @@
-/** About the width that Temporal's Web UI can show in a workflow's details without horizontal scrolling. */
-const WIDTH = 72;
+/** The characters that fit the panel of a workflow's details in Temporal's Web UI, in a window of 1,280 pixels. */
+export const DETAILS_WIDTH = 56;
 
-/** Breaks text into lines of at most 72 characters, at spaces if possible. Existing line breaks are kept. */
-export function wrapText(text: string): string {
+/** Breaks text into lines of at most `width` characters, at spaces if possible. Existing line breaks are kept. */
+export function wrapText(text: string, width: number = DETAILS_WIDTH): string {
   return text
     .split('\n')
     .flatMap((line) => {
       const lines: string[] = [];
       let rest = line;
-      while (rest.length > WIDTH) {
-        const space = rest.lastIndexOf(' ', WIDTH);
-        const end = space > 0 ? space : WIDTH;
+      while (rest.length > width) {
+        const space = rest.lastIndexOf(' ', width);
+        const end = space > 0 ? space : width;
         lines.push(rest.slice(0, end));
         rest = rest.slice(space > 0 ? end + 1 : end);
       }

@@ -343,7 +343,7 @@ export const tuboService = defineService(TUBO_SERVICE, {
   methods: {
     /** The attempts of a job run on this node. Without `runId`: all attempts that are running now. */
     attempts: idempotentMethod({
-      request: z.object({ runId: z.string().optional() }),
+      request: z.object({ runId: z.string().optional(), task: z.string().optional() }),
       response: z.object({
         attempts: z.array(
           z.object({
@@ -474,6 +474,13 @@ export interface Decision {
   task?: string;
   rule: string;
   because: string;
+}
+
+/** Answer of the query `overview`: those of `progress`, `plan` and `why`, for the cost of one replay. */
+export interface JobOverview {
+  progress: JobProgress;
+  plan?: JobPlan;
+  decisions: Decision[];
 }
 
 /** An instance that has failed without failing its task. */

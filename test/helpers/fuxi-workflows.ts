@@ -157,7 +157,10 @@ export async function openStage(nodes = ['node-1', 'node-2', 'node-3']): Promise
     taskQueue: FEITIAN_QUEUE,
     workflowBundle: await workflowBundle(silentLogger),
     activities: {
-      default: (...args: unknown[]) => (stage.steps[activityInfo().activityType as 'planJob'] as (...args: unknown[]) => unknown)(...args),
+      default: (...args: unknown[]) =>
+        (stage.steps[activityInfo().activityType.replace(/^\w+Containers$/, 'exchange') as 'planJob'] as (...args: unknown[]) => unknown)(
+          ...args,
+        ),
     },
     enableNonLocalActivities: false,
   });

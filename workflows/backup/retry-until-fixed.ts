@@ -20,7 +20,7 @@ export async function retryUntilFixed<T>(step: () => Promise<T>, onWaiting: (rea
       const isFixable = root instanceof ApplicationFailure && root.type === FIXABLE && Date.now() - sinceMs < WAIT_MS_MAX;
       if (!isFixable) throw error;
       onWaiting(root.message);
-      await sleep(waitMs);
+      await sleep(waitMs, { summary: 'wait before trying again' });
     }
   }
 }

@@ -15,7 +15,7 @@ export function probeNodes(nodes: readonly Candidate[]): Promise<ProbedNode[]> {
       summary: `what can ${node.id} run`,
     });
     try {
-      return { ...node, ...(await probeMachineNode()) };
+      return { ...node, ...(await probeMachineNode.executeWithOptions({ summary: 'ask a node which guests it can run' }, [])) };
     } catch (error) {
       if (isCancellation(error)) throw error;
       const lack = `Tubo did not answer, or is of a version without ECS (${rootCauseOf(error).message.slice(0, 60)})`;

@@ -11,7 +11,9 @@ import {
 } from '@temporalio/workflow';
 import { codeBlock } from '../../services/base/code-block.ts';
 import { type BackfillProgress, backfilledJobId } from '../../services/fuxi/backfill-contract.ts';
+import { jobSummary } from '../../services/fuxi/core/job-summary.ts';
 import { progressQuery } from '../long-work.ts';
+import { pageUrlOf } from '../page-links.ts';
 
 /** Maximum number of failed jobs listed in a message. */
 const NAMED_MAX = 20;
@@ -20,6 +22,8 @@ export const isCancelled = (): boolean => CancellationScope.current().considered
 
 export class BackfillRun {
   readonly progress: BackfillProgress;
+  /** The first job that has run, whose calendar the details link to. */
+  #job: string | undefined;
 
   constructor(dates: number) {
     this.progress = { startedAtMs: Date.now(), dates, done: 0, running: [], failed: [] };
@@ -30,6 +34,7 @@ export class BackfillRun {
   async runJob(job: { name: string }, date: string, memo: Record<string, unknown>): Promise<boolean> {
     const { progress } = this;
     const workflowId = backfilledJobId(job.name, date);
+    this.#job ??= job.name;
     progress.running.push(workflowId);
     this.#showProgress();
     try {
@@ -40,7 +45,7 @@ export class BackfillRun {
         memo,
         parentClosePolicy: ParentClosePolicy.REQUEST_CANCEL,
         cancellationType: ChildWorkflowCancellationType.WAIT_CANCELLATION_COMPLETED,
-        staticSummary: job.name,
+        staticSummary: jobSummary(job),
       });
       progress.done++;
       return true;
@@ -67,6 +72,13 @@ export class BackfillRun {
   #showProgress(): void {
     const { dates, done, running, failed } = this.progress;
     const jobs = [...running.map((id) => `runs    ${id}`), ...failed.slice(0, NAMED_MAX).map((id) => `failed  ${id}`)];
-    setCurrentDetails([`**${done} of ${dates} done**`, '', ...codeBlock(jobs.join('\n'))].join('\n'));
+    const calendar = pageUrlOf('calendar', { job: this.#job });
+    setCurrentDetails(
+      [
+        `**${done} of ${dates} done**${calendar ? `. [Calendar](${calendar})` : ''}`,
+        '',
+        ...(jobs.length > 0 ? codeBlock(jobs.join('\n')) : []),
+      ].join('\n'),
+    );
   }
 }

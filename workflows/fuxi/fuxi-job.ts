@@ -23,6 +23,7 @@ import { JobRun, PLAN_OPTIONS } from './job-run.ts';
 import { resolveJobStart } from './job-start.ts';
 import { waitForPrerequisites, watchDeadline } from './job-times.ts';
 import { beginCountingJob, countMetric } from './metrics.ts';
+import { hasPatch, recordPatches } from './patches.ts';
 import { refuseTaskControls, runPipeline } from './run-pipeline.ts';
 import { runTasks } from './run-tasks.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
@@ -31,6 +32,7 @@ import { TaskMasters } from './task-masters.ts';
 
 /** @param given the job document @param controls pause and priority settings, carried over when the job restarts itself (continue-as-new) */
 export async function fuxiJob(given: unknown, controls?: JobControls): Promise<JobResult> {
+  recordPatches();
   beginCountingJob();
   const { document, problems, notes, duplicateOf } = await resolveJobStart(given, { isRestart: controls !== undefined });
   const parsed: ParsedJob = problems.length > 0 ? { ok: false, problems } : readDocument(document);
@@ -73,11 +75,11 @@ async function runJob(run: JobRun, masters: TaskMasters): Promise<JobResult> {
   ]);
   // Each optimisation is off when a history from before its patch replays. A patch marker adds two events to the history, so among the first four
   // flags a newer patch implies the older ones below it, which are then not recorded.
-  run.omitsPublishingPhase = patched('fewer-reports');
+  run.omitsPublishingPhase = hasPatch('fewer-reports');
   run.stepQueue = run.omitsPublishingPhase || patched('steps-take-turns') ? new StepQueue() : undefined;
   run.defersTimers = run.stepQueue !== undefined || patched('tasks-in-job');
   run.usesLocalActivities = run.defersTimers || patched('short-steps');
-  run.maySkipTasks = maySkip(run.job) && patched('skips-unchanged');
+  run.maySkipTasks = maySkip(run.job) && hasPatch('skips-unchanged');
   let failure: unknown;
   let restartDocument: unknown;
   try {

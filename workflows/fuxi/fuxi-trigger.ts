@@ -4,6 +4,7 @@
  */
 import { ChildWorkflowFailure, executeChild, ParentClosePolicy, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
+import { jobSummary } from '../../services/fuxi/core/job-summary.ts';
 
 const retry = { initialInterval: '1 second', maximumInterval: '15 seconds' } as const;
 const { findInputChange } = proxyActivities<Activities>({ startToCloseTimeout: '10 minutes', heartbeatTimeout: '15 seconds', retry });
@@ -19,7 +20,7 @@ export async function fuxiTrigger(document: { name: string }): Promise<void> {
     args: [{ ...document, date: change.date }],
     memo,
     parentClosePolicy: ParentClosePolicy.REQUEST_CANCEL,
-    staticSummary: document.name,
+    staticSummary: jobSummary(document),
   }).catch((error) => {
     // A failed job has notified its team, and would fail again on the same input. One that a person has ended must not start again.
     if (!(error instanceof ChildWorkflowFailure)) throw error;

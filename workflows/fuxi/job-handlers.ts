@@ -5,6 +5,7 @@ import {
   DESCRIPTIONS,
   giveBackSignal,
   grantSignal,
+  overviewQuery,
   partialSignal,
   pauseUpdate,
   planQuery,
@@ -29,6 +30,9 @@ export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
   setHandler(progressQuery, () => run.state.progress(), { description: DESCRIPTIONS.progress });
   setHandler(planQuery, () => run.state.plan ?? null, { description: DESCRIPTIONS.plan });
   setHandler(whyQuery, () => run.state.decisions, { description: DESCRIPTIONS.why });
+  setHandler(overviewQuery, () => ({ progress: run.state.progress(), plan: run.state.plan, decisions: run.state.decisions }), {
+    description: 'The answers of progress, plan and why together.',
+  });
   setHandler(taskProgressSignal, ({ task, shard, progress, decisions }) => {
     run.state.report(task, shard, progress, decisions, Date.now());
     run.show();

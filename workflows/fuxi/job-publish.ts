@@ -9,6 +9,7 @@ import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
 import type { Run } from '../../services/lineage/contract.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
 import { runStart } from './job-times.ts';
+import { hasPatch } from './patches.ts';
 import { tableOf } from './run-task.ts';
 import { runStep } from './short-steps.ts';
 
@@ -35,7 +36,7 @@ export async function publish(run: JobRun): Promise<void> {
 /** Marks a load as `unchanged` if its SQL table already has the task's rows. */
 async function compareLoads(run: JobRun): Promise<ComparedLoads> {
   const loads = run.state.loads();
-  if (loads.length === 0 || !patched('compares-loads')) return loads.map(({ task }) => ({ task }));
+  if (loads.length === 0 || !hasPatch('compares-loads')) return loads.map(({ task }) => ({ task }));
   const request = {
     runId: workflowInfo().runId,
     loads: loads.map(({ task, destination }) => ({ table: tableOf(run, task), destination })),

@@ -9,6 +9,7 @@ import type { PlannedJob, TaskPlan } from '../../services/fuxi/core/planned-job.
 import { historyWeightOf, INSTANCES_IN_JOB_MAX } from '../../services/fuxi/core/shards.ts';
 import { withStages } from '../../services/fuxi/core/task-stages.ts';
 import { invalidDocument } from '../invalid-document.ts';
+import { pageUrlOf } from '../page-links.ts';
 import type { ShuffleLostSignal } from './messages.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
 import type { StepQueue } from './short-steps.ts';
@@ -113,7 +114,8 @@ export class JobRun {
 
   /** Shows the job's progress in Temporal's Web UI. */
   show(): void {
-    setCurrentDetails(jobDetails(this.state.progress(), this.state.plan, workflowInfo().namespace));
+    const { namespace, workflowId: id, runId: run } = workflowInfo();
+    setCurrentDetails(jobDetails(this.state.progress(), this.state.plan, namespace, pageUrlOf('job', { id, run })));
   }
 
   enter(phase: JobPhase, { updatesSearchAttribute = true } = {}): void {

@@ -1,6 +1,6 @@
 /** Determines a job's date (the local time that it runs for) before its document is parsed, and checks how it was started: by hand or on a schedule. */
 import { defineSearchAttributeKey } from '@temporalio/common';
-import { patched, upsertMemo, workflowInfo } from '@temporalio/workflow';
+import { upsertMemo, workflowInfo } from '@temporalio/workflow';
 import type { Problem } from '../../services/base/problems.ts';
 import { timetableOf } from '../../services/base/timetable.ts';
 import { type JsonObject, withDate } from '../../services/fuxi/core/job-dates.ts';
@@ -13,6 +13,7 @@ import {
   unscheduledNotes,
 } from '../../services/fuxi/core/start-checks.ts';
 import { plannedStartMs, runStart } from './job-times.ts';
+import { hasPatch } from './patches.ts';
 import { runStep } from './short-steps.ts';
 
 const SCHEDULED_BY = defineSearchAttributeKey('TemporalScheduledById', 'KEYWORD');
@@ -42,10 +43,10 @@ async function checkStart(document: JsonObject): Promise<Partial<JobStart>> {
   const isFromPlainClient = memo?.source === undefined;
   if (scheduleId === undefined) {
     const problems = cronSchedule ? cronWorkflowProblems(document) : [];
-    if (problems.length > 0 && patched('reads-its-schedule')) return { problems };
+    if (problems.length > 0 && hasPatch('reads-its-schedule')) return { problems };
     return isFromPlainClient ? { notes: unscheduledNotes(document) } : {};
   }
-  if (!patched('reads-its-schedule')) return {};
+  if (!hasPatch('reads-its-schedule')) return {};
   const { problems = [], notes = [] } =
     isFromPlainClient || document.schedule === undefined ? await readSchedule(scheduleId, document) : {};
   const duplicateOf = problems.length === 0 ? await findEarlierDuplicate(document) : undefined;

@@ -1,6 +1,7 @@
 import { defineQuery, defineSignal, defineUpdate } from '@temporalio/workflow';
 import {
   type Decision,
+  type JobOverview,
   type JobPlan,
   type JobProgress,
   type PartialSignal,
@@ -15,6 +16,7 @@ import type { ContainersLostSignal, GiveBackSignal, GrantSignal, ResyncSignal } 
 // ---- from users to a job ----
 export const progressQuery = defineQuery<JobProgress>('progress');
 export const planQuery = defineQuery<JobPlan | null>('plan');
+export const overviewQuery = defineQuery<JobOverview>('overview');
 export const whyQuery = defineQuery<Decision[]>('why');
 export const pauseUpdate = defineUpdate<void, [task?: string]>('pause');
 export const resumeUpdate = defineUpdate<void, [task?: string]>('resume');

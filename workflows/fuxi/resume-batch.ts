@@ -1,5 +1,6 @@
-import { ActivityFailure, ApplicationFailure, CancellationScope, patched, TimeoutFailure } from '@temporalio/workflow';
+import { ActivityFailure, ApplicationFailure, CancellationScope, TimeoutFailure } from '@temporalio/workflow';
 import type { BatchResult } from '../../services/fuxi/contract.ts';
+import { hasPatch } from './patches.ts';
 
 const causeOf = (error: unknown): unknown => (error instanceof ActivityFailure ? error.cause : error);
 
@@ -11,7 +12,7 @@ function lacksHeartbeats(error: unknown): boolean {
 /** Heartbeats also stop while Temporal itself is away, so the batch may still run (activities/fuxi/kept-batches.ts). If not, `failure` stands. */
 export async function resumeAfter(failure: unknown, resume: () => Promise<BatchResult>): Promise<BatchResult> {
   let last = failure;
-  while (lacksHeartbeats(last) && !CancellationScope.current().consideredCancelled && patched('batches-resume')) {
+  while (lacksHeartbeats(last) && !CancellationScope.current().consideredCancelled && hasPatch('batches-resume')) {
     try {
       return await resume();
     } catch (error) {

@@ -54,7 +54,8 @@ export async function runPipeline(run: JobRun): Promise<Pick<JobResult, 'values'
     return value === undefined ? {} : { values: { [run.job.pipeline!.workflow]: [{ value }] } };
   } finally {
     scope.cancel();
-    if (!hasEnded) await CancellationScope.nonCancellable(() => condition(() => hasEnded, CANCEL_MS_MAX));
+    if (!hasEnded)
+      await CancellationScope.nonCancellable(() => condition(() => hasEnded, CANCEL_MS_MAX, { summary: 'wait for the pipeline to stop' }));
   }
 }
 

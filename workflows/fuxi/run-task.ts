@@ -2,7 +2,7 @@
  * Runs one task of a job. A deferred task is planned first, which can divide its query into stages. A large task is divided into shards, each with its
  * own TaskMaster. When all instances are done, the rows of checks and of `result` are read.
  */
-import { ApplicationFailure, condition, patched, proxyActivities, workflowInfo } from '@temporalio/workflow';
+import { ApplicationFailure, condition, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import type { InstanceValues, Winners } from '../../services/fuxi/contract.ts';
 import { numbersIn } from '../../services/fuxi/core/instance-ranges.ts';
@@ -14,6 +14,7 @@ import { predecessorsOf, tableSourcesOf } from '../../services/fuxi/core/task-gr
 import { concurrencyOf, failuresAllowed, joinFailures, tooManyFailures } from '../../services/fuxi/core/task-limits.ts';
 import { joinWinners, replaceWinners } from '../../services/fuxi/core/winners.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
+import { hasPatch } from './patches.ts';
 import type { TaskRunResult } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
 
@@ -50,7 +51,7 @@ async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<v
   // A skipped check has passed before, because the output of a failed one is never kept.
   if (declared?.checksOf !== undefined && !isSkipped(skipping)) await assertChecksPass(run, declared, outcome.winners);
   if (declared?.isResult) outcome.values = await rowsOf(run, declared, outcome.winners);
-  if (declared?.load && patched('loads-have-notes')) await addLoadNotes(run, declared, outcome.winners);
+  if (declared?.load && hasPatch('loads-have-notes')) await addLoadNotes(run, declared, outcome.winners);
   run.state.finishTask(task.name, outcome, Date.now());
   run.show();
   const reusesContainers = (name: string): boolean =>

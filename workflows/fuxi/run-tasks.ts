@@ -1,6 +1,7 @@
-import { ApplicationFailure, CancellationScope, condition, patched, sleep } from '@temporalio/workflow';
+import { ApplicationFailure, CancellationScope, condition, sleep } from '@temporalio/workflow';
 import type { Task } from '../../services/fuxi/core/job.ts';
 import type { JobRun } from './job-run.ts';
+import { hasPatch } from './patches.ts';
 import { repairLoop } from './repair-shuffles.ts';
 import { startTasks } from './run-task.ts';
 import type { TaskMasters } from './task-masters.ts';
@@ -27,7 +28,7 @@ export async function runTasks(run: JobRun, masters: TaskMasters, when?: Task['w
       await CancellationScope.nonCancellable(async () => {
         await Promise.allSettled([...started, repairs, ...repairing.values()]);
         // A task fails as soon as one of its TaskMasters does. Wait for the others, because a retry reuses their workflow ids.
-        if (masters.count > 0 && patched('all-task-masters-end')) await condition(() => masters.count === 0);
+        if (masters.count > 0 && hasPatch('all-task-masters-end')) await condition(() => masters.count === 0);
       });
     }
   });

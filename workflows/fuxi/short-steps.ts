@@ -19,6 +19,7 @@ import {
   TimeoutFailure,
 } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
+import { hasPatchBundle } from './patches.ts';
 
 type Steps = ActivityInterfaceFor<
   Pick<
@@ -31,6 +32,8 @@ type Steps = ActivityInterfaceFor<
     | 'publishJob'
     | 'cleanupJob'
     | 'exchange'
+    | 'requestContainers'
+    | 'returnContainers'
     | 'readSchedule'
     | 'hasStarted'
   >
@@ -72,3 +75,7 @@ export async function runStep<T>(
   onFallback?.();
   return step(proxyActivities<Activities>(options));
 }
+
+/** The Web UI's timeline shows only the name of a local activity, and not its summary. */
+export const exchangeOf = (steps: Steps, { want, holding }: { want: number; holding: readonly unknown[] }): Steps['exchange'] =>
+  steps !== local || !hasPatchBundle() ? steps.exchange : want > holding.length ? steps.requestContainers : steps.returnContainers;

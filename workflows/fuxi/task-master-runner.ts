@@ -12,12 +12,12 @@ import {
   condition,
   isCancellation,
   log,
-  patched,
   proxyActivities,
   TimeoutFailure,
   workflowInfo,
 } from '@temporalio/workflow';
 import type { NodeActivities } from '../../activities/index.ts';
+import { quantity } from '../../services/base/units.ts';
 import type { AttemptId } from '../../services/fuxi/attempt-contract.ts';
 import type {
   BatchResult,
@@ -43,8 +43,9 @@ import type { ContainersLostSignal, Exchange, GiveBackSignal, GrantSignal } from
 import { rootCauseOf } from '../root-cause.ts';
 import type { Control, InputsRepaired, ShuffleLostSignal } from './messages.ts';
 import { countMetric } from './metrics.ts';
+import { hasPatch } from './patches.ts';
 import { resumeAfter } from './resume-batch.ts';
-import { runStep, type StepQueue } from './short-steps.ts';
+import { exchangeOf, runStep, type StepQueue } from './short-steps.ts';
 
 export interface TaskMasterRunnerInput {
   job: { workflowId: string; runId: string; name: string; user: string; quotaGroup: string; priority: number; startedAtMs?: number };
@@ -167,12 +168,12 @@ export class TaskMasterRunner {
         atOnce: input.atOnce,
         failuresAllowed: input.failuresAllowed,
         retryDelayMs: task.retryDelayMs,
-        memory: { initialMiB: task.resources.memoryMiB, maxMiB: task.memoryMiBMax, mayGrow: () => patched('memory-grows') },
+        memory: { initialMiB: task.resources.memoryMiB, maxMiB: task.memoryMiBMax, mayGrow: () => hasPatch('memory-grows') },
         firstAttempt: input.firstAttempt,
-        missingProgramIsFatal: () => patched('missing-program-fails-once'),
-        sameFailureIsFatal: () => patched('same-failure-is-fatal'),
-        waitsForRepair: () => patched('tasks-wait-for-repair'),
-        hasCurrentBatches: () => patched('batches-may-grow'),
+        missingProgramIsFatal: () => hasPatch('missing-program-fails-once'),
+        sameFailureIsFatal: () => hasPatch('same-failure-is-fatal'),
+        waitsForRepair: () => hasPatch('tasks-wait-for-repair'),
+        hasCurrentBatches: () => hasPatch('batches-may-grow'),
       },
       Date.now(),
     );
@@ -229,7 +230,7 @@ export class TaskMasterRunner {
 
   /** Fencing: a deposed FuxiMaster that has not noticed yet can still send messages with its old epoch. */
   #isOutdated(epoch: string): boolean {
-    return Number(epoch) < Number(this.#epoch) && patched('old-epochs-are-refused');
+    return Number(epoch) < Number(this.#epoch) && hasPatch('old-epochs-are-refused');
   }
 
   #enterEpoch(epoch: string): void {
@@ -280,7 +281,7 @@ export class TaskMasterRunner {
         if (waitMs === undefined || (this.#input.timersWait && this.#localExchanges > 0)) await condition(() => this.#dirty);
         else
           await condition(() => this.#dirty, waitMs, {
-            summary: 'next check: progress report, retry delay, straggler or missing containers',
+            summary: `${this.#input.task.name}: ${this.#waitSummary()}`,
           });
       }
     } finally {
@@ -437,11 +438,11 @@ export class TaskMasterRunner {
       this.#applyEvent(() => this.#localExchanges--);
     };
     try {
-      const summary = `${task.name}: ${exchanged.want} containers wanted, ${exchanged.holding.length} held`;
+      const summary = `${task.name}: ${exchanged.want > exchanged.holding.length ? `ask for ${quantity(exchanged.want, 'container')}` : 'return unused containers'}`;
       // `never`: why FuxiMaster can never grant the request. In histories of older versions, an exchange has no result.
       const answer: { never?: string; grant?: GrantSignal } | undefined = await runStep(
         EXCHANGE_OPTIONS,
-        (steps) => steps.exchange.executeWithOptions({ summary }, toRevoke.length > 0 ? [request, toRevoke] : [request]),
+        (steps) => exchangeOf(steps, request).executeWithOptions({ summary }, toRevoke.length > 0 ? [request, toRevoke] : [request]),
         { isLocal: this.#usesLocalActivities, onFallback: endLocal, stepQueue: this.#owner.stepQueue },
       );
       this.#grantedMiB = request.resources.memoryMiB;
@@ -467,13 +468,18 @@ export class TaskMasterRunner {
   #summary({ attempts, container }: Batch): string {
     const { task, instances } = this.#input;
     const [first] = attempts;
-    const which = attempts.length === 1 ? `${first!.instance}` : `${first!.instance}…${attempts.at(-1)!.instance} (${attempts.length})`;
+    const isOnly = instances.indexes.length === 1 && first!.instance === 0;
+    const which = isOnly ? '' : ` #${first!.instance}${attempts.length > 1 ? ` and ${attempts.length - 1} more` : ''}`;
     const extra = [
       ...(first!.attempt > this.#input.firstAttempt ? [`attempt ${first!.attempt}`] : []),
       ...(first!.backup ? ['backup'] : []),
-      container.node,
     ];
-    return `${task.name} ${which} of ${instances.indexes.length}, ${extra.join(', ')}`;
+    return [`${task.name}${which} on ${container.node}`, ...extra].join(', ');
+  }
+
+  #waitSummary(): string {
+    const { running, failedAttempts } = this.master.progress;
+    return running > 0 ? 'watch the running attempts' : failedAttempts > 0 ? 'wait before the next attempt' : 'wait for a container';
   }
 
   #failure({ code, message }: { code: string; message: string }): ApplicationFailure {

@@ -1,4 +1,4 @@
-import { CancellationScope, ParentClosePolicy, patched, startChild, workflowInfo } from '@temporalio/workflow';
+import { CancellationScope, ParentClosePolicy, startChild, workflowInfo } from '@temporalio/workflow';
 import { FEITIAN_QUEUE, type TaskInput } from '../../services/fuxi/contract.ts';
 import type { Task } from '../../services/fuxi/core/job.ts';
 import { taskInputOf, taskOutputOf } from '../../services/fuxi/core/task-io.ts';
@@ -8,8 +8,9 @@ import { fuxiTask } from './fuxi-task.ts';
 import type { JobRun } from './job-run.ts';
 import { type Control, controlSignal, type InputsRepaired, inputsRepairedSignal } from './messages.ts';
 import { beginCountingTask } from './metrics.ts';
+import { hasPatch } from './patches.ts';
 import { secretsOf } from './run-task.ts';
-import { runStep } from './short-steps.ts';
+import { exchangeOf, runStep } from './short-steps.ts';
 import {
   EXCHANGE_OPTIONS,
   failedTaskOf,
@@ -30,7 +31,7 @@ interface ShardOptions {
   atOnce?: number | undefined;
 }
 
-export const restartsAsOne = ({ gang }: Task): boolean => gang === true && patched('gang-restarts-as-one');
+export const restartsAsOne = ({ gang }: Task): boolean => gang === true && hasPatch('gang-restarts-as-one');
 
 /** Handle on a running TaskMaster. `onInputRepaired` tells it that lost shuffle input has been produced again. */
 interface TaskMasterHandle {
@@ -172,7 +173,7 @@ export class TaskMasters {
     try {
       // A user may have changed these while the child was starting. The signal fails if the child has ended already.
       const [paused, { priority }] = [this.#run.state.isPaused(task.name), this.#run.state];
-      if ((paused !== input.paused || priority !== input.job.priority) && patched('controls-reach-starting-child'))
+      if ((paused !== input.paused || priority !== input.job.priority) && hasPatch('controls-reach-starting-child'))
         await running.control({ paused, priority }).catch(() => {});
       return await handle.result();
     } finally {
@@ -232,8 +233,12 @@ export class TaskMasters {
     const { user, quotaGroup, priority } = this.#run.job;
     const nothing = { grantSeen: 0, resources: { cpu: 1, memoryMiB: 1 }, want: 0, holding: [], avoid: [], prefer: {} };
     const request = { taskWorkflowId, taskRunId, sequence: ++this.#exchanges, user, quotaGroup, priority, ...nothing, ...more };
-    await runStep(EXCHANGE_OPTIONS, (steps) => steps.exchange.executeWithOptions({ summary: 'no more containers held' }, [request]), {
-      stepQueue: this.#run.stepQueue,
-    });
+    await runStep(
+      EXCHANGE_OPTIONS,
+      (steps) => exchangeOf(steps, request).executeWithOptions({ summary: 'return all containers' }, [request]),
+      {
+        stepQueue: this.#run.stepQueue,
+      },
+    );
   }
 }

@@ -97,7 +97,9 @@ class Upgrade {
     const [state, document] = [this.#state, this.#document];
     try {
       if (!state.plan) {
-        const plan = await beginUpgrade({ run: this.#run, document });
+        const plan = await beginUpgrade.executeWithOptions({ summary: 'check the hosts and plan the upgrade' }, [
+          { run: this.#run, document },
+        ]);
         Object.assign(state, { plan, to: plan.to, steps: [...plan.checks, ...(document.check ? [] : plan.steps)] });
       }
       await this.#takeSteps();
@@ -134,7 +136,9 @@ class Upgrade {
       if (step.kind === 'task' && step.task.kind === 'schema') state.undo = undefined;
       if (step.kind === 'switch') state.busy ??= { state: 'switching', sinceMs: Date.now() };
       setCurrentDetails(codeBlock(progressOf(state).message).join('\n'));
-      const outcome = await advanceUpgrade({ id: { run: this.#run, number: state.number }, step, force, timeoutMs });
+      const outcome = await advanceUpgrade.executeWithOptions({ summary: progressOf(state).message.slice(0, 100) }, [
+        { id: { run: this.#run, number: state.number }, step, force, timeoutMs },
+      ]);
       if (outcome.state !== 'switching' && outcome.state !== 'silent') state.busy = undefined;
       else if (outcome.state !== state.busy?.state) state.busy = { state: outcome.state, sinceMs: Date.now() };
 
@@ -142,7 +146,7 @@ class Upgrade {
       else if (outcome.state === 'failed') this.#turnBack(`could not ${describeStep(step)}: ${outcome.reason}`, step);
       else {
         state.message = outcome.reason;
-        await condition(() => this.#isCancelled && !state.busy, Math.min(++polls * POLL_MS, POLL_MS_MAX));
+        await condition(() => this.#isCancelled && !state.busy, Math.min(++polls * POLL_MS, POLL_MS_MAX), { summary: 'wait for the step' });
         continue;
       }
       polls = 0;
@@ -158,6 +162,8 @@ class Upgrade {
     Object.assign(this.#state, { phase, message, finishedAtMs: Date.now() });
     setCurrentDetails(codeBlock(message).join('\n'));
     upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
-    await endUpgrade({ run: this.#run, prunes: phase === 'done' && !this.#document.check });
+    await endUpgrade.executeWithOptions({ summary: 'record the end of the upgrade' }, [
+      { run: this.#run, prunes: phase === 'done' && !this.#document.check },
+    ]);
   }
 }

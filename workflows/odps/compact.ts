@@ -17,12 +17,12 @@ const ROUNDS_MAX = 300;
 export async function odpsCompact({ table, files = 0 }: { table: string; files?: number }): Promise<{ files: number }> {
   let pauseMs = PAUSE_MS;
   for (let round = 0; round < ROUNDS_MAX; round++) {
-    const merged = await compactTable({ table });
+    const merged = await compactTable.executeWithOptions({ summary: 'merge small files' }, [{ table }]);
     files += merged.files;
     setCurrentDetails(`${files} files merged`);
     pauseMs = merged.files > 0 ? PAUSE_MS : 2 * pauseMs;
     if (pauseMs > PAUSE_MS_MAX) return { files };
-    await sleep(pauseMs);
+    await sleep(pauseMs, { summary: 'wait before the next merge' });
   }
   return continueAsNew<typeof odpsCompact>({ table, files });
 }

@@ -31,7 +31,7 @@ export async function panguRepair(document: unknown): Promise<WorkResult> {
       if (done) return 'done';
       idle = replicas > 0 || run.state.paused ? 0 : idle + 1;
       if (idle === IDLE_MAX) return 'incomplete';
-      if (idle > 0) await sleep(IDLE_MS);
+      if (idle > 0) await sleep(IDLE_MS, { summary: 'wait until more replicas can be copied' });
       await run.maybeContinue(panguRepair);
     }
   };

@@ -15,7 +15,10 @@ export function rdsImport(document: unknown): Promise<DatabaseResult> {
       const counts = await importDump(run, source);
       return counts.tables === 0 ? `${run.name} is imported` : `${run.name} has ${describe(counts)}, as the dump has`;
     } finally {
-      if ('file' in source) await CancellationScope.nonCancellable(() => quickActivity.removeTransferredDump(source));
+      if ('file' in source)
+        await CancellationScope.nonCancellable(() =>
+          quickActivity.removeTransferredDump.executeWithOptions({ summary: 'remove the uploaded dump' }, [source]),
+        );
     }
   });
 }
@@ -29,7 +32,7 @@ export function rdsExport(document: unknown): Promise<DatabaseResult> {
       announce(run, ['A script lacks the locale and the settings of the database; the custom format has them']);
     const counts = await orUndo(
       () => longActivity.exportDatabase.executeWithOptions(run.step('write the dump, and compare its rows'), [{ database, file }]),
-      () => quickActivity.removeTransferredDump({ file }),
+      () => quickActivity.removeTransferredDump.executeWithOptions({ summary: 'remove the unfinished dump' }, [{ file }]),
     );
     return `the dump has ${describe(counts)}, as ${run.name} had`;
   });

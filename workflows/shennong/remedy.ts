@@ -80,11 +80,21 @@ async function untilAlertEnds(target: RemedyTarget, orUntil: () => boolean): Pro
 /** Carries out the action. @returns a suffix for the plan's text */
 async function applyRemedy(action: Exclude<RemedyPlan['action'], { kind: 'none' }>, target: RemedyTarget): Promise<string> {
   const { workflowId } = workflowInfo();
-  if (action.kind === 'restart') await shortActivities.killProcess({ pid: action.pid, ...('host' in target && { host: target.host }) });
-  else if (action.kind === 'retireDisk') await shortActivities.retireDisk({ node: action.node, path: action.path });
-  else if (action.kind === 'drainJobs') await shortActivities.drainSickNode({ node: action.node, reason: `it is sick, see ${workflowId}` });
+  if (action.kind === 'restart')
+    await shortActivities.killProcess.executeWithOptions({ summary: `restart process ${action.pid}` }, [
+      { pid: action.pid, ...('host' in target && { host: target.host }) },
+    ]);
+  else if (action.kind === 'retireDisk')
+    await shortActivities.retireDisk.executeWithOptions({ summary: `retire a disk of ${action.node}` }, [
+      { node: action.node, path: action.path },
+    ]);
+  else if (action.kind === 'drainJobs')
+    await shortActivities.drainSickNode.executeWithOptions({ summary: `give ${action.node} no new work` }, [
+      { node: action.node, reason: `it is sick, see ${workflowId}` },
+    ]);
   else if (action.kind === 'drainFiles')
     await executeChild(PANGU_WORKFLOWS.drain, { workflowId: `${workflowId}-drain`, args: [{ nodes: [action.node], user: 'shennong' }] });
-  else return `: ${formatBytes(await activitiesOnNode(action.node).cleanLogs({ olderThanMs: DAY_MS }))} freed`;
+  else
+    return `: ${formatBytes(await activitiesOnNode(action.node).cleanLogs.executeWithOptions({ summary: `remove old logs of ${action.node}` }, [{ olderThanMs: DAY_MS }]))} freed`;
   return '';
 }

@@ -1,6 +1,6 @@
 import { codeBlock, fencedLines } from '../../base/code-block.ts';
 import { alignColumns } from '../../base/columns.ts';
-import { wrapText } from '../../base/wrap.ts';
+import { DETAILS_WIDTH, wrapText } from '../../base/wrap.ts';
 import type { RolloutDocument, RolloutPlan, RolloutProgress } from '../contract.ts';
 
 /** A rollout's current details in Temporal's Web UI: its waves and nodes. Uses a code block, as the UI renders no diagrams or Markdown tables. */
@@ -15,11 +15,13 @@ export function rolloutDetails(progress: RolloutProgress, plan: RolloutPlan | un
   return lines.join('\n').trimEnd();
 }
 
+const INDENT = '     ';
+
 function waveLines(progress: RolloutProgress, plan: RolloutPlan): string[] {
   return plan.waves.map(({ kind, rack, steps, because }, i) => {
     const done = steps.every(({ node }) => progress.nodes[node]?.state === 'healthy');
     const mark = i + 1 === progress.wave && progress.finishedAtMs === undefined ? '▶' : done ? '✓' : ' ';
-    const why = wrapText(because).replaceAll(/^/gm, '     ');
+    const why = wrapText(because, DETAILS_WIDTH - INDENT.length).replaceAll(/^/gm, INDENT);
     return `${mark} ${i + 1}. ${kind}, ${rack}: ${steps.map(({ node }) => node).join(', ')}\n${why}`;
   });
 }
@@ -29,7 +31,7 @@ const MESSAGE_MAX = 160;
 export function nodeTable({ nodes }: RolloutProgress): string[] {
   const rows = [['node', 'wave', 'from → to', 'state']];
   for (const [node, { wave, from, to, state }] of Object.entries(nodes)) rows.push([node, String(wave), describeChange(from, to), state]);
-  const messages = Object.entries(nodes).flatMap(([node, { message }]) => (message ? ['', wrapText(`${node}: ${oneLine(message)}`)] : []));
+  const messages = Object.entries(nodes).flatMap(([node, { message }]) => (message ? ['', `${node}: ${oneLine(message)}`] : []));
   return [...alignColumns(rows, { left: 4 }), ...messages];
 }
 

@@ -1,12 +1,15 @@
 import { codeBlock, codeSpan, fencedLines } from '../../base/code-block.ts';
 import { alignColumns } from '../../base/columns.ts';
+import { encodeForLink } from '../../base/page-links.ts';
 import { formatBytes } from '../../base/units.ts';
+import { DETAILS_WIDTH } from '../../base/wrap.ts';
 import type { EarlierRun, JobPlan, JobProgress, TaskProgress } from '../contract.ts';
 
 /** The workflow's details in Temporal's Web UI: the DAG and a table of tasks, as a code block, since the UI renders no diagrams or tables. */
-export function jobDetails(progress: JobProgress, plan: JobPlan | undefined, namespace = 'default'): string {
+export function jobDetails(progress: JobProgress, plan: JobPlan | undefined, namespace: string, page: string | undefined): string {
   const { name, date, waitsFor, after } = progress;
   const lines = [`**${name}**${date === undefined ? '' : ` of ${date}`}: ${progress.paused ? 'paused' : progress.phase}`, ''];
+  if (page) lines.push(`[Graph, attempts and logs](${page})`, '');
   if (waitsFor) lines.push('It starts after:', ...codeBlock(waitsFor.join('\n')), '');
   if (after) lines.push(`After ${after.map((run) => linkTo(run, namespace)).join(', ')}`, '');
   // In a code block, because the output of a failed program may contain any Markdown.
@@ -30,8 +33,7 @@ export function jobDetails(progress: JobProgress, plan: JobPlan | undefined, nam
 }
 
 function linkTo({ workflowId, runId }: EarlierRun, namespace: string): string {
-  const inPath = (text: string): string => encodeURIComponent(text).replace(/[()]/g, (bracket) => (bracket === '(' ? '%28' : '%29'));
-  return `[${workflowId.replace(/[^\w.:-]/g, '-')}](/namespaces/${inPath(namespace)}/workflows/${inPath(workflowId)}/${inPath(runId)}/history)`;
+  return `[${workflowId.replace(/[^\w.:-]/g, '-')}](/namespaces/${encodeForLink(namespace)}/workflows/${encodeForLink(workflowId)}/${encodeForLink(runId)}/history)`;
 }
 
 export function taskDetails(task: string, progress: TaskProgress): string {
@@ -56,15 +58,17 @@ function dagLines(plan: JobPlan): string[] {
         ? task.after.join(' + ')
         : task.inputFiles > 0
           ? `${task.inputFiles} ${task.inputFiles === 1 ? 'file' : 'files'}, ${formatBytes(task.inputBytes)}`
-          : '(no input)';
+          : undefined;
     const output = plan.outputs.find((each) => each.task === name)?.directory ?? plan.tables?.find((each) => each.task === name)?.table;
-    return `${from} ──▶ ${name} (${task.program})${output ? ` ──▶ ${output}` : ''}`;
+    return [from, name, output].filter(Boolean).join(' ──▶ ');
   });
 }
 
+const COLUMNS_MIN = 4;
+
 /** `backups` are speculative attempts. `rerun` counts the instances that ran again because their output was lost. */
 export function taskTable(tasks: [string, TaskProgress][]): string[] {
-  const rows = [['task', 'done', 'running', 'failed', 'backups', 'rerun', 'in', 'out']];
+  const rows = [['task', 'done', 'running', 'failed', 'backups', 'rerun', 'out', 'in']];
   for (const [name, task] of tasks) {
     rows.push([
       name,
@@ -73,9 +77,17 @@ export function taskTable(tasks: [string, TaskProgress][]): string[] {
       String(task.failedAttempts),
       String(task.backups),
       String(task.rerun),
-      formatBytes(task.bytesIn),
       formatBytes(task.bytesOut),
+      formatBytes(task.bytesIn),
     ]);
   }
-  return alignColumns(rows, { left: 1 });
+  // To fit the panel, the table leaves out columns of zeros, and then its last ones.
+  const columns = [...rows[0]!.keys()].filter((i) => i < COLUMNS_MIN || rows.slice(1).some((row) => !/^0( B)?$/.test(row[i]!)));
+  for (; ; columns.pop()) {
+    const lines = alignColumns(
+      rows.map((row) => columns.map((i) => row[i]!)),
+      { left: 1 },
+    );
+    if (lines[0]!.length <= DETAILS_WIDTH || columns.length === COLUMNS_MIN) return lines;
+  }
 }

@@ -155,7 +155,7 @@ async function executeJob(workflowId, document) {
       if (error.name !== 'WorkflowExecutionAlreadyStartedError') throw error;
     }
     // The same job of an earlier run is still being cancelled, and could yet write its tables.
-    await sleep(Math.round(waitMs));
+    await sleep(Math.round(waitMs), { summary: 'wait for an earlier run of this step' });
   }
 }
 

@@ -10,8 +10,8 @@ export function createAttempts(
   logsDirectory: string,
   mayRead: LogAccess,
 ): ServiceHandlers<typeof tuboService>['attempts'] {
-  return async ({ runId }, { caller }) => {
-    const rows = mayRead(caller, runId) ? table.list(runId) : [];
+  return async ({ runId, task }, { caller }) => {
+    const rows = mayRead(caller, runId) ? table.list(runId).filter((row) => task === undefined || row.task === task) : [];
     const attempts = await Promise.all(
       rows.map(async ({ owner: _, ...row }) => ({ ...row, logBytes: await logBytes(logFile(logsDirectory, row)) })),
     );
