@@ -65,6 +65,11 @@ export async function areWorkflowsCompiled(): Promise<boolean> {
   return existsSync(await cachePath());
 }
 
+/** Defines the global of workflows/page-links.ts, on the first line, so that the source map still fits. */
+export const withPagesUrl = ({ code }: { code: string }, url: string | undefined): { code: string } => ({
+  code: url === undefined ? code : `globalThis.FEITIAN_PAGES_URL = ${JSON.stringify(url)}; ${code}`,
+});
+
 async function cachePath(): Promise<string> {
   return join(await cacheDirectory(), 'workflows', `${sourcesHash()}.js`);
 }

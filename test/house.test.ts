@@ -120,7 +120,7 @@ const MAY_IMPORT: Record<Layer, { own: Rule; packages: Rule }> = {
   },
   infra: {
     own: (target, from, { typeOnly }) =>
-      layerOf(target) !== 'test' && (!isIn(target, 'cli') || typeOnly || isIn(from, 'cli', 'demo', 'manual')),
+      layerOf(target) !== 'test' && (!isIn(target, 'cli') || typeOnly || isIn(from, 'cli', 'demo', 'manual', 'pages')),
     packages: () => true,
   },
   test: { own: () => true, packages: () => true },

@@ -45,6 +45,8 @@ const knownSchema = z.object({
   ots: z.object({ endpoint: z.string(), region: z.string() }).optional(),
   /** Endpoint for Postgres clients, which may use any database name. `user` is the administrator's. */
   sql: z.object({ address: z.string(), user: z.string().optional(), passwordFile: z.string().optional() }).optional(),
+  /** Address of the pages that show jobs, days and data. */
+  pages: z.string().optional(),
   prometheus: z.string().optional(),
   alertmanager: z.string().optional(),
   grafana: z.string().optional(),

@@ -1,5 +1,6 @@
 /** Pure functions that plan a local cluster: which processes it has, and the command and environment of each. The launcher starts them. */
 
+import { PAGES_PATH } from '../../services/base/page-links.ts';
 import type { RoleNeeds } from '../../services/roles/contract.ts';
 import type { HostFiles } from '../../services/zhongkui/client.ts';
 import type { SecurityConfig } from '../../services/zhongkui/contract.ts';
@@ -58,9 +59,15 @@ export interface PlannedProcess {
 
 /** All processes except Nuwa's: one per role, or with `shape.together` one for all masters and one per node. Zhongkui runs only with TLS. */
 export function planProcesses(shape: ClusterShape): PlannedProcess[] {
+  const isRequested: Partial<Record<RoleName, boolean>> = {
+    'ecs-bridge': shape.ecsBridge,
+    gate: shape.secure,
+    // They have no login, so they would show files that these options protect from the host's other users.
+    pages: !(shape.secure || shape.requireSubmitter || shape.fence),
+  };
   const isEnabled = (role: RoleName): boolean =>
     role !== 'nuwa' &&
-    (!roleOf(role).isOptional || (role === 'ecs-bridge' && shape.ecsBridge === true) || (role === 'gate' && shape.secure === true)) &&
+    (!roleOf(role).isOptional || isRequested[role] === true) &&
     (role !== 'zhongkui' || shape.tls === true) &&
     (!shape.storageOnly || roleOf(role).shutdownTier === 'storage');
   const roles = ROLE_NAMES.filter(isEnabled);
@@ -95,6 +102,7 @@ export function plannedSpec(input: PlanInput, { name, roles, node }: PlannedProc
   // In a process with several roles, each role gets any free port, and the same subdirectory as when it runs alone.
   const data = onlyRole ? layout.dataOf(onlyRole, node?.id) : node ? layout.nodeDirectory(node.id) : layout.dir;
   const port = onlyRole ? ports.get(processName(name, node?.id)) : 0;
+  const pagesPort = ports.get(endpointPortKey('pages'));
   return {
     ...commonSpec(input, name, roles),
     ...(node ? { node: node.id } : {}),
@@ -106,6 +114,7 @@ export function plannedSpec(input: PlanInput, { name, roles, node }: PlannedProc
       ...(usesDatabase(roles) ? { FEITIAN_DATABASE_URL: input.databaseUrl } : {}),
       ...(anyRoleNeeds(roles, 'temporal') ? input.temporalEnv : {}),
       ...(roles.includes('worker') && shape.requireSubmitter ? { FEITIAN_REQUIRE_SUBMITTER: 'on' } : {}),
+      ...(roles.includes('worker') && pagesPort ? { FEITIAN_PAGES_URL: `http://127.0.0.1:${pagesPort}${PAGES_PATH}` } : {}),
       ...(roles.includes('tubo') && shape.fence ? { FEITIAN_FENCE: 'on' } : {}),
       ...(shape.sharedDirectories?.length ? { FEITIAN_SHARED_DIRECTORIES: shape.sharedDirectories.join(',') } : {}),
       ...(input.closedAddresses

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import type { Client } from '@temporalio/client';
+import { type PageName, type PageQuery, pageUrl } from '../../services/base/page-links.ts';
 import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import { isAdministrator } from '../../workflows/rights/needs.ts';
 import type { ClusterInfo } from '../cluster/cluster-file.ts';
@@ -65,6 +66,10 @@ export function workflowRunUrl(cluster: ClusterInfo, workflowId: string, runId: 
   const base = workflowsUrl(cluster);
   return base && `${base}/${encodeURIComponent(workflowId)}/${runId}/history`;
 }
+
+/** A gate serves both the Web UI and the pages, at whichever address a browser uses. */
+export const pageUrlInWebUi = ({ pages, secure }: ClusterInfo, page: PageName, query: PageQuery): string | undefined =>
+  pages && pageUrl(page, query, secure ? undefined : pages);
 
 export interface Temporal {
   client: Client;

@@ -98,8 +98,8 @@ function identityOf({ name }: GateCaller, claimed: string | undefined): string {
   return claimed && claimed !== user ? `${user} (${claimed})` : user;
 }
 
-const reportTo =
-  (audit: AuditLog | undefined, { actor }: GateCaller, { name }: GrpcMethod): Report =>
+export const reportTo =
+  (audit: AuditLog | undefined, { actor }: GateCaller, { name }: { name: string }): Report =>
   ({ action, resources, refusal }) =>
     audit?.record('temporal', actor, { action: name, resource: [...resources.slice(0, 1), action].join(' '), refusal });
 

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { type Role, type SettingsOf, setting } from '../../services/roles/contract.ts';
+import { pagesRights } from '../pages/role.ts';
 import { WEB_SETTINGS } from './web/settings.ts';
 
 const settings = {
@@ -33,6 +34,8 @@ export const gateRole = {
     { resource: uriOf('zhongkui', 's3-key'), operations: ['read', 'write'] },
     // To claim the name of a new database or guest for its team.
     { resource: uriOf('dayu'), operations: ['write'] },
+    // To pass on to each viewer of the pages those that the viewer's key has.
+    ...pagesRights(uriOf),
   ],
   endpoint: { flag: 'gate', name: 'the gate', clients: 'Temporal clients', tls: true },
   settings,

@@ -51,7 +51,14 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
       findKey: createFindKey(db, clusterKey, systemClock, revocations),
       secret: createHmac('sha256', clusterKey).update('the gate').digest(),
     });
-    const serveWeb = createWebHandler(gate, { ui: settings.temporalUi, cluster, settings, audit, log });
+    const serveWeb = createWebHandler(gate, {
+      ui: settings.temporalUi,
+      pages: { config, nuwa, client: upstream },
+      cluster,
+      settings,
+      audit,
+      log,
+    });
     const onRequest: RequestListener = (request, response) => {
       if (isGrpc(request)) void serveGrpc(gate, request, response);
       else if (request.url === HEALTH_ROUTE) response.writeHead(nuwa.session.state === 'live' ? 200 : 503).end();

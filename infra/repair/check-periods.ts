@@ -1,6 +1,7 @@
 /** Finds the successful periods of a job that are stale: lineage reports changed data, or the job's schedule now has different programs. */
 import { isDeepStrictEqual } from 'node:util';
 import { hasCode } from '../../services/base/errors.ts';
+import { onDemand } from '../../services/base/on-demand.ts';
 import { declaredOutputs } from '../../services/fuxi/core/declared-data.ts';
 import type { Job } from '../../services/fuxi/core/job.ts';
 import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
@@ -15,7 +16,7 @@ import { workflowInputOf } from '../temporal/running-workflows.ts';
 import { append } from './append.ts';
 import type { JobHistory } from './job-history.ts';
 import { outputKey, outputOf } from './outputs.ts';
-import { type Period, ranWith } from './periods.ts';
+import { type DateRange, type Period, ranWith } from './periods.ts';
 import type { Sources } from './sources.ts';
 
 interface Finding {
@@ -30,17 +31,35 @@ export interface JobRecords {
   byPeriod: Map<string, CheckedRecord[]>;
   /** The user may not read some outputs of the job. */
   isPartial: boolean;
+  /** Set if these are only the records of some periods. */
+  readAll?(): Promise<JobRecords>;
 }
 
 /** The timeout is long because lineage lists the input files of every record that it returns. */
 const LINEAGE_TIMEOUT_MS = 300_000;
 
 /** Reads the records of all dates, because a run for any date may have replaced an output. */
-export async function readRecords({ lineage }: Sources, { name, quotaGroup, timetable, runs }: JobHistory): Promise<JobRecords> {
-  const found: JobRecords = { byOutput: new Map(), byPeriod: new Map(), isPartial: false };
+export function readRecords(sources: Sources, history: JobHistory): Promise<JobRecords> {
   // One month at a time, because the size of a reply is limited.
-  for (const month of new Set(runs.map(({ date }) => date.slice(0, 'yyyy-MM'.length)))) {
-    const request = { job: name, quotaGroup, fromDate: month, toDate: month };
+  const months = new Set(history.runs.map(({ date }) => date.slice(0, 'yyyy-MM'.length)));
+  return readRanges(
+    sources,
+    history,
+    [...months].map((month) => ({ from: month, to: month })),
+  );
+}
+
+/** Reads the records of consecutive periods. A check reads the others only if it misses an output. */
+export async function readRecordsIn(sources: Sources, history: JobHistory, periods: readonly Period[]): Promise<JobRecords> {
+  const days = periods.flatMap(({ period, run }) => (run ? period.slice(0, 'yyyy-MM-dd'.length) : []));
+  const records = await readRanges(sources, history, days.length > 0 ? [{ from: days[0]!, to: days.at(-1)! }] : []);
+  return { ...records, readAll: onDemand(() => readRecords(sources, history)).get };
+}
+
+async function readRanges({ lineage }: Sources, { name, quotaGroup, timetable }: JobHistory, ranges: DateRange[]): Promise<JobRecords> {
+  const found: JobRecords = { byOutput: new Map(), byPeriod: new Map(), isPartial: false };
+  for (const { from, to } of ranges) {
+    const request = { job: name, quotaGroup, fromDate: from, toDate: to };
     const { records, withheld } = await lineage.recordsOfJob(request, { timeoutMs: LINEAGE_TIMEOUT_MS });
     found.isPartial ||= withheld > 0;
     for (const record of records) {
@@ -124,6 +143,7 @@ async function checkDeclaredOutputs({ sources, history, records, period }: Perio
   for (const declared of outputs) {
     const output = outputOf(declared);
     const [name, record] = [outputName(output), records.byOutput.get(outputKey(output)) ?? partitionLoadedBy(declared.task, output)];
+    if (!record && records.readAll) return checkDeclaredOutputs({ sources, history, records: await records.readAll(), period });
     const madeFor = record && history.timetable.periodOf(record.date);
     if (!record && records.isPartial) findings.push(unknown(`you may not read the lineage of ${name}`));
     else if (!record && records.byPeriod.has(period.period) && !output.location.startsWith('file:'))

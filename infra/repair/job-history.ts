@@ -65,24 +65,31 @@ export async function readHistory(
   };
 }
 
-/** By default, a range begins with the job's first run or its schedule, and ends today; without a schedule, with its last run. */
-export function rangeOf({ runs, scheduledSince, now, timetable }: JobHistory, given: Partial<DateRange>): DateRange {
+/** From the job's first run or its schedule until today; without a schedule, until its last run. */
+export function lifetimeOf({ runs, scheduledSince, now }: JobHistory): DateRange {
   const dates = [...runs.map(({ date }) => date), ...(scheduledSince ? [scheduledSince, now] : [])].sort();
-  const to = given.to ?? (given.from && now > dates.at(-1)! ? now : dates.at(-1)!).slice(0, 10);
+  return { from: dates[0]!, to: dates.at(-1)!.slice(0, 10) };
+}
+
+/** A range defaults to the job's lifetime. */
+export function rangeOf(history: JobHistory, given: Partial<DateRange>): DateRange {
+  const { now, timetable } = history;
+  const lifetime = lifetimeOf(history);
+  const to = given.to ?? (given.from && now > lifetime.to ? now.slice(0, 10) : lifetime.to);
   const { hours, minutes } = timetable.cron!;
   // A repair also reads the day before the range.
   const earliest = addDays(to, 2 - Math.floor(PERIODS_MAX / (hours.length * minutes.length)));
   if (given.from !== undefined && given.from.slice(0, to.length) > to)
     throw new UsageError(`--from is after ${given.to ? '--to' : 'today'}`);
-  return { from: given.from ?? (dates[0]! > earliest ? dates[0]! : earliest), to };
+  return { from: given.from ?? (lifetime.from > earliest ? lifetime.from : earliest), to };
 }
 
 /** Lists the periods in a range, with the states of their runs. `checkPeriod` then finds those with stale outputs. */
-export function periodsIn(history: JobHistory, range: DateRange): Period[] {
+export function periodsIn(history: JobHistory, range: DateRange, periodsMax: number = PERIODS_MAX): Period[] {
   const { name, timetable, isPeriodic, now } = history;
-  const dates = isPeriodic ? timetable.dates(range.from, range.to < now ? range.to : now, PERIODS_MAX) : [];
-  if (dates.length > PERIODS_MAX)
-    throw new UsageError(`${name} has more than ${formatCount(PERIODS_MAX)} periods since ${range.from}; give a later --from`);
+  const dates = isPeriodic ? timetable.dates(range.from, range.to < now ? range.to : now, periodsMax) : [];
+  if (dates.length > periodsMax)
+    throw new UsageError(`${name} has more than ${formatCount(periodsMax)} periods since ${range.from}; give a later --from`);
   return periodsOf(
     history,
     dates.filter((date) => date <= now),

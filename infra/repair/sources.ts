@@ -6,7 +6,7 @@ import type { Job } from '../../services/fuxi/core/job.ts';
 import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
 import type { Fingerprints } from '../../services/fuxi/core/planned-job.ts';
 import { type LineageClient, lineageClient } from '../../services/lineage/client.ts';
-import { usePangu, withClusterConnection } from '../connect/cluster.ts';
+import { type ClusterConnection, usePangu, withClusterConnection } from '../connect/cluster.ts';
 import { type Shennong, shennongOf } from '../connect/shennong.ts';
 
 export interface Sources {
@@ -19,7 +19,10 @@ export interface Sources {
   programHashes(job: Job): Promise<Record<string, Fingerprints>>;
 }
 
-export async function withSources<T>(client: Client, dir: string, use: (sources: Sources) => Promise<T>): Promise<T> {
+export const withSources = <T>(client: Client, dir: string, use: (sources: Sources) => Promise<T>): Promise<T> =>
+  withClusterConnection(dir, (connection) => useSources(client, connection, use));
+
+export async function useSources<T>(client: Client, connection: ClusterConnection, use: (sources: Sources) => Promise<T>): Promise<T> {
   // Imported lazily, since the other verbs of `job` need none of these.
   const { jobProgramHashes } = await import('../../activities/fuxi/program-hashes.ts');
   const { openDatabase } = await import('../../services/datasets/duckdb/database.ts');
@@ -40,16 +43,14 @@ export async function withSources<T>(client: Client, dir: string, use: (sources:
     last = { document, job: linked.job };
     return linked.job;
   };
-  return withClusterConnection(dir, (connection) =>
-    usePangu(connection, (pangu) =>
-      use({
-        client,
-        team: connection.team,
-        shennong: shennongOf(connection),
-        lineage: lineageClient(connection.kuafu, connection.cluster.name),
-        jobAt,
-        programHashes: (job) => jobProgramHashes(pangu, job),
-      }),
-    ),
+  return usePangu(connection, (pangu) =>
+    use({
+      client,
+      team: connection.team,
+      shennong: shennongOf(connection),
+      lineage: lineageClient(connection.kuafu, connection.cluster.name),
+      jobAt,
+      programHashes: (job) => jobProgramHashes(pangu, job),
+    }),
   ).finally(() => database?.close());
 }

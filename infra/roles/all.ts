@@ -13,6 +13,7 @@ import { routerRole } from '../../services/router/role.ts';
 import { shennongRole } from '../../services/shennong/role.ts';
 import { zhongkuiRole } from '../../services/zhongkui/role.ts';
 import { gateRole } from '../gate/role.ts';
+import { pagesRole } from '../pages/role.ts';
 import { postgresRole } from '../postgres/role.ts';
 import { temporalRole } from '../temporal-server/role.ts';
 import { tuboRole } from './tubo-role.ts';
@@ -36,6 +37,7 @@ const ALL = [
   { ...otsRole, load: async () => (await import('./ots.ts')).start },
   odpsRole,
   gateRole,
+  pagesRole,
   ecsBridgeRole,
   kuafuProxyRole,
   { ...balancerRole, load: async () => (await import('./balancer.ts')).start },

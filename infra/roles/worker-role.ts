@@ -1,4 +1,5 @@
-import type { Role } from '../../services/roles/contract.ts';
+import { z } from 'zod';
+import { type Role, setting } from '../../services/roles/contract.ts';
 
 /** Declares the role `worker`. */
 export const workerRole = {
@@ -17,5 +18,13 @@ export const workerRole = {
     { resource: uriOf('shennong'), operations: ['read'] },
     { resource: uriOf('zhongkui', 'revoked'), operations: ['write'] },
   ],
+  settings: {
+    pagesUrl: setting(
+      '--pages-url <url>',
+      'FEITIAN_PAGES_URL',
+      'for the worker: address of the role pages, for links in the Web UI',
+      z.url().optional(),
+    ),
+  },
   load: async () => (await import('./worker.ts')).start,
 } as const satisfies Role;

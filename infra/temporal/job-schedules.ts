@@ -6,6 +6,7 @@ import { periodCalendars } from '../../services/base/cron-calendars.ts';
 import { parseMs } from '../../services/base/units.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
+import { jobSummary } from '../../services/fuxi/core/job-summary.ts';
 import { scheduleSchema } from '../../services/fuxi/core/run-fields.ts';
 
 export const JOB_WORKFLOW_TYPE = 'fuxiJob';
@@ -40,7 +41,7 @@ function canonicalTimeZone(timeZone: string): string {
   return known.toLowerCase() === timeZone.toLowerCase() ? known : timeZone;
 }
 
-export function scheduleOptions(document: JsonObject, memo: JsonObject = {}): ScheduleOptions {
+export function scheduleOptions(document: JsonObject, memo: JsonObject = {}, calendarUrl?: string): ScheduleOptions {
   const name = document.name as string;
   const { cron, overlap, catchUp } = scheduleSchema.parse(document.schedule);
   return {
@@ -54,16 +55,17 @@ export function scheduleOptions(document: JsonObject, memo: JsonObject = {}): Sc
       workflowId: name,
       taskQueue: FEITIAN_QUEUE,
       args: [document],
-      staticSummary: name,
+      staticSummary: jobSummary(document, { label: 'Calendar', url: calendarUrl }),
       memo,
     },
+    state: { note: `Runs of "feitian job backfill" are not counted here. All runs: ${calendarUrl ?? `feitian job days ${name}`}` },
     policies: { overlap: OVERLAP_POLICIES[overlap], catchupWindow: parseMs(catchUp)! },
   };
 }
 
 /** Creates or updates the schedule of a job. A paused schedule stays paused. */
-export async function applySchedule(client: Client, document: JsonObject, memo?: JsonObject): Promise<void> {
-  const options = scheduleOptions(document, memo);
+export async function applySchedule(client: Client, document: JsonObject, memo?: JsonObject, calendarUrl?: string): Promise<void> {
+  const options = scheduleOptions(document, memo, calendarUrl);
   await client.schedule.create(options).catch(async (error: Error) => {
     if (error.name !== 'ScheduleAlreadyRunning') throw error;
     const { spec, action, policies } = options;

@@ -13,10 +13,16 @@ export const queryHandlers = (
   measure: MeasureQuery,
   audit?: AuditLog,
 ): Omit<ServiceHandlers<typeof odpsService>, 'lend' | 'compact'> => ({
-  async query({ sql, quotaGroup }, { caller, peer, signal, send }) {
+  async query({ sql, quotaGroup, preview }, { caller, peer, signal, send }) {
     const { toJsonValue } = await import('./json-value.ts'); // imported lazily, because it loads DuckDB
     const session = await engine.open(
-      { ...userOf(caller), quotaGroup: () => quotaGroup, record: (access) => audit?.record('sql', callerActor(caller, peer), access) },
+      {
+        ...userOf(caller),
+        preview,
+        isReadOnly: () => preview !== undefined,
+        quotaGroup: () => quotaGroup,
+        record: (access) => audit?.record('sql', callerActor(caller, peer), access),
+      },
       (stages) => void send({ rows: [], stages }).catch(() => {}),
     ); // sending fails if the caller has disconnected
     try {

@@ -51,7 +51,11 @@ export const odpsService = defineService(ODPS_SERVICE, {
   methods: {
     /** Streams the columns first, then the rows, with backpressure. Ending the iteration early cancels the query. Errors: all of SqlError. */
     query: streamMethod({
-      request: z.object({ sql: sqlTextSchema, quotaGroup: groupNameSchema.default(DEFAULT_GROUP) }),
+      request: z.object({
+        sql: sqlTextSchema,
+        quotaGroup: groupNameSchema.default(DEFAULT_GROUP),
+        preview: z.enum(['all-files', 'first-files']).optional(),
+      }),
       down: z.object({
         columns: z.array(columnSchema).optional(),
         rows: z.array(z.array(valueSchema)),

@@ -19,6 +19,8 @@ export interface SqlUser {
   searchPath?(): readonly string[];
   /** Whether the next statement must be refused if it writes. @default false */
   isReadOnly?(): boolean;
+  /** A preview never runs as a job. With `first-files`, it reads only the first files of a table, which suits a plain `limit`. */
+  readonly preview?: 'all-files' | 'first-files' | undefined;
   /** Writes to the audit log. */
   readonly record?: RecordAccess | undefined;
 }

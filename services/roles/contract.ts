@@ -75,7 +75,7 @@ export interface Endpoint {
     label: string;
     clusterFileKey: string;
     /** Builds the value for `cluster.json`. */
-    toEntry(address: string, hasTls: boolean): object;
+    toEntry(address: string, hasTls: boolean): object | string;
     /** Formats that value for display. */
     formatEntry(entry: never): string;
   };

@@ -5,7 +5,7 @@
  * A record's `date` is the local time that the job ran for, as text; without dates or a schedule, it is the job's start in UTC. Its `period` is the
  * prefix of that date that the run covers, such as `2026-03-14` for a daily job. So one run covers another if its period starts the other's date.
  */
-import { sql } from 'drizzle-orm';
+import { inArray, sql } from 'drizzle-orm';
 import { type Database, inTransaction, rows } from '../base/database.ts';
 import { redactedTarget } from './core/job-message.ts';
 import type { Delivery, JobProblem, JobRecord, LedgerRun, UsageKey, UsageRow } from './jobs-contract.ts';
@@ -30,11 +30,11 @@ export function recordJob(db: Database, given: JobRecord, cluster: string): Prom
     parameters: Object.fromEntries(Object.entries(given.parameters).map(([name, value]) => [storable(name), storable(value)])),
     reason: storable(given.reason.slice(0, REASON_LENGTH_MAX)),
   };
-  const { atMs, startedAtMs: _, usage, ...fields } = record;
+  const { atMs, startedAtMs, usage, ...fields } = record;
   return inTransaction(db, async (tx) => {
     const added = await tx
       .insert(jobs)
-      .values({ ...fields, ...usage, at: new Date(atMs) })
+      .values({ ...fields, ...usage, at: new Date(atMs), startedAt: startedAtMs === undefined ? null : new Date(startedAtMs) })
       .onConflictDoNothing()
       .returning({ runId: jobs.runId });
     return added.length > 0 && queueMessages(tx, record, cluster);
@@ -43,14 +43,37 @@ export function recordJob(db: Database, given: JobRecord, cluster: string): Prom
 
 /** The last run of each workflow id, for each group, date and set of parameters. Only runs whose date begins with `datePrefix` count. */
 export async function endedRuns(db: Database, name: string, datePrefix: string): Promise<LedgerRun[]> {
-  const found = await rows<Omit<LedgerRun, 'period' | 'schedule'> & { period: string | null; schedule: string | null }>(
+  const found = await rows<
+    Omit<LedgerRun, 'period' | 'schedule' | 'startedAtMs'> & { period: string | null; schedule: string | null; startedAtMs: number | null }
+  >(
     db,
     sql`select distinct on (quota_group, parameters, date, workflow_id) workflow_id as "workflowId", run_id as "runId", quota_group as "quotaGroup",
-        date, period, schedule, parameters, is_dated as "isDated", outcome, (extract(epoch from at) * 1000)::float8 as "atMs"
+        date, period, schedule, parameters, is_dated as "isDated", outcome, (extract(epoch from at) * 1000)::float8 as "atMs",
+        (extract(epoch from started_at) * 1000)::float8 as "startedAtMs"
       from shennong.jobs where name = ${name} and outcome <> 'late' and starts_with(date, ${datePrefix})
       order by quota_group, parameters, date, workflow_id, at desc`,
   );
-  return found.map(({ period, schedule, ...run }) => ({ ...run, period: period ?? undefined, schedule: schedule ?? undefined }));
+  return found.map(({ period, schedule, startedAtMs, ...run }) => ({
+    ...run,
+    startedAtMs: startedAtMs ?? undefined,
+    period: period ?? undefined,
+    schedule: schedule ?? undefined,
+  }));
+}
+
+export function jobNames(db: Database, datePrefix: string): Promise<{ name: string; quotaGroup: string }[]> {
+  return rows(
+    db,
+    sql`select distinct name, quota_group as "quotaGroup" from shennong.jobs where not is_step and starts_with(date, ${datePrefix}) order by 1, 2`,
+  );
+}
+
+export async function groupsSince(db: Database, sinceMs: number): Promise<string[]> {
+  const found = await rows<{ name: string }>(
+    db,
+    sql`select distinct quota_group as name from shennong.jobs where at >= to_timestamp(${sinceMs / 1_000})`,
+  );
+  return found.map(({ name }) => name);
 }
 
 export async function hasRunIn(db: Database, name: string, group: string): Promise<boolean> {
@@ -87,14 +110,16 @@ export function usage(
 }
 
 /** Lists failed or late jobs, and undelivered messages. A job `isMended` if it has succeeded since, for the same period and parameters. */
-export async function failedOrLateJobs(db: Database, { sinceMs, limit }: { sinceMs: number; limit: number }) {
+export async function failedOrLateJobs(db: Database, { sinceMs, limit }: { sinceMs: number; limit: number }, groups?: readonly string[]) {
   const failedOrLate = await rows<JobProblem>(
     db,
-    sql`select workflow_id as "workflowId", outcome, (extract(epoch from at) * 1000)::float8 as "atMs", reason,
+    sql`select workflow_id as "workflowId", run_id as "runId", outcome, (extract(epoch from at) * 1000)::float8 as "atMs", reason,
         exists (select from shennong.jobs later where later.name = j.name and later.at > j.at and later.outcome = 'done'
           and later.quota_group = j.quota_group and later.parameters = j.parameters
           and (not j.is_dated or starts_with(j.date, coalesce(later.period, later.date)) or starts_with(later.date, j.period))) as "isMended"
-      from shennong.jobs j where outcome in ('failed', 'late') and not is_step and at >= to_timestamp(${sinceMs / 1_000}) order by at desc limit ${limit}`,
+      from shennong.jobs j where outcome in ('failed', 'late') and not is_step and at >= to_timestamp(${sinceMs / 1_000})
+        and ${groups ? inArray(sql`quota_group`, [...groups]) : sql`true`}
+      order by at desc limit ${limit}`,
   );
   const failed = await rows<Required<Delivery>>(
     db,

@@ -46,7 +46,10 @@ export type JobRecord = z.output<typeof jobRecordSchema>;
  * a backfill or a schedule. `atMs` is when the run ended, or else when it or its backfill started.
  */
 export interface LedgerRun
-  extends Pick<JobRecord, 'workflowId' | 'runId' | 'quotaGroup' | 'date' | 'period' | 'schedule' | 'parameters' | 'isDated' | 'atMs'> {
+  extends Pick<
+    JobRecord,
+    'workflowId' | 'runId' | 'quotaGroup' | 'date' | 'period' | 'schedule' | 'parameters' | 'isDated' | 'startedAtMs' | 'atMs'
+  > {
   outcome: 'done' | 'failed' | 'cancelled' | 'running' | 'queued';
 }
 
@@ -90,6 +93,8 @@ export const teamSchema = z.object({
     .optional(),
   /** URL of the cluster's workflow list in Temporal's Web UI, for links. */
   workflowsUrl: z.string().optional(),
+  /** `pages` of cluster.json, for links. */
+  pagesUrl: z.string().optional(),
 });
 export type Team = z.output<typeof teamSchema>;
 
@@ -103,6 +108,7 @@ const usageRowSchema = usageSchema.extend({
 export type UsageRow = z.output<typeof usageRowSchema>;
 
 const jobProblemSchema = jobRecordSchema.pick({ workflowId: true, outcome: true, atMs: true, reason: true }).extend({
+  runId: z.string().optional(),
   /** The same job has succeeded since, with the same group, period and parameters. */
   isMended: z.boolean(),
 });
@@ -146,6 +152,18 @@ export const JOB_METHODS = {
     request: z.object({ sinceMs: z.number(), limit: z.int().min(1).max(1_000) }),
     response: z.object({ jobs: z.array(jobProblemSchema), unsent: z.array(deliverySchema) }),
     access: { operation: 'read', on: rootResourceOf('shennong') },
+  }),
+  /** Like `jobTroubles`, for the quota groups that the caller may read. */
+  failedJobs: idempotentMethod({
+    request: z.object({ sinceMs: z.number(), limit: z.int().min(1).max(1_000) }),
+    response: z.object({ jobs: z.array(jobProblemSchema) }),
+    access: 'identified',
+  }),
+  /** The jobs and pipelines with a record for such a date, in the quota groups that the caller may read. */
+  jobNames: idempotentMethod({
+    request: z.object({ datePrefix: z.string() }),
+    response: z.object({ jobs: z.array(jobRecordSchema.pick({ name: true, quotaGroup: true })) }),
+    access: 'identified',
   }),
   /** Sets who is notified, and sends each recipient a test message. Without recipients, the group inherits its parent's team. */
   setTeam: idempotentMethod({

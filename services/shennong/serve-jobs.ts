@@ -1,5 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import { type Database, isDatabaseUnavailable } from '../base/database.ts';
+import { tryOr } from '../base/errors.ts';
 import type { Logger } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
 import { collectOnScrape, type Metrics } from '../base/metrics.ts';
@@ -10,7 +11,7 @@ import { assertMay } from '../kuafu/server.ts';
 import type { SecretStore } from '../secrets/client.ts';
 import { sendMessages } from './background/send-messages.ts';
 import type { shennongService } from './contract.ts';
-import { failedOrLateJobs, forgetJobs, recordJob, usage } from './job-records.ts';
+import { failedOrLateJobs, forgetJobs, groupsSince, jobNames, recordJob, usage } from './job-records.ts';
 import type { JOB_METHODS, JobRecord, UsageRow } from './jobs-contract.ts';
 import type { SHENNONG_METRICS } from './metrics.ts';
 import { createEndRecorder } from './record-ends.ts';
@@ -95,6 +96,13 @@ export function serveJobs(
       },
       usage: async (request, { caller }) => ({ rows: await usage(db, request, groupShownTo(caller, cluster)) }),
       jobTroubles: (request) => failedOrLateJobs(db, request),
+      async failedJobs(request, { caller }) {
+        const groups = (await groupsSince(db, request.sinceMs)).filter((group) => mayRead(caller, group, cluster));
+        return { jobs: (await failedOrLateJobs(db, request, groups)).jobs };
+      },
+      jobNames: async ({ datePrefix }, { caller }) => ({
+        jobs: (await jobNames(db, datePrefix)).filter(({ quotaGroup }) => mayRead(caller, quotaGroup, cluster)),
+      }),
       setTeam: async (request) => ({ sent: await setTeam(db, secrets, request).finally(messageLoop.wake) }),
       async teams(_, { caller }) {
         const shown = groupShownTo(caller, cluster);
@@ -112,3 +120,7 @@ function groupShownTo(caller: Caller, cluster: string): string | undefined {
   assertMay(caller, 'read', group === undefined ? all : quotaResource(group, cluster));
   return group;
 }
+
+/** The group of an invalid job can be any text. */
+const mayRead = (caller: Caller, group: string, cluster: string): boolean =>
+  callerMay(caller, 'read', `fuxi://${cluster}/`) || tryOr(() => callerMay(caller, 'read', quotaResource(group, cluster)), false);

@@ -55,6 +55,7 @@ export const jobs = shennong.table(
     schedule: text('schedule'),
     parameters: jsonb('parameters').$type<Record<string, string>>().notNull(),
     isDated: boolean('is_dated').notNull(),
+    startedAt: time('started_at'),
     at: time('at').notNull(),
     reason: text('reason').notNull(),
     isStep: boolean('is_step').notNull(),

@@ -43,6 +43,7 @@ const BENCHES: Record<string, () => Promise<Bench>> = {
   odps: () => import('./odps.ts'),
   oss: () => import('./oss.ts'),
   ots: () => import('./ots.ts'),
+  pages: () => import('./pages.ts'),
   pangu: () => import('./pangu.ts'),
   pipelines: () => import('./pipelines.ts'),
   rds: () => import('./rds.ts'),

@@ -8,6 +8,7 @@ import { failuresSuite } from './failures.suite.ts';
 import { largeQueriesSuite } from './large-queries.suite.ts';
 import { objectsSuite } from './objects.suite.ts';
 import { otsWorkSuite } from './ots-work.suite.ts';
+import { pagesSuite } from './pages.suite.ts';
 import { screensSuite } from './screens.suite.ts';
 import { sharedFilesSuite } from './shared-files.suite.ts';
 import { sqlSuite } from './sql.suite.ts';
@@ -32,6 +33,7 @@ describe('jobs of people', () => {
   failuresSuite(cluster);
   endedJobsSuite(cluster);
   screensSuite(cluster);
+  pagesSuite(cluster);
   sharedFilesSuite(cluster);
   objectsSuite(cluster);
   otsWorkSuite(cluster);

@@ -40,6 +40,7 @@ export const metricsSuite = (cluster: () => TestCluster) =>
           'odps',
           'oss',
           'ots',
+          'pages',
           'pangu-master',
           'router',
           'shennong',

@@ -62,11 +62,15 @@ export const screensSuite = (cluster: () => TestCluster) =>
         await ui.shows('running', 'Search Attributes', 'CANCELED', '"FeitianPhase": "cancelled"');
       });
 
-    it('a failed job shows why', async () => {
+    it('a failed job shows why, and links to its log', async () => {
       const handle = await test.submit(job('failing', ['sh', '-c', 'echo no such table >&2; exit 3'], ['cat']), 'failing');
       expect(await failureOf(handle)).toMatchObject({ type: 'ProgramFailed' });
       await ui.shows('failing', 'Event History', 'FAILED', /exit code 3: no such table/);
       await ui.shows('failing', 'User Metadata', 'failing: failed', /exit code 3: no such table/);
+      const link = ui.page.frameLocator('iframe >> nth=-1').getByRole('link', { name: 'Graph, attempts and logs' });
+      const [opened] = await Promise.all([ui.page.context().waitForEvent('page'), link.click()]);
+      await expect.poll(() => opened.textContent('.log')).toContain('no such table');
+      await opened.close();
     });
 
     it('a running rollout shows its waves, what each node runs, and that it waits for a person', async () => {

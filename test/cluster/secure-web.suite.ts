@@ -1,5 +1,7 @@
 import type { WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { type PageName, type PageQuery, pageUrl } from '../../services/base/page-links.ts';
+import { failureOf } from '../helpers/cluster.ts';
 import { lacks } from '../helpers/requirements.ts';
 import type { Member, SecureCluster } from '../helpers/secure-cluster.ts';
 import { hasBrowser, WebUi } from '../helpers/web-ui.ts';
@@ -45,6 +47,44 @@ export const secureWebSuite = (cluster: () => SecureCluster) =>
         await ui.page.goto(`${workflows}/${path}`);
         await ui.sees(/ann may not/);
       }
+    });
+
+    it('the pages show her only what her key may read, and nothing for her cookie alone', async () => {
+      const {
+        pangu,
+        cluster: { info },
+        ann,
+        bob,
+      } = cluster();
+      const textOf = async (name: PageName, query: PageQuery = {}): Promise<string> => {
+        await ui.page.goto(pageUrl(name, query, info.pages));
+        await ui.page.locator('[aria-busy=true]').first().waitFor({ state: 'detached' });
+        return await ui.page.innerText('main');
+      };
+      for (const [team, { temporal }] of Object.entries({ sales: ann, ads: bob })) {
+        await pangu.writeFile(`/teams/${team}/page.csv`, `word\nsecret-of-${team}\n`);
+        const task = { run: { command: ['sh', '-c', `echo secret-of-${team} >&2; exit 1`] }, retry: { maxAttempts: 1 } };
+        await failureOf(
+          await temporal.workflow.start('fuxiJob', {
+            taskQueue: 'feitian',
+            workflowId: `page-${team}`,
+            args: [{ name: `page-${team}`, tasks: { task } }],
+          }),
+        );
+      }
+      for (const name of ['overview', 'calendar'] as const)
+        expect(await textOf(name)).toMatch(/^(?!.*(page-ads|browser-bob|Denied)).*page-sales/s);
+      expect(await textOf('job', { id: 'page-sales' })).toMatch(/^(?!.*Denied).*Search\s+secret-of-sales/s);
+      expect(await textOf('data', { name: '/teams/sales/page.csv' })).toContain('secret-of-sales');
+      const refused = /^(?!.*secret-of).*(PermissionDenied|EACCES)/s;
+      expect(await textOf('job', { id: 'page-ads' })).toMatch(refused);
+      expect(await textOf('calendar', { job: 'page-ads', group: 'ads' })).toMatch(refused);
+      expect(await textOf('data', { name: '/teams/ads/page.csv' })).toMatch(refused);
+      const withCookie = (section?: string) => ui.page.evaluate(async (url) => (await fetch(url)).text(), pageUrl('overview', { section }));
+      expect(await withCookie()).not.toContain('page-sales');
+      expect(await withCookie('failed')).toContain('You are not logged in');
+      await ui.page.goto(pageUrl('overview', {}, info.pages));
+      await ui.page.getByRole('link', { name: 'Temporal Web UI' }).click();
     });
 
     it('she finds her name in the menu, and logs out', async () => {

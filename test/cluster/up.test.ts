@@ -90,6 +90,7 @@ describe('a cluster that is up', () => {
         'odps',
         'oss',
         'ots',
+        'pages',
         'pangu-master',
         'postgres',
         'router',

@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { hasCode } from '../../../services/base/errors.ts';
 import { silentLogger } from '../../../services/base/log.ts';
+import { PAGES_PATH } from '../../../services/base/page-links.ts';
 import { childrenOf } from '../../../services/dayu/client.ts';
 import { NODES_PATH } from '../../../services/fuxi/contract.ts';
 import { joinCluster } from '../../../services/nuwa/client.ts';
@@ -80,6 +81,7 @@ async function writeClusterFile({ dir, key, gate, gateUi, ca }: Flags): Promise<
       rack: JSON.parse(Buffer.from(value).toString()).rack,
     })),
     ...endpointsOf(processes),
+    ...(gateUi && { pages: `${gateUi.replace(/\/+$/, '')}${PAGES_PATH}` }),
     ...(gate && { secure: true, temporal: { address: gate, namespace: baseInfo.temporal.namespace, ui: gateUi, ca: ca && resolve(ca) } }),
   };
   await mkdir(layout.dir, { recursive: true, mode: 0o700 });
@@ -120,9 +122,10 @@ export function routerForOts(processes: readonly RegisteredProcess[]): Registere
 }
 
 /** Picks one address per user-facing role for cluster.json. Reports on stderr which it chose, and which roles have none. */
-function endpointsOf(processes: readonly RegisteredProcess[]): Record<string, object> {
-  const entries: Record<string, object> = {};
-  for (const { name, endpoint } of ROLES.values()) {
+function endpointsOf(processes: readonly RegisteredProcess[]): Record<string, object | string> {
+  const entries: Record<string, object | string> = {};
+  for (const { name, endpoint, isOptional } of ROLES.values()) {
+    if (isOptional && addressesOf(processes, name).length === 0) continue;
     if (!endpoint?.advertised) continue;
     const all = addressesOf(processes, name);
     const router = name === TABLE_FRONTENDS.role ? routerForOts(processes) : undefined;

@@ -1,4 +1,5 @@
 import type { Client, WorkflowHandle } from '@temporalio/client';
+import { pageUrl } from '../../../services/base/page-links.ts';
 import { shellWord } from '../../../services/base/shell-words.ts';
 import type { JobProgress, JobResult } from '../../../services/fuxi/contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
@@ -69,6 +70,7 @@ export async function jobStatus(
     startedAtMs: startTime.getTime(),
     closedAtMs: closeTime?.getTime(),
     ui: workflowRunUrl(cluster, id, runId),
+    page: cluster.pages && pageUrl('job', { id, run: runId }, cluster.pages),
     progress,
     failure,
     ...(result?.values ? { values: result.values } : {}),

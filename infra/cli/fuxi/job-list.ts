@@ -8,9 +8,10 @@ export interface ListedJob {
   id: string;
   runId: string;
   status: string;
-  /** User and group are absent until a worker has read the document. */
+  /** User, group and phase are absent until a worker has read the document. */
   user?: string | undefined;
   group?: string | undefined;
+  phase?: string | undefined;
   startedAtMs: number;
   tookMs: number;
 }
@@ -20,24 +21,30 @@ export interface JobFilter {
   user?: string;
   group?: string;
   running?: boolean;
+  /** The id of the workflow that has started them. */
+  parent?: string;
 }
 
 /** Lists jobs from Temporal's search attributes, newest first. The filter `group` is a quota group, and includes its subgroups. */
-export async function listJobs(client: Client, { limit, user, group, running }: JobFilter): Promise<ListedJob[]> {
+export async function listJobs(client: Client, { limit, user, group, running, parent }: JobFilter): Promise<ListedJob[]> {
   const conditions = [`WorkflowType='${JOB_WORKFLOW_TYPE}'`];
   if (user !== undefined) conditions.push(`FeitianUser=${quotedForQuery(user)}`);
   if (group !== undefined)
     conditions.push(`(FeitianQuotaGroup=${quotedForQuery(group)} OR FeitianQuotaGroup STARTS_WITH ${quotedForQuery(`${group}/`)})`);
   if (running) conditions.push(OPEN_WORKFLOWS_QUERY);
+  if (parent !== undefined) conditions.push(`ParentWorkflowId=${quotedForQuery(parent)}`);
   const jobs: ListedJob[] = [];
   for await (const { workflowId: id, runId, status, searchAttributes, ...run } of client.workflow.list({
     query: conditions.join(' AND '),
+    pageSize: Math.min(1_000, limit + 1),
   })) {
     if (jobs.length === limit) break;
     const startedAtMs = run.startTime.getTime();
     const tookMs = (run.closeTime?.getTime() ?? Date.now()) - startedAtMs;
-    const [user, group] = ['FeitianUser', 'FeitianQuotaGroup'].map((name) => searchAttributes[name]?.[0] as string | undefined);
-    jobs.push({ id, runId, status: status.name.toLowerCase(), user, group, startedAtMs, tookMs });
+    const [user, group, phase] = ['FeitianUser', 'FeitianQuotaGroup', 'FeitianPhase'].map(
+      (name) => searchAttributes[name]?.[0] as string | undefined,
+    );
+    jobs.push({ id, runId, status: status.name.toLowerCase(), user, group, phase, startedAtMs, tookMs });
   }
   return jobs;
 }

@@ -50,7 +50,7 @@ async function setTeam(connection: ClusterConnection, addresses: string[], optio
     options,
   );
   const to = addresses.filter((address) => address !== 'none');
-  const team: Team = { to, workflowsUrl: workflowsUrl(connection.cluster) };
+  const team: Team = { to, workflowsUrl: workflowsUrl(connection.cluster), pagesUrl: connection.cluster.pages };
   if (smtp) team.smtp = { host: smtp.host, user: smtp.user, from: smtp.from, password: await readPassword(smtp.passwordFile) };
   return (await shennongOf(connection).setTeam({ group, team }, { timeoutMs: TEST_MS_MAX })).sent;
 }

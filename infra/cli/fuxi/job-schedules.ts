@@ -10,7 +10,7 @@ import { triggerId } from '../../../services/fuxi/trigger-contract.ts';
 import { groupsAbove } from '../../../services/shennong/core/job-message.ts';
 import { readClusterFile, withClusterConnection } from '../../connect/cluster.ts';
 import { shennongOf } from '../../connect/shennong.ts';
-import { onTemporal, type Temporal, withTemporal } from '../../connect/temporal.ts';
+import { onTemporal, pageUrlInWebUi, type Temporal, withTemporal } from '../../connect/temporal.ts';
 import { withSources } from '../../repair/sources.ts';
 import { watchProblem } from '../../repair/watch-problem.ts';
 import {
@@ -160,7 +160,7 @@ export async function applyJob(sent: PreparedJob, options: VerbOptions): Promise
     // If the schedule is paused, report its skipped runs now, because Temporal cannot list the old schedule's times after the change.
     if (before?.described.state.paused) await reportSkippedRuns(client, before);
     const memo = { source: sent.source, ...(kept.length > 0 ? { leftOut: kept } : {}) };
-    await applySchedule(client, await withUser(sent.document, cluster, false), memo);
+    await applySchedule(client, await withUser(sent.document, cluster, false), memo, pageUrlInWebUi(cluster, 'calendar', { job: name }));
     const values = describeParameters(before?.document.parameters as object | undefined);
     if (before) process.stderr.write(`feitian: this replaces the schedule of ${name}${values === '' ? '' : `, which had ${values}`}\n`);
     const schedule = (await findSchedule(client, name))!;

@@ -2,9 +2,10 @@ import type { Client, WorkflowHandle, WorkflowHandleWithFirstExecutionRunId } fr
 import { type Command, Option } from 'commander';
 import { shellWord } from '../../../services/base/shell-words.ts';
 import { withDate } from '../../../services/fuxi/core/job-dates.ts';
+import { jobSummary } from '../../../services/fuxi/core/job-summary.ts';
 import { hasUnfilledDate } from '../../../services/fuxi/core/start-checks.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
-import { withTemporal } from '../../connect/temporal.ts';
+import { pageUrlInWebUi, withTemporal } from '../../connect/temporal.ts';
 import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
 import { type StartOptions, startAndFollow, startWorkflow } from '../../temporal/start-workflow.ts';
 import { withNpxPrefix } from '../../terminal/action.ts';
@@ -100,7 +101,8 @@ async function submit({ document: given, source }: PreparedJob, options: SubmitO
     // Unless it is signed now, a retry keeps its user, and a signed document must stay unchanged.
     const withOwner = !isSigned && (document.retryOf || document.submitter) ? document : await withUser(document, cluster, isSigned);
     const sent = isSigned ? await signJob(withOwner, id, cluster) : withOwner;
-    const startOptions = { staticSummary: document.name as string, ...(source ? { memo: { source } } : {}) };
+    const staticSummary = jobSummary(document, { label: 'Tasks and logs', url: pageUrlInWebUi(cluster, 'job', { id }) });
+    const startOptions = { staticSummary, ...(source ? { memo: { source } } : {}) };
     return await startWorkflow(client, JOB_WORKFLOW_TYPE, id, sent, startOptions).catch((error: Error) => {
       if (error.name !== 'WorkflowExecutionAlreadyStartedError') throw error;
       throw new Error(`a job with the id ${id} is running; see it with: feitian job watch ${shellWord(id)}`, { cause: error });

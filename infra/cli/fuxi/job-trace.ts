@@ -48,15 +48,24 @@ interface TracedBatch {
 }
 
 /** Collects the attempts from the job's workflow and from the child workflows of its large tasks. */
-export async function traceJob(client: Client, id: string, runId: string): Promise<TracedAttempt[]> {
-  const { events } = await client.workflow.getHandle(id, runId).fetchHistory();
+export async function traceJob(client: Client, id: string, runId: string, task?: string): Promise<TracedAttempt[]> {
+  const handle = client.workflow.getHandle(id, runId);
+  const [{ events }, { raw }] = await Promise.all([handle.fetchHistory(), handle.describe()]);
   const history = (events ?? []) as HistoryEvent[];
-  const attempts = attemptsIn(history);
+  // A history gets the start of an activity only together with its end.
+  const starts = (raw.pendingActivities ?? []).flatMap(({ activityId, lastStartedTime }): HistoryEvent[] => {
+    const scheduled = events?.find((event) => event.activityTaskScheduledEventAttributes?.activityId === activityId);
+    return lastStartedTime
+      ? [{ eventTime: lastStartedTime, activityTaskStartedEventAttributes: { scheduledEventId: scheduled?.eventId } }]
+      : [];
+  });
+  const attempts = attemptsIn([...history, ...starts]);
   for (const { childWorkflowExecutionStartedEventAttributes: started } of history) {
     const { workflowId, runId: childRunId } = started?.workflowExecution ?? {};
-    if (workflowId && childRunId) attempts.push(...(await traceJob(client, workflowId, childRunId)));
+    const isWanted = task === undefined || `${workflowId}.`.startsWith(`${id}/${task}.`);
+    if (workflowId && childRunId && isWanted) attempts.push(...(await traceJob(client, workflowId, childRunId)));
   }
-  return attempts;
+  return attempts.filter((each) => task === undefined || each.task === task);
 }
 
 export function attemptsIn(events: readonly HistoryEvent[]): TracedAttempt[] {

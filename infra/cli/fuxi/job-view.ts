@@ -16,6 +16,8 @@ export interface JobStatus {
   startedAtMs: number;
   closedAtMs?: number;
   ui?: string;
+  /** Address of the job's page. */
+  page?: string;
   /** Absent when no worker answers. */
   progress?: JobProgress;
   failure?: JobFailure;
@@ -43,6 +45,7 @@ export function describeStatus(job: JobStatus, nowMs: number): string {
   for (const [task, rows] of Object.entries(job.values ?? {}))
     for (const row of rows) lines.push(`result   ${task}: ${describeValues(row)}`);
   if (job.ui) lines.push(`web      ${job.ui}`);
+  if (job.page) lines.push(`page     ${job.page}`);
   for (const note of progress?.notes ?? []) lines.push(`note     ${note}`);
   if (progress && Object.keys(progress.tasks).length > 0) lines.push('', taskTable(progress, nowMs));
   if (progress && !ended) for (const line of waitLines(progress.tasks)) lines.push('', line);
@@ -89,12 +92,12 @@ export function taskTable(progress: JobProgress, nowMs: number): string {
     formatBytes(task.bytesOut),
     formatCount(task.recordsIn),
     formatCount(task.recordsOut),
-    timeOf(task, progress, nowMs),
+    timeOfTask(task, progress, nowMs),
   ]);
   return renderTable(COLUMNS, rows);
 }
 
-function timeOf({ startedAtMs, finishedAtMs, skipped }: TaskProgress, progress: JobProgress, nowMs: number): string {
+export function timeOfTask({ startedAtMs, finishedAtMs, skipped }: TaskProgress, progress: JobProgress, nowMs: number): string {
   if (startedAtMs === undefined && skipped) return 'skipped';
   return startedAtMs === undefined ? '' : formatMs((finishedAtMs ?? progress.finishedAtMs ?? nowMs) - startedAtMs);
 }

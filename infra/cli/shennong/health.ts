@@ -22,7 +22,7 @@ export function register(program: Command): void {
     );
 }
 
-interface Health {
+export interface Health {
   isWell: boolean;
   problems: HealthProblem[];
   /** These three only in a cluster of hosts. */

@@ -1,43 +1,35 @@
 /** Serves Temporal's Web UI behind a login. Its API calls go through `Gate.call`, so browsers and gRPC clients have the same rules. */
-import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';
+import type { IncomingMessage } from 'node:http';
 import { LOGIN } from '../../../services/audit/contract.ts';
 import { messageOf } from '../../../services/base/errors.ts';
 import type { Logger } from '../../../services/base/log.ts';
+import { PAGES_PATH } from '../../../services/base/page-links.ts';
+import type { PagesHost, Person } from '../../pages/viewer.ts';
 import { type Gate, type GateCaller, GateError, STATUS } from '../contract.ts';
+import { reportTo } from '../gate.ts';
 import { parseApiCall } from './api-routes.ts';
 import { assertSameOrigin, httpStatusOf, json, parseRequest, type Reply, redirect, type WebRequest } from './http.ts';
 import { createLoginRoutes, type LoginOptions } from './login.ts';
 import { errorPage } from './pages.ts';
+import { serveReplies, type WebHandler } from './serve-replies.ts';
 import { createSessions } from './sessions.ts';
 import { uiFile, uiSettings } from './ui-server.ts';
 
 export interface WebOptions extends LoginOptions {
   /** The URL of Temporal's UI server. */
   ui: string | undefined;
+  pages?: PagesHost;
   log: Logger;
   /** @default Date.now */
   now?: () => number;
 }
 
-export type WebHandler = (request: IncomingMessage | Http2ServerRequest, response: ServerResponse | Http2ServerResponse) => void;
-
 /** Holds Temporal's largest payload, 2 MiB, as base64. */
 const BODY_BYTES_MAX = 4 * 1_048_576;
 
-/** Pages of other origins can't frame, embed or control ours. */
-const DEFAULT_HEADERS = {
-  'cache-control': 'no-store',
-  'cross-origin-opener-policy': 'same-origin',
-  'cross-origin-resource-policy': 'same-origin',
-  'referrer-policy': 'same-origin',
-  'x-content-type-options': 'nosniff',
-  'x-frame-options': 'SAMEORIGIN',
-};
-
 /** Errors: BadConfig. */
 export function createWebHandler(gate: Gate, options: WebOptions): WebHandler {
-  const { ui, log, audit, now = Date.now } = options;
+  const { ui, pages, log, audit, now = Date.now } = options;
   const sessions = createSessions(gate.secret, now);
   const loginRoutes = createLoginRoutes(gate, sessions, options, now);
 
@@ -48,7 +40,14 @@ export function createWebHandler(gate: Gate, options: WebOptions): WebHandler {
     if (pathname.startsWith('/api/')) return await callApi(request);
     if (request.method !== 'GET' && request.method !== 'HEAD') return { status: 405, headers: { allow: 'GET, HEAD' } };
     if (!sessions.hasCookie(request)) return redirect(`/login?returnUrl=${encodeURIComponent(pathname + search)}`);
-    return await uiFile(ui, request);
+    if (!pages || !`${pathname}/`.startsWith(`${PAGES_PATH}/`)) return await uiFile(ui, request);
+    return await (await import('../../pages/handler.ts')).servePage(pages, request, () => personOf(request));
+  }
+
+  async function personOf(request: WebRequest): Promise<Person> {
+    assertSameOrigin(request);
+    const author = await callerOf(request);
+    return { author, report: reportTo(audit, author, { name: 'ViewPage' }) };
   }
 
   async function callApi(request: WebRequest): Promise<Reply> {
@@ -82,18 +81,5 @@ export function createWebHandler(gate: Gate, options: WebOptions): WebHandler {
     }
   }
 
-  async function serve(message: IncomingMessage, response: ServerResponse): Promise<void> {
-    const closed = new AbortController();
-    response.on('close', () => closed.abort());
-    const { status, headers, body = '' } = await replyTo(message, closed.signal);
-    if (!closed.signal.aborted) response.writeHead(status, { ...DEFAULT_HEADERS, ...headers }).end(body);
-  }
-
-  // The compatibility API of HTTP/2 has all members that are used here.
-  return (request, response) => {
-    serve(request as IncomingMessage, response as ServerResponse).catch((error: unknown) => {
-      log.warn({ error }, 'web.reply-failed');
-      response.destroy();
-    });
-  };
+  return serveReplies(replyTo, log);
 }

@@ -133,6 +133,8 @@ export async function openQuery(
     );
     const tables: QueryTable[] = [];
     const fetching = { signal };
+    // The rows of a view may depend on all files.
+    const readsFirstFiles = user.preview === 'first-files' && views.length === 0;
     for (const [i, source] of sources.entries()) {
       const dedicated = join(directory, `${i}`);
       await mkdir(dedicated);
@@ -140,7 +142,7 @@ export async function openQuery(
         await openSource(
           services,
           connection,
-          { ...source, ...files },
+          { ...source, ...files, ...(readsFirstFiles && { files: firstFiles(source.files) }) },
           { analysis, types: suggestedTypes[source.name], directory: dedicated, fetching, used },
         ),
       );
@@ -208,3 +210,11 @@ const mergeAnalyses = (all: readonly QueryAnalysis[]): QueryAnalysis => ({
   isRowByRow: all.every(({ isRowByRow }) => isRowByRow),
   isStar: all.some(({ isStar }) => isStar),
 });
+
+const PREVIEW_BYTES = 2 ** 20;
+
+function firstFiles(files: Source['files']): Source['files'] {
+  let [count, bytes] = [0, 0];
+  while (count < files.length && bytes < PREVIEW_BYTES) bytes += files[count++]!.size;
+  return files.slice(0, count);
+}

@@ -290,6 +290,7 @@ export class Session implements SqlSession {
   }
 
   async #runInStages(query: OpenQuery, asked: Pick<QueryRequest, 'text' | 'values'>, signal: AbortSignal): Promise<void> {
+    if (this.#user.preview) throw new SqlError('TooLarge', 'this preview would have to run as a job');
     query.fetching.signal = signal;
     const { stages } = await this.#services();
     await stages.run(query, { ...asked, user: this.#user.name, onProgress: this.#onProgress }, signal);

@@ -1,5 +1,6 @@
 /** The notification about a failed or late job, for its team: the recipients that are configured for the job's quota group. */
 
+import { pageUrl } from '../../base/page-links.ts';
 import { shellWord } from '../../base/shell-words.ts';
 import type { JobRecord, Team } from '../jobs-contract.ts';
 import { type EventsMessage, OPEN_LINEAGE_PREFIX } from './open-lineage.ts';
@@ -8,14 +9,18 @@ import { type EventsMessage, OPEN_LINEAGE_PREFIX } from './open-lineage.ts';
 export interface JobMessage {
   subject: string;
   text: string;
-  job?: Pick<JobRecord, 'workflowId' | 'runId' | 'name' | 'date' | 'user' | 'quotaGroup' | 'outcome' | 'reason'> & { link?: string };
+  job?: Pick<JobRecord, 'workflowId' | 'runId' | 'name' | 'date' | 'user' | 'quotaGroup' | 'outcome' | 'reason'> & {
+    link?: string;
+    page?: string;
+  };
 }
 
 export type Message = JobMessage | EventsMessage;
 
-export function jobMessage(record: JobRecord, { workflowsUrl }: Team): JobMessage {
+export function jobMessage(record: JobRecord, { workflowsUrl, pagesUrl }: Team): JobMessage {
   const { workflowId, runId, name, date, user, quotaGroup, outcome, reason, atMs } = record;
   const link = workflowsUrl && `${workflowsUrl}/${encodeURIComponent(workflowId)}/${runId}/history`;
+  const page = pagesUrl && pageUrl('job', { id: workflowId, run: runId }, pagesUrl);
   const isLate = outcome === 'late';
   const lines = [
     isLate ? `It was due at ${new Date(atMs).toISOString()}, and has not ended.` : reason,
@@ -25,12 +30,13 @@ export function jobMessage(record: JobRecord, { workflowsUrl }: Team): JobMessag
     `group  ${quotaGroup}`,
     ...Object.entries(record.parameters).map(([name, value]) => `with   ${name}=${value}`),
     `logs   feitian job logs ${shellWord(workflowId)}`,
+    ...(page ? [`page   ${page}`] : []),
     ...(link ? [`web    ${link}`] : []),
   ];
   return {
     subject: `Feitian: the job ${name} of ${date.replace('T', ' ')} ${isLate ? 'is late' : 'has failed'}`,
     text: lines.join('\n'),
-    job: { workflowId, runId, name, date, user, quotaGroup, outcome, reason, ...(link ? { link } : {}) },
+    job: { workflowId, runId, name, date, user, quotaGroup, outcome, reason, ...(link ? { link } : {}), ...(page ? { page } : {}) },
   };
 }
 
@@ -43,7 +49,12 @@ export const testMessage = (group: string): JobMessage => ({
 export function slackText({ subject, text, job }: JobMessage): string {
   const plain = (words: string): string =>
     words.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;').replaceAll('`', "'");
-  return [plain(subject), `\`\`\`${plain(text)}\`\`\``, ...(job?.link ? [`<${job.link}|Open in the Web UI>`] : [])].join('\n');
+  return [
+    plain(subject),
+    `\`\`\`${plain(text)}\`\`\``,
+    ...(job?.page ? [`<${job.page}|Tasks and logs>`] : []),
+    ...(job?.link ? [`<${job.link}|Open in the Web UI>`] : []),
+  ].join('\n');
 }
 
 /** Whether the target is a webhook address itself, and not a reference to one in the secret store. */

@@ -1,0 +1,133 @@
+/** Who made a directory or table, which checks it passed, and its lineage as a graph. */
+import { hasCode } from '../../../services/base/errors.ts';
+import { pageUrl } from '../../../services/base/page-links.ts';
+import { lineageClient } from '../../../services/lineage/client.ts';
+import type { CheckedRecord, Lineage, Output } from '../../../services/lineage/contract.ts';
+import { isPath, outputName, rootOf } from '../../../services/lineage/core/locations.ts';
+import { workflowInputOf } from '../../temporal/running-workflows.ts';
+import { formatTime, quantity } from '../../terminal/units.ts';
+import type { Viewer } from '../contract.ts';
+import { drawGraph, type GraphNode } from '../graph.ts';
+import { type Content, html } from '../html.ts';
+import { badge, facts, heading, hint, inRow, lines, link, prose, table } from '../widgets.ts';
+import { dataLink, dataUrl, linkedReason } from './links.ts';
+
+const STATES = { fresh: ['done', 'fresh'], stale: ['stale', 'stale'], unknown: ['unknown', 'may be stale'] } as const;
+/** With more outputs than this, the graph has one node for those of each task. */
+const NODES_MAX = 12;
+
+const badgeOf = ({ freshness }: CheckedRecord): Content => badge(STATES[freshness][0], STATES[freshness][1]);
+const runLink = ({ workflowId: id, runId: run }: CheckedRecord): Content => link(pageUrl('job', { id, run }), id);
+
+export async function renderLineage(viewer: Viewer, target: Output): Promise<Content> {
+  const asking = lineageClient(viewer.kuafu, viewer.cluster.name).describe(target, { timeoutMs: 120_000, signal: viewer.signal });
+  // The other section reports a name that does not exist.
+  const lineage = await asking.catch((error) => (hasCode(error, 'InvalidTarget') ? undefined : Promise.reject(error)));
+  if (!lineage) return undefined;
+  const { records, upstream, downstream, withheld, omitted } = lineage;
+  const isGrouped = records.length + upstream.length + downstream.length > NODES_MAX;
+  return [
+    records.length === 1 && (await describeRecord(viewer, records[0]!)),
+    heading('Lineage'),
+    records.length + downstream.length > 0
+      ? drawGraph('Graph of the lineage', nodesOf(outputName(target), lineage, isGrouped))
+      : hint('No job has published or read this.'),
+    records.length > 1 && [
+      recordTable('Output', records),
+      facts({ [`Checks of ${outputName(records.at(-1)!.output)}`]: await checksOf(viewer, records.at(-1)!) }),
+    ],
+    isGrouped && recordTable('Upstream', upstream),
+    recordTable('Made from this', downstream),
+    withheld > 0 && hint(`Not shown: ${quantity(withheld, 'output')} that you may not read.`),
+    omitted > 0 && hint(`Not shown: ${quantity(omitted, 'more output')}. Choose one directory or partition.`),
+  ];
+}
+
+async function describeRecord(viewer: Viewer, record: CheckedRecord): Promise<Content> {
+  const { job, quotaGroup: group, output, reasons, task, publishedAtMs, version } = record;
+  return [
+    inRow(badgeOf(record), link(pageUrl('calendar', { job, group }), `Calendar of ${job}`)),
+    lines(reasons.map(linkedReason)),
+    facts({
+      Output: outputName(output),
+      'Made by': [runLink(record), `, task ${task}`],
+      Published: formatTime(publishedAtMs),
+      Version: html`<code>${version.slice(0, 12)}</code>`,
+      'Checks at publication': await checksOf(viewer, record),
+    }),
+  ];
+}
+
+/** A job publishes nothing unless all of its checks pass. */
+async function checksOf({ client }: Viewer, record: CheckedRecord): Promise<Content> {
+  const document = (await workflowInputOf(client, record).catch(() => undefined)) as
+    | { tasks?: Record<string, { checks?: object }> }
+    | undefined;
+  if (!document) return "unknown, because the job's document can't be read";
+  const checks = Object.entries(document.tasks?.[record.task]?.checks ?? {});
+  return checks.length === 0
+    ? 'none'
+    : lines(checks.map(([name, value]) => html`${badge('done', 'passed')} <code>${name}: ${[value].flat().join(', ')}</code>`));
+}
+
+const recordTable = (title: string, records: readonly CheckedRecord[]): Content =>
+  table(
+    title,
+    [title, 'State', 'Why', 'Run', 'Published'],
+    records
+      .toReversed()
+      .map((each) => [
+        dataLink(outputName(each.output)),
+        badgeOf(each),
+        each.reasons[0] && prose(linkedReason(each.reasons[0])),
+        runLink(each),
+        formatTime(each.publishedAtMs),
+      ]),
+  );
+
+function nodesOf(target: string, { records, upstream, downstream }: Lineage, isGrouped: boolean): GraphNode[] {
+  const nodeNames = new Map<string, string>();
+  for (const { output, job, task } of [...downstream, ...upstream])
+    nodeNames.set(outputName(output), isGrouped ? `${job}: ${task}` : outputName(output));
+  for (const { output } of records) nodeNames.set(outputName(output), target);
+  const nameOf = (output: Output): string => nodeNames.get(outputName(output))!;
+  const all = [...new Map([...downstream, ...upstream, ...records].map((record) => [outputName(record.output), record])).values()];
+  const nodes = new Map(
+    [target, ...new Set(nodeNames.values())].map((name) => [
+      name,
+      nodeOf(
+        name,
+        all.filter(({ output }) => nameOf(output) === name),
+      ),
+    ]),
+  );
+  Object.assign(nodes.get(target)!, { isCurrent: true, url: dataUrl(target) });
+  for (const { output } of downstream) nodes.get(nameOf(output))!.after.push(target);
+  for (const { output, inputs } of [...records, ...upstream])
+    for (const { source, outputs } of inputs) {
+      const { after } = nodes.get(nameOf(output))!;
+      after.push(...outputs.map(nameOf));
+      if (outputs.length > 0 || source === undefined) continue;
+      const name = isGrouped || records.length > 1 ? source.replace(/\d[\d-]{3,}/g, '*') : source;
+      const location = isPath(name) ? rootOf({ pattern: name }) : source;
+      if (!nodes.has(name)) nodes.set(name, { name, after: [], lines: ['input'], url: dataUrl(location) });
+      after.push(name);
+    }
+  return [...nodes.values()];
+}
+
+/** A node has the state of its least fresh record, and leads to it. */
+function nodeOf(name: string, records: readonly CheckedRecord[]): GraphNode & { after: string[] } {
+  const [worst] = ['stale', 'unknown', 'fresh'].flatMap((each) => records.findLast(({ freshness }) => freshness === each) ?? []);
+  if (!worst) return { name, after: [], lines: ['input'], url: dataUrl(name) };
+  const [state, word] = STATES[worst.freshness];
+  const { length } = records.filter(({ freshness }) => freshness === worst.freshness);
+  const jobs = [...new Set(records.map(({ job }) => job))].join(', ');
+  return {
+    name,
+    after: [],
+    state,
+    lines: [records.length > 1 ? `${length} of ${records.length} ${word}` : word, `job ${jobs}`],
+    url: dataUrl(outputName(worst.output)),
+  };
+}

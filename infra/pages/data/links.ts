@@ -1,0 +1,28 @@
+import { pageUrl } from '../../../services/base/page-links.ts';
+import type { Output, Reason } from '../../../services/lineage/contract.ts';
+import { describeReason } from '../../../services/lineage/core/describe-reason.ts';
+import { plainPath } from '../../../services/lineage/core/locations.ts';
+import type { Content, Html } from '../html.ts';
+import { link } from '../widgets.ts';
+
+export const dataUrl = (name: string): string => pageUrl('data', { name });
+export const dataLink = (name: string, text: string = name): Html => link(dataUrl(name), text);
+
+export function linkedReason(reason: Reason): Content {
+  const [text, { kind, subject }] = [describeReason(reason), reason];
+  return subject === undefined || kind === 'untracked' ? text : [dataLink(subject), text.slice(subject.length)];
+}
+
+const WORD = String.raw`("(?:[^"\\]|\\.)*"|[^,=]+?)`;
+const PAIR = new RegExp(`${WORD} ?= ?${WORD}(?:, |$)`, 'gs');
+
+/** The reverse of `outputName`: reads a path, a table, or a partition such as `sales (day = 2026-01-31)`. */
+export function parseDataName(name: string): Output {
+  if (/^(\/|\w+:\/\/)/.test(name)) return { location: plainPath(name) };
+  const [, location, values] = /^(.+?) \((.+)\)$/s.exec(name) ?? [];
+  if (location === undefined) return { location: name };
+  const unquoted = (word: string): string => (word.startsWith('"') ? JSON.parse(word) : word);
+  // Lineage can't select a null, so such a column selects all of its values.
+  const pairs = [...values!.matchAll(PAIR)].filter(([, , value]) => value !== 'null');
+  return { location, partition: Object.fromEntries(pairs.map(([, column, value]) => [unquoted(column!), unquoted(value!)])) };
+}

@@ -1,0 +1,23 @@
+import { PAGES_PATH, type PageName, pageUrl } from '../../services/base/page-links.ts';
+import { type Content, type Html, html } from './html.ts';
+
+const MENU = [
+  ['overview', 'Overview'],
+  ['calendar', 'Calendar'],
+  ['data', 'Data'],
+] as const;
+
+export const frame = (current: PageName | undefined, title: string, content: Content): Html => html`<!doctype html>
+<html lang="en">
+<meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
+<title>${title} · Feitian</title>
+<link rel="icon" href="${PAGES_PATH}/icon.svg"><link rel="stylesheet" href="${PAGES_PATH}/style.css">
+<script type="module" src="${PAGES_PATH}/browser.js"></script>
+<header><nav aria-label="Pages"><strong><img src="${PAGES_PATH}/icon.svg" alt="" width="22" height="22">Feitian</strong>
+${MENU.map(([page, label]) => html`<a href="${pageUrl(page)}" aria-current="${page === current ? 'page' : 'false'}">${label}</a>`)}</nav></header>
+<main>
+<p id="offline" class="warning" role="alert" hidden>The cluster does not answer, so this page may be outdated. It keeps trying.</p>
+<noscript><p class="warning">Some sections need JavaScript.</p></noscript>
+<h1>${title}</h1>${content}
+<footer class="hint">Times are in ${Intl.DateTimeFormat().resolvedOptions().timeZone}. The dates of a job are in its own time zone.</footer>
+</main></html>`;

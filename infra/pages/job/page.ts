@@ -1,0 +1,25 @@
+import type { Page } from '../contract.ts';
+import { hint } from '../widgets.ts';
+import { renderAttempts } from './attempts.ts';
+import { renderDependents } from './dependents.ts';
+import { renderLogs } from './logs.ts';
+import { ofRun } from './run.ts';
+import { renderSummary } from './summary.ts';
+import { renderGraph, renderTasks } from './tasks.ts';
+
+const MISSING = hint('Temporal has no such job. It forgets a job some time after its end; the calendar keeps its outcome.');
+
+export const jobPage: Page = ({ id }): ReturnType<Page> =>
+  id === undefined
+    ? { title: 'Job', sections: { summary: { render: async () => hint('Choose a job in the overview or in the calendar.') } } }
+    : {
+        title: id,
+        sections: {
+          summary: { render: ofRun(renderSummary, MISSING) },
+          graph: { render: ofRun(renderGraph) },
+          attempts: { render: ofRun(renderAttempts), isSlow: true },
+          logs: { render: ofRun(renderLogs), isSlow: true },
+          dependents: { render: renderDependents, isSlow: true },
+          tasks: { render: ofRun(renderTasks) },
+        },
+      };

@@ -1,0 +1,65 @@
+import { pageUrl } from '../../../services/base/page-links.ts';
+import { waitLines } from '../../../services/fuxi/core/details.ts';
+import { workflowRunUrl } from '../../connect/temporal.ts';
+import { describeFailure, explainFailure } from '../../temporal/failure.ts';
+import { formatMs, formatTime } from '../../terminal/units.ts';
+import type { Viewer } from '../contract.ts';
+import { dataLink } from '../data/links.ts';
+import type { Content } from '../html.ts';
+import { badge, command, facts, inRow, lines, link, textBlock, warning } from '../widgets.ts';
+import { type Run, statusBadge } from './run.ts';
+
+export async function renderSummary({ client, cluster }: Viewer, { described, isOpen, overview, url }: Run): Promise<Content> {
+  const { workflowId: id, runId, startTime, closeTime, searchAttributes } = described;
+  const status = described.status.name.toLowerCase();
+  const [job, user, group] = ['FeitianJobName', 'FeitianUser', 'FeitianQuotaGroup'].map(
+    (name) => searchAttributes[name]?.[0] as string | undefined,
+  );
+  const hasFailed = ['failed', 'timed_out', 'terminated'].includes(status);
+  const [{ progress } = {}, failure, latest] = await Promise.all([
+    overview(),
+    hasFailed &&
+      client.workflow
+        .getHandle(id, runId, { followRuns: false })
+        .result()
+        .then(() => undefined, explainFailure),
+    isOpen
+      ? described
+      : client.workflow
+          .getHandle(id)
+          .describe()
+          .catch(() => undefined),
+  ]);
+  const phase = status === 'running' && progress && (progress.paused ? 'paused' : progress.phase);
+  const ui = workflowRunUrl(cluster, id, runId);
+  const outputs = lines([...(progress?.outputs ?? []), ...(progress?.tables ?? [])].map((name) => dataLink(name)));
+  // Commands act on the latest run of an id.
+  const verbs =
+    latest?.runId !== runId
+      ? []
+      : isOpen
+        ? [progress?.paused ? 'resume' : 'pause', 'cancel']
+        : [status === 'failed' ? 'retry' : 'run-again'];
+  return [
+    inRow(
+      phase ? badge(phase === 'paused' || phase === 'waiting' ? 'waiting' : 'running', phase) : statusBadge(status),
+      link(url({}, 'logs'), 'Logs'),
+      job && link(pageUrl('calendar', { job, group }), `Calendar of ${job}`),
+      ui && link(ui, 'Temporal Web UI'),
+      latest && latest.runId !== runId && link(pageUrl('job', { id, run: latest.runId }), 'A later run has this id'),
+      verbs.map((verb) => command('job', verb, id)),
+    ),
+    facts({
+      'For the date': progress?.date?.replace('T', ' '),
+      Started: formatTime(startTime.getTime()),
+      Time: formatMs((closeTime?.getTime() ?? Date.now()) - startTime.getTime()),
+      User: user,
+      Group: group,
+      'Waits for': isOpen && lines(progress?.waitsFor ?? []),
+      After: lines((progress?.after ?? []).map(({ workflowId: id, runId: run }) => link(pageUrl('job', { id, run }), id))),
+      [status === 'completed' || progress?.isPublished ? 'Published' : isOpen ? 'Will publish' : 'Did not publish']: outputs,
+    }),
+    failure && textBlock(describeFailure(failure), 'failed'),
+    isOpen && progress && waitLines(progress.tasks).map(warning),
+  ];
+}

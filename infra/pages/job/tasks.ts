@@ -1,0 +1,79 @@
+import { pageUrl } from '../../../services/base/page-links.ts';
+import type { TaskProgress } from '../../../services/fuxi/contract.ts';
+import { listJobs } from '../../cli/fuxi/job-list.ts';
+import { timeOfTask } from '../../cli/fuxi/job-view.ts';
+import { formatBytes, formatCount, formatMs, formatTime, quantity } from '../../terminal/units.ts';
+import type { Query, Viewer } from '../contract.ts';
+import { drawGraph, type GraphNode } from '../graph.ts';
+import { type Content, html } from '../html.ts';
+import { badge, heading, hint, LIVE, link, shorten, table, warning } from '../widgets.ts';
+import { type Run, statusBadge } from './run.ts';
+import { taskState } from './task-state.ts';
+
+const STEPS_MAX = 500;
+
+/** The rows of a Parquet input are not counted. */
+const inputOf = ({ recordsIn, bytesIn }: TaskProgress): Content => [
+  recordsIn > 0 && `${quantity(recordsIn, 'row')}, `,
+  bytesIn > 0 && formatBytes(bytesIn),
+];
+const outputOf = (name: string, { recordsOut, bytesOut }: TaskProgress): string =>
+  recordsOut + bytesOut === 0 || name.endsWith('.checks') ? '' : `${quantity(recordsOut, 'row')}, ${formatBytes(bytesOut)}`;
+
+export async function renderGraph(viewer: Viewer, run: Run, query: Query): Promise<Content> {
+  // An invalid document gives the job no name, and no queries.
+  if (!run.isOpen && !run.described.searchAttributes.FeitianJobName) return undefined;
+  const { progress, plan } = (await run.overview()) ?? {};
+  if (!progress) return [warning('No worker answers, so the state of the tasks is unknown.'), LIVE];
+  if (!plan) return [heading('Tasks'), hint(run.isOpen ? 'The job is not planned yet.' : 'The job ended before it was planned.')];
+  if (plan.order.length === 0) return await renderSteps(viewer, run);
+  const nodes = plan.order.map((name): GraphNode => {
+    const [state, text] = taskState(progress, name, run.isOpen);
+    const lines = [text, outputOf(name, progress.tasks[name]!)];
+    return { name, after: plan.tasks[name]!.after, state, lines, url: run.url({ task: name }, 'logs'), isCurrent: name === query.task };
+  });
+  return [heading('Tasks'), drawGraph('Graph of the tasks', nodes)];
+}
+
+export async function renderTasks(_: Viewer, { isOpen, url, described, overview }: Run): Promise<Content> {
+  const { progress, plan, decisions = [] } = (await overview()) ?? {};
+  if (!progress) return undefined;
+  const rows = Object.entries(plan?.tasks ?? {}).map(([name, { program }]) => {
+    const task = progress.tasks[name]!;
+    return [
+      link(url({ task: name }, 'logs'), name),
+      badge(...taskState(progress, name, isOpen)),
+      html`<code title="${shorten(program, 1_000)}">${shorten(program, 36)}</code>`,
+      formatCount(task.instances),
+      inputOf(task),
+      outputOf(name, task),
+      task.startedAtMs !== undefined && timeOfTask(task, progress, described.closeTime?.getTime() ?? Date.now()),
+    ];
+  });
+  const reasons = new Set(decisions.map(({ task, because }) => `${task}: ${because}`));
+  const notes = (progress.notes ?? []).filter((note) => !reasons.has(note)).map((note) => hint(note));
+  const titles = ['Task', 'State', 'Program', 'Instances', 'Read', 'Wrote', 'Time'];
+  return rows.length + notes.length > 0 && [heading('Details'), table('Tasks', titles, rows), notes];
+}
+
+/** A pipeline has no tasks. Its steps are jobs. */
+async function renderSteps({ client }: Viewer, { described: { workflowId, runId, startTime, closeTime } }: Run): Promise<Content> {
+  const { events } = await client.workflow.getHandle(workflowId, runId).fetchHistory();
+  const children = (events ?? []).flatMap((event) => event.childWorkflowExecutionStartedEventAttributes ?? []);
+  const parent = children.find(({ workflowType }) => workflowType?.name !== 'fuxiReport')?.workflowExecution?.workflowId;
+  const found = parent ? await listJobs(client, { limit: STEPS_MAX, parent }) : [];
+  const rows = found
+    .filter(({ startedAtMs }) => startedAtMs >= startTime.getTime() && (!closeTime || startedAtMs <= closeTime.getTime()))
+    .sort((a, b) => a.startedAtMs - b.startedAtMs)
+    .map(({ id, runId: run, status, startedAtMs, tookMs }) => [
+      link(pageUrl('job', { id, run }), id.replace(`${parent}.`, '')),
+      statusBadge(status),
+      formatTime(startedAtMs),
+      formatMs(tookMs),
+    ]);
+  return [
+    heading('Steps'),
+    table('Steps', ['Step', 'State', 'Started', 'Time'], rows) || hint('The pipeline has started no step.'),
+    found.length === STEPS_MAX && hint('These are the newest. The Web UI has the others.'),
+  ];
+}

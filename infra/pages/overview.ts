@@ -1,0 +1,142 @@
+import { pageUrl } from '../../services/base/page-links.ts';
+import { DAY_MS } from '../../services/base/units.ts';
+import { type ListedJob, listJobs } from '../cli/fuxi/job-list.ts';
+import { fuxiMasterOf } from '../cli/fuxi/pool-view.ts';
+import { shennongOf } from '../connect/shennong.ts';
+import { workflowsUrl } from '../connect/temporal.ts';
+import { formatBytes, formatCount, formatMs, formatTime } from '../terminal/units.ts';
+import type { Page, Viewer } from './contract.ts';
+import { renderHealth, seesWholeCluster } from './health.ts';
+import { type Content, type Html, html } from './html.ts';
+import { statusBadge } from './job/run.ts';
+import { badge, command, heading, hint, inRow, LIVE, link, prose, shorten, table } from './widgets.ts';
+
+const JOBS_MAX = 20;
+/** Covers a weekend. */
+const FAILED_DAYS = 3;
+const CALL_OPTIONS = { timeoutMs: 5_000 };
+
+export const overviewPage: Page = () => ({
+  title: 'Overview',
+  sections: {
+    links: { render: renderLinks },
+    health: { render: renderHealth, isSlow: true },
+    failed: { render: renderFailed },
+    jobs: { render: renderJobs },
+    resources: { render: renderResources },
+  },
+});
+
+async function renderLinks({ cluster }: Viewer): Promise<Content> {
+  const links = Object.entries({ 'Temporal Web UI': workflowsUrl(cluster), Grafana: cluster.grafana });
+  return inRow(
+    hint(`Cluster ${cluster.name}`),
+    links.map(([name, url]) => url && link(url, name)),
+  );
+}
+
+async function renderFailed(viewer: Viewer): Promise<Content> {
+  const request = { sinceMs: Date.now() - FAILED_DAYS * DAY_MS, limit: JOBS_MAX + 1 };
+  const { jobs } = await shennongOf(viewer).failedJobs(request, CALL_OPTIONS);
+  const rows = jobs
+    .slice(0, JOBS_MAX)
+    .map(({ workflowId: id, runId: run, outcome, isMended, atMs, reason }) => [
+      link(pageUrl('job', { id, run }), id),
+      isMended ? badge('done', `${outcome}, done since`) : badge(outcome === 'late' ? 'stale' : 'failed', outcome),
+      formatTime(atMs),
+      prose(shorten(reason.split('\n')[0]!, 240)),
+    ]);
+  return [
+    heading('Failed or late'),
+    table('Failed or late', ['Job', 'State', 'When', 'Why'], rows) || hint(`No job has failed in the last ${FAILED_DAYS} days.`),
+    jobs.length > JOBS_MAX && hint('These are the newest. The calendar has the others.'),
+    LIVE,
+  ];
+}
+
+async function renderJobs(viewer: Viewer): Promise<Content> {
+  // Without a group, a member's list would check the rights on the jobs of all teams.
+  const filter = { limit: JOBS_MAX + 1, group: seesWholeCluster(viewer) ? undefined : viewer.team };
+  const [open, newest] = await Promise.all([listJobs(viewer.client, { ...filter, running: true }), listJobs(viewer.client, filter)]);
+  const ended = newest.filter(({ status }) => status !== 'running' && status !== 'paused').slice(0, JOBS_MAX / 2);
+  if (newest.length === 0)
+    return [
+      heading('Jobs'),
+      hint(
+        'There is no job yet. Write one with ',
+        command('job', 'init', 'sales'),
+        ' and run it with ',
+        command('job', 'submit', 'sales/job.yaml'),
+      ),
+      LIVE,
+    ];
+  const shown = open.slice(0, JOBS_MAX);
+  const states = await Promise.all(shown.map((job) => openState(viewer, job)));
+  return [
+    heading('Running or waiting'),
+    jobTable('Running or waiting', shown, states) || hint('No job is running.'),
+    open.length > JOBS_MAX && hint('These are the newest. The Web UI has the others.'),
+    ended.length > 0 && [
+      heading('Recently ended'),
+      jobTable(
+        'Recently ended',
+        ended,
+        ended.map(({ status }) => statusBadge(status)),
+      ),
+    ],
+    LIVE,
+  ];
+}
+
+async function openState(viewer: Viewer, { id, status, phase }: ListedJob): Promise<Content> {
+  if (status !== 'running') return statusBadge(status);
+  if (phase === undefined || phase === 'waiting') return badge('waiting', phase ? 'waits for other jobs or files' : 'waits for a worker');
+  const { requests = [] } =
+    (await fuxiMasterOf(viewer)
+      .explain({ workflowId: id }, CALL_OPTIONS)
+      .catch(() => undefined)) ?? {};
+  const why = requests.every(({ held }) => held === 0) && requests.find((request) => request.why)?.why;
+  return why ? [badge('waiting', 'waits for resources'), prose(hint(why))] : badge('running');
+}
+
+const jobTable = (label: string, jobs: readonly ListedJob[], states: Content[]): Content =>
+  table(
+    label,
+    ['Job', 'State', 'Started', 'Time', 'User', 'Group'],
+    jobs.map(({ id, runId: run, startedAtMs, tookMs, user, group }, i) => [
+      link(pageUrl('job', { id, run }), id),
+      states[i],
+      formatTime(startedAtMs),
+      formatMs(tookMs),
+      user,
+      group,
+    ]),
+  );
+
+const meter = (share: number, text: string): Html => html`<progress value="${share || 0}" aria-hidden="true"></progress> ${text}`;
+const formatMiB = (count: number): string => formatBytes(count * 2 ** 20);
+
+async function renderResources(viewer: Viewer): Promise<Content> {
+  if (!seesWholeCluster(viewer)) return undefined;
+  const master = fuxiMasterOf(viewer);
+  const [{ nodes }, { groups }] = await Promise.all([master.nodes({}, CALL_OPTIONS), master.groups({}, CALL_OPTIONS)]);
+  const nodeRows = nodes.map(({ id, cpu, cpuUsed, memoryMiB, memoryMiBUsed, containers, problem }) => [
+    [id, problem && prose(`gets no new work: ${problem}`)],
+    meter(cpuUsed / cpu, `${+cpuUsed.toFixed(2)} of ${+cpu.toFixed(2)}`),
+    meter(memoryMiBUsed / memoryMiB, `${formatMiB(memoryMiBUsed)} of ${formatMiB(memoryMiB)}`),
+    formatCount(containers),
+  ]);
+  const groupRows = groups.map(({ name, share, containers, waiting }) => [
+    name,
+    meter(share, `${Math.round(100 * share)} %`),
+    formatCount(containers),
+    formatCount(waiting),
+  ]);
+  return [
+    heading('Nodes'),
+    table('Nodes', ['Node', 'CPUs granted', 'Memory granted', 'Containers'], nodeRows) || hint('No node runs jobs.'),
+    heading('Quota groups'),
+    table('Quota groups', ['Group', 'Share of the cluster', 'Containers', 'Wanted'], groupRows) || hint('No group uses resources now.'),
+    LIVE,
+  ];
+}
