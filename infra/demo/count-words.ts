@@ -1,12 +1,22 @@
 import { readFile } from 'node:fs/promises';
 import type { Client } from '@temporalio/client';
 import { FEITIAN_QUEUE, type JobProgress, type JobResult } from '../../services/fuxi/contract.ts';
+import { jobSummary } from '../../services/fuxi/core/job-summary.ts';
 import { newJobId } from '../cli/fuxi/job-document.ts';
 import { type JobDisplay, watchJob } from '../cli/fuxi/watch-job.ts';
 import { describeFailure, explainFailure } from '../temporal/failure.ts';
 import { lastProgress } from '../temporal/follow-workflow.ts';
 
-const DOCUMENT = new URL('../examples/wordcount.json', import.meta.url);
+const readExample = (name: string): Promise<string> => readFile(new URL(`../examples/${name}`, import.meta.url), 'utf8');
+
+/** The example, with its program inside and with `cache`, so that a second run can skip its tasks. */
+async function readDocument(): Promise<Record<string, unknown>> {
+  const document = JSON.parse(await readExample('wordcount.json'));
+  document.tasks.map.cache = true;
+  document.tasks.reduce = { ...document.tasks.reduce, instances: 3, cache: true };
+  document.pipes.at(-1).destination.overwrite = true;
+  return { ...document, files: { 'wordcount.ts': await readExample('wordcount.ts') } };
+}
 
 export interface CountedWords {
   result: JobResult;
@@ -23,9 +33,14 @@ export interface CountWordsOptions {
 
 /** For the demo: submits the word count through a plain Temporal client, and shows its progress in `display` until it ends. */
 export async function countWords({ client, signal, onStart, onProgress, display }: CountWordsOptions): Promise<CountedWords> {
-  const document = JSON.parse(await readFile(DOCUMENT, 'utf8'));
+  const document = await readDocument();
   const id = newJobId(document);
-  const handle = await client.workflow.start('fuxiJob', { taskQueue: FEITIAN_QUEUE, workflowId: id, args: [document] });
+  const handle = await client.workflow.start('fuxiJob', {
+    taskQueue: FEITIAN_QUEUE,
+    workflowId: id,
+    args: [document],
+    staticSummary: jobSummary(document),
+  });
   onStart({ id, runId: handle.firstExecutionRunId });
   await watchJob(handle, { onProgress, signal, display });
   signal.throwIfAborted();

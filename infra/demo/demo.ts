@@ -1,27 +1,31 @@
 /** The demo: starts a cluster, stores text, runs a job and checks its result. Each step reports what it did and how long it took. */
 
-import { FUXI_MASTER_SERVICE } from '../../services/fuxi/contract.ts';
+import type { Client } from '@temporalio/client';
+import { pageUrl } from '../../services/base/page-links.ts';
+import { FUXI_MASTER_SERVICE, TUBO_SERVICE, tuboService } from '../../services/fuxi/contract.ts';
 import { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
+import type { KuafuClient } from '../../services/kuafu/contract.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
 import { createPangu } from '../../services/pangu/client.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
-import { createJobDisplay } from '../cli/fuxi/watch-job.ts';
+import { createJobDisplay, QUIET_DISPLAY } from '../cli/fuxi/watch-job.ts';
 import type { ClusterHandle } from '../cluster/launch.ts';
 import { commandIdentity } from '../connect/identity.ts';
 import { workflowRunUrl } from '../connect/temporal.ts';
 import { connectClient } from '../temporal/connect.ts';
-import { formatBytes, formatCount, formatMs } from '../terminal/units.ts';
+import { formatBytes, formatCount, formatMs, quantity } from '../terminal/units.ts';
 import { type CountedWords, countWords } from './count-words.ts';
 import { loseNodeInMidJob } from './lose-node.ts';
 import type { DemoOptions } from './options.ts';
 import { putTexts, type StoredTexts } from './put-texts.ts';
 import type { Screen } from './screen.ts';
+import { slowDownNode } from './slow-node.ts';
 import type { Texts } from './texts.ts';
-import { readCounts } from './top-words.ts';
+import { readCounts, type WordCounts } from './top-words.ts';
 import { runTour, type TourLinks } from './tour.ts';
 
 const BOOKS = '/books';
-const TOP_WORDS = 20;
+const TOP_WORDS = 10;
 
 export interface DemoContext {
   options: DemoOptions;
@@ -50,30 +54,9 @@ export async function runDemo(context: DemoContext): Promise<void> {
     );
 
     screen.title('Counting words');
-    const fuxiMaster = connection.kuafu.service(fuxiMasterService, `nuwa://${info.name}/${FUXI_MASTER_SERVICE}/`);
-    const display = createJobDisplay(process.stdout);
-    const nodeKiller = loseNodeInMidJob({
-      fuxiMaster,
-      hold: (node) => cluster.holdNode(node),
-      onLost: (node, { tasks: { map } }) =>
-        display.say(
-          screen.warning(`${node} was killed, with all its processes, when ${map!.done} of ${map!.instances} instances of map were done`),
-        ),
-    });
-    let web: string | undefined;
-    const counted = await countWords({
-      client,
-      signal,
-      display,
-      onStart: ({ id, runId }) => {
-        web = workflowRunUrl(info, id, runId);
-        screen.fact('job', id);
-        if (web) screen.fact('web UI', web);
-      },
-      onProgress: options.killNode ? nodeKiller.onProgress : () => {},
-    });
-    if (options.killNode && !(await nodeKiller.lost())) throw new Error('the job ended before a node could be killed');
+    const { counted, web } = await countWithFaults(context, client, connection.kuafu);
     await showAnswer(context, pangu, stored, counted, web);
+    await countAgain(context, client, pangu, stored);
     if (!options.tour) return;
     const links = await runTour({ info, screen, client, pangu, signal, nuwa: connection.nuwa, kuafu: connection.kuafu });
     showLinks(context, { ...(web ? { 'word count': web } : {}), ...links });
@@ -82,6 +65,56 @@ export async function runDemo(context: DemoContext): Promise<void> {
     await connection.leave();
     await client.connection.close();
   }
+}
+
+async function countWithFaults(
+  { options, screen, cluster, signal }: DemoContext,
+  client: Client,
+  kuafu: KuafuClient,
+): Promise<{ counted: CountedWords; web: string | undefined }> {
+  const { info } = cluster;
+  const hasFaults = options.files.length === 0;
+  const slowNode = info.nodes.at(-1)!.id;
+  const display = createJobDisplay(process.stdout);
+  const warn = (text: string): void => display.say(screen.warning(text));
+  const nodeKiller = loseNodeInMidJob({
+    fuxiMaster: kuafu.service(fuxiMasterService, `nuwa://${info.name}/${FUXI_MASTER_SERVICE}/`),
+    spared: slowNode,
+    hold: (node) => cluster.holdNode(node),
+    onLost: (node) => warn(`${node} was killed, with all its processes`),
+  });
+  const ended = new AbortController();
+  const tubo = kuafu.service(tuboService, `nuwa://${info.name}/${TUBO_SERVICE}/${slowNode}`);
+  const slowing = hasFaults && slowDownNode(tubo, ended.signal, () => warn(`${slowNode} is slow: its attempt gets almost no CPU time`));
+  let web: string | undefined;
+  const counting = countWords({
+    client,
+    signal,
+    display,
+    onStart: ({ id, runId }) => {
+      web = workflowRunUrl(info, id, runId);
+      screen.fact('job', id);
+      if (info.pages) screen.fact('page', pageUrl('job', { id }, info.pages));
+    },
+    onProgress: hasFaults || options.killNode ? nodeKiller.onProgress : () => {},
+  });
+  const [counted] = await Promise.all([counting.finally(() => ended.abort()), slowing]);
+  if (!(await nodeKiller.lost()) && options.killNode) throw new Error('the job ended before a node could be killed');
+  return { counted, web };
+}
+
+async function countAgain({ screen, signal }: DemoContext, client: Client, pangu: PanguClient, stored: StoredTexts): Promise<void> {
+  screen.title('The same job again');
+  const { result, progress } = await countWords({
+    client,
+    signal,
+    display: { ...QUIET_DISPLAY, say: () => {} },
+    onStart: () => {},
+    onProgress: () => {},
+  });
+  for (const note of progress.notes ?? []) screen.line(`  ${note}`);
+  screen.fact('time', formatMs(progress.finishedAtMs! - progress.startedAtMs));
+  check(screen, stored, await readCounts(pangu, result.outputs[0]!.directory, 1));
 }
 
 async function showAnswer(
@@ -104,10 +137,10 @@ async function showAnswer(
   for (const { word, count } of counts.top) screen.line(`  ${formatCount(count).padStart(width)}  ${word}`);
 
   screen.title('Done');
-  const failed = [map, reduce].reduce((sum, task) => sum + (task?.failedAttempts ?? 0), 0);
-  const again = [map, reduce].reduce((sum, task) => sum + (task?.rerun ?? 0), 0);
-  if (failed + again > 0)
-    screen.fact('recovered', `${failed} failed attempts were repeated on other nodes; ${again} lost outputs were computed again`);
+  const total = (count: 'failedAttempts' | 'backups' | 'rerun'): number => (map?.[count] ?? 0) + (reduce?.[count] ?? 0);
+  if (total('failedAttempts') > 0) screen.fact('retried', `${quantity(total('failedAttempts'), 'failed attempt')}, on other nodes`);
+  if (total('backups') > 0) screen.fact('backed up', `${quantity(total('backups'), 'slow attempt')}, on other nodes`);
+  if (total('rerun') > 0) screen.fact('recovered', `${quantity(total('rerun'), 'lost output')}, computed again`);
   screen.fact('output', `${output.directory} (${counts.files} files, ${formatBytes(counts.bytes)})`);
   if (web) screen.fact('web UI', web);
   screen.fact(
@@ -116,6 +149,10 @@ async function showAnswer(
       .map(([phase, ms]) => `${phase} ${formatMs(ms)}`)
       .join(' · '),
   );
+  check(screen, stored, counts);
+}
+
+function check(screen: Screen, stored: StoredTexts, counts: WordCounts): void {
   if (counts.words !== stored.words)
     throw new Error(
       `the answer is wrong: the text has ${formatCount(stored.words)} words, but the job counted ${formatCount(counts.words)}`,

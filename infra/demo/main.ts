@@ -1,6 +1,5 @@
 import { readdir } from 'node:fs/promises';
-import { createRequire } from 'node:module';
-import { dirname, relative } from 'node:path';
+import { relative } from 'node:path';
 import { messageOf } from '../../services/base/errors.ts';
 import { lockHolder } from '../../services/base/file-lock.ts';
 import { shellWord } from '../../services/base/shell-words.ts';
@@ -10,10 +9,7 @@ import { exists } from '../exists.ts';
 import { type DemoContext, runDemo, timed } from './demo.ts';
 import type { DemoOptions } from './options.ts';
 import { Screen } from './screen.ts';
-import { namedTexts, packageTexts, type Texts } from './texts.ts';
-
-/** The `node_modules` directory, whose text files are the demo's default input: inside a clone, or around an installed Feitian. */
-const PACKAGES = dirname(dirname(createRequire(import.meta.url).resolve('tsx/package.json')));
+import { manualTexts, namedTexts, type Texts } from './texts.ts';
 
 const EXIT_INTERRUPTED = 130;
 
@@ -28,7 +24,7 @@ export async function main(options: DemoOptions): Promise<number> {
   };
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, interrupt);
   try {
-    const texts = options.files.length > 0 ? await namedTexts(options.files) : await packageTexts(PACKAGES);
+    const texts = options.files.length > 0 ? await namedTexts(options.files) : await manualTexts();
     await removeEarlierDemo(options.dir);
     await demo(options, screen, texts, interrupted.signal);
     return 0;
@@ -83,8 +79,9 @@ async function takeDown({ dir }: DemoOptions, screen: Screen, cluster: ClusterHa
 
 function showNextSteps({ dir }: DemoOptions, screen: Screen, cluster: ClusterHandle): void {
   screen.title('The cluster is still running');
-  const { temporal, grafana, prometheus } = cluster.info;
-  if (temporal.ui) screen.fact('look', temporal.ui);
+  const { temporal, pages, grafana, prometheus } = cluster.info;
+  if (pages) screen.fact('pages', pages);
+  if (temporal.ui) screen.fact('web UI', temporal.ui);
   if (grafana) screen.fact('Grafana', grafana);
   if (prometheus) screen.fact('Prometheus', prometheus);
   const feitian = 'npx feitian';

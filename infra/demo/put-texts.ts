@@ -10,8 +10,8 @@ export interface StoredTexts {
   words: number;
 }
 
-/** Cuts 100 MB into about 25 chunks, so that the job has enough instances to show progress and to lose some. */
-const CHUNK_BYTES = 4 * 1024 * 1024;
+/** Small chunks give the job enough instances to show progress and to lose some. */
+const CHUNK_BYTES = 2 * 1024 * 1024;
 
 /** Copies the input files of the demo's word count to a directory in Pangu, and counts their words on the way. */
 export async function putTexts(pangu: PanguClient, directory: string, texts: Texts, signal: AbortSignal): Promise<StoredTexts> {

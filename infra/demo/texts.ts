@@ -1,6 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { access, constants, readdir, readFile, stat } from 'node:fs/promises';
-import { basename, extname } from 'node:path';
+import { basename } from 'node:path';
+import { Readable } from 'node:stream';
 
 /** The input of the demo's word count: the files to copy to Pangu, one after the other. Each is read while it is copied. */
 export interface Texts {
@@ -8,27 +9,26 @@ export interface Texts {
   files(): AsyncIterable<{ name: string; pieces: AsyncIterable<Buffer> }>;
 }
 
-/** Enough to keep a small cluster busy for a while. */
-const BYTES_MIN = 100e6;
-const FILE_BYTES = 16 * 1024 * 1024;
-/** Number of small files to read at once, because opening one takes longer than reading it. */
-const READ_AHEAD = 32;
-/** File extensions in order of preference: prose and code first. The later groups are used only if there is not enough text. */
-const EXTENSIONS = [['.md', '.ts', '.js'], ['.mjs', '.cjs', '.mts', '.cts', '.txt', '.json'], ['.map']];
+/** Enough to keep a small cluster busy for a few seconds. */
+const [FILES, FILE_BYTES] = [4, 6e6];
+const MANUAL = new URL('../../docs/', import.meta.url);
 
-/** Real text that every clone has: 100 MB from the packages below `directory`, joined into files of about 16 MiB. */
-export async function packageTexts(directory: string): Promise<Texts> {
-  const paths = await textFilesBelow(directory);
-  if (paths.length === 0) throw new Error(`there is no text below ${directory}`);
+/** Prose that every installation has: many copies of the manual's paragraphs, in lowercase and without punctuation. */
+export async function manualTexts(): Promise<Texts> {
+  const names = (await readdir(MANUAL, { recursive: true })).filter((name) => name.endsWith('.md')).sort();
+  const pages = await Promise.all(names.map((name) => readFile(new URL(name, MANUAL), 'utf8')));
+  const paragraphs = pages.flatMap((page) => page.replace(/^```.*?^```$/gms, '').match(/^[A-Z].*/gm) ?? []);
+  const wordsOf = (text: string): string[] =>
+    text
+      .replace(/`.*?`|\]\(.*?\)/g, ' ')
+      .toLowerCase()
+      .match(/[a-z][a-z\d']*/g) ?? [];
+  const prose = Buffer.from(paragraphs.map((text) => `${wordsOf(text).join(' ')}\n`).join(''));
+  const copies = Array.from({ length: Math.ceil(FILE_BYTES / prose.length) }, () => prose);
   return {
-    bytes: BYTES_MIN,
+    bytes: FILES * copies.length * prose.length,
     async *files() {
-      const pieces = upTo(BYTES_MIN, readAhead(forEver(paths)));
-      for (let number = 0; ; number++) {
-        const first = await pieces.next();
-        if (first.done) return;
-        yield { name: `text-${String(number).padStart(2, '0')}.txt`, pieces: upTo(FILE_BYTES, startingWith(first.value, pieces)) };
-      }
+      for (let number = 0; number < FILES; number++) yield { name: `manual-${number}.txt`, pieces: Readable.from(copies) };
     },
   };
 }
@@ -55,46 +55,4 @@ export async function namedTexts(paths: readonly string[]): Promise<Texts> {
       }
     },
   };
-}
-
-async function textFilesBelow(directory: string): Promise<string[]> {
-  const entries = await readdir(directory, { recursive: true, withFileTypes: true });
-  // Skip caches, which can change while they are read.
-  const files = entries.filter((entry) => entry.isFile() && !entry.parentPath.includes('/.cache'));
-  const ofKind = (extensions: string[]) =>
-    files.filter((entry) => extensions.includes(extname(entry.name))).map((entry) => `${entry.parentPath}/${entry.name}`);
-  return EXTENSIONS.flatMap((extensions) => ofKind(extensions).sort());
-}
-
-/** Repeats the paths endlessly, in case too few packages are installed. */
-function* forEver(paths: readonly string[]): Generator<string> {
-  for (;;) yield* paths;
-}
-
-/** Contents in order, each followed by a newline, so that no word spans two files. */
-async function* readAhead(paths: Iterable<string>): AsyncGenerator<Buffer> {
-  const reading: Promise<Buffer>[] = [];
-  for (const path of paths) {
-    const read = readFile(path);
-    read.catch(() => {}); // the error shows when the file's turn comes
-    reading.push(read);
-    if (reading.length === READ_AHEAD) yield Buffer.concat([await reading.shift()!, NEWLINE]);
-  }
-}
-
-const NEWLINE = Buffer.from('\n');
-
-/** Yields pieces until there are at least `bytes`. Leaves `pieces` open for the next file. */
-async function* upTo(bytes: number, pieces: AsyncGenerator<Buffer>): AsyncGenerator<Buffer> {
-  for (let taken = 0; taken < bytes; ) {
-    const next = await pieces.next();
-    if (next.done) return;
-    taken += next.value.length;
-    yield next.value;
-  }
-}
-
-async function* startingWith(first: Buffer, rest: AsyncGenerator<Buffer>): AsyncGenerator<Buffer> {
-  yield first;
-  for (let next = await rest.next(); !next.done; next = await rest.next()) yield next.value;
 }

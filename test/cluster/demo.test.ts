@@ -49,6 +49,7 @@ test('counts the words of the files that were named, checks the count, goes on w
   expect(stdout).toContain('pangu://local/out/wordcount');
   expect(stdout).toMatch(/time +(install .* · )?start .* · put .* · plan .* · map .* · reduce .* · publish .*/);
   expect(stdout).toContain('checked   12 words, equal');
+  expect(stdout).toMatch(/The same job again\n.*map: skipped.*reduce: skipped.*12 words, equal/s);
   expect(stdout).toMatch(/load +[\d,]+ requests through Nuwa, 0 failed \([\d,]+ by 1\.0\.0, [\d,]+ by 2\.0\.0\)/);
   expect(stdout).toMatch(/stopped +hello 3\.0\.0 was rolled back: canary node-1: StartFailed: .*exit code 3/);
   expect(stdout).toMatch(/runs +hello 2\.0\.0 on node-1, node-2, node-3/);

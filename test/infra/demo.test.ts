@@ -1,10 +1,10 @@
-import { chmod, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { loseNodeInMidJob } from '../../infra/demo/lose-node.ts';
-import { namedTexts, packageTexts, type Texts } from '../../infra/demo/texts.ts';
+import { manualTexts, namedTexts, type Texts } from '../../infra/demo/texts.ts';
 import { readCounts } from '../../infra/demo/top-words.ts';
 import { WordTally } from '../../infra/demo/word-tally.ts';
 import type { JobProgress } from '../../services/fuxi/contract.ts';
@@ -25,16 +25,10 @@ describe('the texts of the demo', () => {
   });
   afterEach(() => rm(here, { recursive: true }));
 
-  test('are at least 100 MB, in files of about 16 MiB, also where few packages are installed', async () => {
-    await mkdir(join(here, 'a/b'), { recursive: true });
-    await writeFile(join(here, 'a/b/large.md'), Buffer.alloc(5_000_000, 'word '));
-    await writeFile(join(here, 'a/small.ts'), 'const a = 1;');
-    await writeFile(join(here, 'a/picture.png'), Buffer.alloc(50_000_000));
-    const found = await lengths(await packageTexts(here));
-    const bytes = Object.values(found).reduce((sum, length) => sum + length, 0);
-    expect(bytes).toBeGreaterThanOrEqual(100e6);
-    expect(bytes).toBeLessThan(130e6);
-    expect(Object.keys(found)).toEqual(['text-00.txt', 'text-01.txt', 'text-02.txt', 'text-03.txt', 'text-04.txt']);
+  test('are prose, of the size that they announce', async () => {
+    const texts = await manualTexts();
+    expect(Object.values(await lengths(texts)).reduce((sum, length) => sum + length)).toBe(texts.bytes);
+    for await (const { pieces } of texts.files()) for await (const piece of pieces) return expect(`${piece}`).toMatch(/^[a-z\d' \n]+$/);
   });
 
   test('that were named are put as they are', async () => {
@@ -110,20 +104,21 @@ describe('the answer of the demo', () => {
 
 describe('losing a node in mid-job', () => {
   const progressOf = (phase: string, done: number): JobProgress =>
-    ({ phase, tasks: { map: { done, instances: 10 } } }) as unknown as JobProgress;
-  const nodes = ['node-1', 'node-2', 'node-3'].map((id, i) => ({ id, containers: i === 1 ? 4 : 1 }));
+    ({ phase, tasks: { map: { done, running: 1, instances: 10 } } }) as unknown as JobProgress;
+  const nodes = ['node-1', 'node-2', 'node-3'].map((id, i) => ({ id, containers: i }));
 
   const loserOf = (held: string[]) =>
     loseNodeInMidJob({
       fuxiMaster: { nodes: async () => ({ nodes }) } as never,
+      spared: 'node-3',
       hold: async (node) => void held.push(node),
       onLost: () => {},
     });
 
-  test('takes the busiest one, once, when half of the map is done', async () => {
+  test('takes the busiest one that is not spared, once, when the map is under way', async () => {
     const held: string[] = [];
     const loser = loserOf(held);
-    for (const done of [0, 4]) loser.onProgress(progressOf('running', done));
+    loser.onProgress(progressOf('running', 0));
     expect(await loser.lost()).toBeUndefined();
     for (const done of [5, 6, 10]) loser.onProgress(progressOf('running', done));
     expect(await loser.lost()).toBe('node-2');

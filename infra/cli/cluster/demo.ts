@@ -8,10 +8,10 @@ const DIRECTORY_DEFAULT = '.feitian-demo';
 export function register(program: Command): void {
   program
     .command('demo')
-    .description('start a cluster, put text into Pangu, count its words in a job, show the result and stop everything')
-    .argument('[files...]', 'files whose words are counted (default: the text in node_modules)')
+    .description('start a cluster, count words in a job while nodes fail, check the result, run the job again and stop everything')
+    .argument('[files...]', 'files whose words are counted (default: the manual, while one node is killed and one is slow)')
     .option('--keep', 'leave the cluster running', false)
-    .option('--kill-node', 'kill a node while the job runs', false)
+    .option('--kill-node', 'also kill a node while your own files are counted', false)
     .option('--tour', 'after the word count, also deploy a service, update it under load, and roll back a bad version', false)
     .option('--no-color', 'plain output')
     .option('--dir <directory>', 'directory of the cluster; its contents are deleted first', DIRECTORY_DEFAULT)
