@@ -3,29 +3,11 @@ import type { DuckDBConnection } from '@duckdb/node-api';
 import { quotedName } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import { DATA_EXCEPTION } from '../core/sql-states.ts';
+import { hasNoZoneSql, withOffsetSql } from '../core/time-casts.ts';
 import type { AssignedColumn } from './check-values.ts';
 
-/** Abbreviations of fixed offsets, which DuckDB takes for regions: with their summer time, or in another part of the world. */
-const ZONE_OFFSETS = {
-  PST: '-08',
-  CST: '-06',
-  AST: '-04',
-  NST: '-03:30',
-  ART: '-03',
-  WET: '+00',
-  BST: '+01',
-  CET: '+01',
-  MET: '+01',
-  EET: '+02',
-  IST: '+02',
-};
-
-export function hasMisreadZoneSql(text: string): string {
-  const offset = `case upper(right(rtrim(${text}), 4)) ${Object.entries(ZONE_OFFSETS)
-    .map(([zone, hours]) => `when ' ${zone}' then '${hours}'`)
-    .join(' ')} end`;
-  return `try_cast(${text} as timestamptz) <> try_cast(left(rtrim(${text}), -4) || ${offset} as timestamptz)`;
-}
+export const hasMisreadZoneSql = (text: string): string =>
+  `try_cast(${text} as timestamptz) <> try_cast(${withOffsetSql(text)} as timestamptz)`;
 
 /** DuckDB applies a zone's name to the following values that have no zone. So a column must not get both kinds. Errors: InvalidSql. */
 export async function checkMixedZones(connection: DuckDBConnection, rows: string, given: readonly AssignedColumn[]): Promise<void> {
@@ -35,7 +17,7 @@ export async function checkMixedZones(connection: DuckDBConnection, rows: string
     const find = async (condition: string): Promise<unknown> =>
       (await connection.runAndReadAll(`from (select ${value} as v from ${rows}) where ${condition} limit 1`)).getRows()[0]?.[0];
     const named = await find(`regexp_matches(v, '[0-9] +[A-Za-z]') and not regexp_matches(v, ' (utc|gmt)$', 'i')`);
-    const bare = named && (await find(`regexp_matches(v, '[0-9]') and not regexp_matches(v, ':.*[-+A-Za-z]')`));
+    const bare = named && (await find(hasNoZoneSql('v')));
     if (bare)
       throw new SqlError('InvalidSql', `${bare} does not fit into the column ${to.name} together with ${named}`, {
         details: { sqlState: DATA_EXCEPTION, hint: 'Give every value a zone, or write offsets such as +01.' },

@@ -16,8 +16,9 @@ import type { Rewrite } from './type-rewrites.ts';
 const HEX_BYTES = /^\\x[\da-f\s]*$/i;
 /** Postgres rejects `'\xAA\xBB'`, so such a literal can keep its DuckDB meaning. */
 const DUCKDB_BYTES = /^\\x.*\\x/s;
-/** Matches the literals that may need rewriting: bytea, an array (but not a JSON object), a BC date, a PM time, an interval with mixed signs. */
-const SPECIAL = /^\\x|\\\\|\\[0-3][0-7]{2}|^\s*\{(?!\s*"[^"]*"\s*:)|^\d.* BC$|^\d.*:[\d.]+ ?[APap][Mm]$|^-\d+ \w+ .*\+\d/;
+/** Matches the literals that may need rewriting: bytea, an array (but not a JSON object), a BC date, a time with PM or a zone, an interval with mixed signs. */
+const SPECIAL =
+  /^\\x|\\\\|\\[0-3][0-7]{2}|^\s*\{(?!\s*"[^"]*"\s*:)|^\d.* BC$|^\d.*:[\d.]+( ?[APap][Mm]| [A-Za-z]{2}[Tt])$|^-\d+ \w+ .*\+\d/;
 
 const TYPES: Readonly<Record<string, string>> = {
   bytea: 'bytea',
@@ -36,7 +37,8 @@ export function castLiteralRewrites(tokens: readonly Token[], casts: readonly Ca
   return casts.flatMap((cast) => {
     if (!hasLiteral(tokens, cast)) return [];
     const literal = tokens[cast.operand[0]]!;
-    const { value } = tokens[cast.type[0]]!;
+    const [word, next] = tokens.slice(cast.type[0], cast.type[1] + 1);
+    const value = is(word, 'timestamp') && is(next, 'with') ? 'timestamptz' : word!.value;
     const name = Object.hasOwn(TYPES, value) ? TYPES[value]! : 'text';
     return rewriteAs(literal, postgresType(is(tokens[cast.type[1]], ']') ? `_${name}` : name), '');
   });

@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { DuckDBTimeValue } from '@duckdb/node-api';
+import { withOffset } from '../core/time-casts.ts';
 import { formatList, parseArray } from './array-text.ts';
 import { ByteReader } from './byte-reader.ts';
 import { readNumeric } from './numeric.ts';
@@ -33,7 +34,7 @@ const floatText = (value: number): string =>
 /** `category` is `typcategory` of `pg_type`, where `D` means date and time. A type with an `item` is an array of that type. */
 function parseScalar(text: string, type: PostgresType): string {
   if (type.name === 'interval') return withoutPlus(text);
-  if (type.category === 'D') return parseTime(text);
+  if (type.category === 'D') return parseTime(type.name === 'timestamptz' ? withOffset(text) : text);
   return type.name === 'bytea' ? escapeBytes(parseBytes(text)) : text;
 }
 

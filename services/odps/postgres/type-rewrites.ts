@@ -4,6 +4,7 @@
  */
 import type { Edit } from '../core/edited-sql.ts';
 import type { Token } from '../core/sql-tokens.ts';
+import { asTimeSql, asTimestamptzSql } from '../core/time-casts.ts';
 import { is } from '../core/token-reader.ts';
 import type { Cast, Span } from './casts.ts';
 import type { Definition } from './definitions.ts';
@@ -46,7 +47,7 @@ function castRewrite(tokens: readonly Token[], cast: Cast): Rewrite {
   const name = first === last ? tokens[first]!.value : '';
   if (NUMERIC_NAMES.includes(name)) return numericCast(tokens, cast);
   if (is(tokens[first], 'bytea') && last - first <= 2) return bytesCast(tokens, cast);
-  return renameTypes(tokens, cast.type, CAST_SCALE, castNote(CAST_SCALE));
+  return timeCast(tokens, cast) ?? renameTypes(tokens, cast.type, CAST_SCALE, castNote(CAST_SCALE));
 }
 
 /** Renames `float` and `numeric`, also inside arrays and structs. `note` is sent to the client if the type contains a numeric. */
@@ -95,11 +96,37 @@ function isRoundedAnyway(tokens: readonly Token[], [first, last]: Span): boolean
 }
 
 /** Rewrites `bytea` casts of computed values and arrays. Literals and parameters are converted before the engine sees them. */
-function bytesCast(tokens: readonly Token[], { whole, operand, type }: Cast): Rewrite {
-  const [first, last] = [tokens[operand[0]]!, tokens[operand[1]]!];
-  if (first === last && (first.kind === 'string' || first.kind === 'parameter' || is(first, 'null'))) return { edits: [] };
-  const isTryCast = whole[0] < operand[0] && is(tokens[whole[0]], 'try_cast');
-  const lambda = isTryCast ? AS_BYTES.replaceAll('v::blob', 'try_cast(v as blob)') : AS_BYTES;
+function bytesCast(tokens: readonly Token[], cast: Cast): Rewrite {
+  if (isConstant(tokens, cast)) return { edits: [] };
+  return castByLambda(tokens, cast, isTryCast(tokens, cast) ? AS_BYTES.replaceAll('v::blob', 'try_cast(v as blob)') : AS_BYTES);
+}
+
+/** Rewrites casts to `time` and `timestamptz` of what may be text. */
+function timeCast(tokens: readonly Token[], cast: Cast): Rewrite | undefined {
+  const words = tokens
+    .slice(cast.type[0], cast.type[1] + 1)
+    .map(({ value }) => value)
+    .join(' ')
+    .replace(/ \[ \]$/, '');
+  const type = /^time( without time zone)?$/.test(words)
+    ? 'time'
+    : /^timestamp(tz| with time zone)$/.test(words)
+      ? 'timestamptz'
+      : undefined;
+  if (!type || isConstant(tokens, cast)) return undefined;
+  const how = isTryCast(tokens, cast) ? 'try_cast' : 'cast';
+  const ofText = (type === 'time' ? asTimeSql : asTimestamptzSql)('v::varchar', how);
+  return castByLambda(tokens, cast, `lambda v: case when typeof(v) = 'VARCHAR' then ${ofText} else ${how}(v as ${type}) end`);
+}
+
+const isTryCast = (tokens: readonly Token[], { whole, operand }: Cast): boolean =>
+  whole[0] < operand[0] && is(tokens[whole[0]], 'try_cast');
+
+const isConstant = (tokens: readonly Token[], { operand: [first, last] }: Cast): boolean =>
+  first === last && (['string', 'parameter'].includes(tokens[first]!.kind) || is(tokens[first], 'null'));
+
+function castByLambda(tokens: readonly Token[], { whole, operand, type }: Cast, lambda: string): Rewrite {
+  const first = tokens[operand[0]]!;
   // A scalar is wrapped in a list too, so that it is evaluated only once.
   const [head, tail] = is(tokens[type[1]], ']') ? ['', `, ${lambda})`] : ['[', `], ${lambda})[1]`];
   const start = { start: tokens[whole[0]]!.start, end: first.start, text: `list_transform(${head}` };

@@ -2,7 +2,7 @@
  * Tracks data files that are in Pangu but not yet published in a table version. Each has a row with a lease that its writer renews, so a dead
  * process's files are soon deleted. Publishing removes the rows in its own transaction, so no file is both published and deleted as abandoned.
  *
- * A *hold* is such a row without a file. While a table has one, it is not compacted, so a writer never loses a conflict to a compaction.
+ * A *hold* is such a row without a file. While a table has one, it is not compacted, so no compaction replaces the files that its writer changes.
  */
 import { sql } from 'drizzle-orm';
 import { type Database, type Queryable, rows } from '../../base/database.ts';

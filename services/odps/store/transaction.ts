@@ -1,6 +1,6 @@
 /**
  * A catalogue transaction with optimistic concurrency control. It reads a snapshot and keeps its changes in memory, as an overlay. Until the commit
- * it holds no lock or connection and is unknown to Postgres, so a rollback or a crash has nothing to undo.
+ * it holds no lock or connection. Postgres only has its leases (pending-files.ts), which expire after a crash.
  *
  * - `read committed` takes a new snapshot for each statement; the other levels take only one.
  * - At every level, if two transactions rewrite the same file or definition, the first to commit wins.
