@@ -34,6 +34,7 @@ import { passedEnvironment } from '../runner/environment.ts';
 import { toEnvironment } from '../runner/messages.ts';
 import { Assignments } from './assignments.ts';
 import { AttemptIdentities } from './attempt-identity.ts';
+import { attemptIndexIn } from './attempt-index.ts';
 import { AttemptTable, escapeFileName } from './attempt-table.ts';
 import type { BatchControl, BatchServices } from './batch.ts';
 import { Container } from './container.ts';
@@ -91,7 +92,12 @@ export async function startTubo(
   const dataDir = resolve(config.dataDir);
   if (!node) throw new Error('role tubo needs a node');
   const log = ports.log ?? createLogger({ role: TUBO_SERVICE, node: node.id });
-  const directories = { containers: join(dataDir, 'containers'), logs: join(dataDir, 'logs'), packages: join(dataDir, 'packages') };
+  const directories = {
+    attempts: join(dataDir, 'attempts'),
+    containers: join(dataDir, 'containers'),
+    logs: join(dataDir, 'logs'),
+    packages: join(dataDir, 'packages'),
+  };
   const leaving = await LeavingMarker.open(dataDir);
   const leftovers = await removeLeftovers(directories.containers);
   if (leftovers > 0) log.warn({ leftovers }, 'containers.killed');
@@ -99,7 +105,7 @@ export async function startTubo(
 
   return runRole(config, { service: TUBO_SERVICE, instance: node.id, log }, async ({ nuwa, kuafu, openPangu, addCleanup }) => {
     const pangu = await openPangu();
-    const table = new AttemptTable();
+    const table = new AttemptTable(attemptIndexIn(directories.attempts));
     const metrics = reportAttempts(table);
     addCleanup(() => metrics.stop());
     const mayRead = createLogAccess(table, config.cluster);
@@ -138,6 +144,7 @@ export async function startTubo(
           // Programs can write their own logs, but can't list the other logs.
           await chmod(directories.logs, 0o711);
           await chmod(directories.containers, 0o711);
+          await chmod(directories.attempts, 0o700);
           await chmod(directories.packages, 0o700);
         }
         let created = 0;
@@ -172,7 +179,7 @@ export async function startTubo(
         const inUse = (): Set<string> =>
           new Set([...table.list(undefined).map(({ runId }) => escapeFileName(runId)), ...containers.images()]);
         const stopTidying = startRetentionSweeps(
-          [directories.logs, directories.packages],
+          [directories.attempts, directories.logs, directories.packages],
           inUse,
           (error) => log.warn({ error }, 'retention.failed'),
           libraries,
