@@ -53,7 +53,12 @@ export async function sqlShell({ input, output, history, run, complete }: SqlShe
     void readlineHistory.splice(0, readlineHistory.length, ...unfinished.toReversed(), ...pastStatements);
 
   const print = (text: string): unknown => output.write(`${text}\n`);
+  let isClosed = false;
+  lines.once('close', () => {
+    isClosed = true;
+  });
   const showPrompt = (): void => {
+    if (isClosed) return;
     lines.setPrompt(typed === '' ? PROMPT : CONTINUATION_PROMPT);
     lines.prompt();
   };
