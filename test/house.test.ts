@@ -193,7 +193,7 @@ describe('imports', () => {
     const bare = sources.flatMap((from) =>
       importsByFile
         .get(from)!
-        .filter(({ specifier }) => builtinModules.includes(specifier))
+        .filter(({ specifier }) => !specifier.startsWith('node:') && builtinModules.includes(specifier))
         .map(({ specifier }) => `${from} imports ${specifier}`),
     );
     expect(bare).toEqual([]);

@@ -1,6 +1,6 @@
 /** Pure functions that plan a local cluster: which processes it has, and the command and environment of each. The launcher starts them. */
 
-import { PAGES_PATH } from '../../services/base/page-links.ts';
+import { PAGES_ROUTE } from '../../services/base/page-links.ts';
 import type { RoleNeeds } from '../../services/roles/contract.ts';
 import type { HostFiles } from '../../services/zhongkui/client.ts';
 import type { SecurityConfig } from '../../services/zhongkui/contract.ts';
@@ -114,7 +114,7 @@ export function plannedSpec(input: PlanInput, { name, roles, node }: PlannedProc
       ...(usesDatabase(roles) ? { FEITIAN_DATABASE_URL: input.databaseUrl } : {}),
       ...(anyRoleNeeds(roles, 'temporal') ? input.temporalEnv : {}),
       ...(roles.includes('worker') && shape.requireSubmitter ? { FEITIAN_REQUIRE_SUBMITTER: 'on' } : {}),
-      ...(roles.includes('worker') && pagesPort ? { FEITIAN_PAGES_URL: `http://127.0.0.1:${pagesPort}${PAGES_PATH}` } : {}),
+      ...(roles.includes('worker') && pagesPort ? { FEITIAN_PAGES_URL: `http://127.0.0.1:${pagesPort}${PAGES_ROUTE}` } : {}),
       ...(roles.includes('tubo') && shape.fence ? { FEITIAN_FENCE: 'on' } : {}),
       ...(shape.sharedDirectories?.length ? { FEITIAN_SHARED_DIRECTORIES: shape.sharedDirectories.join(',') } : {}),
       ...(input.closedAddresses

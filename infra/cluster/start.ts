@@ -15,7 +15,7 @@ import { chmod, mkdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { messageOf } from '../../services/base/errors.ts';
-import { PAGES_PATH } from '../../services/base/page-links.ts';
+import { PAGES_ROUTE } from '../../services/base/page-links.ts';
 import { lastLines, runProgram } from '../../services/base/run-program.ts';
 import { quantity } from '../../services/base/units.ts';
 import type { StorageMark } from '../../services/pangu/core/storage-mark.ts';
@@ -220,7 +220,7 @@ export async function startEverything(context: StartContext): Promise<StartedClu
     },
     nodes: shape.nodes,
     ...Object.fromEntries(rolesIn(plannedProcesses).flatMap((role) => endpointEntry(role, plan))),
-    ...(ports.has(GATE_UI_PORT_KEY) && { pages: `https://127.0.0.1:${ports.get(GATE_UI_PORT_KEY)}${PAGES_PATH}` }),
+    ...(ports.has(GATE_UI_PORT_KEY) && { pages: `https://127.0.0.1:${ports.get(GATE_UI_PORT_KEY)}${PAGES_ROUTE}` }),
     ...(await monitoringReady),
     admin: { keyFile: layout.adminKey },
     ...(tls ? { tls } : {}),

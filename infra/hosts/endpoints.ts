@@ -1,7 +1,7 @@
 /** Where a host's servers listen for users, and the addresses that people and programs get. */
 import { readFileSync } from 'node:fs';
 import { tryOr } from '../../services/base/errors.ts';
-import { PAGES_PATH } from '../../services/base/page-links.ts';
+import { PAGES_ROUTE } from '../../services/base/page-links.ts';
 import { nuwaAddress } from '../../services/hosts/client.ts';
 import { type Member, PORTS } from '../../services/hosts/contract.ts';
 import { ossRole } from '../../services/oss/role.ts';
@@ -51,7 +51,7 @@ export function hostClusterInfo(host: Host, members: readonly Member[]): Cluster
       ui: `https://${own ?? hosts[0]}:${PORTS.gateUi}`,
       ca: layout.caFile,
     },
-    pages: `https://${own ?? hosts[0]}:${PORTS.gateUi}${PAGES_PATH}`,
+    pages: `https://${own ?? hosts[0]}:${PORTS.gateUi}${PAGES_ROUTE}`,
     postgres: { url: `postgres://feitian@${LOOPBACK}:${PORTS.postgresBalanced}/feitian` },
     nuwa: { kuafu: control.map(nuwaAddress), zookeeper: hosts.map((address) => `${address}:${PORTS.zookeeper}`) },
     nodes: members.map(({ name, rack }) => ({ id: name, rack })),

@@ -1,4 +1,4 @@
-import { PAGES_PATH, type PageName, pageUrl } from '../../services/base/page-links.ts';
+import { PAGES_ROUTE, type PageName, pageUrl } from '../../services/base/page-links.ts';
 import { type Content, type Html, html } from './html.ts';
 
 const MENU = [
@@ -11,9 +11,9 @@ export const frame = (current: PageName | undefined, title: string, content: Con
 <html lang="en">
 <meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
 <title>${title} · Feitian</title>
-<link rel="icon" href="${PAGES_PATH}/icon.svg"><link rel="stylesheet" href="${PAGES_PATH}/style.css">
-<script type="module" src="${PAGES_PATH}/browser.js"></script>
-<header><nav aria-label="Pages"><strong><img src="${PAGES_PATH}/icon.svg" alt="" width="22" height="22">Feitian</strong>
+<link rel="icon" href="${PAGES_ROUTE}/icon.svg"><link rel="stylesheet" href="${PAGES_ROUTE}/style.css">
+<script type="module" src="${PAGES_ROUTE}/browser.js"></script>
+<header><nav aria-label="Pages"><strong><img src="${PAGES_ROUTE}/icon.svg" alt="" width="22" height="22">Feitian</strong>
 ${MENU.map(([page, label]) => html`<a href="${pageUrl(page)}" aria-current="${page === current ? 'page' : 'false'}">${label}</a>`)}</nav></header>
 <main>
 <p id="offline" class="warning" role="alert" hidden>The cluster does not answer, so this page may be outdated. It keeps trying.</p>

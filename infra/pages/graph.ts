@@ -72,9 +72,12 @@ function drawEdge(points: Point[]): Html {
 }
 
 function drawNode({ name, state, lines, url, isCurrent = false }: GraphNode, { x, y }: Point): Html {
+  const [, head = name, partition] = /^([^/]+?) \((.*)\)$/s.exec(name) ?? [];
   // The end of a path tells more than its start.
-  const shownName = name.length > NAME_LENGTH_MAX ? `…${name.slice(1 - NAME_LENGTH_MAX)}` : name;
-  const texts = lines.map((line, i) => shorten(i === 0 && state ? `${SYMBOLS[state]} ${line}` : line, LINE_LENGTH_MAX));
+  const shownName = head.length > NAME_LENGTH_MAX ? `…${head.slice(1 - NAME_LENGTH_MAX)}` : head;
+  const texts = [`${state ? SYMBOLS[state] : ''} ${lines[0]}`.trim(), partition ?? lines[1] ?? ''].map((line) =>
+    shorten(line, LINE_LENGTH_MAX),
+  );
   return html`<a href="${url}" class="${state}" aria-current="${`${isCurrent}`}" transform="translate(${x - NODE_WIDTH / 2} ${y - NODE_HEIGHT / 2})">
 <title>${[name, ...lines].join('\n')}</title><rect width="${NODE_WIDTH}" height="${NODE_HEIGHT}" rx="8"/>
 <text class="name" x="12" y="22">${shownName}</text>${texts.map((text, i) => html`<text x="12" y="${41 + 17 * i}">${text}</text>`)}</a>`;

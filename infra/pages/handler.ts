@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { hasCode } from '../../services/base/errors.ts';
-import { PAGES_PATH, type PageName, pageUrl } from '../../services/base/page-links.ts';
+import { PAGES_ROUTE, type PageName, pageUrl } from '../../services/base/page-links.ts';
 import { type Reply, redirect, type WebRequest } from '../gate/web/http.ts';
 import { describeError, isWrappedRefusal } from '../terminal/action.ts';
 import { calendarPage } from './calendar/page.ts';
@@ -27,7 +27,7 @@ export async function servePage(
   authenticate?: () => Promise<Person>,
 ): Promise<Reply> {
   if (method !== 'GET' && method !== 'HEAD') return { status: 405, headers: { allow: 'GET, HEAD' } };
-  const name = url.pathname.slice(PAGES_PATH.length + 1);
+  const name = url.pathname.slice(PAGES_ROUTE.length + 1);
   if (name === '') return redirect(pageUrl('overview'));
   if (Object.hasOwn(ASSETS, name))
     return { status: 200, headers: { 'content-type': ASSETS[name] }, body: await readFile(new URL(`assets/${name}`, import.meta.url)) };

@@ -1,9 +1,11 @@
 import { pageUrl } from '../../services/base/page-links.ts';
 import { DAY_MS } from '../../services/base/units.ts';
+import type { JobProgress } from '../../services/fuxi/contract.ts';
 import { type ListedJob, listJobs } from '../cli/fuxi/job-list.ts';
 import { fuxiMasterOf } from '../cli/fuxi/pool-view.ts';
 import { shennongOf } from '../connect/shennong.ts';
 import { workflowsUrl } from '../connect/temporal.ts';
+import { queryProgress } from '../temporal/follow-workflow.ts';
 import { formatBytes, formatCount, formatMs, formatTime } from '../terminal/units.ts';
 import type { Page, Viewer } from './contract.ts';
 import { renderHealth, seesWholeCluster } from './health.ts';
@@ -42,7 +44,7 @@ async function renderFailed(viewer: Viewer): Promise<Content> {
     .slice(0, JOBS_MAX)
     .map(({ workflowId: id, runId: run, outcome, isMended, atMs, reason }) => [
       link(pageUrl('job', { id, run }), id),
-      isMended ? badge('done', `${outcome}, done since`) : badge(outcome === 'late' ? 'stale' : 'failed', outcome),
+      isMended ? badge('done', `${outcome}, but succeeded later`) : badge(outcome === 'late' ? 'stale' : 'failed', outcome),
       formatTime(atMs),
       prose(shorten(reason.split('\n')[0]!, 240)),
     ]);
@@ -95,6 +97,7 @@ async function openState(viewer: Viewer, { id, status, phase }: ListedJob): Prom
     (await fuxiMasterOf(viewer)
       .explain({ workflowId: id }, CALL_OPTIONS)
       .catch(() => undefined)) ?? {};
+  if ((await queryProgress<JobProgress>(viewer.client.workflow.getHandle(id), 1_000))?.paused) return badge('waiting', 'paused');
   const why = requests.every(({ held }) => held === 0) && requests.find((request) => request.why)?.why;
   return why ? [badge('waiting', 'waits for resources'), prose(hint(why))] : badge('running');
 }

@@ -1,4 +1,4 @@
-import { PAGES_PATH } from '../../services/base/page-links.ts';
+import { PAGES_ROUTE } from '../../services/base/page-links.ts';
 import type { Rights, Role } from '../../services/roles/contract.ts';
 
 export const pagesRights: Rights = (uriOf) =>
@@ -18,7 +18,7 @@ export const pagesRole = {
     advertised: {
       label: 'Pages',
       clusterFileKey: 'pages',
-      toEntry: (address) => `http://${address}${PAGES_PATH}`,
+      toEntry: (address) => `http://${address}${PAGES_ROUTE}`,
       formatEntry: (url: string) => url,
     },
   },

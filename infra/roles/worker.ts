@@ -4,7 +4,7 @@ import { createActivities } from '../../activities/index.ts';
 import { findRights, keyOfOwner } from '../../services/access-keys/client.ts';
 import { type Database, openDatabase } from '../../services/base/database.ts';
 import { createLogger } from '../../services/base/log.ts';
-import { PAGES_PATH } from '../../services/base/page-links.ts';
+import { PAGES_ROUTE } from '../../services/base/page-links.ts';
 import { connectObjects } from '../../services/datasets/files/object-files.ts';
 import { SharedFiles } from '../../services/datasets/files/shared-files.ts';
 import { DAYU_AGENT_SERVICE, DAYU_MASTER_SERVICE, dayuAgentService, dayuMasterService } from '../../services/dayu/contract.ts';
@@ -143,7 +143,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     findRights: (accessKeyId) => findRights(keyStore(), accessKeyId, config.revocations),
     keyOfUser: (name) => keyOfOwner(keyStore(), name),
   };
-  const pagesUrl = (config.settings?.pagesUrl as string | undefined) ?? (config.isSecure ? PAGES_PATH : undefined);
+  const pagesUrl = (config.settings?.pagesUrl as string | undefined) ?? (config.isSecure ? PAGES_ROUTE : undefined);
   const worker = await createWorker(connection, temporal.namespace, withPagesUrl(bundle, pagesUrl), createActivities(services), keys);
   const running = runUntilStopped(worker, log);
   const repairs = startWantedRepairs({ panguMaster: nodeServices.panguMaster, client, log });

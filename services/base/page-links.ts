@@ -1,6 +1,6 @@
 /** Addresses of the pages that show what ran (infra/pages). */
 
-export const PAGES_PATH = '/pages';
+export const PAGES_ROUTE = '/pages';
 
 export type PageName = 'overview' | 'job' | 'calendar' | 'data';
 export type PageQuery = Readonly<Record<string, string | number | undefined>>;
@@ -10,7 +10,7 @@ export const encodeForLink = (text: string): string =>
   encodeURIComponent(text.replace(/\p{Surrogate}/gu, '\ufffd')).replace(/[()*'!]/g, (each) => `%${each.charCodeAt(0).toString(16)}`);
 
 /** @param base `pages` of cluster.json */
-export function pageUrl(page: PageName, query: PageQuery = {}, base: string = PAGES_PATH): string {
+export function pageUrl(page: PageName, query: PageQuery = {}, base: string = PAGES_ROUTE): string {
   const pairs = Object.entries(query).flatMap(([name, value]) => (value === undefined ? [] : `${name}=${encodeForLink(`${value}`)}`));
   return `${base}/${page}${pairs.length > 0 ? `?${pairs.join('&')}` : ''}`;
 }

@@ -49,7 +49,7 @@ export async function endedRuns(db: Database, name: string, datePrefix: string):
     db,
     sql`select distinct on (quota_group, parameters, date, workflow_id) workflow_id as "workflowId", run_id as "runId", quota_group as "quotaGroup",
         date, period, schedule, parameters, is_dated as "isDated", outcome, (extract(epoch from at) * 1000)::float8 as "atMs",
-        (extract(epoch from started_at) * 1000)::float8 as "startedAtMs"
+        (extract(epoch from started_at) * 1000)::float8 as "startedAtMs", left(split_part(reason, chr(10), 1), 240) as reason
       from shennong.jobs where name = ${name} and outcome <> 'late' and starts_with(date, ${datePrefix})
       order by quota_group, parameters, date, workflow_id, at desc`,
   );

@@ -51,6 +51,8 @@ export interface LedgerRun
     'workflowId' | 'runId' | 'quotaGroup' | 'date' | 'period' | 'schedule' | 'parameters' | 'isDated' | 'startedAtMs' | 'atMs'
   > {
   outcome: 'done' | 'failed' | 'cancelled' | 'running' | 'queued';
+  /** The start of the reason why it failed. */
+  reason?: string;
 }
 
 /** The paths and tables that a run has read and published. */

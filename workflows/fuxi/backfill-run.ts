@@ -11,7 +11,6 @@ import {
 } from '@temporalio/workflow';
 import { codeBlock } from '../../services/base/code-block.ts';
 import { type BackfillProgress, backfilledJobId } from '../../services/fuxi/backfill-contract.ts';
-import { jobSummary } from '../../services/fuxi/core/job-summary.ts';
 import { progressQuery } from '../long-work.ts';
 import { pageUrlOf } from '../page-links.ts';
 
@@ -45,7 +44,7 @@ export class BackfillRun {
         memo,
         parentClosePolicy: ParentClosePolicy.REQUEST_CANCEL,
         cancellationType: ChildWorkflowCancellationType.WAIT_CANCELLATION_COMPLETED,
-        staticSummary: jobSummary(job),
+        staticSummary: `${job.name} for ${date.replace('T', ' ')}`,
       });
       progress.done++;
       return true;

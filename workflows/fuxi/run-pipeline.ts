@@ -17,6 +17,7 @@ import type { JobResult, JsonValue } from '../../services/fuxi/contract.ts';
 import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
 import { describeSteps, PIPELINE_MEMO, pipelineWorkflowId, STEPS_SIGNAL, type StepsReport } from '../../services/fuxi/core/pipelines.ts';
 import { identityOf } from '../../services/fuxi/core/run-identity.ts';
+import { pageUrlOf } from '../page-links.ts';
 import type { JobRun } from './job-run.ts';
 import { runStart } from './job-times.ts';
 import { pauseUpdate, setPriorityUpdate } from './messages.ts';
@@ -69,6 +70,8 @@ async function startInTurn(run: JobRun): Promise<ChildWorkflowHandle<Workflow>> 
   const workflowId = pipelineWorkflowId(identity);
   const args = [{ date: date.slice(0, 10), time: date.slice(11), parameters }];
   const memo = { [PIPELINE_MEMO]: { runId: workflowInfo().runId, fields } };
+  const page = pageUrlOf('job', { id: workflowInfo().workflowId, run: workflowInfo().runId });
+  const shown = { staticSummary: `the steps of ${name}`, staticDetails: page && `[Steps and their logs](${page})` };
   const { startNotes } = run.state;
   const showNote = (note: string): void => {
     run.state.startNotes = [...startNotes, note];
@@ -77,7 +80,7 @@ async function startInTurn(run: JobRun): Promise<ChildWorkflowHandle<Workflow>> 
   // Each wait is a twentieth longer, so that waiting for months still fits the history.
   for (let waitMs = 1_000; ; waitMs *= 1.05) {
     try {
-      const child = await startChild(workflow, { workflowId, taskQueue, args, memo });
+      const child = await startChild(workflow, { workflowId, taskQueue, args, memo, ...shown });
       showNote(`its workflow is ${workflowId}, on the task queue ${taskQueue}`);
       return child;
     } catch (error) {

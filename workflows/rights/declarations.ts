@@ -38,7 +38,7 @@ const ROLLOUT: Messages = { query: ['progress', 'plan'], update: ['pause', 'resu
 const REMEDY: Messages = { ...PROGRESS, update: ['approve', 'abort'] };
 const TASK: Messages = { ...PROGRESS, signal: Object.values(SIGNALS) };
 const JOB: Messages = {
-  query: ['progress', 'plan', 'why'],
+  query: ['progress', 'plan', 'why', 'overview'],
   update: ['pause', 'resume', 'retryInstance', 'setBackup', 'setPriority'],
   signal: [...Object.values(SIGNALS), STEPS_SIGNAL],
 };

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { hasCode } from '../../../services/base/errors.ts';
 import { silentLogger } from '../../../services/base/log.ts';
-import { PAGES_PATH } from '../../../services/base/page-links.ts';
+import { PAGES_ROUTE } from '../../../services/base/page-links.ts';
 import { childrenOf } from '../../../services/dayu/client.ts';
 import { NODES_PATH } from '../../../services/fuxi/contract.ts';
 import { joinCluster } from '../../../services/nuwa/client.ts';
@@ -81,7 +81,7 @@ async function writeClusterFile({ dir, key, gate, gateUi, ca }: Flags): Promise<
       rack: JSON.parse(Buffer.from(value).toString()).rack,
     })),
     ...endpointsOf(processes),
-    ...(gateUi && { pages: `${gateUi.replace(/\/+$/, '')}${PAGES_PATH}` }),
+    ...(gateUi && { pages: `${gateUi.replace(/\/+$/, '')}${PAGES_ROUTE}` }),
     ...(gate && { secure: true, temporal: { address: gate, namespace: baseInfo.temporal.namespace, ui: gateUi, ca: ca && resolve(ca) } }),
   };
   await mkdir(layout.dir, { recursive: true, mode: 0o700 });

@@ -106,7 +106,7 @@ async function follow(
 /** A schedule's backfills share one id, because two at a time would break both the order and the concurrency limit. */
 function startAlone(client: Client, type: string, name: string, input: object, memo = {}): Promise<WorkflowHandleWithFirstExecutionRunId> {
   const id = `backfill-${name}`;
-  return startWorkflow(client, type, id, input, { memo }).catch((error: Error) => {
+  return startWorkflow(client, type, id, input, { memo, staticSummary: `run ${name} for past dates` }).catch((error: Error) => {
     if (error.name !== 'WorkflowExecutionAlreadyStartedError') throw error;
     throw new Error(`a backfill of ${name} is running; wait for it with: feitian job watch ${shellWord(id)}`, { cause: error });
   });

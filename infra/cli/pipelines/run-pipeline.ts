@@ -1,13 +1,14 @@
 /** `feitian pipeline run` and `start`: one run, on a worker in this process or on the deployed one. */
 import type { Client, WorkflowHandle, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { withDate } from '../../../services/fuxi/core/job-dates.ts';
+import { jobSummary } from '../../../services/fuxi/core/job-summary.ts';
 import { LOCAL_QUEUE_PREFIX } from '../../../services/fuxi/core/pipelines.ts';
 import { DEFAULT_GROUP } from '../../../services/fuxi/groups-contract.ts';
 import type { TemporalConfig } from '../../../services/roles/config-contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { readClusterFile } from '../../connect/cluster.ts';
 import { commandPrincipal } from '../../connect/principal.ts';
-import { temporalConfig, withTemporal } from '../../connect/temporal.ts';
+import { pageUrlInWebUi, temporalConfig, withTemporal } from '../../connect/temporal.ts';
 import { describeFailure } from '../../temporal/failure.ts';
 import { lastProgress } from '../../temporal/follow-workflow.ts';
 import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
@@ -76,8 +77,12 @@ async function startRun(
   cluster: ClusterInfo,
   { document, source }: PreparedJob,
 ): Promise<WorkflowHandleWithFirstExecutionRunId> {
-  const options = { staticSummary: document.name as string, memo: { source } };
-  return startWorkflow(client, JOB_WORKFLOW_TYPE, newJobId(document), await withUser(document, cluster, false), options);
+  const id = newJobId(document);
+  const options = {
+    staticSummary: jobSummary(document, { label: 'Steps', url: pageUrlInWebUi(cluster, 'job', { id }) }),
+    memo: { source },
+  };
+  return startWorkflow(client, JOB_WORKFLOW_TYPE, id, await withUser(document, cluster, false), options);
 }
 
 /** The run can't go on without this process, so Ctrl-C cancels it. @returns false if it did */

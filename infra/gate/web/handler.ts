@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { LOGIN } from '../../../services/audit/contract.ts';
 import { messageOf } from '../../../services/base/errors.ts';
 import type { Logger } from '../../../services/base/log.ts';
-import { PAGES_PATH } from '../../../services/base/page-links.ts';
+import { PAGES_ROUTE } from '../../../services/base/page-links.ts';
 import type { PagesHost, Person } from '../../pages/viewer.ts';
 import { type Gate, type GateCaller, GateError, STATUS } from '../contract.ts';
 import { reportTo } from '../gate.ts';
@@ -40,7 +40,7 @@ export function createWebHandler(gate: Gate, options: WebOptions): WebHandler {
     if (pathname.startsWith('/api/')) return await callApi(request);
     if (request.method !== 'GET' && request.method !== 'HEAD') return { status: 405, headers: { allow: 'GET, HEAD' } };
     if (!sessions.hasCookie(request)) return redirect(`/login?returnUrl=${encodeURIComponent(pathname + search)}`);
-    if (!pages || !`${pathname}/`.startsWith(`${PAGES_PATH}/`)) return await uiFile(ui, request);
+    if (!pages || !`${pathname}/`.startsWith(`${PAGES_ROUTE}/`)) return await uiFile(ui, request);
     return await (await import('../../pages/handler.ts')).servePage(pages, request, () => personOf(request));
   }
 

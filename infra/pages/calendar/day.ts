@@ -9,7 +9,7 @@ import { dataLink, linkedReason } from '../data/links.ts';
 import type { Content } from '../html.ts';
 import { command, heading, hint, LIVE, lines, link, prose, table } from '../widgets.ts';
 import { periodBadge, tookMsOf } from './days.ts';
-import { historyOf, readDays } from './read-days.ts';
+import { historyOf, otherFailures, readDays } from './read-days.ts';
 
 /** The periods of one day, with their runs and outputs, and why they are not done. */
 export async function renderDay(viewer: Viewer, query: Query): Promise<Content> {
@@ -17,18 +17,25 @@ export async function renderDay(viewer: Viewer, query: Query): Promise<Content> 
   const history = await historyOf(viewer, query);
   const { periods, records } = await readDays(viewer, history, { from: day, to: day });
   const rows = periods.map((period) => rowOf(period, records.byPeriod.get(period.period) ?? []));
+  rows.push(...otherFailures(history, day).map((period) => rowOf(period, [])));
+  const hasStaleInput = periods.some(({ period }) =>
+    records.byPeriod.get(period)?.some(({ reasons }) => reasons.some(({ kind }) => kind === 'inputStale')),
+  );
   const broken = ['failed', 'missing', 'stale'].filter((each) => periods.some(({ state }) => state === each));
   const repair = ['job', 'backfill', history.name, '--from', day, '--to', day, '--only', broken.join(), '--downstream'];
   return [
     heading(day),
-    table('Periods', ['Period', 'State', 'Why', 'Run', 'Time', 'Outputs'], rows) || hint('The job has no period on this day.'),
-    broken.length > 0 && history.document && hint('To repair this day and what depends on it: ', command(...repair)),
+    table('Periods', ['Period', 'State', 'Why', 'Run', 'Time', 'Outputs'], rows) || hint('No run has been due for this day.'),
+    hasStaleInput
+      ? hint('Repair the stale input first, from the calendar of its job. That also reruns this day.')
+      : broken.length > 0 && history.document && hint('To repair this day and what depends on it: ', command(...repair)),
     periods.some(({ state }) => state === 'running') && LIVE,
   ];
 }
 
 function rowOf(period: Period, records: readonly CheckedRecord[]): Content[] {
-  const { run, state, reasons } = period;
+  const { run, state } = period;
+  const reasons = state === 'failed' && run?.reason ? [...period.reasons, run.reason] : period.reasons;
   const linked = new Map(records.flatMap((record) => record.reasons).map((reason) => [describeReason(reason), linkedReason(reason)]));
   const tookMs = tookMsOf(period);
   return [

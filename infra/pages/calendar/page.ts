@@ -5,32 +5,27 @@ import { describeParameters } from '../../../services/fuxi/core/run-fields.ts';
 import { identityOf } from '../../../services/fuxi/core/run-identity.ts';
 import { shennongOf } from '../../connect/shennong.ts';
 import { jobSchedules } from '../../temporal/job-schedules.ts';
-import type { Page, Query, Render, Viewer } from '../contract.ts';
+import type { Page, Query, Viewer } from '../contract.ts';
 import type { Content } from '../html.ts';
 import { command, heading, hint, inRow, link, pending } from '../widgets.ts';
 import { renderDay } from './day.ts';
 import { addMonths, daysOfMonth, drawDays, drawRows, LEGEND } from './days.ts';
-import { historyOf, readDays, uncheckedDays } from './read-days.ts';
+import { historyOf, otherFailures, readDays, uncheckedDays } from './read-days.ts';
 
 const JOBS_MAX = 200;
 
-export const calendarPage: Page = ({ job, day }) => ({
-  title: job ? `Calendar of ${job}` : 'Calendar',
-  sections: {
-    ...(job && day && { day: { render: withValidDates(renderDay) } }),
-    months: { render: withValidDates(job ? renderYear : renderJobs) },
-    days: { render: withValidDates(renderDays), isNested: true },
-  },
-});
+export const calendarPage: Page = ({ job, day, month }): ReturnType<Page> => {
+  const title = job ? `Calendar of ${job}` : 'Calendar';
+  if (![day, month && `${month}-01`].every((date) => date === undefined || isDay(date)))
+    return {
+      title,
+      sections: { months: { render: async () => hint('There is no such date. A month is like 2026-03, and a day like 2026-03-14.') } },
+    };
+  const sections = { months: { render: job ? renderYear : renderJobs }, days: { render: renderDays, isNested: true } } as const;
+  return { title, sections: job && day ? { day: { render: renderDay }, ...sections } : sections };
+};
 
-const withValidDates =
-  (render: Render): Render =>
-  async (viewer, query) => {
-    const dates = [query.day, query.month && `${query.month}-01`];
-    if (dates.some((date) => date !== undefined && (!/^[12].{9}$/.test(date) || Number.isNaN(localMsOf(date)))))
-      throw new Error('write a month like 2026-03, and a day like 2026-03-14');
-    return await render(viewer, query);
-  };
+const isDay = (text: string): boolean => /^[12].{9}$/.test(text) && !Number.isNaN(localMsOf(text));
 
 const turnLinks = (query: Query, month: string, step: number): Content => [
   link(pageUrl('calendar', { ...query, month: addMonths(month, -step) }), '← Earlier'),
@@ -88,5 +83,5 @@ async function renderDays(viewer: Viewer, query: Query): Promise<Content> {
   const history = await historyOf(viewer, query);
   const month = query.month ?? history.now.slice(0, 7);
   const { periods } = await readDays(viewer, history, daysOfMonth(month));
-  return drawDays(history, month, periods, { chosen: query.day, isChecked: true });
+  return drawDays(history, month, [...periods, ...otherFailures(history, month)], { chosen: query.day, isChecked: true });
 }

@@ -1,9 +1,11 @@
 /** Reads the periods of a job as `feitian job days` does. */
 import { setImmediate } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { shennongOf } from '../../connect/shennong.ts';
+import { append } from '../../repair/append.ts';
 import { checkPeriod, type JobRecords, readRecordsIn } from '../../repair/check-periods.ts';
 import { type JobHistory, lifetimeOf, periodsIn, readHistory } from '../../repair/job-history.ts';
-import type { DateRange, Period } from '../../repair/periods.ts';
+import { type DateRange, type Period, periodsOf, ranWith } from '../../repair/periods.ts';
 import { useSources } from '../../repair/sources.ts';
 import type { Query, Viewer } from '../contract.ts';
 
@@ -35,4 +37,17 @@ export function readDays(viewer: Viewer, history: History, range: DateRange): Pr
     }
     return { periods, records };
   });
+}
+
+/** The periods that have failed with other parameters than the job's present ones, whose runs alone decide a period's state. */
+export function otherFailures({ runs, parameters, timetable }: History, datePrefix: string): Period[] {
+  const byParameters = new Map<string, History['runs']>();
+  for (const run of runs)
+    if (run.date.startsWith(datePrefix) && !isDeepStrictEqual({ ...run.parameters }, parameters))
+      append(byParameters, ranWith(run.parameters), run);
+  return [...byParameters].flatMap(([reason, own]) =>
+    periodsOf({ timetable, runs: own, parameters: own[0]!.parameters }, [], { from: datePrefix, to: datePrefix })
+      .filter(({ state }) => state === 'failed')
+      .map((period) => ({ ...period, reasons: [reason, ...period.reasons] })),
+  );
 }

@@ -34,7 +34,7 @@ export async function renderLineage(viewer: Viewer, target: Output): Promise<Con
       : hint('No job has published or read this.'),
     records.length > 1 && [
       recordTable('Output', records),
-      facts({ [`Checks of ${outputName(records.at(-1)!.output)}`]: await checksOf(viewer, records.at(-1)!) }),
+      facts({ [`Checks in the job that made ${outputName(records.at(-1)!.output)}`]: await checksOf(viewer, records.at(-1)!) }),
     ],
     isGrouped && recordTable('Upstream', upstream),
     recordTable('Made from this', downstream),
@@ -53,7 +53,7 @@ async function describeRecord(viewer: Viewer, record: CheckedRecord): Promise<Co
       'Made by': [runLink(record), `, task ${task}`],
       Published: formatTime(publishedAtMs),
       Version: html`<code>${version.slice(0, 12)}</code>`,
-      'Checks at publication': await checksOf(viewer, record),
+      'Checks in that job': await checksOf(viewer, record),
     }),
   ];
 }
@@ -61,13 +61,17 @@ async function describeRecord(viewer: Viewer, record: CheckedRecord): Promise<Co
 /** A job publishes nothing unless all of its checks pass. */
 async function checksOf({ client }: Viewer, record: CheckedRecord): Promise<Content> {
   const document = (await workflowInputOf(client, record).catch(() => undefined)) as
-    | { tasks?: Record<string, { checks?: object }> }
+    | { tasks?: Record<string, { checks?: object; when?: string }> }
     | undefined;
   if (!document) return "unknown, because the job's document can't be read";
-  const checks = Object.entries(document.tasks?.[record.task]?.checks ?? {});
+  const checks = Object.entries(document.tasks ?? {}).flatMap(([task, { checks = {}, when }]) =>
+    when ? [] : Object.entries(checks).map((check) => [task, ...check]),
+  );
   return checks.length === 0
     ? 'none'
-    : lines(checks.map(([name, value]) => html`${badge('done', 'passed')} <code>${name}: ${[value].flat().join(', ')}</code>`));
+    : lines(
+        checks.map(([task, name, value]) => html`${badge('done', 'passed')} <code>${name}: ${[value].flat().join(', ')}</code> of ${task}`),
+      );
 }
 
 const recordTable = (title: string, records: readonly CheckedRecord[]): Content =>

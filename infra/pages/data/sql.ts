@@ -73,7 +73,7 @@ export async function renderVersions(viewer: Viewer, name: string): Promise<Cont
   const answer = await ask(viewer, `show versions ${sourceOf(name)}`).catch((error) =>
     error instanceof SqlError ? undefined : Promise.reject(error),
   );
-  if (!answer) return undefined;
+  if (!answer?.rows.length) return undefined;
   const newest = answer.rows.toSorted((a, b) => Number(b[0]) - Number(a[0])).slice(0, ROWS_MAX);
   return [
     heading('Versions'),

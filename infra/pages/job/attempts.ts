@@ -11,6 +11,8 @@ import type { Run } from './run.ts';
 /** More bars than this would be thinner than a pixel, and their histories take seconds to read. */
 const INSTANCES_MAX = 5_000;
 const LANE_HEIGHT = 24;
+/** The characters of labels that fit a row of a wide window. */
+const ROW_CHARACTERS = 180;
 
 export async function renderAttempts({ client }: Viewer, run: Run, { task }: Query): Promise<Content> {
   const { progress, plan, decisions = [] } = (await run.overview()) ?? {};
@@ -37,9 +39,9 @@ const withoutLog = (reason: string): string => reason.replace(/\n.*(?=; \d+ of \
 const decisionTable = (decisions: readonly Decision[], startMs: number): Content =>
   table(
     'Decisions',
-    ['After', 'Task', 'Decision', 'Why'],
+    ['When', 'Task', 'Decision', 'Why'],
     decisions.map(({ atMs, task, rule, because }) => [
-      formatMs(atMs - startMs),
+      `after ${formatMs(atMs - startMs)}`,
       task,
       rule.replaceAll('-', ' '),
       prose(shorten(withoutLog(because), 400)),
@@ -60,7 +62,7 @@ function drawTimeline(run: Run, attempts: readonly TracedAttempt[]): Content {
       const lane = free < 0 ? laneEnds.length : free;
       laneEnds[lane] = endMs;
       // The inner <svg> clips the label to its bar.
-      return html`<svg x="${percentOf(startMs - fromMs)}" y="${lane * LANE_HEIGHT + 2}" width="${percentOf(endMs - startMs)}" height="${LANE_HEIGHT - 4}">${drawBar(run, attempt, endMs - startMs)}</svg>`;
+      return html`<svg x="${percentOf(startMs - fromMs)}" y="${lane * LANE_HEIGHT + 2}" width="${percentOf(endMs - startMs)}" height="${LANE_HEIGHT - 4}">${drawBar(run, attempt, endMs - startMs, untilMs - fromMs)}</svg>`;
     });
     return html`<span>${node}</span><svg height="${laneEnds.length * LANE_HEIGHT}" role="group" aria-label="Attempts on ${node}">${bars}</svg>`;
   });
@@ -79,11 +81,12 @@ function drawTimeline(run: Run, attempts: readonly TracedAttempt[]): Content {
 const stateOf = ({ isOpen }: Run, { outcome }: TracedAttempt) =>
   outcome === 'killed' || (outcome === 'running' && !isOpen) ? 'stopped' : outcome;
 
-function drawBar(run: Run, traced: TracedAttempt, tookMs: number): Html {
+function drawBar(run: Run, traced: TracedAttempt, tookMs: number, spanMs: number): Html {
   const { task, instance, attempt, backup, message = '' } = traced;
   const state = stateOf(run, traced);
   const name = `${task} #${instance}${backup ? ', backup' : attempt > 1 ? `, attempt ${attempt}` : ''}`;
+  const room = Math.floor((ROW_CHARACTERS * tookMs) / spanMs) - 3;
   // The Tab key stops only at the unusual ones among thousands of bars.
   return html`<a href="${run.url({ task, instance, attempt }, 'logs')}" class="${state} ${backup && 'backup'}" tabindex="${state === 'done' && attempt === 1 ? -1 : 0}">
-<title>${name}: ${state}, ${formatMs(tookMs)}\n${shorten(message, 300)}</title><rect width="100%" height="100%" rx="3"/><text x="4" y="14">${SYMBOLS[state]} ${name}</text></a>`;
+<title>${name}: ${state}, ${formatMs(tookMs)}\n${shorten(message, 300)}</title><rect width="100%" height="100%" rx="3"/><text x="4" y="14">${SYMBOLS[state]} ${room > 3 && shorten(name, room)}</text></a>`;
 }

@@ -3,6 +3,7 @@ import { pageUrl } from '../../../services/base/page-links.ts';
 import { parseJob } from '../../../services/fuxi/core/document.ts';
 import { lineageClient } from '../../../services/lineage/client.ts';
 import { outputName } from '../../../services/lineage/core/locations.ts';
+import { jobDocumentOf } from '../../cli/fuxi/existing-job.ts';
 import { shennongOf } from '../../connect/shennong.ts';
 import { jobSchedules } from '../../temporal/job-schedules.ts';
 import { quantity } from '../../terminal/units.ts';
@@ -23,7 +24,8 @@ export async function renderDependents(viewer: Viewer, { id, run }: Query): Prom
   const [name, quotaGroup] = ['FeitianJobName', 'FeitianQuotaGroup'].map(
     (key) => described?.searchAttributes[key]?.[0] as string | undefined,
   );
-  if (name === undefined) return undefined;
+  // The outputs of a step are recorded under the name of its pipeline.
+  if (name === undefined || (await jobDocumentOf(viewer.client, described!)).partOf) return undefined;
   const rows = new Map<string, Content[]>();
   const add = (job: string, group: string, how: Content): void => {
     if (job !== name || group !== quotaGroup) rows.set(`${group} ${job}`, [link(pageUrl('calendar', { job, group }), job), how]);
@@ -43,7 +45,7 @@ export async function renderDependents(viewer: Viewer, { id, run }: Query): Prom
       add(parsed.job.name, parsed.job.quotaGroup, `waits for ${name}`);
   }
   return [
-    heading('What depends on this job'),
+    heading('What depends directly on this job'),
     table('Dependent jobs', ['Job', 'How'], [...rows.values()]) ||
       hint('No scheduled job waits for it, and no job has read its latest outputs.'),
     withheld > 0 && hint(`Not shown: ${quantity(withheld, 'output')} that you may not read.`),

@@ -31,7 +31,7 @@ export async function renderLogs(viewer: Viewer, run: Run, query: Query): Promis
   const isListed = instance === undefined ? attempts.length > 0 : chosen !== undefined;
   const nothing = isListed
     ? 'Nothing was logged. A log has what a command writes to standard error, and what a function prints.'
-    : 'No node lists such an attempt. A node lists its latest 10,000 attempts since it was started.';
+    : await whyNotListed(run, task);
   return [
     inRow(heading(task ? `Logs of ${task}` : 'Logs'), task && link(run.url({ search }, 'logs'), 'Show all tasks')),
     silent.length > 0 && warning(`Logs may be missing, because these nodes do not answer: ${silent.join(', ')}`),
@@ -42,6 +42,15 @@ export async function renderLogs(viewer: Viewer, run: Run, query: Query): Promis
       ? await searchLogs(viewer, run, logs, search)
       : [listOf(run, logs, chosen), chosen?.logBytes ? await showLog(viewer, run, chosen, query) : hint(nothing)],
   ];
+}
+
+async function whyNotListed({ overview }: Run, task: string | undefined): Promise<string> {
+  const { progress, plan } = (await overview()) ?? {};
+  if (plan?.order.length === 0) return 'Each step of the pipeline has its own logs.';
+  const mayHaveRun = Object.entries(progress?.tasks ?? {}).some(
+    ([name, { done, skipped = 0, failedAttempts }]) => name === (task ?? name) && done + failedAttempts > skipped,
+  );
+  return mayHaveRun ? 'No running node has this log. A log stays on its node for 7 days.' : 'There is no log.';
 }
 
 const listOf = (run: Run, logs: readonly ListedAttempt[], chosen: ListedAttempt | undefined): Content =>

@@ -9,9 +9,12 @@ import { renderGraph, renderTasks } from './tasks.ts';
 
 const MISSING = hint('Temporal has no such job. It forgets a job some time after its end; the calendar keeps its outcome.');
 
-export const jobPage: Page = ({ id }): ReturnType<Page> =>
-  id === undefined
-    ? { title: 'Job', sections: { summary: { render: async () => hint('Choose a job in the overview or in the calendar.') } } }
+export const jobPage: Page = ({ id, run }): ReturnType<Page> =>
+  id === undefined || (run !== undefined && !/^[\da-f-]{36}$/i.test(run))
+    ? {
+        title: 'Job',
+        sections: { summary: { render: async () => hint('This address names no job. Choose one in the overview or in the calendar.') } },
+      }
     : {
         title: id,
         sections: {

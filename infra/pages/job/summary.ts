@@ -1,5 +1,6 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { waitLines } from '../../../services/fuxi/core/details.ts';
+import { jobDocumentOf } from '../../cli/fuxi/existing-job.ts';
 import { workflowRunUrl } from '../../connect/temporal.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { formatMs, formatTime } from '../../terminal/units.ts';
@@ -16,7 +17,7 @@ export async function renderSummary({ client, cluster }: Viewer, { described, is
     (name) => searchAttributes[name]?.[0] as string | undefined,
   );
   const hasFailed = ['failed', 'timed_out', 'terminated'].includes(status);
-  const [{ progress } = {}, failure, latest] = await Promise.all([
+  const [{ progress } = {}, failure, latest, { partOf, pipeline }] = await Promise.all([
     overview(),
     hasFailed &&
       client.workflow
@@ -29,13 +30,16 @@ export async function renderSummary({ client, cluster }: Viewer, { described, is
           .getHandle(id)
           .describe()
           .catch(() => undefined),
+    jobDocumentOf(client, described),
   ]);
+  const isRepeatable = job !== undefined && !partOf && !pipeline;
+  const calendar = job && `${partOf ?? job}`;
   const phase = status === 'running' && progress && (progress.paused ? 'paused' : progress.phase);
   const ui = workflowRunUrl(cluster, id, runId);
   const outputs = lines([...(progress?.outputs ?? []), ...(progress?.tables ?? [])].map((name) => dataLink(name)));
   // Commands act on the latest run of an id.
   const verbs =
-    latest?.runId !== runId
+    latest?.runId !== runId || !(isOpen || isRepeatable)
       ? []
       : isOpen
         ? [progress?.paused ? 'resume' : 'pause', 'cancel']
@@ -44,7 +48,7 @@ export async function renderSummary({ client, cluster }: Viewer, { described, is
     inRow(
       phase ? badge(phase === 'paused' || phase === 'waiting' ? 'waiting' : 'running', phase) : statusBadge(status),
       link(url({}, 'logs'), 'Logs'),
-      job && link(pageUrl('calendar', { job, group }), `Calendar of ${job}`),
+      calendar && link(pageUrl('calendar', { job: calendar, group }), `Calendar of ${calendar}`),
       ui && link(ui, 'Temporal Web UI'),
       latest && latest.runId !== runId && link(pageUrl('job', { id, run: latest.runId }), 'A later run has this id'),
       verbs.map((verb) => command('job', verb, id)),

@@ -15,7 +15,7 @@ export function jobDetails(progress: JobProgress, plan: JobPlan | undefined, nam
   // In a code block, because the output of a failed program may contain any Markdown.
   if (progress.failure) lines.push(...codeBlock(progress.failure), '');
   const tasks = Object.entries(progress.tasks);
-  if (plan)
+  if (plan?.order.length)
     lines.push(
       ...fencedLines([
         ...dagLines(plan),
