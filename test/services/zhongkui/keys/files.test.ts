@@ -157,7 +157,7 @@ describe('trusted keys', () => {
 
   test.each([
     ['no JSON', () => '{'],
-    ['a key under the name of another', (text: string) => text.replace(/"kid": "./, '"kid": "_')],
+    ['a key under the name of another', (text: string) => text.replace(/(?<="kid": ")./, (first) => (first === '_' ? 'a' : '_'))],
     ['a key of another kind', (text: string) => text.replace('Ed25519', 'X25519')],
     ['a key that is short', (text: string) => text.replace(/"x": ".{9}/, '"x": "')],
   ])('are refused with %s', (_, change) => {
