@@ -1,4 +1,4 @@
-import type { Client } from '@temporalio/client';
+import type { Client, WorkflowExecutionInfo } from '@temporalio/client';
 import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
 import { OPEN_WORKFLOWS_QUERY, quotedForQuery } from '../../temporal/running-workflows.ts';
 import { renderTable, right } from '../../terminal/table.ts';
@@ -25,6 +25,13 @@ export interface JobFilter {
   parent?: string;
 }
 
+export function jobAttributesOf(
+  attributes: WorkflowExecutionInfo['searchAttributes'] = {},
+): Partial<Record<'name' | 'user' | 'group' | 'phase', string>> {
+  const textOf = (key: string): string | undefined => attributes[key]?.[0] as string | undefined;
+  return { name: textOf('FeitianJobName'), user: textOf('FeitianUser'), group: textOf('FeitianQuotaGroup'), phase: textOf('FeitianPhase') };
+}
+
 /** Lists jobs from Temporal's search attributes, newest first. The filter `group` is a quota group, and includes its subgroups. */
 export async function listJobs(client: Client, { limit, user, group, running, parent }: JobFilter): Promise<ListedJob[]> {
   const conditions = [`WorkflowType='${JOB_WORKFLOW_TYPE}'`];
@@ -41,9 +48,7 @@ export async function listJobs(client: Client, { limit, user, group, running, pa
     if (jobs.length === limit) break;
     const startedAtMs = run.startTime.getTime();
     const tookMs = (run.closeTime?.getTime() ?? Date.now()) - startedAtMs;
-    const [user, group, phase] = ['FeitianUser', 'FeitianQuotaGroup', 'FeitianPhase'].map(
-      (name) => searchAttributes[name]?.[0] as string | undefined,
-    );
+    const { user, group, phase } = jobAttributesOf(searchAttributes);
     jobs.push({ id, runId, status: status.name.toLowerCase(), user, group, phase, startedAtMs, tookMs });
   }
   return jobs;

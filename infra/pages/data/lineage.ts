@@ -1,5 +1,5 @@
 /** Who made a directory or table, which checks it passed, and its lineage as a graph. */
-import { hasCode } from '../../../services/base/errors.ts';
+import { ignoreCodes } from '../../../services/base/errors.ts';
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { lineageClient } from '../../../services/lineage/client.ts';
 import type { CheckedRecord, Lineage, Output } from '../../../services/lineage/contract.ts';
@@ -22,7 +22,7 @@ const runLink = ({ workflowId: id, runId: run }: CheckedRecord): Content => link
 export async function renderLineage(viewer: Viewer, target: Output): Promise<Content> {
   const asking = lineageClient(viewer.kuafu, viewer.cluster.name).describe(target, { timeoutMs: 120_000, signal: viewer.signal });
   // The other section reports a name that does not exist.
-  const lineage = await asking.catch((error) => (hasCode(error, 'InvalidTarget') ? undefined : Promise.reject(error)));
+  const lineage = await asking.catch(ignoreCodes('InvalidTarget'));
   if (!lineage) return undefined;
   const { records, upstream, downstream, withheld, omitted } = lineage;
   const isGrouped = records.length + upstream.length + downstream.length > NODES_MAX;

@@ -4,6 +4,7 @@ import { parseJob } from '../../../services/fuxi/core/document.ts';
 import { lineageClient } from '../../../services/lineage/client.ts';
 import { outputName } from '../../../services/lineage/core/locations.ts';
 import { jobDocumentOf } from '../../cli/fuxi/existing-job.ts';
+import { jobAttributesOf } from '../../cli/fuxi/job-list.ts';
 import { shennongOf } from '../../connect/shennong.ts';
 import { jobSchedules } from '../../temporal/job-schedules.ts';
 import { quantity } from '../../terminal/units.ts';
@@ -21,9 +22,7 @@ export async function renderDependents(viewer: Viewer, { id, run }: Query): Prom
     .getHandle(id!, run)
     .describe()
     .catch(() => undefined);
-  const [name, quotaGroup] = ['FeitianJobName', 'FeitianQuotaGroup'].map(
-    (key) => described?.searchAttributes[key]?.[0] as string | undefined,
-  );
+  const { name, group: quotaGroup } = jobAttributesOf(described?.searchAttributes);
   // The outputs of a step are recorded under the name of its pipeline.
   if (name === undefined || (await jobDocumentOf(viewer.client, described!)).partOf) return undefined;
   const rows = new Map<string, Content[]>();

@@ -13,7 +13,7 @@ import type { Run } from './run.ts';
 const LISTED_MAX = 12;
 const MATCHES_MAX = 200;
 const [SEARCHED_LOGS_MAX, SEARCHED_BYTES_MAX] = [500, 64 * 2 ** 20];
-const STATE_ORDER = ['failed', 'running', 'done', 'killed'];
+const STATE_ORDER = ['running', 'failed', 'done', 'killed'];
 
 const nameOf = ({ task, instance, attempt }: ListedAttempt): string => `${task} #${instance}, attempt ${attempt}`;
 const keyOf = ({ task, instance, attempt }: ListedAttempt) => ({ task, instance, attempt });
@@ -23,7 +23,7 @@ export async function renderLogs(viewer: Viewer, run: Run, query: Query): Promis
   const { task, instance, attempt, search } = query;
   const { attempts, silent } = await listAttempts(viewer, { runId, task });
   // A running job is followed, and an ended one shows why it failed.
-  const rankOf = ({ state }: ListedAttempt): number => (state === 'running' ? -1 : STATE_ORDER.indexOf(state));
+  const rankOf = ({ state }: ListedAttempt): number => STATE_ORDER.indexOf(state);
   const logs = attempts.filter(({ logBytes }) => logBytes > 0).sort((a, b) => rankOf(a) - rankOf(b) || b.startedAtMs - a.startedAtMs);
   const chosen =
     instance === undefined ? logs[0] : attempts.find((each) => `${each.instance}` === instance && `${each.attempt}` === attempt);

@@ -1,6 +1,7 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { waitLines } from '../../../services/fuxi/core/details.ts';
 import { jobDocumentOf } from '../../cli/fuxi/existing-job.ts';
+import { jobAttributesOf } from '../../cli/fuxi/job-list.ts';
 import { workflowRunUrl } from '../../connect/temporal.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { formatMs, formatTime } from '../../terminal/units.ts';
@@ -13,9 +14,7 @@ import { type Run, statusBadge } from './run.ts';
 export async function renderSummary({ client, cluster }: Viewer, { described, isOpen, overview, url }: Run): Promise<Content> {
   const { workflowId: id, runId, startTime, closeTime, searchAttributes } = described;
   const status = described.status.name.toLowerCase();
-  const [job, user, group] = ['FeitianJobName', 'FeitianUser', 'FeitianQuotaGroup'].map(
-    (name) => searchAttributes[name]?.[0] as string | undefined,
-  );
+  const { name: job, user, group } = jobAttributesOf(searchAttributes);
   const hasFailed = ['failed', 'timed_out', 'terminated'].includes(status);
   const [{ progress } = {}, failure, latest, { partOf, pipeline }] = await Promise.all([
     overview(),
