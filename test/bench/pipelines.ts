@@ -1,12 +1,13 @@
 /**
  * Small Python steps beside Prefect and Dagster, and the cost of skipping: `npm run bench -- pipelines --peers DIR`, where DIR is made by
- * `python3 -m venv DIR` and `DIR/bin/pip install prefect dagster`. The parts are `unchanged`, `chain`, `parallel` and `files`.
+ * `python3 -m venv DIR` and `DIR/bin/pip install prefect dagster`. The parts are `unchanged`, `chain`, `timeline`, `parallel` and `files`.
  */
 import { openCluster } from '../helpers/cluster.ts';
 import type { BenchOptions, Row } from './main.ts';
 import { startPythonPeers } from './peers/python-peers.ts';
 import { measureOneChangedFile, measureUnchanged } from './pipelines/skipping.ts';
-import { asJob, asPipeline, measureSteps } from './pipelines/steps.ts';
+import { asCommands, asJob, asPipeline, chainOfCommands, jobOfFunctions, measureSteps } from './pipelines/steps.ts';
+import { measureTimeline } from './pipelines/timeline.ts';
 
 const PEERS = [
   { name: 'Prefect', library: 'prefect', script: new URL('pipelines/on-prefect.py', import.meta.url) },
@@ -22,7 +23,11 @@ export async function run({ quick, say, only, rounds = quick ? 1 : 3, peers: dir
     const ours = [asJob(cluster), asPipeline(cluster)];
     const parts = {
       unchanged: () => measureUnchanged(cluster, rounds),
-      chain: () => measureSteps(ours, peers, { shape: 'chain', steps: 40 * scale }, rounds),
+      chain: () => measureSteps([asCommands(cluster), ...ours], peers, { shape: 'chain', steps: 40 * scale }, rounds),
+      timeline: async () => [
+        await measureTimeline(cluster, 'functions', jobOfFunctions({ shape: 'chain', steps: 40 * scale })),
+        await measureTimeline(cluster, 'commands', chainOfCommands(40 * scale)),
+      ],
       parallel: () => measureSteps(ours, peers, { shape: 'parallel', steps: 200 * scale }, rounds),
       files: () => measureOneChangedFile(cluster, 10_000 * scale, rounds),
     };
@@ -30,7 +35,7 @@ export async function run({ quick, say, only, rounds = quick ? 1 : 3, peers: dir
     for (const [name, measure] of Object.entries(parts)) {
       if (only && !only.split(',').includes(name)) continue;
       say(`${name} …`);
-      rows.push(await measure());
+      rows.push(...[await measure()].flat());
     }
     return rows;
   } finally {

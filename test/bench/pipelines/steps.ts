@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { resultOf, type TestCluster } from '../../helpers/cluster.ts';
+import { outputLines, resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { feitian } from '../../infra/feitian.ts';
 import type { Row } from '../main.ts';
 import { median } from '../nuwa/rounds.ts';
@@ -20,17 +20,45 @@ export interface System {
 
 const files = { 'steps.py': readFileSync(new URL('steps.py', import.meta.url), 'utf8') };
 
+export function jobOfFunctions({ shape, steps }: Steps) {
+  const numbers = [...Array(steps).keys()];
+  const first = { run: { python: 'steps.py#first' } };
+  const tasks =
+    shape === 'parallel'
+      ? [{ ...first, forEach: numbers }]
+      : numbers.map((i) => (i === 0 ? first : { run: { python: 'steps.py#increment' }, input: `step${i - 1}` }));
+  const named = tasks.map((task, i) => [`step${i}`, { ...task, result: i === tasks.length - 1 }]);
+  return { name: shape, files, tasks: Object.fromEntries(named) };
+}
+
+/** Each program reads the number from its standard input, and prints the next one. */
+export function chainOfCommands(steps: number) {
+  const names = Array.from({ length: steps }, (_, i) => `step${i}`);
+  return {
+    name: 'commands',
+    files: { 'increment.py': 'import sys\nprint(int(sys.stdin.read() or 0) + 1)\n' },
+    tasks: Object.fromEntries(names.map((name) => [name, { run: { command: ['python3', 'increment.py'] } }])),
+    pipes: names.map((name, i) => ({
+      source: { accessPoint: `${name}:output` },
+      ...(i + 1 < steps
+        ? { destination: { accessPoint: `${names[i + 1]}:input` }, shuffle: 'one-to-one' }
+        : { destination: { filePattern: 'pangu://local/number', overwrite: true } }),
+    })),
+  };
+}
+
+export const asCommands = ({ submit, pangu }: TestCluster): System => ({
+  name: 'Feitian, a job of commands',
+  async run({ steps, expected }) {
+    await resultOf(await submit(chainOfCommands(steps)));
+    assert.deepEqual(await outputLines(pangu, '/number'), [String(expected)]);
+  },
+});
+
 export const asJob = ({ submit }: TestCluster): System => ({
   name: 'Feitian, a job',
-  async run({ shape, steps, expected }) {
-    const numbers = [...Array(steps).keys()];
-    const first = { run: { python: 'steps.py#first' } };
-    const tasks =
-      shape === 'parallel'
-        ? [{ ...first, forEach: numbers }]
-        : numbers.map((i) => (i === 0 ? first : { run: { python: 'steps.py#increment' }, input: `step${i - 1}` }));
-    const named = tasks.map((task, i) => [`step${i}`, { ...task, result: i === tasks.length - 1 }]);
-    const { values } = await resultOf(await submit({ name: shape, files, tasks: Object.fromEntries(named) }));
+  async run({ expected, ...steps }) {
+    const { values } = await resultOf(await submit(jobOfFunctions(steps)));
     assert.equal(
       Object.values(values!)
         .flat()
