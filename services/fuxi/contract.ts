@@ -10,7 +10,7 @@
  */
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
-import type { InputFormat, RecordFormat, Splits, TableFormat, TextFormat } from '../datasets/contract.ts';
+import type { InputFormat, RecordFormat, Splits, TableFormat, TableReading, TextFormat } from '../datasets/contract.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import type { LibraryRequest } from '../libraries/contract.ts';
 import type { SortOrder } from './core/sort-options.ts';
@@ -295,9 +295,17 @@ export interface AttemptCounts {
   recordsOut: number;
 }
 
+/** A small table that instance 0 has written. With it, the job can plan the next task without reading the file (core/plan-step.ts). */
+export interface WrittenTable {
+  path: string;
+  id: string;
+  size: number;
+  reading: TableReading;
+}
+
 export type AttemptResult =
   /** `hasNoFiles`: the program returned neither rows nor columns, so the attempt wrote no output files. */
-  | ({ instance: number; attempt: number; ok: true; hasNoFiles?: true } & AttemptCounts)
+  | ({ instance: number; attempt: number; ok: true; hasNoFiles?: true; table?: WrittenTable } & AttemptCounts)
   | {
       instance: number;
       attempt: number;

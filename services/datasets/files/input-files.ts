@@ -18,9 +18,8 @@ import { isSharedDirectoryPath } from '../core/shared-path.ts';
 import { textStart } from '../core/text-start.ts';
 import { fromUtf16 } from './from-utf16.ts';
 import { inputFailure } from './input-failure.ts';
-import type { ObjectFile, ObjectFiles } from './object-files.ts';
+import type { ObjectFiles } from './object-files.ts';
 import { type PlannedFiles, readSplits } from './read-splits.ts';
-import type { SharedFile } from './shared-file.ts';
 import { SharedFiles } from './shared-files.ts';
 import { checkedText, refuseCompressed } from './text-pieces.ts';
 
@@ -45,7 +44,7 @@ export interface InputSlice {
 
 interface OpenRange {
   path: string;
-  file: PanguFile | SharedFile | ObjectFile;
+  file: Pick<PanguFile, 'read'> & { close(): Promise<unknown> };
   trimmer: RangeTrimmer;
   /** Pending reads, oldest first. */
   reads: { asked: number; bytes: Promise<Buffer> }[];
@@ -64,6 +63,8 @@ export interface Storage {
   readonly pangu: PanguClient;
   /** Loads the OSS client lazily, because only jobs that read objects need it. */
   objects(): Promise<ObjectFiles>;
+  /** The bytes of this version of a file, if they are in memory. */
+  cached?(path: string, version: string): Buffer | undefined;
 }
 
 const isInPangu = (path: string): boolean => !isSharedDirectoryPath(path) && !isOssPath(path);
@@ -72,6 +73,7 @@ export class FileInput {
   readonly #pangu: PanguClient;
   readonly #shared: SharedFiles;
   readonly #objects: Storage['objects'];
+  readonly #cached: Storage['cached'];
   readonly #format: InputFormat;
   #splits: { path: string; file: PlannedFiles } | undefined;
   /** Files with fixed-length records whose size was already checked. */
@@ -79,9 +81,10 @@ export class FileInput {
   /** Detected compression of files in which an instance's range does not start at offset 0. */
   readonly #compressions = new Map<string, Promise<TextCompression | undefined>>();
 
-  constructor({ pangu, objects }: Storage, sharedDirectories: readonly string[], format: InputFormat) {
+  constructor({ pangu, objects, cached }: Storage, sharedDirectories: readonly string[], format: InputFormat) {
     this.#pangu = pangu;
     this.#objects = objects;
+    this.#cached = cached;
     this.#shared = new SharedFiles(sharedDirectories);
     this.#format = format;
   }
@@ -153,6 +156,8 @@ export class FileInput {
   }
 
   async #openFile(path: string, version: string): Promise<OpenRange['file']> {
+    const bytes = this.#cached?.(path, version);
+    if (bytes) return { read: async (at, length) => Buffer.from(bytes.subarray(at, at + length)), close: async () => {} };
     if (isOssPath(path)) return (await this.#objects()).open(path, version);
     return isSharedDirectoryPath(path)
       ? await this.#shared.open(path, version)

@@ -4,15 +4,16 @@
  */
 
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
-import { type AttemptCounts, type OneOutput, outputsOf, type Program, type QueryProgram } from '../contract.ts';
+import { type AttemptCounts, type OneOutput, outputsOf, type Program, type QueryProgram, type WrittenTable } from '../contract.ts';
 import type { AttemptLog } from './attempt-log.ts';
 import { fetchShuffleInput } from './input-shuffle.ts';
+import { keepTable } from './last-table.ts';
 import type { AttemptAssignment } from './messages.ts';
 import { type AttemptOutput, openAttemptFile } from './output.ts';
 import { FilesOutput } from './output-files.ts';
 import { NoOutput } from './output-none.ts';
 import { OrderedOutput } from './output-ordered.ts';
-import { combineOutputs } from './output-several.ts';
+import { combineOutputs, outputPartsOf } from './output-several.ts';
 import { ShuffleOutput } from './output-shuffle.ts';
 import { prepareCommand } from './prepare-command.ts';
 import { prepareModule } from './prepare-module.ts';
@@ -45,7 +46,7 @@ export async function runAttempt(
     const output = await openOutput(assignment, services, prepared.combine);
     try {
       const outcome: ProgramOutcome = (await prepared.run(input, output, counts)) ?? {};
-      if (!outcome.hasNoFiles) return { ...counts, ...(await output.close()), ...outcome };
+      if (!outcome.hasNoFiles) return { ...counts, ...(await output.close()), ...outcome, ...(await smallTableOf(assignment, output)) };
       await output.abort();
       return { ...counts, bytesOut: 0, recordsOut: 0, ...outcome };
     } catch (error) {
@@ -53,6 +54,12 @@ export async function runAttempt(
       throw error;
     }
   });
+}
+
+async function smallTableOf({ instance, output }: AttemptAssignment, closed: AttemptOutput): Promise<{ table?: WrittenTable }> {
+  const part = outputPartsOf(closed)[outputsOf<OneOutput>(output).findLastIndex((each) => each.kind === 'files' && each.isTable)];
+  const table = instance === 0 && part instanceof FilesOutput && part.small && (await keepTable(part.small));
+  return table ? { table } : {};
 }
 
 type OtherProgram = Exclude<Program, QueryProgram>;

@@ -1,45 +1,55 @@
-import { lstatSync, readdirSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
+import { existsSync, lstatSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 /**
- * Records the files in a container's working directory before its first attempt, so that each attempt starts with the same ones. The checks are
- * synchronous, because asynchronous I/O would take longer than a short attempt.
+ * Records the files in a container's working directory before a task's first attempt, so that each attempt and the next task start with the same
+ * ones. The checks are synchronous, because asynchronous I/O would take longer than a short attempt.
  */
 export class InitialFiles {
   readonly #work: string;
-  readonly #tmp: string;
-  readonly #initial: Map<string, number>;
+  readonly #initial: Entries;
 
-  constructor(work: string, tmp: string) {
+  constructor(work: string) {
     this.#work = work;
-    this.#tmp = tmp;
-    this.#initial = changeTimes(work);
+    this.#initial = entriesOf(work);
   }
 
-  /** Removes the files that an attempt left behind. @returns false if the attempt removed or changed any of the initial files. */
-  async restore(): Promise<boolean> {
+  /**
+   * Removes what programs have left behind. Between the attempts of one task, subdirectories stay as they are, because programs keep caches there.
+   * @param emptied other directories to empty. @returns false if any of the initial files was removed or changed
+   */
+  restore(after: 'attempt' | 'task', emptied: readonly string[]): boolean {
     try {
-      const left = [
-        ...readdirSync(this.#work).flatMap((name) => (this.#initial.has(name) ? [] : join(this.#work, name))),
-        ...readdirSync(this.#tmp).map((name) => join(this.#tmp, name)),
-      ];
-      // Retries, because a process that is being killed may still create files.
-      for (const path of left) await rm(path, { recursive: true, force: true, maxRetries: 5, retryDelay: 20 });
-      const now = changeTimes(this.#work);
-      return [...this.#initial].every(([name, changedAtMs]) => now.get(name) === changedAtMs);
+      for (const directory of emptied) if (existsSync(directory)) restore(directory, new Map(), false);
+      return restore(this.#work, this.#initial, after === 'task');
     } catch {
       return false;
     }
   }
 }
 
-/** The change time (ctime) of each entry. Directories get 0, so they always count as unchanged: programs keep caches in them. */
-function changeTimes(directory: string): Map<string, number> {
+type Entries = Map<string, { version: string; entries?: Entries }>;
+
+function versionOf(path: string): { version: string; isDirectory: boolean } {
+  const found = lstatSync(path);
+  return { version: found.isDirectory() ? `${found.mode}` : `${found.ctimeMs} ${found.size}`, isDirectory: found.isDirectory() };
+}
+
+function entriesOf(directory: string): Entries {
   return new Map(
     readdirSync(directory).map((name) => {
-      const found = lstatSync(join(directory, name));
-      return [name, found.isDirectory() ? 0 : found.ctimeMs];
+      const { version, isDirectory } = versionOf(join(directory, name));
+      return [name, isDirectory ? { version, entries: entriesOf(join(directory, name)) } : { version }];
     }),
   );
+}
+
+function restore(directory: string, initial: Entries, isDeep: boolean): boolean {
+  // Retries, because a process that is being killed may still create files.
+  for (const name of readdirSync(directory))
+    if (!initial.has(name)) rmSync(join(directory, name), { recursive: true, force: true, maxRetries: 5, retryDelay: 20 });
+  return [...initial].every(([name, { version, entries }]) => {
+    const path = join(directory, name);
+    return versionOf(path).version === version && (!isDeep || !entries || restore(path, entries, true));
+  });
 }

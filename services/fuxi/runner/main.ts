@@ -26,11 +26,14 @@ import { guardGroup, killOwnGroup } from './guard.ts';
 import { NeedsNewRunner, RunnerHistory } from './history.ts';
 import type { RunnerIdentity } from './identity.ts';
 import { InitialFiles } from './initial-files.ts';
+import { bytesOfLastTable } from './last-table.ts';
 import {
   type AttemptAssignment,
   type AttemptIdentity,
+  type EndTask,
   fromEnvironment,
   type IdentityRenewal,
+  type Reusable,
   type RunnerEnvironment,
   type RunnerMessage,
 } from './messages.ts';
@@ -45,10 +48,9 @@ if (!process.connected) killOwnGroup();
 
 const environment = fromEnvironment(process.env);
 let current: { order: AttemptAssignment; log: AttemptLog; startedAtMs: number } | undefined;
+/** Created for each task, because the input metadata that they cache is valid for that task only. */
 let services: RunnerServices | undefined;
 let given: InitialFiles | undefined;
-/** The task that `services` was created for. The input metadata that `services` caches is valid for that task only. */
-let servedTask: string | undefined;
 let connecting: Promise<Storage> | undefined;
 let identity: RunnerIdentity | undefined;
 let isTlsEnabled = false;
@@ -65,9 +67,10 @@ const toLog = ((bytes: Uint8Array | string, encoding?: BufferEncoding | (() => v
 process.stdout.write = toLog;
 process.stderr.write = toLog;
 
-process.on('message', (message: AttemptAssignment | IdentityRenewal) => {
-  if ('kind' in message) void useIdentity(message.identity);
-  else void run(message);
+process.on('message', (message: AttemptAssignment | IdentityRenewal | EndTask) => {
+  if (!('kind' in message)) void run(message);
+  else if (message.kind === 'identity') void useIdentity(message.identity);
+  else void endTask().then((reusable) => sendToTubo({ kind: 'taskEnded', reusable }));
 });
 // An uncaught error may have damaged any state, so the attempt fails and this process ends.
 process.on('uncaughtException', (error) => {
@@ -89,12 +92,10 @@ async function run(assignment: AttemptAssignment): Promise<void> {
   }, PROGRESS_MS);
   let message: RunnerMessage;
   try {
-    const task = `${assignment.job.runId}/${assignment.task}`;
-    if (!services || !given || task !== servedTask) {
+    if (!services || !given) {
       history.beginTask();
       services = createServices(environment);
-      given = new InitialFiles(services.workDirectory, services.tmpDirectory);
-      servedTask = task;
+      given = new InitialFiles(services.workDirectory);
     }
     services.directories.package = assignment.unpacked === 'package' ? services.workDirectory : undefined;
     services.directories.sent = assignment.unpacked === 'sent' ? services.workDirectory : undefined;
@@ -102,7 +103,7 @@ async function run(assignment: AttemptAssignment): Promise<void> {
     const { instance, attempt } = assignment;
     const result = { instance, attempt, ok: true, ms: elapsedMs(), ...outcome } as const;
     // A function's process lives on, and may still need the files that it has created.
-    const isTidy = services.function !== undefined || (await given.restore());
+    const isTidy = services.function !== undefined || given.restore('attempt', [services.tmpDirectory]);
     message = { kind: 'result', result, isTidy, isSpent: history.isSpent };
     assertNoLateEmit();
   } catch (error) {
@@ -112,6 +113,13 @@ async function run(assignment: AttemptAssignment): Promise<void> {
   log.close();
   current = undefined;
   sendToTubo(message);
+}
+
+async function endTask(): Promise<Reusable> {
+  const ended = services;
+  services = undefined;
+  if (!ended || (await ended.function?.end()) === false) return 'nothing';
+  return given!.restore('task', [ended.tmpDirectory, ended.scratchDirectory, ended.directories.fetched]) ? 'runner-and-files' : 'runner';
 }
 
 async function useIdentity(given: AttemptIdentity): Promise<void> {
@@ -162,7 +170,7 @@ function createServices({ cluster, node, nuwa, tls, programs, sharedDirectories,
     if (tls) await enableTls(tls);
     const { kuafu } = await joinCluster({ cluster, nuwa, creator: `runner on ${node}`, identity });
     const objects = async (): Promise<ObjectFiles> => (await import('../../datasets/files/object-files.ts')).connectObjects(kuafu, cluster);
-    return { pangu: createPangu({ cluster, kuafu, node }), objects };
+    return { pangu: createPangu({ cluster, kuafu, node }), objects, cached: bytesOfLastTable };
   };
   const inputs = new Map<string, Promise<FileInput>>();
   return {

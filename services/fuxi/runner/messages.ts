@@ -41,6 +41,14 @@ export interface IdentityRenewal {
   identity: AttemptIdentity;
 }
 
+/** Tubo → runner, before another task: end the processes of the last one, and restore its files. */
+export interface EndTask {
+  kind: 'endTask';
+}
+
+/** What another task can reuse. */
+export type Reusable = 'nothing' | 'runner' | 'runner-and-files';
+
 /** Runner → Tubo. */
 export type RunnerMessage =
   | { kind: 'ready' }
@@ -48,6 +56,7 @@ export type RunnerMessage =
   | { kind: 'progress'; bytesIn: number; recordsIn: number }
   /** `isTidy`: the working directory was restored for the next attempt. `isSpent`: the runner must not be reused for another task. */
   | { kind: 'result'; result: AttemptResult; isTidy?: boolean; isSpent?: boolean }
+  | { kind: 'taskEnded'; reusable: Reusable }
   /** Sent instead of a result if the attempt needs a fresh runner, one that has run no other task. */
   | { kind: 'unfit' };
 

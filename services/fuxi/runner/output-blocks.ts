@@ -4,6 +4,7 @@ import type { Hash } from 'node:crypto';
 import { DECIMAL_BYTES_MAX, writeDecimal } from '../../datasets/core/bytes.ts';
 import { allocate } from '../../datasets/core/memory.ts';
 import type { PanguFile } from '../../pangu/contract.ts';
+import type { SmallFile } from './last-table.ts';
 import { type AttemptOutput, type OutputCounts, withWriteErrors } from './output.ts';
 
 const BLOCK_BYTES = 1 << 20;
@@ -11,6 +12,8 @@ const BLOCK_BYTES = 1 << 20;
 const HASH_LENGTH = 22;
 
 export abstract class BlockOutput implements AttemptOutput {
+  /** Set after `close`, if the whole file was in one block. */
+  small: SmallFile | undefined;
   protected block: Uint8Array = allocate(1 << 16);
   protected used = 0;
   protected recordsOut = 0;
@@ -57,13 +60,15 @@ export abstract class BlockOutput implements AttemptOutput {
   }
 
   async close(): Promise<OutputCounts> {
-    this.startBlock(0);
+    const last = Buffer.from(this.block.buffer, this.block.byteOffset, this.used);
+    if (last.length > 0) this.#queue.push(last);
     await this.drain();
     const tail = this.tail(this.#bytesOut);
     if (tail) this.#queue.push(tail);
     await this.drain();
     const options = this.hash && { digest: `${this.hash.digest('base64url').slice(0, HASH_LENGTH)}.${this.recordsOut}` };
-    await withWriteErrors(this.#file, () => this.#file.close(options));
+    const stat = await withWriteErrors(this.#file, () => this.#file.close(options));
+    if (last.length > 0 && last.length === this.#bytesOut) this.small = { stat, bytes: last };
     return { bytesOut: this.#bytesOut, recordsOut: this.recordsOut };
   }
 

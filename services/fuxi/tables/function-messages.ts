@@ -71,4 +71,13 @@ export interface CallFailure {
   isOutOfMemory?: boolean;
 }
 
-export type CallAnswer = { kind: 'next' } | CallResult | CallFailure;
+/** Asks Python's fork server for the process of the next task, whose modules are in `directories`. It answers `forked`, or ends. */
+export interface ForkRequest {
+  directories: string[];
+  hasOutput: boolean;
+}
+
+/** The fork server reports the exit of a task's process: a crash, or the answer to `{ kind: 'end' }`. */
+export type ForkAnswer = { kind: 'forked' } | { kind: 'exited'; exitCode: number | null; signal: string | null; canFork: boolean };
+
+export type CallAnswer = { kind: 'next' } | CallResult | CallFailure | ForkAnswer;

@@ -1,13 +1,15 @@
-/** The runner's handle on the process that calls a user's function. The process serves all attempts of one task, and ends with the runner. */
+/** The runner's handle on the process that calls a user's function for all attempts of a task, or on the fork server that starts these (python/forks.py). */
 import { createInterface } from 'node:readline';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { messageOf } from '../../base/errors.ts';
 import { FUXI_CODES, FuxiError } from '../contract.ts';
 import type { AttemptLog } from '../runner/attempt-log.ts';
 import type { CommandProcess, Exit } from '../runner/command-process.ts';
+import { killLeftoverProcesses } from '../runner/end-leftovers.ts';
 import { STDERR_TAIL_BYTES, withStandardError } from '../runner/failures.ts';
+import { ownPids } from '../runner/guard.ts';
 import type { FunctionInput } from './function-input.ts';
-import type { CallAnswer, CallFailure, CallRequest, CallResult } from './function-messages.ts';
+import type { CallAnswer, CallFailure, CallRequest, CallResult, ForkRequest } from './function-messages.ts';
 
 /** A long line keeps this many characters of its beginning, and of its end, where a headline has the file and line. */
 const LINE_KEPT = { start: 800, end: 200 };
@@ -24,6 +26,7 @@ export class FunctionProcess {
   constructor(child: CommandProcess, log: AttemptLog) {
     this.#child = child;
     this.#log = log;
+    ownPids.add(child.pid!);
     this.#answers = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
     child.stdin!.on('error', () => {}); // The exit status explains a closed pipe.
     child.stderr.on('data', (bytes: Buffer) => this.#log?.write(bytes));
@@ -34,6 +37,7 @@ export class FunctionProcess {
     // Processes that the function has forked may keep the pipe open.
     void this.#exited.then(async () => {
       this.#hasEnded = true;
+      ownPids.delete(child.pid!);
       await readPendingOutput();
       child.stdout.push(null);
     });
@@ -51,11 +55,34 @@ export class FunctionProcess {
       const exit = answer ? undefined : await this.#exited;
       await readPendingOutput();
       if (!answer) throw crashFailure(exit!, log.tail, request.file);
+      if (answer.kind === 'exited') throw crashFailure(answer, log.tail, request.file);
       if (answer.kind === 'failed') throw callFailure(answer, log);
-      return answer;
+      return answer as CallResult;
     } finally {
       this.#log = undefined;
     }
+  }
+
+  /** Ends the task's process. @returns whether the fork server can start another */
+  async endFork(): Promise<boolean> {
+    const answer = await this.#ask({ kind: 'end' });
+    return answer?.kind === 'exited' && answer.canFork;
+  }
+
+  /** @returns false if the task needs a new interpreter */
+  async fork(request: ForkRequest): Promise<boolean> {
+    return (await this.#ask(request))?.kind === 'forked';
+  }
+
+  /** Outside a sandbox: kills what the function has started. */
+  killLeftovers(): void {
+    killLeftoverProcesses(this.#child.pid!, Number.POSITIVE_INFINITY);
+  }
+
+  /** Outside a sandbox: kills the process itself. */
+  async kill(): Promise<void> {
+    this.#child.kill();
+    await this.#exited;
   }
 
   async #ask(message: unknown): Promise<CallAnswer | undefined> {

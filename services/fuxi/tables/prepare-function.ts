@@ -1,9 +1,8 @@
 /**
  * Runs one attempt of a task whose program is a Python or TypeScript function. The first attempt in a container starts the function's process, and
- * later ones reuse it. A runner that has started one serves no other task, so the process and all that it has started end with the container.
+ * later ones reuse it. It ends before the runner's next task, with all that it has started. Python's fork server stays for the next function.
  */
-import { existsSync, mkdtempSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { insidePath } from '../../base/inside-path.ts';
 import { type FunctionProgram, FuxiError, type OneOutput, outputsOf } from '../contract.ts';
@@ -20,22 +19,27 @@ import { becomeUser } from '../runner/sandbox.ts';
 import { storeSideInputs } from '../runner/side-inputs.ts';
 import { deliverSegments } from './deliver-segments.ts';
 import { type FunctionInput, prepareInput } from './function-input.ts';
-import type { BatchLimits, CallRequest } from './function-messages.ts';
+import type { BatchLimits, CallRequest, ForkRequest } from './function-messages.ts';
 import { FunctionProcess } from './function-process.ts';
 import { isFirstOfEmptyInput, type PlannedInput, planTableInput } from './planned-input.ts';
-import { seenByProgram, startFunction } from './start-function.ts';
+import { canEndFunction, seenByProgram, startFunction } from './start-function.ts';
 
 /** The share of the container's memory for one batch of input. The function's copies of it and its result need several times as much. */
 const BATCH_SHARE = 1 / 16;
 /** The variables that a running process can take over for each attempt. */
-const ATTEMPT_VARIABLE = /^(FEITIAN_(INSTANCE|ATTEMPT|EACH_.*)|TRACEPARENT)$/;
+const ATTEMPT_VARIABLE = /^(FEITIAN_(JOB|TASK|INSTANCE|ATTEMPT|EACH_.*)|TRACEPARENT)$/;
 
 export interface RunningFunction {
   process: FunctionProcess;
   location: Pick<CallRequest, 'programDirectory' | 'file' | 'name'>;
   /** The variables that it started with, other than those of the attempt, as JSON. */
   environment: string;
+  /** Call when the task has ended. @returns whether the runner can serve another task */
+  end(): Promise<boolean>;
 }
+
+/** The fork server of an earlier task. A task can use it only if it would have started one with the same `settings`. */
+let idle: { process: FunctionProcess; settings: string } | undefined;
 
 export async function prepareFunction(
   program: FunctionProgram,
@@ -51,7 +55,7 @@ export async function prepareFunction(
   if (services.function && (services.function.process.hasEnded || services.function.environment !== environment))
     throw new NeedsNewRunner();
   const planned = await planTableInput(assignment.input, assignment.instance, services);
-  const running = (services.function ??= { ...(await start(program, assignment, services, log)), environment });
+  const running = (services.function ??= await start(program, assignment, services, log, environment));
   const outputs = outputsOf<OneOutput>(assignment.output);
   return {
     async run(open, output, counts) {
@@ -72,7 +76,7 @@ export async function prepareFunction(
       const { segments, droppedRows } = await running.process.call(request, input?.pieces, log);
       if (segments.length > 0) await deliverSegments(segments, { outputs, output, resources, directory });
       // No `finally` is needed: after a failure, the whole container is removed.
-      await rm(directory, { recursive: true });
+      rmSync(directory, { recursive: true });
       return outputs.length === 0 ? { recordsOut: droppedRows } : segments.length === 0 ? { hasNoFiles: true } : undefined;
     },
   };
@@ -89,15 +93,52 @@ async function start(
   assignment: AttemptAssignment,
   services: RunnerServices,
   log: AttemptLog,
-): Promise<Omit<RunningFunction, 'environment'>> {
+  environment: string,
+): Promise<RunningFunction> {
   const location = await locate(program, services);
   if (assignment.sideInputs) await storeSideInputs(assignment.sideInputs, services);
+  const { language } = program;
+  const { resources, image, network, output, masked } = assignment;
+  const settings = JSON.stringify([language, environment, resources.cpu, image, network]);
+  const directories = [location.programDirectory, dirname(join(location.programDirectory, location.file))];
+  const process =
+    (await forkIdle(settings, { directories, hasOutput: output.kind !== 'none' }, services)) ??
+    (await spawn(program, assignment, services, log));
+  if (!canEndFunction(language, services)) services.history.isSpent = true;
+  const end = async (): Promise<boolean> => {
+    // Outside a sandbox, the next task may be of another job, so no process with secrets stays.
+    const canFork = language === 'python' && (services.sandbox || !masked) && (await process.endFork());
+    if (canFork) idle = { process, settings };
+    if (services.sandbox) return canFork;
+    if (!canFork) await process.kill();
+    process.killLeftovers();
+    return true;
+  };
+  return { process, location, environment, end };
+}
+
+/** Errors: NeedsNewRunner, since a runner without privileges can't set up another sandbox. */
+async function forkIdle(settings: string, request: ForkRequest, { sandbox }: RunnerServices): Promise<FunctionProcess | undefined> {
+  const server = idle;
+  idle = undefined;
+  if (!server) return undefined;
+  if (server.settings === settings && (await server.process.fork(request))) return server.process;
+  if (sandbox) throw new NeedsNewRunner();
+  await server.process.kill();
+  return undefined;
+}
+
+async function spawn(
+  program: FunctionProgram,
+  assignment: AttemptAssignment,
+  services: RunnerServices,
+  log: AttemptLog,
+): Promise<FunctionProcess> {
   // In a sandbox, the runner drops its privileges, since it opens files that the function controls. It first loads what only root may read.
   if (services.sandbox) await Promise.all([services.pangu(), import('@duckdb/node-api').catch(() => {})]);
-  services.history.isSpent = true;
   const process = new FunctionProcess(startFunction(program, assignment, services), log);
   if (services.sandbox) becomeUser(services.sandbox, services);
-  return { process, location };
+  return process;
 }
 
 async function locate({ function: reference }: FunctionProgram, services: RunnerServices): Promise<RunningFunction['location']> {

@@ -28,18 +28,29 @@ export async function readTableSchema(connection: DuckDBConnection, files: reado
   return { columns: (await readMergedColumns(connection, files, scratch)).map(tableColumn) };
 }
 
-export async function readMergedColumns(
-  connection: DuckDBConnection,
-  files: readonly TableFile[],
-  scratch: string,
-): Promise<MergedColumn[]> {
+/** The same for a single file in memory, without DuckDB. Undefined unless the file declares valid columns. */
+export async function readDeclaredSchema(path: string, bytes: Buffer): Promise<TableReading | undefined> {
+  async function* read(start: number, length: number): AsyncGenerator<Uint8Array> {
+    yield bytes.subarray(start, start + length);
+  }
+  const columns = await mergeFooters([{ path, size: bytes.length, isCompressed: false, read }], async () => []).catch(() => []);
+  return columns.length > 0 ? { columns: columns.map(tableColumn) } : undefined;
+}
+
+export const readMergedColumns = (connection: DuckDBConnection, files: readonly TableFile[], scratch: string): Promise<MergedColumn[]> =>
+  mergeFooters(files, (footerBytes) => describeFooter(connection, footerBytes, scratch));
+
+/** Finds the columns of a file that declares none. */
+type DescribeFooter = (footerBytes: Buffer) => Promise<DeclaredColumn[]>;
+
+async function mergeFooters(files: readonly TableFile[], describe: DescribeFooter): Promise<MergedColumn[]> {
   const groups = new Map<string, FileGroup>();
   const addFile = async ([index, file]: [number, TableFile]): Promise<void> => {
     const footerBytes = await readFooterBytes(file);
     const footer = readFooter(footerBytes);
     const declared = metadataValue(footer, COLUMNS_KEY);
     const key = declared ?? schemaKey(footer);
-    const group = groups.get(key) ?? { firstIndex: index, columns: emptyColumns(connection, declared, footerBytes, scratch) };
+    const group = groups.get(key) ?? { firstIndex: index, columns: emptyColumns(declared, footerBytes, describe) };
     groups.set(key, group);
     group.firstIndex = Math.min(group.firstIndex, index);
     const statistics = columnStatistics(footer);
@@ -68,14 +79,9 @@ export async function readMergedColumns(
   return mergeColumns(await Promise.all(ordered.map((group) => group.columns)));
 }
 
-/** The file's columns, before any statistics are added. A file that declares none has the types that DuckDB finds. */
-async function emptyColumns(
-  connection: DuckDBConnection,
-  declared: string | undefined,
-  footerBytes: Buffer,
-  scratch: string,
-): Promise<PartColumn[]> {
-  const columns: DeclaredColumn[] = declared === undefined ? await describeFooter(connection, footerBytes, scratch) : JSON.parse(declared);
+/** The file's columns, before any statistics are added. */
+async function emptyColumns(declared: string | undefined, footerBytes: Buffer, describe: DescribeFooter): Promise<PartColumn[]> {
+  const columns: DeclaredColumn[] = declared === undefined ? await describe(footerBytes) : JSON.parse(declared);
   return columns.map((column) => ({ ...column, hasOnlyNulls: true, magnitude: 0 }));
 }
 

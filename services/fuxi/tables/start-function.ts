@@ -23,10 +23,23 @@ const SERVER_PACKAGE = '_feitian';
 export const seenByProgram = (path: string, { sandbox, tmpDirectory }: RunnerServices): string =>
   sandbox?.hasNamespaces ? join('/tmp', relative(tmpDirectory, path)) : path;
 
+/**
+ * Whether the runner can end a function with all that it has started, and go on to another task. It finds them in /proc. In a sandbox it has dropped
+ * its privileges by then, so only Python's fork server can do that, inside its namespace.
+ */
+export const canEndFunction = (language: FunctionProgram['language'], { sandbox }: RunnerServices): boolean =>
+  process.platform === 'linux' && (!sandbox || (sandbox.hasNamespaces && language === 'python'));
+
 export function startFunction({ language }: FunctionProgram, assignment: AttemptAssignment, services: RunnerServices): CommandProcess {
   const { sandbox, tmpDirectory, workDirectory } = services;
   const server = seenByProgram(copyServer(language, join(tmpDirectory, '.feitian', SERVER_PACKAGE)), services);
-  const command = ['sh', '-c', REDIRECT, 'feitian', ...(language === 'python' ? pythonCommand(server) : nodeCommand(server, assignment))];
+  const command = [
+    'sh',
+    '-c',
+    REDIRECT,
+    'feitian',
+    ...(language === 'python' ? pythonCommand(server, services) : nodeCommand(server, assignment)),
+  ];
   const { image, network } = assignment;
   const start = sandbox ? sandboxed(command, sandbox, { workDirectory, tmpDirectory, image, network }) : { command, options: {}, env: {} };
   const threads = Object.fromEntries(THREAD_VARIABLES.map((name) => [name, String(threadsFor(assignment.resources))]));
@@ -46,10 +59,11 @@ function copyServer(language: FunctionProgram['language'], directory: string): s
   return directory;
 }
 
-function pythonCommand(server: string): string[] {
+function pythonCommand(server: string, services: RunnerServices): string[] {
   // The server's directory replaces the working directory on the path.
   const main = `import sys; sys.path = [sys.argv.pop(), *filter(None, sys.path)]; from ${SERVER_PACKAGE}.serve import main; main()`;
-  return ['python3', '-u', '-c', main, dirname(server)];
+  const forks = canEndFunction('python', services) ? [services.sandbox ? 'namespace' : 'group'] : [];
+  return ['python3', '-u', '-c', main, ...forks, dirname(server)];
 }
 
 function nodeCommand(server: string, { image, resources }: AttemptAssignment): string[] {

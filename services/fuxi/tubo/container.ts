@@ -9,9 +9,10 @@
  *
  * A runner takes a third of a second of CPU time to start, so it is kept for the next batch. It is replaced if it dies, or if an attempt failed,
  * because the program may have left bad state in memory or on disk. Other tasks with the same memory limit can reuse it:
- * - A runner that has only started commands or run built-in operators has no user code in its memory, and serves any user.
+ * - A runner that has only started commands or functions, or run built-in operators has no user code in its memory, and serves any user.
  * - Plain modules (JavaScript without imports) share a runner only with tasks of the same user. Other modules share none.
- * - Inside a sandbox, a runner serves only one job, and a module shares none.
+ * - Inside a sandbox, a runner serves only one job, and a module shares none. After a function, it serves only functions with the same files: a process
+ *   of the sandbox user is still alive then, so Tubo must not write into its directories.
  */
 import { chmod, chown, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -85,9 +86,22 @@ export class Container {
     const { job, program, resources } = request;
     if (this.#runner.isSpent || this.#lastRequest.resources.memoryMiB !== resources.memoryMiB) return false;
     const hasModule = this.#history.hadModule || 'module' in program;
+    if (this.#hasUserProcess && !('function' in program && hasSameFiles(this.#lastRequest, request))) return false;
     // Two jobs must not share a sandbox user.
     if (this.#options.sandbox) return this.#lastRequest.job.runId === job.runId && !hasModule;
     return !hasModule || this.#history.onlyUser === job.user;
+  }
+
+  get #hasUserProcess(): boolean {
+    return this.#options.sandbox !== undefined && 'function' in this.#lastRequest!.program;
+  }
+
+  /** Ends the last task, and the runner too unless it can serve this batch. @returns whether the batch's files are in place */
+  async #endTask(request: BatchRequest): Promise<boolean> {
+    const reusable = this.#canServe(request) ? await this.#runner!.endTask() : 'nothing';
+    if (reusable === 'runner-and-files' && this.#runner && hasSameFiles(this.#lastRequest!, request)) return true;
+    if (reusable === 'nothing' || !this.#runner || this.#hasUserProcess) await this.end();
+    return false;
   }
 
   /** Whether the container has this task's files and memory limit. Compared by job and task, because a large task has several TaskMasters. */
@@ -103,14 +117,16 @@ export class Container {
     if (this.#failedInstall?.request === request) throw this.#failedInstall.error;
     const { signal } = (this.#preparing = new AbortController());
     await this.#ending;
-    if (!this.#canServe(request)) await this.end();
+    const hasFiles = await this.#endTask(request);
     try {
       assertCanIsolate(request, this.#options.sandbox);
       this.#lastRequest = undefined;
-      await this.#closeToOthers();
-      await this.#prepareFiles(request);
-      await this.#prepareLibraries(request, { signal, onInstall });
-      await this.#giveToUser();
+      if (!hasFiles) {
+        await this.#closeToOthers();
+        await this.#prepareFiles(request);
+        await this.#prepareLibraries(request, { signal, onInstall });
+        await this.#giveToUser();
+      }
       const { hadModule, onlyUser } = this.#runner ? this.#history : { hadModule: false, onlyUser: request.job.user };
       this.#history = {
         hadModule: hadModule || 'module' in request.program,
@@ -148,8 +164,7 @@ export class Container {
     const archive = request.package ?? request.programs;
     if (archive !== undefined) await this.#options.packages.unpack(archive, work);
     if (request.files !== undefined) await this.#options.packages.unpack(request.files, work);
-    if (request.package === undefined && ('command' in request.program || (archive ?? request.files) !== undefined))
-      await copyPrograms(this.#options.programs, work);
+    if (needsProgramDirectories(request)) await copyPrograms(this.#options.programs, work);
     this.#image = request.image === undefined ? undefined : await this.#options.packages.image(request.image);
   }
 
@@ -277,6 +292,16 @@ export class Container {
     clearTimeout(this.#idleTimer);
     this.#idleTimer = undefined;
   }
+}
+
+const needsProgramDirectories = ({ package: archive, programs, files, program }: BatchRequest): boolean =>
+  archive === undefined && ('command' in program || (programs ?? files) !== undefined);
+
+/** A package or an image is fetched for each task, because an earlier task may have replaced it. */
+function hasSameFiles(a: BatchRequest, b: BatchRequest): boolean {
+  const filesOf = (each: BatchRequest): string =>
+    JSON.stringify([each.job.runId, each.programs, each.files, each.libraries, needsProgramDirectories(each)]);
+  return (a.package ?? a.image ?? b.package ?? b.image) === undefined && filesOf(a) === filesOf(b);
 }
 
 /** Retries, because a process that is being killed may still create files. */

@@ -11,7 +11,7 @@ import { processStartTime, sendSignal } from '../../base/process.ts';
 import { createMask } from '../../secrets/client.ts';
 import { type AttemptResult, FuxiError } from '../contract.ts';
 import { STDERR_TAIL_BYTES, withStandardError } from '../runner/failures.ts';
-import type { AttemptAssignment, AttemptIdentity, IdentityRenewal, RunnerMessage } from '../runner/messages.ts';
+import type { AttemptAssignment, AttemptIdentity, EndTask, IdentityRenewal, Reusable, RunnerMessage } from '../runner/messages.ts';
 import { addToLog, PrintedPipe } from './printed-pipe.ts';
 
 /** A runner normally starts in well under a second. On a host without free memory it may never start. */
@@ -30,6 +30,9 @@ const GROUP_ENDS_MS = 1_000;
 /** A runner reports progress every half second. If it is silent for this long, it is blocked, and is not draining its output pipe either. */
 const SILENT_MS = 3_000;
 const DRAIN_INTERVAL_MS = 100;
+
+/** A runner that takes longer than this to end a task is replaced. */
+const END_TASK_MS = 2_000;
 
 export interface RunnerOptions {
   /** The container's directory. The runner's working directory is `work/` in it. */
@@ -59,6 +62,7 @@ export class RunnerProcess {
   readonly #child: ChildProcess;
   #ended = false;
   #pending: RunningAttempt | undefined;
+  #onTaskEnded: ((reusable: Reusable) => void) | undefined;
   readonly #printed: PrintedPipe;
   #lastMessageAtMs = 0;
   #copying: Promise<void> | undefined;
@@ -162,6 +166,17 @@ export class RunnerProcess {
     });
   }
 
+  /** Call before the runner gets another task. */
+  async endTask(): Promise<Reusable> {
+    const timer = setTimeout(() => this.#onTaskEnded?.('nothing'), END_TASK_MS);
+    const reusable = await new Promise<Reusable>((resolve) => {
+      this.#onTaskEnded = resolve;
+      this.#child.send({ kind: 'endTask' } satisfies EndTask, () => {});
+    });
+    clearTimeout(timer);
+    return reusable;
+  }
+
   /** Drains the pipe of a runner that is busy or waits for a child, so that the child is not blocked and its output is logged. */
   async #copyPrinted({ logFile }: AttemptAssignment): Promise<void> {
     while (!this.#ended && performance.now() - this.#lastMessageAtMs > SILENT_MS) if (!(await this.#copyNext(logFile))) return;
@@ -192,6 +207,7 @@ export class RunnerProcess {
   #handle(message: RunnerMessage): void {
     this.#lastMessageAtMs = performance.now();
     if (message.kind === 'progress') this.#pending?.onProgress(message);
+    else if (message.kind === 'taskEnded') this.#onTaskEnded?.(message.reusable);
     else if (message.kind === 'unfit') this.#settle(undefined);
     else if (message.kind === 'result') {
       this.isSpent = message.isSpent ?? true;
@@ -208,6 +224,7 @@ export class RunnerProcess {
 
   /** Fails the running attempt, because the process has ended. */
   #fail(): void {
+    this.#onTaskEnded?.('nothing');
     if (!this.#pending) return;
     const { order: assignment, startedAtMs, resolve } = this.#pending;
     this.#pending = undefined;

@@ -11,10 +11,12 @@ import sys
 from collections.abc import AsyncIterable, Iterable, Mapping
 
 from .failures import Refusal, describe
+from .forks import TASK_ENDED, fork_for_each_task
 from .values import decode_values
 
 try:
     from . import arrays
+    from .columns import scalar
     from .reader import TableReader
     from .writer import TableWriter
 
@@ -179,12 +181,29 @@ def _add(result, writer):
             _add(item, writer)
 
 
+def warm_up():
+    """Arrow sets up its kernels at their first use, and imports pandas then if it is installed. Forks inherit both."""
+    if ARROW_PROBLEM:
+        return
+    directory = os.environ['TMPDIR']
+    writer = TableWriter(directory, [], 'columns')
+    writer.add_row({'number': 1, 'text': 'a'})
+    (segment,) = writer.close()
+    pieces = [None, {**segment, 'source': 'a sample', 'skip': 0}]
+    TableReader(directory, [{'name': 'number', 'type': scalar('BIGINT')}], pieces.pop).whole()
+    os.remove(os.path.join(directory, segment['file']))
+
+
 def main():
     faulthandler.enable(all_threads=False)
     channel = Channel()
+    if len(sys.argv) > 1:
+        fork_for_each_task(channel, warm_up)
     server, pid, work_directory = Server(channel), os.getpid(), os.getcwd()
     while True:
         request = channel.receive()
+        if request.get('kind') == 'end':
+            os._exit(TASK_ENDED)
         request['programDirectory'] = os.path.realpath(os.path.join(work_directory, request['programDirectory']))
         try:
             answer = server.run(request)
