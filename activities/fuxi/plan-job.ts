@@ -1,12 +1,14 @@
 import { heartbeat } from '@temporalio/activity';
 import { newId } from '../../services/base/ids.ts';
+import { inParallel } from '../../services/base/in-parallel.ts';
 import { makeArchive } from '../../services/dayu/client.ts';
 import { inlineFilesPath } from '../../services/fuxi/contract.ts';
 import { countOf } from '../../services/fuxi/core/for-each.ts';
 import { type Job, shuffleBetween, type Task } from '../../services/fuxi/core/job.ts';
 import type { KeptIndex } from '../../services/fuxi/core/kept-outputs.ts';
+import { onlySourceOf, readsStorage } from '../../services/fuxi/core/plan-step.ts';
 import type { Fingerprints, FinishedTasks, PlannedJob, PlannedTask, TaskPlan } from '../../services/fuxi/core/planned-job.ts';
-import { waitsForInput } from '../../services/fuxi/core/task-graph.ts';
+import { tableSourcesOf, waitsForInput } from '../../services/fuxi/core/task-graph.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import { admitJob, assertNoProblems, assertQueriesAreValid } from './admit-job.ts';
 import { columnProblems } from './check-columns.ts';
@@ -19,11 +21,13 @@ import { planSecrets } from './plan-secrets.ts';
 import { planShuffle, type ShuffleWriter } from './plan-shuffle.ts';
 import { planStages } from './plan-stages.ts';
 import { planValues } from './plan-tables.ts';
-import { NO_INPUT, planTask, type TaskToPlan } from './plan-task.ts';
+import { makeDirectories, NO_INPUT, planTask, type TaskToPlan } from './plan-task.ts';
 import { jobProgramHashes } from './program-hashes.ts';
 import type { FuxiServices } from './services.ts';
 import { skipTasks, type Verdict } from './skip-tasks.ts';
 import { examineTask } from './task-key.ts';
+
+const DIRECTORIES_AT_ONCE = 8;
 
 interface PlanRequest {
   runId: string;
@@ -78,6 +82,13 @@ export function createPlanJob(services: FuxiServices) {
         tasks[name] = { ...tasks[name]!, programs: programs[name]!, ...secrets, ...(notes.length > 0 ? { notes } : {}) };
         heartbeat(name);
       }
+      const steps = toRun.filter((name) => tasks[name]!.stepAfter !== undefined);
+      await inParallel(
+        steps,
+        DIRECTORIES_AT_ONCE,
+        () => true,
+        (name) => makeDirectories(pangu, runId, job.tasks[name]!),
+      );
       const { done, repairs, isPublished } = finished ?? {};
       return {
         runId,
@@ -104,13 +115,18 @@ async function planOrDefer(
   const { runId, task, stage } = request;
   if (verdict?.kind === 'skipped') return { tasks: { [task.name]: verdict.plan } };
   const paired = sources.filter((each) => shuffleBetween(each, task.name) === 'one-to-one');
-  const isDeferred = waitsForInput(task) || paired.some((each) => each.isDeferred);
+  const maySkip = verdict?.kind === 'undecided';
+  const isOnlyOrdered = !maySkip && !task.when && sources.length === 0 && tableSourcesOf(task).length === 0 && !readsStorage(task);
+  const isDeferred = (waitsForInput(task) && !isOnlyOrdered) || paired.some((each) => each.isDeferred);
   const isGuess = isDeferred && paired.length > 0;
   const readers = sources.length === 0 || stage || isGuess ? undefined : await planShuffle(services, runId, task, sources);
   const shuffleInstances = request.shuffleInstances ?? readers;
   if (isDeferred) {
-    const skipping = verdict?.kind === 'undecided' ? { skipping: verdict.isFresh ? { isFresh: verdict.isFresh } : {} } : {};
-    return { tasks: { [task.name]: { ...(await deferTask(services, task, shuffleInstances)), ...skipping } } };
+    const stepAfter = maySkip ? undefined : onlySourceOf(task);
+    const skipping = maySkip ? { skipping: verdict.isFresh ? { isFresh: verdict.isFresh } : {} } : {};
+    return {
+      tasks: { [task.name]: { ...(await deferTask(services, task, shuffleInstances)), ...skipping, ...(stepAfter && { stepAfter }) } },
+    };
   }
   if (verdict?.kind !== 'undecided') return planTask(services, { ...request, shuffleInstances });
   const examined = verdict.examined ?? (await examineTask(services, runId, task, programs));

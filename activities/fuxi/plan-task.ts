@@ -76,7 +76,7 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
   return { tasks, ...(stages ? { stages: { [name]: stages } } : {}) };
 }
 
-async function makeDirectories(pangu: PanguClient, runId: string, { name, output }: Task): Promise<void> {
+export async function makeDirectories(pangu: PanguClient, runId: string, { name, output }: Task): Promise<void> {
   for (const outputIndex of outputsOf<OneDestination>(output).keys())
     await pangu.mkdir(outputDirectory(runId, name, outputIndex), { recursive: true });
 }

@@ -81,7 +81,7 @@ function largeJob(instances: number): object {
   ];
   return {
     name: 'large',
-    files: { 'idle.ts': 'export const idle = { map() {} };' },
+    files: { 'idle.ts': 'export const idle = { run() {} };' },
     tasks: Object.fromEntries(Array.from({ length: 100 }, (_, i) => task(i))),
   };
 }

@@ -2,6 +2,9 @@
  * Small Python steps beside Prefect and Dagster, and the cost of skipping: `npm run bench -- pipelines --peers DIR`, where DIR is made by
  * `python3 -m venv DIR` and `DIR/bin/pip install prefect dagster`. The parts are `unchanged`, `chain`, `timeline`, `parallel` and `files`.
  */
+
+import { execFileSync } from 'node:child_process';
+import { dirname } from 'node:path';
 import { openCluster } from '../helpers/cluster.ts';
 import type { BenchOptions, Row } from './main.ts';
 import { startPythonPeers } from './peers/python-peers.ts';
@@ -16,6 +19,9 @@ const PEERS = [
 
 export async function run({ quick, say, only, rounds = quick ? 1 : 3, peers: directory }: BenchOptions): Promise<Row[]> {
   const { peers } = await startPythonPeers(directory, PEERS, say);
+  // The peers start Python directly too. The shim of a version manager takes five times as long as Python itself.
+  const python = execFileSync('python3', ['-c', 'import sys; print(sys.executable)'], { encoding: 'utf8' });
+  process.env.PATH = `${dirname(python)}:${process.env.PATH}`;
   // The cluster of `feitian up`.
   const cluster = await openCluster({ together: false, nuwaServers: 3 });
   const scale = quick ? 0.1 : 1;

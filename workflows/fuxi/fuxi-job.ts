@@ -23,7 +23,7 @@ import { JobRun, PLAN_OPTIONS } from './job-run.ts';
 import { resolveJobStart } from './job-start.ts';
 import { waitForPrerequisites, watchDeadline } from './job-times.ts';
 import { beginCountingJob, countMetric } from './metrics.ts';
-import { hasPatch, recordPatches } from './patches.ts';
+import { hasPatch, recordPatches, usesQuickSteps } from './patches.ts';
 import { refuseTaskControls, runPipeline } from './run-pipeline.ts';
 import { runTasks } from './run-tasks.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
@@ -65,14 +65,8 @@ function readDocument(document: unknown): ParsedJob {
 
 /** Runs the job, and cleans up however it ends. */
 async function runJob(run: JobRun, masters: TaskMasters): Promise<JobResult> {
-  const { name, user, quotaGroup, priority } = run.job;
-  upsertSearchAttributes([
-    { key: SEARCH_ATTRIBUTE_KEYS.jobName, value: name },
-    { key: SEARCH_ATTRIBUTE_KEYS.user, value: user },
-    { key: SEARCH_ATTRIBUTE_KEYS.quotaGroup, value: quotaGroup },
-    { key: SEARCH_ATTRIBUTE_KEYS.priority, value: priority },
-    { key: SEARCH_ATTRIBUTE_KEYS.phase, value: 'planning' },
-  ]);
+  // Nobody can see the phase `planning` if the plan is made within this workflow task.
+  run.enter('planning', { updatesSearchAttribute: !usesQuickSteps() || run.job.due !== undefined });
   // Each optimisation is off when a history from before its patch replays. A patch marker adds two events to the history, so among the first four
   // flags a newer patch implies the older ones below it, which are then not recorded.
   run.omitsPublishingPhase = hasPatch('fewer-reports');
@@ -105,7 +99,6 @@ async function runPhases(run: JobRun, masters: TaskMasters): Promise<JobResult> 
     run.timeoutStartMs = Date.now();
     run.enter('planning');
   }
-  run.show();
   const planned = await planForThisRun(run);
   run.usePlan(planned);
   if (run.job.retryOf !== undefined) run.state.recordRetryOf(run.job.retryOf, planned.finished?.done ?? {}, Date.now());
@@ -148,5 +141,6 @@ function plan(run: JobRun): Promise<PlannedJob> {
   return runStep(PLAN_OPTIONS, (steps) => steps[activity].executeWithOptions({ summary }, [input]), {
     isLocal: run.usesLocalActivities,
     stepQueue: run.stepQueue,
+    onFallback: () => usesQuickSteps() && run.enter('planning'),
   });
 }

@@ -54,8 +54,7 @@ export async function cleanUp(
   if (!willRestart) countMetric('jobs', 1, { outcome });
   if (failure !== undefined) {
     run.state.markFailed(isCancellation(failure) ? undefined : rootCauseOf(failure).message, Date.now());
-    if (willRestart) run.show();
-    else run.enter(outcome);
+    if (!willRestart) run.enter(outcome);
     masters.releaseContainers();
   }
   const { runId } = workflowInfo();

@@ -35,15 +35,16 @@ export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
   });
   setHandler(taskProgressSignal, ({ task, shard, progress, decisions }) => {
     run.state.report(task, shard, progress, decisions, Date.now());
-    run.show();
   });
   setHandler(shuffleLostSignal, (lost) => void run.lostOutputs.push(lost));
   setHandler(grantSignal, (grant) => masters.inline.get(grant.task ?? '')?.onGrant(grant));
   setHandler(containersLostSignal, (lost) => {
     for (const task of masters.inline.values()) task.onContainersLost(lost);
+    masters.releaseSpareAmong(lost.containers);
   });
   setHandler(giveBackSignal, (wanted) => {
     for (const task of masters.inline.values()) task.onPreemption(wanted);
+    masters.releaseSpareAmong(wanted.containers);
   });
   setHandler(partialSignal, (partial) =>
     [...masters.inline.values()].find((task) => task.isRunningBatch(partial))?.onPartialResults(partial),

@@ -70,7 +70,6 @@ export function withKeptFiles(run: JobRun, planned: Record<string, PlannedTask>)
 
 export function noteNotKept(run: JobRun, reason: string): void {
   run.state.endNotes.push(`the outputs of its tasks could not be kept, so the next run won't skip them: ${reason}`);
-  run.show();
 }
 
 /** If a kept output was lost while the job used it, returns the document with which the job starts again. That run skips nothing. */

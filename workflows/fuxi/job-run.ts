@@ -1,5 +1,5 @@
 import { setCurrentDetails, upsertSearchAttributes, workflowInfo } from '@temporalio/workflow';
-import type { JobPhase } from '../../services/fuxi/contract.ts';
+import type { JobPhase, WrittenTable } from '../../services/fuxi/contract.ts';
 import { jobDetails } from '../../services/fuxi/core/details.ts';
 import type { Job } from '../../services/fuxi/core/job.ts';
 import { JobState } from '../../services/fuxi/core/job-state.ts';
@@ -41,6 +41,8 @@ export class JobRun {
   indexed: IndexedOutputs | undefined;
   /** Queue of the shuffle outputs that readers have reported as lost. */
   readonly lostOutputs: Omit<ShuffleLostSignal, 'reader'>[] = [];
+  /** The tables that finished tasks with one instance have described. */
+  readonly smallTables = new Map<string, WrittenTable>();
   /** How often instances were rerun because their output was lost. A retry of a failed run continues that run's count. */
   repairs = 0;
   /** Start of the job's `timeout`, which excludes the wait for other jobs. */
@@ -55,6 +57,7 @@ export class JobRun {
   hasInlineTaskMasters = false;
   /** Deferred tasks that turned out to have too many instances to run inline. */
   readonly #childTasks = new Set<string>();
+  #hasSearchAttributes = false;
 
   // Patch flags. A run that an older version started must replay as recorded, so it has only the flags that existed then.
   /** Quick activities run as local activities (short-steps.ts). */
@@ -74,6 +77,8 @@ export class JobRun {
     this.job = job;
     this.document = document;
     this.state = new JobState(job, Date.now());
+    // Temporal turns the details into JSON only when the Web UI asks for them. Rendering them at each change would slow down every step.
+    setCurrentDetails({ toJSON: () => this.#details() } as unknown as string);
   }
 
   usePlan(planned: PlannedJob): void {
@@ -89,7 +94,6 @@ export class JobRun {
     const earlier = this.planned!;
     this.#recordPlan({ ...earlier, tasks: { ...earlier.tasks, ...tasks }, stages: { ...earlier.stages, ...stages } });
     if (this.#inlineInstances() > INSTANCES_IN_JOB_MAX) for (const name of Object.keys(tasks)) this.#childTasks.add(name);
-    this.show();
   }
 
   runsInline(task: string): boolean {
@@ -112,15 +116,25 @@ export class JobRun {
     );
   }
 
-  /** Shows the job's progress in Temporal's Web UI. */
-  show(): void {
+  #details(): string {
     const { namespace, workflowId: id, runId: run } = workflowInfo();
-    setCurrentDetails(jobDetails(this.state.progress(), this.state.plan, namespace, pageUrlOf('job', { id, run })));
+    return jobDetails(this.state.progress(), this.state.plan, namespace, pageUrlOf('job', { id, run }));
   }
 
+  /** Each update of the search attributes costs Temporal a write, so those that never change go with the first one. */
   enter(phase: JobPhase, { updatesSearchAttribute = true } = {}): void {
     this.state.phase = phase;
-    if (updatesSearchAttribute) upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
-    this.show();
+    if (!updatesSearchAttribute) return;
+    const { name, user, quotaGroup, priority } = this.job;
+    const fixed = [
+      { key: SEARCH_ATTRIBUTE_KEYS.jobName, value: name },
+      { key: SEARCH_ATTRIBUTE_KEYS.user, value: user },
+      { key: SEARCH_ATTRIBUTE_KEYS.quotaGroup, value: quotaGroup },
+      { key: SEARCH_ATTRIBUTE_KEYS.priority, value: priority },
+    ];
+    // A duplicate of a scheduled run is done at once, and must not be found under the job's name.
+    const isFirst = !this.#hasSearchAttributes && phase !== 'done';
+    upsertSearchAttributes([...(isFirst ? fixed : []), { key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
+    this.#hasSearchAttributes = true;
   }
 }

@@ -1,7 +1,7 @@
 /** Each patch marker costs two events and a row in the Web UI. So a new job records one marker that stands for all of these patches. */
 import { patched } from '@temporalio/workflow';
 
-/** This list is closed: runs with the marker exist, so a later change needs `patched` itself. */
+/** This list is closed: runs with the marker exist, so a later change needs a newer marker, which implies the older ones. */
 type BundledPatch =
   | 'all-task-masters-end'
   | 'batches-may-grow'
@@ -21,13 +21,18 @@ type BundledPatch =
 
 /** Each workflow has its own instance of this module. */
 let hasBundle = false;
+let hasQuickSteps = false;
 
 /** Call this before the workflow does anything else. */
 export function recordPatches(): void {
-  hasBundle = patched('one-marker');
+  hasQuickSteps = patched('quick-steps');
+  hasBundle = hasQuickSteps || patched('one-marker');
 }
 
 export const hasPatch = (id: BundledPatch): boolean => hasBundle || patched(id);
 
 /** For the one change that came with the marker itself. */
 export const hasPatchBundle = (): boolean => hasBundle;
+
+/** Tasks inherit containers, the workflow plans simple steps itself, and search attributes are written together. */
+export const usesQuickSteps = (): boolean => hasQuickSteps;

@@ -49,6 +49,7 @@ async function repairTask(run: JobRun, masters: TaskMasters, name: string, insta
       suffix: `.again-${repair}`,
     });
     masters.releaseContainers();
+    run.smallTables.delete(name);
     run.state.recordRepair(name, missing, replaceWinners(run.state.winners(name), winners, missing));
   }
   for (const running of masters.running) {

@@ -39,7 +39,6 @@ export function refuseTaskControls(): void {
 export async function runPipeline(run: JobRun): Promise<Pick<JobResult, 'values'>> {
   setHandler(defineSignal<[StepsReport]>(STEPS_SIGNAL), (report) => {
     run.state.endNotes = [...run.state.endNotes, describeSteps(report)].slice(-REPORTS_SHOWN_MAX);
-    run.show();
   });
   const scope = new CancellationScope();
   let hasEnded = false;
@@ -75,7 +74,6 @@ async function startInTurn(run: JobRun): Promise<ChildWorkflowHandle<Workflow>> 
   const { startNotes } = run.state;
   const showNote = (note: string): void => {
     run.state.startNotes = [...startNotes, note];
-    run.show();
   };
   // Each wait is a twentieth longer, so that waiting for months still fits the history.
   for (let waitMs = 1_000; ; waitMs *= 1.05) {

@@ -8,13 +8,14 @@ import type { InstanceValues, Winners } from '../../services/fuxi/contract.ts';
 import { numbersIn } from '../../services/fuxi/core/instance-ranges.ts';
 import { type Task, tablePositionOf } from '../../services/fuxi/core/job.ts';
 import { isSkipped, lastRunOf, winnersOfReuse } from '../../services/fuxi/core/kept-outputs.ts';
-import type { TaskOutcome, TaskTable } from '../../services/fuxi/core/planned-job.ts';
+import { planStep } from '../../services/fuxi/core/plan-step.ts';
+import type { TaskOutcome, TaskPlan, TaskTable } from '../../services/fuxi/core/planned-job.ts';
 import { shardSizeOf, shardsOf } from '../../services/fuxi/core/shards.ts';
 import { predecessorsOf, tableSourcesOf } from '../../services/fuxi/core/task-graph.ts';
 import { concurrencyOf, failuresAllowed, joinFailures, tooManyFailures } from '../../services/fuxi/core/task-limits.ts';
 import { joinWinners, replaceWinners } from '../../services/fuxi/core/winners.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
-import { hasPatch } from './patches.ts';
+import { hasPatch, usesQuickSteps } from './patches.ts';
 import type { TaskRunResult } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
 
@@ -33,7 +34,7 @@ export function startTasks(run: JobRun, masters: TaskMasters, tasks: readonly Ta
   return [...started.values()];
 }
 
-/** Runs a task, and then releases its containers, unless a successor starts at once and can reuse them. */
+/** Runs a task, and then releases its containers, unless a successor can reuse them. */
 async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<void> {
   if (run.state.isFinished(task.name)) return;
   if (run.planned!.tasks[task.name]!.isDeferred) return runDeferred(run, masters, task);
@@ -46,6 +47,8 @@ async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<v
   const winners = skipping?.reuse ? replaceWinners(winnersOfReuse(planned), newWinners, indexes) : newWinners;
   const failed = joinFailures(results.map((result) => result.failed ?? []));
   const outcome: TaskOutcome = { winners, ...(failed.length > 0 ? { failed } : {}) };
+  const table = planned.instances === 1 && results[0]?.table;
+  if (table) run.smallTables.set(task.name, table);
   // The last stage of a query has the name of its task, but not its other fields.
   const declared = run.linkedJob.tasks[task.name];
   // A skipped check has passed before, because the output of a failed one is never kept.
@@ -53,13 +56,26 @@ async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<v
   if (declared?.isResult) outcome.values = await rowsOf(run, declared, outcome.winners);
   if (declared?.load && hasPatch('loads-have-notes')) await addLoadNotes(run, declared, outcome.winners);
   run.state.finishTask(task.name, outcome, Date.now());
-  run.show();
   const reusesContainers = (name: string): boolean =>
-    !run.planned!.tasks[name]!.isDeferred && run.runsInline(name) === run.runsInline(task.name);
+    (masters.hasOnlySpare || !run.planned!.tasks[name]!.isDeferred) && run.runsInline(name) === run.runsInline(task.name);
+  if (usesQuickSteps() && !masters.holdsIdleContainers) return;
   if (!run.state.unblockedBy(task.name).some(reusesContainers)) masters.releaseContainers();
 }
 
 async function runDeferred(run: JobRun, masters: TaskMasters, task: Task): Promise<void> {
+  const plan = planFromSmallTable(run, task) ?? (await planInActivity(run, task));
+  run.addPlan(plan);
+  await Promise.all(startTasks(run, masters, plan.stages?.[task.name] ?? [task]));
+}
+
+function planFromSmallTable(run: JobRun, task: Task): TaskPlan | undefined {
+  const deferred = run.planned!.tasks[task.name]!;
+  const table = usesQuickSteps() && deferred.stepAfter !== undefined && run.smallTables.get(deferred.stepAfter);
+  const planned = table && planStep(task, deferred, table);
+  return planned ? { tasks: { [task.name]: planned } } : undefined;
+}
+
+function planInActivity(run: JobRun, task: Task): Promise<TaskPlan> {
   const { tasks: planned, kept } = run.planned!;
   const ranIn = (name: string): [string, string] => [name, lastRunOf(planned[name]!.skipping, workflowInfo().runId)];
   const sources = (task.input.kind === 'shuffle' ? task.input.from : []).map((name) => ({
@@ -67,7 +83,7 @@ async function runDeferred(run: JobRun, masters: TaskMasters, task: Task): Promi
     output: run.job.tasks[name]!.output,
     ...planned[name]!,
   }));
-  const plan = await planDeferredTask.executeWithOptions({ summary: `plan ${task.name}: its inputs and instances` }, [
+  return planDeferredTask.executeWithOptions({ summary: `plan ${task.name}: its inputs and instances` }, [
     {
       runId: workflowInfo().runId,
       task,
@@ -78,8 +94,6 @@ async function runDeferred(run: JobRun, masters: TaskMasters, task: Task): Promi
       ...(planned[task.name]!.skipping ? { kept: { ...kept!, ranIn: Object.fromEntries((task.needs ?? []).map(ranIn)) } } : {}),
     },
   ]);
-  run.addPlan(plan);
-  await Promise.all(startTasks(run, masters, plan.stages?.[task.name] ?? [task]));
 }
 
 function startShards(run: JobRun, masters: TaskMasters, task: Task, toRun: number[]): Promise<TaskRunResult>[] {

@@ -30,6 +30,7 @@ import type {
   TaskOutput,
   TaskProgress,
   Winners,
+  WrittenTable,
 } from '../../services/fuxi/contract.ts';
 import { tuboQueue } from '../../services/fuxi/contract.ts';
 import { BATCH_BUDGET_MS } from '../../services/fuxi/core/batching.ts';
@@ -78,6 +79,7 @@ export interface TaskRunResult {
   winners: Winners;
   /** The instances that failed as `mayFail` allows, if there are any. */
   failed?: FailedInstance[];
+  table?: WrittenTable | undefined;
   progress: TaskProgress;
   decisions: Decision[];
 }
@@ -120,6 +122,8 @@ export interface TaskOwner {
 
 export class TaskMasterRunner {
   readonly master: TaskMaster;
+  /** When FuxiMaster last granted it a container. */
+  grantedAtMs: number | undefined;
   readonly #input: TaskMasterRunnerInput;
   readonly #owner: TaskOwner;
   readonly #batches = new Map<number, { container: string; scope: CancellationScope; ended: Promise<void> }>();
@@ -223,6 +227,7 @@ export class TaskMasterRunner {
       return;
     }
     this.#grantSeen = grant.number;
+    this.grantedAtMs = Date.now();
     this.#applyEvent(() => this.master.grant(grant.containers, grant.memoryMiB ?? this.#grantedMiB));
     const next = this.#earlyGrants.find(({ number }) => number === grant.number + 1);
     if (next) this.onGrant(next);
@@ -287,9 +292,10 @@ export class TaskMasterRunner {
     } finally {
       await CancellationScope.nonCancellable(() => this.#shutDown());
     }
-    const { winners, progress, failedInstances: failed } = this.master;
+    const { winners, progress, table, failedInstances: failed } = this.master;
     return {
       winners,
+      table,
       ...(failed.length > 0 ? { failed: joinFailures([failed]) } : {}),
       progress: { ...progress, finishedAtMs: Date.now() },
       decisions: this.master.takeNewDecisions(),

@@ -8,9 +8,10 @@ import { fuxiTask } from './fuxi-task.ts';
 import type { JobRun } from './job-run.ts';
 import { type Control, controlSignal, type InputsRepaired, inputsRepairedSignal } from './messages.ts';
 import { beginCountingTask } from './metrics.ts';
-import { hasPatch } from './patches.ts';
+import { hasPatch, usesQuickSteps } from './patches.ts';
 import { secretsOf } from './run-task.ts';
 import { exchangeOf, runStep } from './short-steps.ts';
+import { canInherit, type SpareContainer, shapeOf } from './spare-container.ts';
 import {
   EXCHANGE_OPTIONS,
   failedTaskOf,
@@ -55,6 +56,10 @@ export class TaskMasters {
   readonly pendingReleases: Promise<void>[] = [];
   /** Inline TaskMasters that have ended. Each exchange lists them all, since an earlier exchange may have been cancelled. */
   readonly #ended: string[] = [];
+  /** How many of them the last exchange has listed. */
+  #endedListed = 0;
+  /** The container that the next task may inherit. Any exchange releases it. */
+  #spare: SpareContainer | undefined;
   #exchanges = 0;
 
   constructor(run: JobRun) {
@@ -120,16 +125,24 @@ export class TaskMasters {
       throw error;
     } finally {
       this.count--;
-      this.#run.show();
     }
   }
 
   async #runInline(name: string, input: TaskMasterRunnerInput): Promise<TaskRunResult> {
+    const inherited = this.#takeSpare(input);
+    let holder = inherited?.holder ?? name;
     const owner: TaskOwner = {
-      names: () => ({ task: name, siblings: [...this.inline.keys()].filter((other) => other !== name), ended: [...this.#ended] }),
+      names: () => {
+        const lender = inherited ? [inherited.holder] : [];
+        holder = name;
+        return {
+          task: name,
+          siblings: [...this.inline.keys()].filter((other) => other !== name),
+          ended: [...this.#listEnded(), ...lender],
+        };
+      },
       report: (master) => {
         this.#run.state.report(input.task.name, input.shard, { ...master.progress }, master.takeNewDecisions(), Date.now());
-        this.#run.show();
         return Number.POSITIVE_INFINITY;
       },
       shuffleLost: async (lost) => void this.#run.lostOutputs.push(lost),
@@ -137,6 +150,7 @@ export class TaskMasters {
     };
     beginCountingTask();
     const runner = new TaskMasterRunner(input, owner);
+    if (inherited) runner.master.inherit(inherited.container);
     const running = {
       task: input.task.name,
       control: (control: Control) => runner.applyControls(control),
@@ -149,12 +163,40 @@ export class TaskMasters {
     } finally {
       this.inline.delete(name);
       this.running.delete(running);
-      this.#ended.push(name);
+      this.#dropSpare();
+      if (inherited && holder === name) this.#ended.push(inherited.holder);
+      const container = usesQuickSteps() && runner.master.spare;
+      if (container) this.#spare = { container, holder, shape: shapeOf(input), grantedAtMs: runner.grantedAtMs ?? inherited!.grantedAtMs };
+      else this.#ended.push(holder);
     }
+  }
+
+  /** Whether the job holds one idle container and no other, so that it can wait for the next task. */
+  get hasOnlySpare(): boolean {
+    return this.#spare !== undefined && this.#endedListed === this.#ended.length;
+  }
+
+  #takeSpare(input: TaskMasterRunnerInput): SpareContainer | undefined {
+    const spare = this.#spare;
+    if (!this.hasOnlySpare || !canInherit(input, spare!, Date.now())) return undefined;
+    this.#spare = undefined;
+    return spare;
+  }
+
+  #dropSpare(): void {
+    if (this.#spare) this.#ended.push(this.#spare.holder);
+    this.#spare = undefined;
+  }
+
+  #listEnded(): string[] {
+    this.#dropSpare();
+    this.#endedListed = this.#ended.length;
+    return [...this.#ended];
   }
 
   async #runAsChild(name: string, input: TaskMasterRunnerInput): Promise<TaskRunResult> {
     const { task, shard, shards = 1, firstAttempt, instances } = input;
+    if (this.#spare) this.releaseContainers();
     const count = instances.indexes.length;
     const part = shards > 1 ? `, part ${shard + 1} of ${shards}` : '';
     const handle = await startChild(fuxiTask, {
@@ -209,7 +251,6 @@ export class TaskMasters {
 
   /** Sends a control message to the running TaskMasters of the task `only`, or of all tasks. */
   async control(controlOf: (task: string) => Control, only?: string): Promise<void> {
-    this.#run.show();
     const targets = [...this.running].filter(({ task }) => only === undefined || task === only);
     await Promise.allSettled(targets.map((running) => running.control(controlOf(running.task))));
   }
@@ -218,12 +259,23 @@ export class TaskMasters {
 
   /** Releases the containers of ended tasks. If another task starts immediately, its first exchange releases them instead, so that it can get them. */
   releaseContainers(): void {
-    if (this.#ended.length > 0)
-      this.pendingReleases.push(CancellationScope.nonCancellable(() => this.#sendEmptyExchange({ ended: [...this.#ended] })));
+    const ended = this.#listEnded();
+    if (ended.length > 0) this.pendingReleases.push(CancellationScope.nonCancellable(() => this.#sendEmptyExchange({ ended })));
+  }
+
+  /** Whether a task has ended since the last exchange. */
+  get holdsIdleContainers(): boolean {
+    return this.#spare !== undefined || this.#endedListed < this.#ended.length;
+  }
+
+  /** Call with containers that are lost or preempted. */
+  releaseSpareAmong(containers: readonly string[]): void {
+    if (this.#spare && containers.includes(this.#spare.container.id)) this.releaseContainers();
   }
 
   /** Reports all containers to a FuxiMaster that has restarted and waits for them. A job without inline TaskMasters sends an empty exchange. */
   async resync(epoch: string): Promise<void> {
+    if (this.#spare) this.releaseContainers();
     for (const task of this.inline.values()) task.resync(epoch);
     if (this.inline.size === 0) await this.#sendEmptyExchange({ epoch });
   }

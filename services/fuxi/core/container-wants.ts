@@ -44,6 +44,11 @@ export class ContainerWants {
     if (this.#sent) this.#sent.acknowledge = true;
   }
 
+  /** Whether FuxiMaster knows that exactly one container is wanted, and so grants no other. */
+  get isSettledAtOne(): boolean {
+    return this.#sent?.want === 1 && this.#sent.acknowledge === true;
+  }
+
   decide({ nowMs, busy, idle, leaving = [], startable, avoid }: DemandInput): DemandDecision {
     const held = busy + idle.length;
     const useless = idle.filter((container) => avoid.includes(container.node) || leaving.includes(container));

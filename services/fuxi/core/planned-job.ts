@@ -28,6 +28,8 @@ export interface PlannedTask extends InstanceInputs {
   sideInputs?: SideInputs;
   /** The task is planned when its predecessors are done, because its input depends on them. Until then `instances` is a guess. */
   isDeferred?: true;
+  /** Set if the workflow can plan the deferred task from the table of this one (plan-step.ts). Its directories exist already. */
+  stepAfter?: string;
   instanceValues?: BatchRequest['instanceValues'];
   valueTypes?: BatchRequest['valueTypes'];
   /** The variables and secrets that `bind` gives. */

@@ -22,6 +22,7 @@ import {
   NO_WINNER,
   type TaskProgress,
   type Winners,
+  type WrittenTable,
 } from '../contract.ts';
 import type { GiveBackSignal } from '../master-contract.ts';
 import { type BackupRule, stragglerAgeMs } from './backup.ts';
@@ -96,6 +97,10 @@ export class TaskMaster {
   #paused = false;
   #backup: BackupRule;
   #doneCount = 0;
+  /** FuxiMaster does not know this TaskMaster yet, which needs no exchange while its first attempt runs in an inherited container. */
+  #isUnannounced = false;
+  /** The table of the winning attempt of instance 0, if it has described one. */
+  table: WrittenTable | undefined;
   readonly #memory: TaskMemory;
   readonly #gang: Gang | undefined;
   readonly #log = new DecisionLog();
@@ -126,6 +131,12 @@ export class TaskMaster {
     for (const container of containers)
       if (!this.#containers.has(container.id))
         this.#containers.set(container.id, { container, ...(isOutdated ? { isLeaving: true } : {}) });
+  }
+
+  /** Takes over the container of an earlier task of the job. */
+  inherit(container: Container): void {
+    this.grant([container]);
+    this.#isUnannounced = true;
   }
 
   /** Containers were lost. Attempts that ran in them fail with `NodeLost`. */
@@ -191,6 +202,7 @@ export class TaskMaster {
 
   /** FuxiMaster restarted or the request changed: send a full exchange. */
   resync(): void {
+    this.#isUnannounced = false;
     this.#wants.forget();
   }
 
@@ -237,6 +249,14 @@ export class TaskMaster {
 
   get holding(): Container[] {
     return [...this.#containers.values()].map((held) => held.container);
+  }
+
+  /** The only container of a task that has succeeded without any failure, unless FuxiMaster wants it back or may grant more. */
+  get spare(): Container | undefined {
+    const [held, ...others] = this.#containers.values();
+    const isClean = this.#doneCount === this.#instances.size && this.progress.failedAttempts + this.progress.backups === 0;
+    const isSettled = this.#isUnannounced || this.#wants.isSettledAtOne;
+    return isClean && isSettled && others.length === 0 && !held?.isLeaving ? held?.container : undefined;
   }
 
   /** The memory of the containers that the task wants now. */
@@ -403,6 +423,8 @@ export class TaskMaster {
   }
 
   #askForContainers(nowMs: number, wakeTimes: number[], held: boolean): Decisions['exchange'] {
+    this.#isUnannounced &&= this.#batches.has(1);
+    if (this.#isUnannounced) return undefined;
     const containers = [...this.#containers.values()];
     const idle = containers.filter((held) => held.batch === undefined).map((held) => held.container);
     const leaving = containers.filter((held) => held.isLeaving && held.batch === undefined).map((held) => held.container);
@@ -457,6 +479,7 @@ export class TaskMaster {
     }
 
     this.#markDone(instance, result.hasNoFiles ? NO_WINNER : result.attempt);
+    if (instance.index === 0) this.table = result.table;
     recordTiming(this.#timings, instance.bytes, result.ms);
     this.#nodes.recordSuccess(batch.container.node);
     const { progress } = this;

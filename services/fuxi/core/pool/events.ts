@@ -9,6 +9,7 @@
  * - In the pool but not in `holding`, with a grant newer than `grantSeen`: the grant is in transit, and the container counts as held.
  * - In the pool but not in `holding`, and the TaskMaster has seen its grant: the container was released.
  * - In `holding` but not in the pool: an earlier epoch granted it, and it is adopted if the Tubo of its node has not restarted.
+ * - In `holding`, but booked to a TaskMaster in `ended`: the sender has inherited it.
  * If `grantSeen` belongs to another epoch, the TaskMaster has seen no grant of this one.
  */
 
@@ -27,6 +28,7 @@ import {
   dropNode,
   dropRequester,
   epochName,
+  moveContainer,
   type Pool,
   type PoolNode,
   putNode,
@@ -107,8 +109,14 @@ function handleNodeDown(pool: Pool, id: string, reason: string): PoolEffect[] {
 }
 
 function handleExchange(pool: Pool, exchange: FullExchange): PoolEffect[] {
-  for (const task of exchange.ended) handleEnded(pool, requesterKey({ ...exchange, task }));
   const requester = ensureRequester(pool, exchange);
+  const inherited = exchange.sequence > requester.sequence ? exchange.holding : [];
+  for (const task of exchange.ended) {
+    const key = requesterKey({ ...exchange, task });
+    for (const { id } of inherited)
+      if (pool.containers.get(id)?.requester === key) moveContainer(pool, pool.containers.get(id)!, requester);
+    handleEnded(pool, key);
+  }
   if (exchange.epoch === epochName(pool)) trackRecovery(pool, exchange);
   if (exchange.sequence <= requester.sequence) return []; // late or duplicate
   const { sequence, user, priority, jobStartedAtMs, resources, labels, gang, want, avoid, prefer } = exchange;

@@ -326,6 +326,14 @@ export function addContainer(pool: Pool, container: PoolContainer): void {
   refreshFree(pool, node);
 }
 
+/** Books a container to another TaskMaster of its job. A preemption of it goes on. */
+export function moveContainer(pool: Pool, container: PoolContainer, to: Requester): void {
+  const isToKill = pool.toKill.has(container);
+  removeContainer(pool, container);
+  addContainer(pool, Object.assign(container, { requester: to.key, grant: 0 }));
+  if (isToKill) pool.toKill.add(container);
+}
+
 export function removeContainer(pool: Pool, container: PoolContainer): void {
   const requester = pool.requesters.get(container.requester)!;
   const node = pool.nodes.get(container.node)!;
