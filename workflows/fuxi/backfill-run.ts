@@ -4,18 +4,21 @@ import {
   CancellationScope,
   CancelledFailure,
   ChildWorkflowCancellationType,
+  ChildWorkflowFailure,
   executeChild,
   ParentClosePolicy,
   setCurrentDetails,
   setHandler,
 } from '@temporalio/workflow';
-import { codeBlock } from '../../services/base/code-block.ts';
+import { codeBlock, codeSpan } from '../../services/base/code-block.ts';
 import { type BackfillProgress, backfilledJobId } from '../../services/fuxi/backfill-contract.ts';
 import { progressQuery } from '../long-work.ts';
 import { pageUrlOf } from '../page-links.ts';
+import { rootCauseOf } from '../root-cause.ts';
 
 /** Maximum number of failed jobs listed in a message. */
 const NAMED_MAX = 20;
+const REASON_LENGTH_MAX = 240;
 
 export const isCancelled = (): boolean => CancellationScope.current().consideredCancelled;
 
@@ -23,6 +26,8 @@ export class BackfillRun {
   readonly progress: BackfillProgress;
   /** The first job that has run, whose calendar the details link to. */
   #job: string | undefined;
+  /** The first failed jobs with their reasons, as lines of the details. */
+  readonly #failures: string[][] = [];
 
   constructor(dates: number) {
     this.progress = { startedAtMs: Date.now(), dates, done: 0, running: [], failed: [] };
@@ -48,11 +53,13 @@ export class BackfillRun {
       });
       progress.done++;
       return true;
-    } catch {
+    } catch (error) {
+      if (this.#failures.length < NAMED_MAX) this.#failures.push(describeFailure(workflowId, error));
       progress.failed.push(workflowId);
       return false;
     } finally {
       progress.running = progress.running.filter((id) => id !== workflowId);
+      this.#showProgress();
     }
   }
 
@@ -70,14 +77,21 @@ export class BackfillRun {
 
   #showProgress(): void {
     const { dates, done, running, failed } = this.progress;
-    const jobs = [...running.map((id) => `runs    ${id}`), ...failed.slice(0, NAMED_MAX).map((id) => `failed  ${id}`)];
+    const jobs = running.map((id) => `runs  ${id}`);
     const calendar = pageUrlOf('calendar', { job: this.#job });
     setCurrentDetails(
       [
-        `**${done} of ${dates} done**${calendar ? `. [Calendar](${calendar})` : ''}`,
+        `**${done} of ${dates} done**${failed.length > 0 ? `, ${failed.length} failed` : ''}${calendar ? `. [Calendar](${calendar})` : ''}`,
         '',
         ...(jobs.length > 0 ? codeBlock(jobs.join('\n')) : []),
+        ...this.#failures.flat(),
       ].join('\n'),
     );
   }
+}
+
+function describeFailure(id: string, error: unknown): string[] {
+  const page = error instanceof ChildWorkflowFailure && pageUrlOf('job', { id, run: error.execution.runId ?? undefined });
+  const reason = rootCauseOf(error).message.split('\n', 1)[0]!.slice(0, REASON_LENGTH_MAX);
+  return ['', `Failed: ${codeSpan(id)}${page ? `. [Logs](${page})` : ''}`, ...codeBlock(reason)];
 }

@@ -1,6 +1,7 @@
 /** The jobs that depend on a job: scheduled ones that wait for it, and those that have read its outputs. */
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { parseJob } from '../../../services/fuxi/core/document.ts';
+import type { Job } from '../../../services/fuxi/core/job.ts';
 import { lineageClient } from '../../../services/lineage/client.ts';
 import { outputName } from '../../../services/lineage/core/locations.ts';
 import { jobDocumentOf } from '../../cli/fuxi/existing-job.ts';
@@ -37,16 +38,24 @@ export async function renderDependents(viewer: Viewer, { id, run }: Query): Prom
   for (const [i, records] of readers.entries())
     for (const record of records)
       add(record.job, record.quotaGroup, ['made ', dataLink(outputName(record.output)), ' from ', dataLink(outputName(outputs[i]!))]);
-  for (const { document } of await jobSchedules(viewer.client)) {
-    if (document.after === undefined) continue;
-    const parsed = parseJob({ ...document, date: new Date().toISOString().slice(0, 16) });
-    if (parsed.ok && parsed.job.after?.jobs.some((each) => each.name === name && (each.group ?? quotaGroup) === quotaGroup))
-      add(parsed.job.name, parsed.job.quotaGroup, `waits for ${name}`);
-  }
+  for (const job of await waitingJobs(viewer, name, quotaGroup)) add(job.name, job.quotaGroup, `waits for ${name}`);
   return [
     heading('What depends directly on this job'),
     table('Dependent jobs', ['Job', 'How'], [...rows.values()]) ||
       hint('No scheduled job waits for it, and no job has read its latest outputs.'),
     withheld > 0 && hint(`Not shown: ${quantity(withheld, 'output')} that you may not read.`),
   ];
+}
+
+/** As in Shennong, a name without a group means the job of the waiting job's own group if it has one, and otherwise the scheduled job. */
+async function waitingJobs(viewer: Viewer, name: string, quotaGroup: string | undefined): Promise<Job[]> {
+  const [schedules, { jobs: recorded }] = await Promise.all([jobSchedules(viewer.client), shennongOf(viewer).jobNames({ datePrefix: '' })]);
+  const jobs = schedules.flatMap(({ document }) => {
+    const parsed = parseJob({ ...document, date: new Date().toISOString().slice(0, 16) });
+    return parsed.ok ? parsed.job : [];
+  });
+  const scheduledIn = jobs.find((job) => job.name === name)?.quotaGroup;
+  const meantBy = ({ quotaGroup: own }: Job): string =>
+    recorded.some((job) => job.name === name && job.quotaGroup === own) ? own : (scheduledIn ?? own);
+  return jobs.filter((job) => job.after?.jobs.some((each) => each.name === name && (each.group ?? meantBy(job)) === quotaGroup));
 }

@@ -1,4 +1,5 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
+import type { JobProgress } from '../../../services/fuxi/contract.ts';
 import { waitLines } from '../../../services/fuxi/core/details.ts';
 import { jobDocumentOf } from '../../cli/fuxi/existing-job.ts';
 import { jobAttributesOf } from '../../cli/fuxi/job-list.ts';
@@ -33,7 +34,7 @@ export async function renderSummary({ client, cluster }: Viewer, { described, is
   ]);
   const isRepeatable = job !== undefined && !partOf && !pipeline;
   const calendar = job && `${partOf ?? job}`;
-  const phase = status === 'running' && progress && (progress.paused ? 'paused' : progress.phase);
+  const phase = status === 'running' && progress && phaseOf(progress);
   const ui = workflowRunUrl(cluster, id, runId);
   const outputs = lines([...(progress?.outputs ?? []), ...(progress?.tables ?? [])].map((name) => dataLink(name)));
   // Commands act on the latest run of an id.
@@ -65,4 +66,10 @@ export async function renderSummary({ client, cluster }: Viewer, { described, is
     failure && textBlock(describeFailure(failure), 'failed'),
     isOpen && progress && waitLines(progress.tasks).map(warning),
   ];
+}
+
+/** A job in the phase `running` may only wait for a node that is large enough. */
+function phaseOf({ paused, phase, tasks }: JobProgress): string {
+  const isStuck = Object.values(tasks).some(({ waits }) => waits) && Object.values(tasks).every(({ running }) => running === 0);
+  return paused ? 'paused' : isStuck ? 'waiting' : phase;
 }
