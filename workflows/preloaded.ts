@@ -22,14 +22,19 @@ import * as fuxiRunFields from '../services/fuxi/core/run-fields.ts';
 import * as fuxiSortOptions from '../services/fuxi/core/sort-options.ts';
 import * as fuxiTaskFields from '../services/fuxi/core/task-fields.ts';
 import * as fuxiGroups from '../services/fuxi/groups-contract.ts';
+import * as hosts from '../services/hosts/contract.ts';
+import * as hostsUpgrade from '../services/hosts/upgrade-contract.ts';
 import * as libraries from '../services/libraries/contract.ts';
+import * as odpsQuery from '../services/odps/query-contract.ts';
 import * as ossWork from '../services/oss/work-contract.ts';
 import * as otsWork from '../services/ots/work-contract.ts';
 import * as panguWork from '../services/pangu/work-contract.ts';
 import * as rds from '../services/rds/contract.ts';
+import * as rdsTransfer from '../services/rds/transfer-contract.ts';
 import * as rdsWork from '../services/rds/work-contract.ts';
 import * as steps from '../services/roles/steps-contract.ts';
 import * as secrets from '../services/secrets/contract.ts';
+import * as remedy from '../services/shennong/remedy-contract.ts';
 
 for (const module of [
   ace,
@@ -49,12 +54,17 @@ for (const module of [
   fuxiRunFields,
   fuxiSortOptions,
   fuxiTaskFields,
+  hosts,
+  hostsUpgrade,
   libraries,
+  odpsQuery,
   ossWork,
   otsWork,
   panguWork,
   rds,
+  rdsTransfer,
   rdsWork,
+  remedy,
   secrets,
   steps,
 ])
