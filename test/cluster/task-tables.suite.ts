@@ -37,6 +37,21 @@ export const taskTablesSuite = (cluster: () => TestCluster) =>
       });
     });
 
+    it('a step that the workflow plans itself gets the same input as one that an activity plans', async () => {
+      const source = { run: { sql: "select 1::hugeint as n, null as nothing, [date '2026-01-31'] as days, 'é' as text" } };
+      const cat = { run: sh('cat >&2', { stdin: 'json' }), input: 'source' };
+      const handle = await start({ source, step: cat, skippable: { ...cat, needs: ['step'], cache: true } }, { name: 'steps' });
+      await resultOf(handle);
+      const scheduled = (await handle.fetchHistory()).events!.flatMap((event) => event.activityTaskScheduledEventAttributes ?? []);
+      const inputsOf = (name: string) =>
+        scheduled
+          .filter(({ activityType }) => activityType!.name === name)
+          .map(({ input }) => JSON.parse(String(input!.payloads![0]!.data)));
+      expect(inputsOf('planDeferredTask').map(({ task }) => task.name)).toEqual(['skippable']);
+      const [, step, skippable] = inputsOf('runBatch');
+      expect(step.input).toEqual(skippable.input);
+    });
+
     it('a wrong column, table or destination fails the job before anything runs', async () => {
       await sql('create table narrow (id bigint)');
       const first = { run: sh('exit 1') };

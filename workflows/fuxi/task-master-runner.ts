@@ -467,7 +467,7 @@ export class TaskMasterRunner {
   async #shutDown(): Promise<void> {
     for (const { scope } of this.#batches.values()) scope.cancel();
     await Promise.all([...this.#batches.values()].map(({ ended }) => ended));
-    if (this.#hasExchanged && (!this.#owner.names || this.#toRevoke.length > 0))
+    if ((this.#hasExchanged && !this.#owner.names) || this.#toRevoke.length > 0)
       await this.#askForContainers({ want: 0, holding: [], avoid: [], prefer: {} });
   }
 

@@ -20,7 +20,8 @@ export function expectedWaitMs(remainingMs: readonly (number | undefined)[], cou
 async function timeLeft(client: Client, { taskWorkflowId, task }: { taskWorkflowId: string; task?: string | undefined }) {
   const progress = await queryProgress<JobProgress | TaskProgress>(client.workflow.getHandle(taskWorkflowId));
   const taskProgress = progress && 'tasks' in progress ? progress.tasks[task ?? ''] : progress;
-  return taskProgress && timeLeftMs(taskProgress);
+  // A later task has inherited the container of a finished one.
+  return taskProgress && taskProgress.finishedAtMs === undefined ? timeLeftMs(taskProgress) : undefined;
 }
 
 /** Estimates how long the rest of a task would take in one container. Running instances count as half done. */
