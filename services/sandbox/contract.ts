@@ -27,3 +27,6 @@ export const PATRONI_PORTS: IdRange = { first: 23_700, count: 300 };
 
 /** The value of `--closed-addresses` that turns the firewall off. */
 export const NO_FIREWALL = 'none';
+
+/** The packet mark of connections that the kernel forwards for a router. It avoids the bits of Kubernetes, its network plugins and Tailscale. */
+export const BYPASS_MARK = 0x66;

@@ -21,10 +21,13 @@ async function nft(...args: string[]): Promise<string> {
   }
 }
 
+const tableNames = async (): Promise<string[]> => (await nft('list tables')).match(/(?<=^table inet )feitian-[\da-f]{16}-\w+$/gm) ?? [];
+
 /** Creates or replaces a table atomically. */
 export async function writeTable(directory: string, key: string, chains: string): Promise<void> {
   const name = prefixOf(directory) + key;
-  await nft(`${deletion(name)}table inet ${name} {\n${chains}\n}`);
+  // Linux limits one argument to 128 KiB, so each line is its own.
+  await nft(...`${deletion(name)}table inet ${name} {\n${chains}\n}`.split(/(?<=\n)/));
 }
 
 /** Throws unless the kernel would accept these chains. Changes nothing. */
@@ -35,11 +38,30 @@ export async function checkChains(chains: string): Promise<void> {
 /** Removes the tables of these directories, or those with this key, `except` that of one directory. */
 export async function removeTables(of: { directories: readonly string[] } | { key: string; except?: string }): Promise<void> {
   if (process.getuid?.() !== 0) return;
-  const listed = await nft('list tables').catch(() => ''); // without nftables, there are none
-  const names = (listed.match(/(?<=^table inet )feitian-[\da-f]{16}-\w+$/gm) ?? []).filter((name) =>
+  const listed = await tableNames().catch(() => []); // without nftables, there are none
+  const names = listed.filter((name) =>
     'key' in of
       ? name.endsWith(`-${of.key}`) && !(of.except && name.startsWith(prefixOf(of.except)))
       : of.directories.some((directory) => name.startsWith(prefixOf(directory))),
   );
   if (names.length > 0) await nft(names.map(deletion).join(''));
+}
+
+export async function hasTable(directory: string, key: string): Promise<boolean> {
+  return (await tableNames()).includes(prefixOf(directory) + key);
+}
+
+export async function removeTable(directory: string, key: string): Promise<void> {
+  await nft(deletion(prefixOf(directory) + key));
+}
+
+/** Removes the tables with this key whose rules contain one of the texts. @returns whether there were any */
+export async function removeTablesWith(key: string, texts: readonly string[]): Promise<boolean> {
+  const found: string[] = [];
+  for (const name of (await tableNames()).filter((each) => each.endsWith(`-${key}`))) {
+    const rules = await nft(`list table inet ${name}`);
+    if (texts.some((text) => rules.includes(text))) found.push(name);
+  }
+  if (found.length > 0) await nft(found.map(deletion).join(''));
+  return found.length > 0;
 }

@@ -1,5 +1,5 @@
 /** The nftables chains that keep users' programs away from servers that check nobody. They match the owner of the sending socket. */
-import type { IdRange } from '../contract.ts';
+import { BYPASS_MARK, type IdRange } from '../contract.ts';
 
 export interface ClosedAddress {
   /** A name, an IP address or a network. `localhost` means all addresses of this host. */
@@ -27,13 +27,19 @@ export function userChains(users: IdRange, closed: readonly ClosedAddress[]): st
       ? [`tcp dport ${ports} fib daddr type local reject with tcp reset`, `tcp sport ${ports} tcp flags & ack == ack drop`]
       : [`${host.includes(':') ? 'ip6' : 'ip'} daddr ${host} tcp dport ${ports} reject with tcp reset`],
   );
+  const toClosed = ['skuid', 'skgid'].map((owner) => `meta ${owner} ${rangeText(users)} goto closed`).join('\n');
+  // Addresses are checked before and after DNAT. A connection that bypasses a router counts as one to that router.
   return `chain closed {
     ${[...new Set(rules)].join('\n')}
   }
+  chain before_nat {
+    type filter hook output priority -160;
+    ${toClosed}
+  }
   chain output {
     type filter hook output priority 0;
-    meta skuid ${rangeText(users)} goto closed
-    meta skgid ${rangeText(users)} goto closed
+    meta mark ${BYPASS_MARK} accept
+    ${toClosed}
   }`;
 }
 
