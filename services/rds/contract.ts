@@ -43,6 +43,8 @@ export const BACKUPS_DIRECTORY = '/.rds';
 
 /** Name of a database's Dayu service. */
 export const applicationOf = (name: string): string => `rds-${name}`;
+/** The role of that application under which the primary registers with the routers. */
+export const PRIMARY_ROLE = 'primary';
 
 export const ADMIN = 'postgres';
 export const VERSION_DEFAULT = 18;

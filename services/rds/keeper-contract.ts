@@ -47,6 +47,8 @@ export type Inspection = z.output<typeof inspectionSchema>;
 
 export const instanceSchema = z.object({
   node: z.string(),
+  /** `host:port` of Postgres. The port changes with each start of the keeper. */
+  address: z.string().optional(),
   /** The newest revision of the record that the keeper has applied. */
   revision: z.int(),
   /** `copying`: restoring, or copying from the primary. `resting`: stopped, as the record demands. `upgrading`: upgrading or rebuilding indexes. */

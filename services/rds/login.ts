@@ -27,3 +27,13 @@ export function connectionUrl({ database, host, user, password, tls }: Login, po
   const url = `postgresql://${user}:${password}@${host}:${port}/${database.name}`;
   return tls ? verifiedUrl(url, tls.caFile) : url;
 }
+
+/** URLs for libpq and pgJDBC, which try these instances, each `host:port`, until one accepts writes. */
+export function directUrls({ database, user, password, tls }: Login, addresses: readonly string[]): { url: string; jdbcUrl: string } {
+  const location = `${addresses.join()}/${database.name}`;
+  const start = tls ? `${verifiedUrl(location, tls.caFile)}&` : `${location}?`;
+  return {
+    url: `postgresql://${user}:${password}@${start}target_session_attrs=read-write&connect_timeout=${CONNECT_TIMEOUT_SECONDS}`,
+    jdbcUrl: `jdbc:postgresql://${start}targetServerType=primary&connectTimeout=${CONNECT_TIMEOUT_SECONDS}&user=${user}&password=${password}`,
+  };
+}

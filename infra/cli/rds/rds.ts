@@ -10,6 +10,7 @@ import { type LogOptions, printKeeperLogs } from '../shared/keeper-logs.ts';
 import { registerKeep } from '../shared/run-keeper.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { databaseAddress, databaseLogin } from './address.ts';
+import { directAddress } from './direct-address.ts';
 import { runPsql } from './psql.ts';
 import { registerTransfers } from './rds-transfer.ts';
 import { registerUsers } from './rds-users.ts';
@@ -52,15 +53,28 @@ export function register(program: Command): void {
     'print the address of a database, with the password',
     'feitian rds url shop',
     'feitian rds url shop --read --user report',
+    'feitian rds url shop --direct',
   )
     .option('--all-hosts', 'name all control hosts, so that psql and other clients of libpq survive the loss of one')
     .option('--user <name>', 'the user; postgres is the superuser (default: the owner)')
     .option('--read', 'the address for reads from standbys')
+    .addOption(
+      new Option('--direct', 'list the instances instead of the router, for libpq; valid until one is restarted or moved').conflicts([
+        'read',
+        'allHosts',
+      ]),
+    )
+    .addOption(new Option('--jdbc', 'like --direct, for JDBC').conflicts(['read', 'allHosts']))
     .run(
       onCluster,
-      async (connection: ClusterConnection, name: string, options: LoginOptions) =>
-        databaseAddress(await databaseLogin(connection, name, options.user), options),
-      ({ url, readUrl }, _name, { read }) => (read ? readUrl : url),
+      async (connection: ClusterConnection, name: string, options: LoginOptions & { direct?: boolean; jdbc?: boolean }) => {
+        const login = await databaseLogin(connection, name, options.user);
+        return options.direct || options.jdbc ? await directAddress(connection, login) : databaseAddress(login, options);
+      },
+      (address, _name, { read, jdbc }) => {
+        if (jdbc && 'jdbcUrl' in address) return address.jdbcUrl;
+        return read && 'readUrl' in address ? address.readUrl : address.url;
+      },
     );
 
   verb(

@@ -7,6 +7,7 @@ export type Settings = Readonly<Record<string, string>>;
 
 /** The user that standbys replicate as. */
 export const REPLICATOR = 'feitian_replicator';
+export const KEEP_ALIVE_SECONDS = { idle: 30, interval: 10 };
 const MIB = 1_048_576;
 
 const megabytes = (mib: number): string => `${Math.floor(mib)}MB`;
@@ -34,6 +35,9 @@ export function settingsOf({ memoryMiB, diskBytes, parameters }: Pick<Database, 
     wal_receiver_status_interval: '2s',
     // Otherwise the primary vacuums rows that long queries on a standby still need, and those queries are cancelled.
     hot_standby_feedback: 'on',
+    // Frees the locks of a client that has vanished after about two minutes, instead of two hours.
+    tcp_keepalives_idle: `${KEEP_ALIVE_SECONDS.idle}`,
+    tcp_keepalives_interval: `${KEEP_ALIVE_SECONDS.interval}`,
     ...parameters,
     wal_level: 'logical',
     wal_log_hints: 'on',

@@ -1,9 +1,9 @@
 /** Describes a database's keepers (the controllers of its instances) as a Dayu service, with their timeouts and their routes at the routers. */
-import { applicationOf, type Database } from '../contract.ts';
+import { applicationOf, type Database, PRIMARY_ROLE } from '../contract.ts';
 
 export const KEEPER_ROLE = 'postgres';
 /** The routers forward each port of a database to the keepers that have registered under the matching role name. */
-export const ROUTES = { port: 'primary', readPort: 'reader' } as const;
+export const ROUTES = { port: PRIMARY_ROLE, readPort: 'reader' } as const;
 
 /**
  * The keeper's watchdog treats Postgres, Patroni or the disk as hung after this long without a response, and Dayu does the same for the keeper. If

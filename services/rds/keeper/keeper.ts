@@ -70,10 +70,11 @@ export class Keeper {
   }
 
   get status(): DatabaseInstance {
-    const { node } = this.#options.context;
+    const { node, host, ports } = this.#options.context;
+    const address = `${host.reachable}:${ports.postgres}`;
     const running = this.running?.status;
     const reverted = this.#revertedSettings.length > 0 ? { revertedSettings: this.#revertedSettings } : {};
-    return { node, revision: 0, state: this.#state, ...running, ...reverted, problem: running?.problem ?? this.#problem };
+    return { node, address, revision: 0, state: this.#state, ...running, ...reverted, problem: running?.problem ?? this.#problem };
   }
 
   /** Call this with each new record; undefined if the database was removed. */

@@ -1,5 +1,5 @@
 import { ADMIN, type Database } from '../contract.ts';
-import { CERTIFICATE_FILE, settingsOf } from '../core/postgres-settings.ts';
+import { CERTIFICATE_FILE, KEEP_ALIVE_SECONDS, settingsOf } from '../core/postgres-settings.ts';
 import { passwordOf } from '../passwords.ts';
 import { type Child, startChild } from './child.ts';
 import type { KeeperContext } from './engine.ts';
@@ -30,6 +30,8 @@ export async function startPooler(context: KeeperContext, database: Database): P
     auth_dbname: 'postgres',
     ignore_startup_parameters: 'extra_float_digits',
     server_login_retry: 1,
+    tcp_keepidle: KEEP_ALIVE_SECONDS.idle,
+    tcp_keepintvl: KEEP_ALIVE_SECONDS.interval,
     log_connections: 0,
     log_disconnections: 0,
     log_stats: 0,

@@ -87,6 +87,8 @@ export class RunningInstance {
   /** The settings and `pg_hba` rules that were last written, and those that Postgres last reloaded. */
   #writtenConfig = '';
   #loadedConfig = '';
+  /** Whether Postgres has reloaded its rules since the first check of its build. Until then, they reject clients that connect directly. */
+  #hasCheckedRules = false;
   #certificate = '';
   #checkpointAtMs = Number.NEGATIVE_INFINITY;
   #applied = { revision: 0, isPrimary: false };
@@ -296,7 +298,7 @@ export class RunningInstance {
     if (sample?.isStreaming) this.#streamedAtMs = performance.now();
     const isFresh = performance.now() - this.#streamedAtMs < READS_WITHOUT_PRIMARY_MS;
     const hasReaders = sample?.standbys.some(({ node, lagBytes }) => lagBytes <= LAG_BYTES_MAX && !this.#unfitNodes.includes(node));
-    if (!this.#role || !this.guard.admits(this.#role)) this.#options.routes.set([]);
+    if (!this.#role || !this.#hasCheckedRules || !this.guard.admits(this.#role)) this.#options.routes.set([]);
     else if (this.#isPrimary) this.#options.routes.set(hasReaders ? [ROUTES.port] : [ROUTES.port, ROUTES.readPort]);
     else this.#options.routes.set(sample?.isStandby && isFresh && sample.lagBytes <= LAG_BYTES_MAX ? [ROUTES.readPort] : []);
   }
@@ -306,11 +308,15 @@ export class RunningInstance {
     const [database, sample, isPrimary] = [this.#options.database(), this.sample, this.#isPrimary];
     const role = this.#role;
     if (role) await this.guard.checkIfDue(role);
+    const isChecked = this.guard.record !== undefined;
     await this.#writeSettings(database);
     if (!sample || signal.aborted) return;
     this.#updateRoutes();
     this.backups.follow(!isPrimary);
     await this.#enforce(database, sample);
+    if (signal.aborted) return;
+    this.#hasCheckedRules = isChecked;
+    this.#updateRoutes();
     if (isPrimary && !(await this.guard.prepare(database))) return;
     if (isPrimary) void this.backups.storeBuild(this.guard.record!);
     if (database.revision === this.#applied.revision && isPrimary === this.#applied.isPrimary) return;
@@ -338,7 +344,7 @@ export class RunningInstance {
     };
     const [settings, rules] = [
       settingsText({ ...settingsOf(database), ...keeperSettings }),
-      accessRules(this.#isClosed(database), tls !== undefined),
+      accessRules(this.#isClosed(database) || this.guard.record === undefined, tls !== undefined),
     ];
     if (settings + rules === this.#writtenConfig) return;
     await writePrivateFile(home, SETTINGS_FILE, settings);
