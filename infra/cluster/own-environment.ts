@@ -2,7 +2,7 @@ import type { Environment } from '../temporal-config.ts';
 import { LAUNCH_ID_VARIABLE } from './leftovers.ts';
 import { OIDC_VARIABLES } from './secure-file.ts';
 
-const INHERITED_VARIABLES = [...OIDC_VARIABLES, 'FEITIAN_BUILD', 'FEITIAN_LOG_LEVEL', 'GF_PATHS_HOME'];
+const INHERITED_VARIABLES = [...OIDC_VARIABLES, 'FEITIAN_BUILD', 'FEITIAN_LOG_LEVEL', 'FEITIAN_ROUTER_BYPASS', 'GF_PATHS_HOME'];
 
 /** This process's environment, without the variables meant for others: for a role, a Temporal client, another Grafana or a test runner. */
 export function ownEnvironment(launchId: string): Environment {

@@ -72,11 +72,11 @@ export async function hideTemporal(layout: ClusterLayout): Promise<void> {
   refreshing.set(layout.dir, startLoop({ name: 'firewall.refresh', intervalMs: REFRESH_MS, clock: systemClock, log, round }));
 }
 
-/** Also removes the tables of Tubos that were killed. */
+/** Also removes the tables of Tubos and routers that were killed. */
 export async function removeFirewall({ dir, dataOf }: ClusterLayout): Promise<void> {
   await refreshing.get(dir)?.stop();
   const nodes = await readdir(join(dir, 'nodes')).catch(() => []);
-  await removeTables({ directories: [dir, ...nodes.map((node) => dataOf('tubo', node))] });
+  await removeTables({ directories: [dir, dataOf('router'), ...nodes.map((node) => dataOf('tubo', node))] });
 }
 
 interface Servers {

@@ -1,4 +1,14 @@
-import type { Role } from '../roles/contract.ts';
+import { z } from 'zod';
+import { type Role, setting } from '../roles/contract.ts';
+
+const settings = {
+  bypass: setting(
+    '--router-bypass <mode>',
+    'FEITIAN_ROUTER_BYPASS',
+    "for the router: auto lets the kernel forward this host's connections to databases where it can; off never does",
+    z.enum(['auto', 'off']).default('auto'),
+  ),
+} as const;
 
 /** The reverse proxy's role. */
 export const routerRole = {
@@ -20,5 +30,6 @@ export const routerRole = {
         `${tls ? 'https' : 'http'}://<name>.localhost:${http.slice(http.lastIndexOf(':') + 1)}`,
     },
   },
+  settings,
   load: async () => (await import('./server.ts')).start,
 } as const satisfies Role;

@@ -9,6 +9,7 @@ import { reportClosedPort } from './background/report-closed-port.ts';
 import { type LoadReporter, reportLoad } from './background/report-load.ts';
 import { reportRequests } from './background/report-requests.ts';
 import { reportResponses } from './background/report-responses.ts';
+import { Bypass } from './bypass/bypass.ts';
 import { type Instance, type Service, Services } from './core/services.ts';
 import { TABLE_FRONTENDS } from './core/table-frontends.ts';
 import { Router } from './router.ts';
@@ -23,7 +24,8 @@ export async function startRouter(config: RoleConfig, log: Logger = createLogger
   const { cluster, nuwa: addresses, identity, endpoint, onPortTaken, caFile } = config;
   const nuwa = await connectNuwa({ addresses, cluster, creator: ROLE, ...(identity ? { identity } : {}), log });
   const teamOf: RouteOptions['teamOf'] = (application) => config.guard?.owners?.teamOf(application);
-  const running = await routeServices(nuwa, { ...endpoint, onPortTaken, caFile, teamOf, log }).catch(async (error) => {
+  const bypassDirectory = config.settings?.bypass === 'off' ? undefined : config.dataDir;
+  const running = await routeServices(nuwa, { ...endpoint, onPortTaken, caFile, teamOf, bypassDirectory, log }).catch(async (error) => {
     await nuwa.close();
     throw error;
   });
@@ -37,6 +39,8 @@ export interface RouteOptions extends EndpointOptions {
   teamOf?(application: string): string | undefined;
   /** Verifies OTS frontends that have TLS. */
   caFile?: string | undefined;
+  /** Turns on the bypass for databases, and names its nftables table. */
+  bypassDirectory?: string | undefined;
   /** How long a request waits for an instance. @default 10_000 */
   waitMs?: number;
 }
@@ -48,7 +52,7 @@ export interface RouteOptions extends EndpointOptions {
  */
 export async function routeServices(
   nuwa: Pick<NuwaClient, 'follow' | 'set' | 'create' | 'present'>,
-  { log, waitMs, caFile, teamOf, ...options }: RouteOptions,
+  { log, waitMs, caFile, teamOf, bypassDirectory, ...options }: RouteOptions,
 ): Promise<{ http: string; stop(): Promise<void> }> {
   const services = new Services(teamOf);
   const onWait = (service: Service): void => reporter?.onRequestWaiting(service);
@@ -61,12 +65,18 @@ export async function routeServices(
   const { signal } = closing;
   let ports: TcpPorts | undefined;
   let reporter: LoadReporter | undefined;
+  let bypass: Bypass | undefined;
+  const onInstances = (): void => {
+    router.changed();
+    bypass?.changed();
+  };
   const onRoutes = (): void => {
     ports?.set(services.byPort());
+    bypass?.changed();
     reporter?.onServicesChanged();
   };
   const following = await Promise.all([
-    followServices(nuwa, { services, caFile, onChange: () => router.changed(), signal, log }),
+    followServices(nuwa, { services, caFile, onChange: onInstances, signal, log }),
     reportResponses(nuwa, { responses: router.responses, signal, log }),
     followRoutes(nuwa, { services, onChange: onRoutes, signal, log }),
   ]);
@@ -80,7 +90,11 @@ export async function routeServices(
     log,
   });
   ports.set(services.byPort());
+  if (bypassDirectory)
+    bypass = new Bypass({ directory: bypassDirectory, host: endpoint.host, ports: () => ports?.listening() ?? new Map(), log });
+  bypass?.changed();
   const stop = async (): Promise<void> => {
+    await bypass?.stop();
     ports?.set(new Map());
     ports = undefined;
     router.endTunnels();

@@ -51,6 +51,10 @@ export class TcpPorts {
     }
   }
 
+  listening(): Map<number, Service> {
+    return new Map([...this.#open].filter(([, { server }]) => server.listening).map(([port, { service }]) => [port, service]));
+  }
+
   #start(port: number, service: Service): OpenPort {
     const server = createServer(TCP_OPTIONS, (socket) => this.#options.onConnection(open.service, socket));
     const open = { service, server, closing: new AbortController() };

@@ -60,7 +60,8 @@ export function hostVerb(program: Command, usage: string, description: string, .
 /** The given settings, as variables for the host's roles. */
 export async function variablesOf(flags: HostFlags): Promise<Record<string, string>> {
   const variables: Record<string, string> = {};
-  for (const name of [...OIDC_VARIABLES, 'FEITIAN_CLOSED_ADDRESSES']) if (process.env[name]) variables[name] = process.env[name];
+  for (const name of [...OIDC_VARIABLES, 'FEITIAN_CLOSED_ADDRESSES', 'FEITIAN_ROUTER_BYPASS'])
+    if (process.env[name]) variables[name] = process.env[name];
   for (const { flag, variable, schema } of NODE_SETTINGS) {
     const option = new Option(flag);
     const value = (flags[option.attributeName() as keyof HostFlags] as string | undefined) ?? (process.env[variable] || undefined);

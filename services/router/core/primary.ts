@@ -6,7 +6,7 @@ import { type Instance, isSameInstance, type Service } from './services.ts';
 
 type Instances = Pick<Service, 'instances'>;
 
-const primaryOf = ({ instances }: Instances): Instance | undefined => [...instances].findLast(({ isPrimary }) => isPrimary);
+export const primaryOf = ({ instances }: Instances): Instance | undefined => [...instances].findLast(({ isPrimary }) => isPrimary);
 
 /** The instances that can get a new connection: the primary, or else all that are not marked as standbys. */
 export function tcpTargetsOf(service: Instances): ReadonlySet<Instance> {
