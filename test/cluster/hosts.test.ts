@@ -3,11 +3,13 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../services/base/random.ts';
+import { expectPrimaryPastRouter } from '../helpers/database-addresses.ts';
 import { FAULTS, fetchPrograms, HOST_FLAGS, HostFaults, lateOf, shuffled, untilWhole } from '../helpers/host-faults.ts';
 import { canCreateHosts, TestHosts } from '../helpers/hosts.ts';
 import { lacks, lacksRoot } from '../helpers/requirements.ts';
 import { RUN_SEED } from '../helpers/seeds.ts';
 import type { TestHost } from '../helpers/test-host.ts';
+import { DATABASE } from '../helpers/workload/app.ts';
 import { keysSuite } from './hosts-keys.suite.ts';
 
 /** A new computer builds Temporal's server first. */
@@ -41,6 +43,7 @@ describe.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))('t
   describe('under a workload', () => {
     const harmed = new Set<TestHost>();
     let cluster: HostFaults;
+    let hasFailedOver = false;
     beforeEach(({ skip }) => skip(hasFailed));
     afterAll(() => cluster?.workload.stop());
 
@@ -55,7 +58,14 @@ describe.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))('t
       const left = hosts.all.filter((host) => !harmed.has(host));
       const host = left.find(({ name }) => name === primary.name) ?? left[0]!;
       harmed.add(host);
+      const directUrl = hasFailedOver ? '' : (await host.feitian('rds', 'url', DATABASE, '--direct')).trim();
       expect(lateOf(await cluster.takeAway(host, fault))).toEqual([]);
+      // The URL begins with the primary. Each host fails once, so one of the faults hits it.
+      if (directUrl.includes(`@${host.address}:`)) {
+        const others = hosts.all.filter((other) => other !== host);
+        await expectPrimaryPastRouter(others, DATABASE, directUrl);
+        hasFailedOver = true;
+      }
       await cluster.bringBack();
     });
   });

@@ -10,11 +10,11 @@ import { withHosts } from '../helpers/hosts.ts';
 import type { Figures } from '../helpers/workload/workload.ts';
 
 export async function run({
-  faults,
+  faults = 50,
   seed = randomInt(2 ** 30),
   say,
 }: {
-  faults: number;
+  faults?: number;
   seed?: number;
   say(line: string): void;
 }): Promise<void> {

@@ -4,7 +4,7 @@ import { testFile, testRun } from './test-file.ts';
 /** `npm run soak -- <name> [--minutes N] [--seed S]`: repeats with fresh seeds until the time is up, and at least once. Exits with 1 at the first failure. */
 const SOAKS: Record<
   string,
-  () => Promise<{ run(options: { minutes: number; seed?: number; faults: number; say: (line: string) => void }): void | Promise<void> }>
+  () => Promise<{ run(options: { minutes: number; seed?: number; faults?: number; say: (line: string) => void }): void | Promise<void> }>
 > = {
   'backup-page': testFile('backup-page'),
   cgroups: () => import('./cgroups.ts'),
@@ -50,18 +50,18 @@ const SOAKS: Record<
   'web-ui': testFile('web-ui'),
 };
 
-const USAGE = `usage: npm run soak -- <name> [--minutes N] [--seed S]\n       npm run soak -- hosts [--faults N] [--seed S]\n  names: ${Object.keys(SOAKS).join(', ')}`;
+const USAGE = `usage: npm run soak -- <name> [--minutes N] [--seed S]\n       npm run soak -- hosts|rds [--faults N] [--seed S]\n  names: ${Object.keys(SOAKS).join(', ')}`;
 
 const { values, positionals } = argumentsOf(USAGE, {
   minutes: { type: 'string', default: '10' },
   seed: { type: 'string' },
-  faults: { type: 'string', default: '50' },
+  faults: { type: 'string' },
 });
 const load = SOAKS[positionals[0] ?? ''];
 const minutes = Number(values.minutes);
-const faults = Number(values.faults);
+const faults = values.faults === undefined ? undefined : Number(values.faults);
 const seed = values.seed === undefined ? undefined : Number(values.seed);
-if (!load || !(minutes > 0) || !(faults >= 0) || (seed !== undefined && !Number.isInteger(seed))) {
+if (!load || !(minutes > 0) || !((faults ?? 0) >= 0) || (seed !== undefined && !Number.isInteger(seed))) {
   console.error(USAGE);
   process.exit(2);
 }

@@ -5,18 +5,21 @@ import { describeRanges } from '../../services/archive/spans.ts';
 import { seededRandom } from '../../services/base/random.ts';
 import { FAULTS, type FaultName, type Target, Victim } from '../services/rds/faults.ts';
 import { until, whyNoHosts } from '../services/rds/hosts.ts';
+import { WAYS } from '../services/rds/writers.ts';
 
 const FAULTS_MIN = 100;
 const GAP_MS_MAX = 30_000;
 const TARGETS: Target[] = ['primary', 'primary', 'primary', 'synchronous', 'other'];
 
-/** Kills, freezes and cuts a database of three instances: 100 times, and on until the minutes are over. At the end, its backups must have every row too. */
+/** Kills, freezes and cuts a database of three instances: `faults` times, or else 100 times and on until the minutes are over. Its backups must have every row too. */
 export async function run({
   minutes,
+  faults,
   seed = Date.now() % 1_000_000,
   say,
 }: {
   minutes: number;
+  faults?: number;
   seed?: number;
   say: (line: string) => void;
 }) {
@@ -32,7 +35,7 @@ export async function run({
   process.once('SIGINT', () => void victim.stop().finally(() => process.exit(130)));
   try {
     const untilMs = performance.now() + minutes * 60_000;
-    for (let count = 1; count <= FAULTS_MIN || performance.now() < untilMs; count++) {
+    for (let count = 1; count <= (faults ?? FAULTS_MIN) || (faults === undefined && performance.now() < untilMs); count++) {
       // At first, the primary gets each fault once.
       const isFirst = count <= names.length;
       const [name, target] = isFirst
@@ -54,6 +57,7 @@ export async function run({
     if (lacking.length > 0) throw new Error(`the backups lack ${lacking.length} rows`);
     await assertNoGap(victim);
     say(`${writers.confirmed.length} rows confirmed, none lost; no writes for at most ${(longestMs / 1_000).toFixed(1)} s`);
+    say(WAYS.map((way) => `${way}: ${writers.confirmed.filter((row) => row.way === way).length}`).join(', '));
     if (slow.length > 0) throw new Error(`writes were away for too long:\n${slow.join('\n')}`);
   } catch (error) {
     const file = join(tmpdir(), `feitian-soak-rds-${seed}.log`);

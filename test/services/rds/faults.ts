@@ -69,6 +69,7 @@ export class Victim {
   readonly machines: Hosts;
   readonly url: string;
   readonly writers: Writers;
+  #directUrl: string | undefined;
 
   private constructor(machines: Hosts, url: string) {
     this.machines = machines;
@@ -78,6 +79,8 @@ export class Victim {
       return socket && { ...socket, user: 'postgres', database: 'shop' };
     });
     this.writers = new Writers(url, direct);
+    this.writers.addBound(url.replace(machines.host, '127.0.0.1'));
+    this.writers.addListed(() => this.#directUrl);
   }
 
   static async start(): Promise<Victim> {
@@ -120,6 +123,8 @@ export class Victim {
     // From now on, so that late effects of the fault before count too.
     const beganMs = performance.now();
     const machine = (await this.whole())[target];
+    this.#directUrl = (await this.machines.feitian('rds', 'url', 'shop', '--direct')).trim();
+    await until('writes past the router', async () => this.writers.hasBypassedSince(beganMs));
     await this.writesAgain();
     const end = FAULTS[name](this.machines, machine);
     try {

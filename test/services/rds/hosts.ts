@@ -18,6 +18,7 @@ import { joinSockets } from '../../../services/base/join-sockets.ts';
 import { sendSignal } from '../../../services/base/process.ts';
 import { joinCluster } from '../../../services/nuwa/client.ts';
 import { DatabaseRecords } from '../../../services/rds/client.ts';
+import { removeTables } from '../../../services/sandbox/client.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { type TestPostgres, withPostgres } from '../../helpers/postgres.ts';
 import { COMMAND, feitian } from '../../infra/feitian.ts';
@@ -208,6 +209,7 @@ export class Hosts {
       attempt('umount', '--lazy', this.diskOf(machine));
     }
     attempt('ip', 'link', 'del', this.#bridge);
+    await removeTables({ directories: [join(this.dir, 'router')] });
     this.#forwarder?.close();
     await this.#postgres?.stop();
     await rm(this.dir, { recursive: true, force: true, maxRetries: 5 });
@@ -257,7 +259,11 @@ export class Hosts {
       `tcp://${this.host}:0`,
       '--router',
       info.router.http,
+      '--router-bypass',
+      'off',
     ]);
+    // The router that bound programs have on their own host.
+    this.#spawn('router', process.execPath, [...this.#role(['router'], join(this.dir, 'router')).slice(1), '--router', '127.0.0.1:0']);
     for (const machine of HOSTS) {
       await this.#mountDisk(machine);
       this.switchOn(machine);

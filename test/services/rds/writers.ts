@@ -1,4 +1,7 @@
 /** Clients that insert rows without a pause, and remember which were confirmed. They never cancel a statement: when one takes too long, they connect again. */
+import { spawn } from 'node:child_process';
+import type { Socket } from 'node:net';
+import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
 import pg from 'pg';
 
@@ -8,7 +11,12 @@ const INSERT = 'insert into rows values ($1) returning substr(pg_walfile_name(pg
 /** Rows of all writers of this process have different numbers. */
 let ids = 0;
 
+/** `bypass`: the router's address, forwarded by the kernel. `listed`: that of `rds url --direct`. `instance`: the socket of one instance. */
+export const WAYS = ['router', 'bypass', 'listed', 'instance'] as const;
+type Way = (typeof WAYS)[number];
+
 interface Confirmed {
+  way: Way;
   id: number;
   timeline: string;
   sentMs: number;
@@ -21,29 +29,51 @@ export async function query(config: string | pg.ClientConfig, text: string, valu
   return (await client.query(text, values).finally(() => client.end())).rows;
 }
 
+/** Whether Postgres sees the client's own port, and not that of a proxy. */
+export async function isBypassed(client: pg.Client): Promise<boolean> {
+  return (await client.query('select inet_client_port() as port')).rows[0].port === (client.connection.stream as Socket).localPort;
+}
+
 export class Writers {
   readonly confirmed: Confirmed[] = [];
   readonly #url: string;
   readonly #stopping = new AbortController();
   readonly #writing: Promise<void>[];
-  /** When rows were confirmed through the database's address. */
-  readonly #throughRouterMs: number[] = [];
+  /** When rows were confirmed, for each writer that uses a router's address. */
+  readonly #routedMs: number[][] = [];
 
   /** `direct`: connections to single instances, past the router. They would find a second primary. The table `rows` must exist. */
   constructor(url: string, direct: readonly (() => pg.ClientConfig | undefined)[] = []) {
     this.#url = url;
-    this.#writing = [this.#write(() => ({ connectionString: url }), true), ...direct.map((config) => this.#write(config, false))];
+    this.#writing = [this.#write(() => ({ connectionString: url }), 'router'), ...direct.map((config) => this.#write(config, 'instance'))];
   }
 
-  /** Whether a row that was sent through the address after this time is confirmed. */
+  /** Adds a writer that never gives up on a statement, so the router must end its connection to a former primary. */
+  addBound(url: string): void {
+    this.#writing.push(this.#write(() => ({ connectionString: url, query_timeout: 0 }), 'bypass'));
+  }
+
+  /** Adds psql with a URL that lists the instances. */
+  addListed(urlOf: () => string | undefined): void {
+    this.#writing.push(this.#writeWithPsql(urlOf));
+  }
+
+  hasBypassedSince(ms: number): boolean {
+    return ['bypass', 'listed'].every((wanted) => this.confirmed.some(({ way, sentMs }) => way === wanted && sentMs > ms));
+  }
+
+  /** Whether a row that was sent through each router after this time is confirmed. */
   hasWrittenSince(ms: number): boolean {
-    return (this.#throughRouterMs.at(-2) ?? 0) > ms;
+    return this.#routedMs.every((times) => (times.at(-2) ?? 0) > ms);
   }
 
-  /** The longest time since then in which the address confirmed nothing. */
+  /** The longest time since then in which a router's address confirmed nothing. */
   longestGapMs(sinceMs: number): number {
-    const times = [sinceMs, ...this.#throughRouterMs.filter((ms) => ms > sinceMs), performance.now()];
-    return times.reduce((longest, ms, i) => Math.max(longest, ms - (times[i - 1] ?? ms)), 0);
+    const gaps = this.#routedMs.map((all) => {
+      const times = [sinceMs, ...all.filter((ms) => ms > sinceMs), performance.now()];
+      return times.reduce((longest, ms, i) => Math.max(longest, ms - (times[i - 1] ?? ms)), 0);
+    });
+    return Math.max(...gaps);
   }
 
   /** Rows that were confirmed and are not in the database. */
@@ -66,14 +96,47 @@ export class Writers {
     await Promise.all(this.#writing);
   }
 
-  async #write(configOf: () => pg.ClientConfig | undefined, isRouted: boolean): Promise<void> {
+  async #writeWithPsql(urlOf: () => string | undefined): Promise<void> {
+    const { signal } = this.#stopping;
+    while (!signal.aborted) {
+      await delay(500);
+      const url = urlOf();
+      if (url === undefined) continue;
+      const psql = spawn('psql', ['-XAtq', '-v', 'ON_ERROR_STOP=1', url], { stdio: ['pipe', 'pipe', 'ignore'], signal }).on(
+        'error',
+        () => {},
+      );
+      psql.stdin.on('error', () => {});
+      const answers = createInterface(psql.stdout)[Symbol.asyncIterator]();
+      // Longer than the URL's timeout for one instance.
+      const patience = setTimeout(() => psql.kill('SIGKILL'), 3 * PATIENCE_MS);
+      for (;;) {
+        const [id, sentMs] = [++ids, performance.now()];
+        psql.stdin.write(`${INSERT.replace('$1', `${id}`)};\n`);
+        const { done, value: timeline } = await answers.next();
+        if (done) break;
+        this.confirmed.push({ way: 'listed', id, timeline, sentMs, confirmedMs: performance.now() });
+        patience.refresh();
+        await delay(30);
+      }
+      clearTimeout(patience);
+    }
+  }
+
+  async #write(configOf: () => pg.ClientConfig | undefined, wanted: Way): Promise<void> {
+    const isRouted = wanted !== 'instance';
+    const times: number[] = [];
+    if (isRouted) this.#routedMs.push(times);
     const { signal } = this.#stopping;
     while (!signal.aborted) {
       const config = configOf();
       const client =
-        config && new pg.Client({ ...config, connectionTimeoutMillis: PATIENCE_MS, query_timeout: PATIENCE_MS }).on('error', () => {});
+        config && new pg.Client({ connectionTimeoutMillis: PATIENCE_MS, query_timeout: PATIENCE_MS, ...config }).on('error', () => {});
+      const end = (): unknown => client?.connection.stream.destroy();
+      if (wanted === 'bypass') signal.addEventListener('abort', end);
       try {
         await client?.connect();
+        const way = wanted === 'bypass' && !(await isBypassed(client!)) ? 'router' : wanted;
         while (client && !signal.aborted) {
           // A standby would only fill its log with errors.
           if (!isRouted && (await client.query('select pg_is_in_recovery() as is')).rows[0].is) {
@@ -82,14 +145,16 @@ export class Writers {
           }
           const [id, sentMs] = [++ids, performance.now()];
           const { rows } = await client.query(INSERT, [id]);
-          this.confirmed.push({ id, timeline: rows[0].timeline, sentMs, confirmedMs: performance.now() });
-          if (isRouted) this.#throughRouterMs.push(performance.now());
+          this.confirmed.push({ way, id, timeline: rows[0].timeline, sentMs, confirmedMs: performance.now() });
+          times.push(performance.now());
+          if (way !== wanted) break;
           await delay(30);
         }
       } catch {
         // It connects again.
       }
-      client?.connection.stream.destroy();
+      signal.removeEventListener('abort', end);
+      end();
       await delay(isRouted ? 100 : 500);
     }
   }
