@@ -58,8 +58,8 @@ export function describeRequests(requests: readonly (Explanation & { expectedMs?
     .map(({ taskWorkflowId, task, want, held, why, holders = [], expectedMs, takenBackMs }) => {
       const name = task ?? taskWorkflowId;
       // FuxiMaster is not told when a later task inherits a single container.
-      if (why === undefined && want === 1 && task !== undefined) return `${task}, or a later task: has the container that it wants`;
-      if (why === undefined) return `${name}: has all ${want} containers that it wants`;
+      const user = want === 1 && task !== undefined ? `${task} or a later task` : name;
+      if (why === undefined) return `${user}: has all ${want} containers that it wants`;
       const lines = [`${name}: ${why}`];
       if (held > 0 && !why.startsWith('holds')) lines.push(`  holds ${held} of ${want}`);
       if (holders.length > 0)

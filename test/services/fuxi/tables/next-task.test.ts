@@ -2,13 +2,13 @@ import { mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { create } from 'tar';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { attemptPath, type BatchRequest } from '../../../../services/fuxi/contract.ts';
+import type { BatchRequest } from '../../../../services/fuxi/contract.ts';
+import { logFile } from '../../../../services/fuxi/tubo/attempt-table.ts';
 import { lacksLinux, lacksRoot } from '../../../helpers/requirements.ts';
 import { type NodeUnderTest, okay, startNodeUnderTest } from '../runner/node-under-test.ts';
 import { lacksPythonTables } from './table-tasks.ts';
 
-const MODEL = `import ctypes, fcntl, json, os, random, subprocess, tempfile, threading, time
-import numpy as np
+const MODEL = `import ctypes, fcntl, json, os, random, subprocess, sys, tempfile, threading, time
 
 def look():
     # The lock is free only if the process that "litter" has started is dead.
@@ -17,10 +17,11 @@ def look():
     seen = [hasattr(json, 'litter'), os.environ.get('LITTER'), threading.active_count(), os.listdir('data'), open('data/a').read()]
     seen.append(os.path.exists(tempfile.gettempdir() + '/litter'))
     # Each interpreter has its own seed for hashes, which its forks share.
-    return {'seen': json.dumps(seen), 'interpreter': str(hash('a')), 'task': os.environ['FEITIAN_TASK'], 'random': [random.random(), np.random.rand()]}
+    numbers = [random.random(), sys.modules.get('numpy.random', random).random()]
+    print(json.dumps({'seen': json.dumps(seen), 'interpreter': str(hash('a')), 'task': os.environ['FEITIAN_TASK'], 'random': numbers}))
 
 def litter():
-    row = look()
+    look()
     json.litter = os.environ['LITTER'] = 'x'
     threading.Thread(target=time.sleep, args=[600]).start()
     for directory in ('data', tempfile.gettempdir()):
@@ -29,12 +30,11 @@ def litter():
     fcntl.flock(file, fcntl.LOCK_EX)
     subprocess.Popen(['sleep', '600'], stdin=file)
     os.chdir('/')
-    return row
 
 def overwrite():
     with open('data/a', 'w') as file:
         file.write('b')
-    return {'n': 1}
+    look()
 
 def crash():
     ctypes.string_at(0)
@@ -65,15 +65,16 @@ describe.each([false, true])('the next Python task in a container; sandbox: %s',
     let tasks = 0;
     const attempt = async (name: string, fields: Partial<BatchRequest> = {}) => {
       const task = `t${tasks++}`;
-      const output = { kind: 'files', directory: await job.directory(task), format: 'json' } as const;
+      // An output makes the fork server preload libraries. A sandbox user may be unable to read those of this host.
+      const output = useSandbox ? undefined : ({ kind: 'files', directory: await job.directory(task), format: 'json' } as const);
       const request = job.request({ task, program: { function: `model.py#${name}`, language: 'python' }, output, memoryMiB: 1024 });
       const result = await node.tubo.runBatch({ ...request, files, ...fields }, { signal: new AbortController().signal, heartbeat() {} });
-      return { result, path: attemptPath(output.directory, 0, 1) };
+      return { result, path: logFile(join(node.dataDir, 'logs'), { runId: job.runId, task, instance: 0, attempt: 1 }) };
     };
     const run = async (...call: Parameters<typeof attempt>) => {
       const { result, path } = await attempt(...call);
       okay(result);
-      return JSON.parse(String(await node.pangu.readFile(path)));
+      return JSON.parse(await readFile(path, 'utf8'));
     };
     return { attempt, run };
   }
