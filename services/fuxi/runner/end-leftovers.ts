@@ -11,11 +11,13 @@ const QUICK_MS = 200;
  * Kills the processes that a task's command left in the background: members of this runner's process group, other than the runner and its helpers.
  * They are found in /proc; on a system without it, they live until the container ends. The reads are synchronous, because /proc never waits for a
  * disk and asynchronous reads take ten times the CPU time.
+ * @param variable also kills the processes that have left the group, but have this entry in their environment
  */
-export function killLeftoverProcesses(commandPid: number, ranMs: number): void {
+export function killLeftoverProcesses(commandPid: number, ranMs: number, variable?: string): void {
+  const hasVariable = (pid: number): boolean => variable !== undefined && read(`/proc/${pid}/environ`).split('\0').includes(variable);
   for (let round = 0; round < ROUNDS_MAX; round++) {
     const left = startedSince(commandPid, ranMs).filter(
-      (pid) => !ownPids.has(pid) && isInOwnGroup(read(`/proc/${pid}/stat`)) && !isOwnThread(pid),
+      (pid) => !ownPids.has(pid) && (isInOwnGroup(read(`/proc/${pid}/stat`)) || hasVariable(pid)) && !isOwnThread(pid),
     );
     if (left.length === 0) return;
     for (const pid of left) sendSignal(pid, 'SIGKILL');
@@ -26,7 +28,7 @@ export function killLeftoverProcesses(commandPid: number, ranMs: number): void {
 function startedSince(commandPid: number, ranMs: number): number[] {
   const newest = Number(read('/proc/loadavg').split(' ')[4]);
   if (ranMs < QUICK_MS && newest >= commandPid) return Array.from({ length: newest - commandPid }, (_, i) => commandPid + 1 + i);
-  const lowest = commandPid > process.pid ? commandPid : 0;
+  const lowest = commandPid > process.pid && newest >= commandPid ? commandPid : 0;
   return pids().filter((pid) => pid > lowest);
 }
 

@@ -75,8 +75,8 @@ export class FunctionProcess {
   }
 
   /** Outside a sandbox: kills what the function has started. */
-  killLeftovers(): void {
-    killLeftoverProcesses(this.#child.pid!, Number.POSITIVE_INFINITY);
+  killLeftovers(tmpDirectory: string): void {
+    killLeftoverProcesses(this.#child.pid!, Number.POSITIVE_INFINITY, `TMPDIR=${tmpDirectory}`);
   }
 
   /** Outside a sandbox: kills the process itself. */

@@ -98,7 +98,8 @@ async function start(
   const location = await locate(program, services);
   if (assignment.sideInputs) await storeSideInputs(assignment.sideInputs, services);
   const { language } = program;
-  const { resources, image, network, output, masked } = assignment;
+  const { resources, image, network, output, env = {}, masked = [] } = assignment;
+  const hasSecrets = Object.values(env).some((value) => masked.includes(value));
   const settings = JSON.stringify([language, environment, resources.cpu, image, network]);
   const directories = [location.programDirectory, dirname(join(location.programDirectory, location.file))];
   const process =
@@ -107,11 +108,11 @@ async function start(
   if (!canEndFunction(language, services)) services.history.isSpent = true;
   const end = async (): Promise<boolean> => {
     // Outside a sandbox, the next task may be of another job, so no process with secrets stays.
-    const canFork = language === 'python' && (services.sandbox || !masked) && (await process.endFork());
+    const canFork = language === 'python' && (services.sandbox || !hasSecrets) && (await process.endFork());
     if (canFork) idle = { process, settings };
     if (services.sandbox) return canFork;
     if (!canFork) await process.kill();
-    process.killLeftovers();
+    process.killLeftovers(services.tmpDirectory);
     return true;
   };
   return { process, location, environment, end };

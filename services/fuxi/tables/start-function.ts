@@ -1,5 +1,5 @@
 /** Starts the process that calls a user's function, in the same sandbox and with the same environment as a command. */
-import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, lchownSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -32,7 +32,7 @@ export const canEndFunction = (language: FunctionProgram['language'], { sandbox 
 
 export function startFunction({ language }: FunctionProgram, assignment: AttemptAssignment, services: RunnerServices): CommandProcess {
   const { sandbox, tmpDirectory, workDirectory } = services;
-  const server = seenByProgram(copyServer(language, join(tmpDirectory, '.feitian', SERVER_PACKAGE)), services);
+  const server = seenByProgram(copyServer(language, join(tmpDirectory, '.feitian', SERVER_PACKAGE), sandbox?.uid), services);
   const command = [
     'sh',
     '-c',
@@ -48,7 +48,7 @@ export function startFunction({ language }: FunctionProgram, assignment: Attempt
 }
 
 /** The server's files are copied, because the sandbox user may be unable to read Feitian's directory, and an image lacks it. */
-function copyServer(language: FunctionProgram['language'], directory: string): string {
+function copyServer(language: FunctionProgram['language'], directory: string, uid: number | undefined): string {
   const source = fileURLToPath(new URL(language === 'python' ? './python' : './javascript', import.meta.url));
   mkdirSync(directory, { recursive: true });
   for (const each of [dirname(directory), directory]) chmodSync(each, 0o755);
@@ -56,6 +56,8 @@ function copyServer(language: FunctionProgram['language'], directory: string): s
     writeFileSync(join(directory, name), readFileSync(join(source, name)));
     chmodSync(join(directory, name), 0o644);
   }
+  // The runner removes them as the sandbox user, when the task has ended.
+  if (uid !== undefined) for (const each of [directory, dirname(directory)]) lchownSync(each, uid, uid);
   return directory;
 }
 

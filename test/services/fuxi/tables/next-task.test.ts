@@ -11,9 +11,9 @@ import { lacksPythonTables } from './table-tasks.ts';
 const MODEL = `import ctypes, fcntl, json, os, random, subprocess, sys, tempfile, threading, time
 
 def look():
-    # The lock is free only if the process that "litter" has started is dead.
+    # This waits forever unless the processes that "litter" has started are killed.
     with open('model.py') as file:
-        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        fcntl.flock(file, fcntl.LOCK_EX)
     seen = [hasattr(json, 'litter'), os.environ.get('LITTER'), threading.active_count(), os.listdir('data'), open('data/a').read()]
     seen.append(os.path.exists(tempfile.gettempdir() + '/litter'))
     # Each interpreter has its own seed for hashes, which its forks share.
@@ -28,7 +28,8 @@ def litter():
         open(directory + '/litter', 'w').close()
     file = open('model.py')
     fcntl.flock(file, fcntl.LOCK_EX)
-    subprocess.Popen(['sleep', '600'], stdin=file)
+    for is_detached in (False, True):
+        subprocess.Popen(['sleep', '600'], stdin=file, start_new_session=is_detached)
     os.chdir('/')
 
 def overwrite():
