@@ -297,7 +297,6 @@ export interface AttemptCounts {
 
 /** A small table that instance 0 has written. With it, the job can plan the next task without reading the file (core/plan-step.ts). */
 export interface WrittenTable {
-  path: string;
   id: string;
   size: number;
   reading: TableReading;

@@ -4,7 +4,7 @@
  */
 import { ApplicationFailure, condition, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
-import type { InstanceValues, Winners } from '../../services/fuxi/contract.ts';
+import { attemptPath, type InstanceValues, outputDirectory, type Winners } from '../../services/fuxi/contract.ts';
 import { numbersIn } from '../../services/fuxi/core/instance-ranges.ts';
 import { type Task, tablePositionOf } from '../../services/fuxi/core/job.ts';
 import { isSkipped, lastRunOf, winnersOfReuse } from '../../services/fuxi/core/kept-outputs.ts';
@@ -13,7 +13,7 @@ import type { TaskOutcome, TaskPlan, TaskTable } from '../../services/fuxi/core/
 import { shardSizeOf, shardsOf } from '../../services/fuxi/core/shards.ts';
 import { predecessorsOf, tableSourcesOf } from '../../services/fuxi/core/task-graph.ts';
 import { concurrencyOf, failuresAllowed, joinFailures, tooManyFailures } from '../../services/fuxi/core/task-limits.ts';
-import { joinWinners, replaceWinners } from '../../services/fuxi/core/winners.ts';
+import { joinWinners, replaceWinners, winningAttempt } from '../../services/fuxi/core/winners.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import { hasPatch, usesQuickSteps } from './patches.ts';
 import type { TaskRunResult } from './task-master-runner.ts';
@@ -71,7 +71,11 @@ async function runDeferred(run: JobRun, masters: TaskMasters, task: Task): Promi
 function planFromSmallTable(run: JobRun, task: Task): TaskPlan | undefined {
   const deferred = run.planned!.tasks[task.name]!;
   const table = usesQuickSteps() && deferred.stepAfter !== undefined && run.smallTables.get(deferred.stepAfter);
-  const planned = table && planStep(task, deferred, table);
+  if (!table) return undefined;
+  // The path never comes from the runner, because the next attempt gets the right to read it.
+  const { task: source, position, winners } = tableOf(run, deferred.stepAfter!);
+  const path = attemptPath(outputDirectory(workflowInfo().runId, source, position), 0, winningAttempt(winners, 0));
+  const planned = planStep(task, deferred, path, table);
   return planned ? { tasks: { [task.name]: planned } } : undefined;
 }
 

@@ -19,7 +19,7 @@ export function onlySourceOf(task: Task): string | undefined {
 }
 
 /** Gives the same plan as the activity `planDeferredTask`. Undefined if the task can't read the table, which that activity then reports. */
-export function planStep(task: Task, deferred: PlannedTask, { path, id, size, reading }: WrittenTable): PlannedTask | undefined {
+export function planStep(task: Task, deferred: PlannedTask, path: string, { id, size, reading }: WrittenTable): PlannedTask | undefined {
   if (refusedColumn(reading.columns, task.program)) return undefined;
   const { isDeferred: _, stepAfter: __, ...planned } = deferred;
   return {

@@ -20,7 +20,7 @@ export async function keepTable(file: SmallFile): Promise<WrittenTable | undefin
   last = file;
   const { path, id, size } = file.stat;
   const reading = await (await import('../tables/read-schema.ts')).readDeclaredSchema(path, file.bytes);
-  return reading && id !== undefined && JSON.stringify(reading).length <= COLUMNS_TEXT_MAX ? { path, id, size, reading } : undefined;
+  return reading && id !== undefined && JSON.stringify(reading).length <= COLUMNS_TEXT_MAX ? { id, size, reading } : undefined;
 }
 
 export const bytesOfLastTable = (path: string, id: string): Buffer | undefined =>
