@@ -50,10 +50,11 @@ export const taskControlSuite = (cluster: () => TestCluster) =>
     });
 
     it('atOnce limits the instances that run together, and needs orders tasks', async () => {
-      const step = (name: string) => `echo + >> ${directory}/${name}; sleep 0.2; echo - >> ${directory}/${name}`;
+      // The first instance waits for a second one, whose container may start much later.
+      const step = `cd ${directory}; echo + >> at-once; until sleep 0.2; [ $(wc -l < at-once) -gt 1 ]; do :; done; echo - >> at-once`;
       await run({
         last: { run: sh(`echo end >> ${directory}/at-once`), needs: 'many' },
-        many: { run: sh(step('at-once')), instances: 8, atOnce: 2, backup: { enabled: false } },
+        many: { run: sh(step), instances: 8, atOnce: 2, backup: { enabled: false } },
       });
       const events = await lines('at-once');
       let running = 0;
