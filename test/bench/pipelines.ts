@@ -29,12 +29,12 @@ export async function run({ quick, say, only, rounds = quick ? 1 : 3, peers: dir
     const ours = [asJob(cluster), asPipeline(cluster)];
     const parts = {
       unchanged: () => measureUnchanged(cluster, rounds),
-      chain: () => measureSteps([asCommands(cluster), ...ours], peers, { shape: 'chain', steps: 40 * scale }, rounds),
+      chain: () => measureSteps([asCommands(cluster), ...ours], peers, { shape: 'chain', steps: 40 * scale }, rounds, say),
       timeline: async () => [
         await measureTimeline(cluster, 'functions', jobOfFunctions({ shape: 'chain', steps: 40 * scale })),
         await measureTimeline(cluster, 'commands', chainOfCommands(40 * scale)),
       ],
-      parallel: () => measureSteps(ours, peers, { shape: 'parallel', steps: 200 * scale }, rounds),
+      parallel: () => measureSteps(ours, peers, { shape: 'parallel', steps: 200 * scale }, rounds, say),
       files: () => measureOneChangedFile(cluster, 10_000 * scale, rounds),
     };
     const rows: Row[] = [];

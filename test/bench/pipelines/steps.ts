@@ -89,15 +89,20 @@ export async function measureSteps(
   peers: readonly System[],
   { shape, steps }: Steps,
   rounds: number,
+  say: (line: string) => void,
 ): Promise<Row> {
   const request = (steps: number) => ({ shape, steps, expected: shape === 'chain' ? steps : (steps * (steps + 1)) / 2 });
   const seconds = new Map([...ours, ...peers].map((system) => [system, [] as number[]]));
-  for (const system of seconds.keys()) await system.run(request(4));
+  for (const system of seconds.keys()) {
+    say(`${system.name} warms up …`);
+    await system.run(request(4));
+  }
   for (let round = 0; round < rounds; round++)
     for (const [system, times] of seconds) {
       const startedMs = performance.now();
       const ms = await system.run(request(steps));
       times.push(Number(ms ?? performance.now() - startedMs) / 1_000);
+      say(`${system.name}: ${times.at(-1)!.toFixed(1)} s`);
     }
   const medianOf = (system: System): number => median(seconds.get(system)!);
   const ratios =
