@@ -1,7 +1,7 @@
 /** All files that a task reads from storage, with fingerprints that let a retry check whether the task's result is still valid. */
 import { createHash } from 'node:crypto';
 import { hasCode } from '../../services/base/errors.ts';
-import type { Task } from '../../services/fuxi/core/job.ts';
+import { programFiles, type Task } from '../../services/fuxi/core/job.ts';
 import type { Fingerprints } from '../../services/fuxi/core/planned-job.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import { findInput, type InputServices, type PlannedFile } from './find-input.ts';
@@ -55,12 +55,6 @@ export async function findTaskInputs(services: InputServices, task: Task): Promi
 }
 
 export const isCopyTask = ({ program }: Task): boolean => 'operator' in program && program.operator === 'copy';
-
-/** The files in Pangu that hold a task's code. The uploaded archive `programs` is left out, because its name is the hash of its content. */
-export function programFiles({ program, package: archive, image }: Task): string[] {
-  const module = 'module' in program && program.module.startsWith('pangu://') ? program.module.split('#')[0] : undefined;
-  return [archive, image, module].filter((path) => path !== undefined);
-}
 
 /** Returns the metadata that identifies a version of a program file. A missing file is not an error here: the attempt that needs it reports it. */
 async function findProgramFile(pangu: PanguClient, path: string): Promise<FileIdentity> {

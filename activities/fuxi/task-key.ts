@@ -1,7 +1,7 @@
 /** Computes what identifies a task's work (`TaskKey`): the hashes of its programs, and the versions of all that it reads. */
 import { readSplits } from '../../services/datasets/client.ts';
 import type { InstanceValues } from '../../services/fuxi/contract.ts';
-import type { FilesInput, TableSource, Task } from '../../services/fuxi/core/job.ts';
+import { type FilesInput, programFiles, type TableSource, type Task } from '../../services/fuxi/core/job.ts';
 import type { Fingerprints, PlannedTask, TaskTable } from '../../services/fuxi/core/planned-job.ts';
 import { EACH_VALUES } from '../../services/fuxi/core/task-definition.ts';
 import { tableSourcesOf } from '../../services/fuxi/core/task-graph.ts';
@@ -11,7 +11,7 @@ import { hashOf } from './hash.ts';
 import { contentHashOf, type OutputFile, outputFiles } from './output-files.ts';
 import { unhashedScripts } from './program-hashes.ts';
 import { readStored } from './store-plan.ts';
-import { findTaskInputs, programFiles, type TaskInputs } from './task-inputs.ts';
+import { findTaskInputs, type TaskInputs } from './task-inputs.ts';
 
 /** What a task needs to know of its finished predecessors. */
 export interface Predecessors {

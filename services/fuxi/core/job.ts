@@ -170,3 +170,9 @@ export function outputTo(
 
 /** How the records of one task reach another. */
 export const shuffleBetween = (task: Pick<Task, 'output'>, reader: string): Shuffle => outputTo(task, reader)?.output.by ?? 'hash';
+
+/** The files in Pangu that hold a task's code. The uploaded archive `programs` is left out, because its name is the hash of its content. */
+export function programFiles({ program, package: archive, image }: Task): string[] {
+  const module = 'module' in program && program.module.startsWith('pangu://') ? program.module.split('#')[0] : undefined;
+  return [archive, image, module].filter((path) => path !== undefined);
+}

@@ -1,12 +1,13 @@
 /** Plans the most common deferred task without an activity: one that reads nothing but the whole table of a task with one instance. */
 import type { WrittenTable } from '../contract.ts';
 import { refusedColumn } from './column-support.ts';
-import type { Task } from './job.ts';
+import { programFiles, type Task } from './job.ts';
 import type { PlannedTask } from './planned-job.ts';
 
 /** Whether an earlier task could change a file or a SQL table on which this task's plan depends. */
-export function readsStorage({ input, sideInputs, tables = {}, program, package: archive, image }: Task): boolean {
-  const hasStoredProgram = (archive ?? image) !== undefined || ('module' in program && program.module.startsWith('pangu://'));
+export function readsStorage(task: Task): boolean {
+  const { input, sideInputs, tables = {} } = task;
+  const hasStoredProgram = programFiles(task).length > 0;
   return input.kind === 'files' || sideInputs !== undefined || hasStoredProgram || Object.values(tables).some((each) => !('task' in each));
 }
 
