@@ -61,7 +61,7 @@ function waitingJob(gate: string) {
 test('an upgrade changes nothing if its workflows cannot continue those that run', UPGRADE, async () => {
   const gate = join(cluster.dir, 'gate');
   const job = await cluster.submit(waitingJob(gate));
-  await eventually(async () => expect((await job.describe()).historyLength).toBeGreaterThan(10));
+  await eventually(async () => expect((await job.describe()).raw.pendingActivities).not.toEqual([]));
   const before = await pids();
   const { code, stderr } = await upgradeTo('98.0.0', {
     'workflows/fuxi/fuxi-job.ts': [
