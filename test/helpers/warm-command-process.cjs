@@ -3,6 +3,7 @@
  * Temporal's protocol buffers, and ends as a process would: when nothing keeps the event loop alive.
  */
 const { fstatSync, readdirSync } = require('node:fs');
+const { Socket } = require('node:net');
 const { load } = require('../../infra/bin/start.cjs');
 
 const [command, endMark] = process.argv.slice(2);
@@ -13,10 +14,15 @@ const run = load(process.env.FEITIAN_BUILD, 'main', shareModules);
 const streams = [process.stdout, process.stderr];
 const socketsAtStart = countSockets();
 const timers = [];
+const sockets = [];
 let runsLeft = RUNS_MAX;
 
 for (const name of ['setTimeout', 'setInterval'])
   globalThis[name] = new Proxy(globalThis[name], { apply: (start, _, args) => timers[timers.push(start(...args)) - 1] });
+
+Socket.prototype.connect = new Proxy(Socket.prototype.connect, {
+  apply: (connect, socket, args) => sockets[sockets.push(connect.apply(socket, args)) - 1],
+});
 
 // Standard input can be read only once.
 const { get: openStdin } = Object.getOwnPropertyDescriptor(process, 'stdin');
@@ -33,6 +39,8 @@ process.on('message', (args) => {
   process.argv = [process.execPath, command, ...args];
   process.channel.unref();
   process.once('beforeExit', () => {
+    // A command does not wait for the other side of a connection that it has closed.
+    for (const socket of sockets.splice(0)) if (socket.writableEnded) socket.destroy();
     // If the next command could notice this one, the process exits.
     if (--runsLeft > 0 && countSockets() === socketsAtStart && env === JSON.stringify(process.env)) finishRun();
   });
