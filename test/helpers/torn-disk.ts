@@ -1,13 +1,11 @@
-import { closeSync, openSync, readSync, writeSync } from 'node:fs';
-import { relative } from 'node:path';
-import type * as disk from '../../services/pangu/chunk/disk.ts';
-
 /**
- * File operations for chunk files that remember what each write since the file's last sync replaced. A copy of a directory can then be
- * turned into what a power loss might leave: each sector written since the last sync has either the old or the new bytes.
- * For `vi.mock`; sectors do not tear within themselves.
+ * Remembers what each write since a file's last sync has replaced. A copy of a directory can then be turned into what a power loss might leave: each
+ * sector written since the last sync has either the old or the new bytes. Sectors do not tear within themselves.
  */
-type Disk = typeof disk;
+import fs, { closeSync, openSync, readSync, writeSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { relative } from 'node:path';
+
 const SECTOR_BYTES = 512;
 
 interface Unsynced {
@@ -18,30 +16,39 @@ interface Unsynced {
 const paths = new Map<number, string>();
 const unsynced = new Map<string, Unsynced[]>();
 
-export function tearable(real: Disk): Disk {
-  return {
-    ...real,
-    openFile: async (path, flags) => {
-      const fd = await real.openFile(path, flags);
-      paths.set(fd, path);
-      return fd;
+/** Wraps the functions of `node:fs` that a chunk server writes with, for the files below `directory`. @returns a function that undoes it */
+export function watchWrites(directory: string): () => void {
+  const { open, writev, fdatasync } = fs;
+  const install = (functions: object): void => {
+    Object.assign(fs, functions);
+    syncBuiltinESMExports();
+  };
+  install({
+    open: (path: string, flags: number, mode: number, done: (error: unknown, fd: number) => void) =>
+      open(path, flags, mode, (error, fd) => {
+        if (String(path).startsWith(directory)) paths.set(fd, path);
+        else paths.delete(fd);
+        done(error, fd);
+      }),
+    writev(fd: number, pieces: Uint8Array[], position: number, done: () => void) {
+      const path = paths.get(fd);
+      if (path) {
+        const before = Buffer.alloc(pieces.reduce((sum, piece) => sum + piece.length, 0));
+        readSync(fd, before, 0, before.length, position);
+        unsynced.set(path, [...(unsynced.get(path) ?? []), { position, before }]);
+      }
+      writev(fd, pieces, position, done);
     },
-    pwrite: async (fd, pieces, position) => {
-      const before = Buffer.alloc(pieces.reduce((sum, piece) => sum + piece.length, 0));
-      readSync(fd, before, 0, before.length, position);
-      const path = paths.get(fd)!;
-      const list = unsynced.get(path) ?? [];
-      unsynced.set(path, list);
-      list.push({ position, before });
-      await real.pwrite(fd, pieces, position);
-    },
-    fdatasync: async (fd) => {
+    fdatasync(fd: number, done: (error: unknown) => void) {
       const path = paths.get(fd)!;
       const covered = unsynced.get(path)?.length ?? 0;
-      await real.fdatasync(fd);
-      unsynced.get(path)?.splice(0, covered);
+      fdatasync(fd, (error) => {
+        unsynced.get(path)?.splice(0, covered);
+        done(error);
+      });
     },
-  };
+  });
+  return () => install({ open, writev, fdatasync });
 }
 
 /** Reverts random unsynced sectors in `copy`, a fresh copy of `original`. @returns how many. */

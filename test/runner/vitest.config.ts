@@ -22,6 +22,8 @@ export default defineConfig({
     execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=64'],
     // A worker process runs several files and keeps the loaded modules. Loading them again for each file takes a quarter of the total time.
     isolate: false,
+    // Where Node runs TypeScript itself, Vite's transforms only cost time. So tests can't use `vi.mock`.
+    experimental: { viteModuleRunner: !process.features.typescript, nodeLoader: false },
     // Long time limits, only for tests that would never end: a computer may be ten times slower than the one where a test was written.
     testTimeout: 300_000,
     hookTimeout: 300_000,

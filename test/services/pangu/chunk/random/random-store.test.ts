@@ -1,23 +1,19 @@
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Random, seededRandom } from '../../../../../services/base/random.ts';
 import { RandomStore } from '../../../../../services/pangu/chunk/random/random-store.ts';
 import { randomDataOffset, regionBytes } from '../../../../../services/pangu/core/random-format.ts';
 import { RUN_SEED } from '../../../../helpers/seeds.ts';
-import { forgetUnsynced, losePower } from '../../../../helpers/torn-disk.ts';
-
-vi.mock('../../../../../services/pangu/chunk/disk.ts', async (original) => {
-  const { tearable } = await import('../../../../helpers/torn-disk.ts');
-  return tearable(await original());
-});
+import { forgetUnsynced, losePower, watchWrites } from '../../../../helpers/torn-disk.ts';
 
 const CAPACITY = 256 * 1024;
 const SEGMENT_BYTES = 96 * 1024;
 const IN_FLIGHT_MAX = 4;
 const WRITE_BYTES_MAX = 20_000;
 const root = mkdtempSync(join(tmpdir(), 'feitian-test-random-'));
+beforeAll(() => watchWrites(root));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 const withCode = (code: string) => expect.objectContaining({ code });
