@@ -21,6 +21,8 @@ const [FIRST_MS, STEP_MS] = [2_000, 15_000];
 const [WAIT_MS, WAIT_MS_MAX] = [2_000, 30_000];
 
 export interface StepSource {
+  /** What each step does, for the Temporal Web UI. */
+  summary: string;
   /** Whether an earlier run has begun the work. */
   isContinued: boolean;
   step(summary: string, request: { stepMs: number; cursor?: string; objectsPerSecond?: number }): Promise<WorkStep>;
@@ -40,7 +42,7 @@ export async function runSteps(work: LongWork<SteppedState['phase']>, state: Ste
       ...(rate === undefined ? {} : { objectsPerSecond: rate }),
     };
     const step = await work.step(
-      () => steps.step(`step ${count}`, request),
+      () => steps.step(`${steps.summary}, step ${count}`, request),
       (result) => state.recordStep(result),
     );
     if (step?.done) return work.end('done', step.message);

@@ -4,6 +4,7 @@ import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import { OSS_WORKFLOWS, type ossWorkService } from '../../services/oss/work-contract.ts';
 import { isExpiryPaused } from '../backup/restored-file.ts';
 import { type MaintenanceServices, startUnlessIdInUse } from './maintenance.ts';
+import { workflowSummary } from './workflow-summary.ts';
 
 const POLL_MS = 10 * 60_000;
 
@@ -19,7 +20,8 @@ export function startDailyOssWork({ ossWork, client, log }: Services): Loop {
     for (const kind of (await ossWork.wanted({})).kinds) {
       if (kind === 'lifecycle' && (await isExpiryPaused(process.env.FEITIAN_DIR))) continue;
       const workflowId = `oss-${kind}-${day}`;
-      const options = { workflowId, workflowIdReusePolicy: 'REJECT_DUPLICATE' as const, args: [{ user: 'oss' }] };
+      const staticSummary = workflowSummary(OSS_WORKFLOWS[kind]);
+      const options = { workflowId, staticSummary, workflowIdReusePolicy: 'REJECT_DUPLICATE' as const, args: [{ user: 'oss' }] };
       if (await startUnlessIdInUse(client, OSS_WORKFLOWS[kind], options)) log.info({ workflowId }, 'oss.work_started');
     }
   };

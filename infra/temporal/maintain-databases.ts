@@ -46,7 +46,7 @@ export function createMaintenanceRound(services: Services): (nowMs: number) => P
     await startUnlessIdInUse(client, 'rdsChange', {
       workflowId: databaseWorkflowId(database.name),
       args: [document],
-      staticSummary: `leave ${node}`,
+      staticSummary: `move the database ${database.name} off ${node}`,
     });
     log.warn({ database: database.name, node }, 'rds.node_lost');
   };

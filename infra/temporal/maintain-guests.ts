@@ -13,6 +13,14 @@ import { guestWorkflowId, MAINTENANCE_WORKFLOW } from '../../services/ecs/work-c
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import { type MaintenanceServices, startUnlessIdInUse } from './maintenance.ts';
 
+const SUMMARIES: Readonly<Record<Maintenance, string>> = {
+  failOver: 'fail over from a lost node',
+  retryBoot: 'retry the boot after a failover',
+  evacuate: 'move off a drained node',
+  release: 'free its resources after a shutdown',
+  settle: 'clean up after a migration or a failure',
+};
+
 const POLL_MS = 2_000;
 const IDLE_POLL_MS = 15_000;
 
@@ -32,7 +40,7 @@ export function startGuestMaintenance(services: MaintenanceServices & { dayuMast
 
   const start = async ({ name }: Guest, action: Maintenance): Promise<boolean> => {
     if ((action === 'failOver' || action === 'retryBoot') && !(await mayBoot(name))) return false;
-    const options = { workflowId: guestWorkflowId(name), staticSummary: `${action} ${name}` };
+    const options = { workflowId: guestWorkflowId(name), staticSummary: `${name}: ${SUMMARIES[action]}` };
     if (!(await startUnlessIdInUse(client, MAINTENANCE_WORKFLOW, { ...options, args: [{ machine: name, user: 'ecs' }] }))) return false;
     log.info({ machine: name, care: action }, 'ecs.care');
     return true;

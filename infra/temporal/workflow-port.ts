@@ -13,6 +13,7 @@ import { createJobRuns } from './job-runs.ts';
 import { isRunning, OPEN_WORKFLOWS_QUERY } from './running-workflows.ts';
 import { startQuery } from './start-query.ts';
 import { startRollout } from './start-rollout.ts';
+import { workflowSummary } from './workflow-summary.ts';
 
 interface AllWorkflowPorts extends WorkflowPort, RolloutPort, QueryPort, CompactionPort, OtsWorkPort, WorkflowCounter, JobRunsPort {
   close(): Promise<void>;
@@ -56,6 +57,7 @@ export async function createWorkflowPort(config: TemporalConfig): Promise<AllWor
         workflowId: compactionId(table),
         workflowIdConflictPolicy: 'USE_EXISTING',
         args: [{ table }],
+        staticSummary: workflowSummary(ODPS_COMPACT, table),
       });
     },
     async startOtsWork(kind, document) {
@@ -67,6 +69,7 @@ export async function createWorkflowPort(config: TemporalConfig): Promise<AllWor
         workflowId,
         workflowIdConflictPolicy: 'USE_EXISTING',
         args: [document],
+        staticSummary: workflowSummary(OTS_WORKFLOWS[kind], document.table),
       });
     },
     async count(workflowType) {

@@ -59,7 +59,8 @@ export class NodesRun {
     const { rate } = this.state;
     const document: WorkDocument = { user: this.#user, nodes, ...(rate === undefined ? {} : { bytesPerSecond: rate }) };
     const workflowId = `${workflowInfo().workflowId}-${kind}`;
-    await this.work.child<WorkProgress>(PANGU_WORKFLOWS[kind], { workflowId, args: [document] }, ({ nodes = {} }) => {
+    const staticSummary = kind === 'balance' ? 'move data to the new nodes' : 'move all data off the nodes that leave';
+    await this.work.child<WorkProgress>(PANGU_WORKFLOWS[kind], { workflowId, args: [document], staticSummary }, ({ nodes = {} }) => {
       for (const [id, { replicas, bytes, replicasLeft, bytesLeft, waiting }] of Object.entries(nodes)) {
         if (!this.state.has(id)) continue;
         const state = kind === 'balance' ? 'balancing' : replicasLeft > 0 ? 'draining' : 'drained';

@@ -19,6 +19,13 @@ const { ossStep } = proxyActivities<Activities>(STEP_OPTIONS);
 /** Temporal patch id. Runs started with it end the current step early on a pause or a new rate; older runs apply those after the step. */
 const STEPS_END_EARLY = 'oss-steps-end-early';
 
+const STEP_SUMMARIES: Readonly<Record<OssWorkKind, string>> = {
+  lifecycle: 'remove expired objects',
+  compact: 'free space',
+  empty: 'remove objects',
+  import: 'copy objects',
+};
+
 const TITLES: Readonly<Record<OssWorkKind, string>> = {
   lifecycle: 'Objects are removed by the rules of their buckets',
   compact: 'Space of deleted objects is freed',
@@ -74,6 +81,7 @@ async function run(kind: OssWorkKind, document: unknown): Promise<OssWorkProgres
   });
   await longWork.main(() =>
     runSteps(longWork, state, {
+      summary: STEP_SUMMARIES[kind],
       isContinued: carried !== undefined,
       step: (summary, request) => ossStep.executeWithOptions({ summary }, [{ kind, work, ...request }]),
       nextDocument: () => ({ ...work, objectsPerSecond: state.rate, carried: state.carried }),

@@ -17,6 +17,14 @@ import { runSteps, STEP_OPTIONS } from '../run-steps.ts';
 
 const { otsStep, otsAbandon } = proxyActivities<Activities>(STEP_OPTIONS);
 
+const STEP_SUMMARIES: Readonly<Record<OtsWorkKind, string>> = {
+  addIndex: 'index items',
+  expire: 'remove expired items',
+  export: 'export items',
+  import: 'import items',
+  restore: 'restore items',
+};
+
 const TITLES: Readonly<Record<OtsWorkKind, string>> = {
   addIndex: 'A new index is filled',
   expire: 'Items are removed whose time to live has passed',
@@ -78,11 +86,14 @@ async function run(kind: OtsWorkKind, document: unknown): Promise<OtsWorkProgres
   });
   const { task } = work;
   const undo = async (error: unknown): Promise<void> => {
-    if (task !== undefined) await otsAbandon({ kind, task, reason: rootCauseOf(error).message, isCancelled: isCancellation(error) });
+    if (task === undefined) return;
+    const request = { kind, task, reason: rootCauseOf(error).message, isCancelled: isCancellation(error) };
+    await otsAbandon.executeWithOptions({ summary: 'remove partial results' }, [request]);
   };
   await longWork.main(
     () =>
       runSteps(longWork, state, {
+        summary: STEP_SUMMARIES[kind],
         isContinued: carried !== undefined,
         step: (summary, request) => otsStep.executeWithOptions({ summary }, [{ kind, work, ...request }]),
         nextDocument: () => ({ ...work, itemsPerSecond: state.rate, carried: state.carried }),

@@ -93,7 +93,11 @@ async function applyRemedy(action: Exclude<RemedyPlan['action'], { kind: 'none' 
       { node: action.node, reason: `it is sick, see ${workflowId}` },
     ]);
   else if (action.kind === 'drainFiles')
-    await executeChild(PANGU_WORKFLOWS.drain, { workflowId: `${workflowId}-drain`, args: [{ nodes: [action.node], user: 'shennong' }] });
+    await executeChild(PANGU_WORKFLOWS.drain, {
+      workflowId: `${workflowId}-drain`,
+      args: [{ nodes: [action.node], user: 'shennong' }],
+      staticSummary: `move all data off ${action.node}`,
+    });
   else
     return `: ${formatBytes(await activitiesOnNode(action.node).cleanLogs.executeWithOptions({ summary: `remove old logs of ${action.node}` }, [{ olderThanMs: DAY_MS }]))} freed`;
   return '';

@@ -41,7 +41,14 @@ export async function createSchedule(client: Client, cron: string, document: Cro
   const schedule = await client.schedule.create({
     scheduleId,
     spec: scheduleSpecOf(cron),
-    action: { type: 'startWorkflow', workflowType: CRON_WORKFLOW_TYPE, workflowId: scheduleId, taskQueue: FEITIAN_QUEUE, args: [document] },
+    action: {
+      type: 'startWorkflow',
+      workflowType: CRON_WORKFLOW_TYPE,
+      workflowId: scheduleId,
+      taskQueue: FEITIAN_QUEUE,
+      args: [document],
+      staticSummary: `run a scheduled command of ${app}`,
+    },
     policies: { overlap: 'SKIP', catchupWindow: CATCH_UP },
     memo,
   });

@@ -3,6 +3,7 @@ import { describeProblems, type Problem } from '../../../services/base/problems.
 import { parseExpand, parseShrink } from '../../../services/dayu/core/nodes-documents.ts';
 import { type ExpandDocument, NODES_WORKFLOWS } from '../../../services/dayu/nodes-contract.ts';
 import { type StartOptions, shortId, startAndFollow, startWorkflow, withWaitOptions } from '../../temporal/start-workflow.ts';
+import { workflowSummary } from '../../temporal/workflow-summary.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { NODES_WORK } from '../shared/long-work.ts';
 import { userName } from '../shared/user-name.ts';
@@ -61,10 +62,11 @@ function nodesWithRacks(text: string): ExpandDocument['nodes'] {
 async function runNodesWorkflow(
   type: string,
   defaultId: string,
-  document: object,
+  document: { nodes: readonly (string | { id: string })[] },
   parsed: { ok: true } | { ok: false; problems: Problem[] },
   options: StartOptions,
 ): Promise<void> {
   if (!parsed.ok) throw new UsageError(describeProblems(parsed.problems));
-  await startAndFollow(options, (client) => startWorkflow(client, type, options.id ?? defaultId, document), NODES_WORK);
+  const staticSummary = workflowSummary(type, document.nodes.map((node) => (typeof node === 'string' ? node : node.id)).join(', '));
+  await startAndFollow(options, (client) => startWorkflow(client, type, options.id ?? defaultId, document, { staticSummary }), NODES_WORK);
 }

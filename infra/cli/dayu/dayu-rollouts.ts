@@ -26,6 +26,7 @@ import {
   type WaitStrategy,
   withWaitOptions,
 } from '../../temporal/start-workflow.ts';
+import { workflowSummary } from '../../temporal/workflow-summary.ts';
 import { print, printJson, SilentFailure, say, UsageError } from '../../terminal/action.ts';
 import { quantity } from '../../terminal/units.ts';
 import { duration, list } from '../shared/arguments.ts';
@@ -205,7 +206,9 @@ export function registerRolloutVerbs(dayu: Command): void {
     .run(onTemporal, async ({ client, cluster }, application: string, { user, ...options }: VerbOptions & { user: string }) => {
       const document: RemovalDocument = { application, user };
       const id = newId(`remove-${application}`);
-      const handle = await startWorkflow(client, REMOVAL_WORKFLOW_TYPE, id, document, { staticSummary: application });
+      const handle = await startWorkflow(client, REMOVAL_WORKFLOW_TYPE, id, document, {
+        staticSummary: workflowSummary(REMOVAL_WORKFLOW_TYPE, application),
+      });
       await ROLLOUT_REPORTER.waitAndReport(handle, { id }, options, { client, cluster });
     });
 

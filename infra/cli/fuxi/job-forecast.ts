@@ -3,6 +3,7 @@ import { withPangu } from '../../connect/cluster.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { explainFailure } from '../../temporal/failure.ts';
 import { shortId, startWorkflow } from '../../temporal/start-workflow.ts';
+import { workflowSummary } from '../../temporal/workflow-summary.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { withWaitNotice } from '../../terminal/wait-notice.ts';
 import { signJob } from './job-document.ts';
@@ -18,7 +19,10 @@ export async function askForecast({ document, archives, images }: PackedPrograms
       const owned = await withUser(document as JsonObject, cluster, isSigned);
       const sent = isSigned ? await signJob(owned, FORECAST_SIGNED_ID, cluster) : owned;
       const id = shortId('plan', owned.name as string);
-      const handle = await startWorkflow(client, FUXI_FORECAST, id, sent, { workflowExecutionTimeout: '5 minutes' });
+      const handle = await startWorkflow(client, FUXI_FORECAST, id, sent, {
+        workflowExecutionTimeout: '5 minutes',
+        staticSummary: workflowSummary(FUXI_FORECAST, owned.name as string),
+      });
       return withWaitNotice('for the cluster to compare the inputs', handle.result());
     });
   } catch (error) {

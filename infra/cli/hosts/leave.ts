@@ -11,6 +11,7 @@ import { assertNothingOnlyOn } from '../../hosts/dead-host.ts';
 import { readHost } from '../../hosts/host.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { startWorkflow } from '../../temporal/start-workflow.ts';
+import { workflowSummary } from '../../temporal/workflow-summary.ts';
 import { say, UsageError } from '../../terminal/action.ts';
 import { requiresOption } from '../shared/requires-option.ts';
 import { userName } from '../shared/user-name.ts';
@@ -62,7 +63,10 @@ async function leave(connection: ClusterConnection, given: string | undefined, f
 async function drain({ nuwa }: ClusterConnection, name: string, dir: string): Promise<void> {
   await withTemporal(dir, async (client) => {
     const [id, document] = [`shrink-${name}`, { nodes: [name], user: userName() }];
-    const handle = await startWorkflow(client, NODES_WORKFLOWS.shrink, id, document, { workflowIdConflictPolicy: 'USE_EXISTING' });
+    const handle = await startWorkflow(client, NODES_WORKFLOWS.shrink, id, document, {
+      workflowIdConflictPolicy: 'USE_EXISTING',
+      staticSummary: workflowSummary(NODES_WORKFLOWS.shrink, name),
+    });
     say(`moving the data and work of ${name}. This goes on after Ctrl-C; "feitian work watch ${shellWord(id)}" shows the progress`);
     // Polls, because the servers that this command talks to may be those that leave.
     for (; ; await delay(POLL_MS)) {

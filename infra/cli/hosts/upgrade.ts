@@ -53,7 +53,8 @@ async function upgrade(flags: Flags): Promise<void> {
   if (await withTemporal(dir, (client, cluster) => abortIfRunning({ client, cluster }, flags))) return;
   const start = async (client: Client): ReturnType<typeof startWorkflow> => {
     const document = { to: rollback ? 'previous' : await installHere(dir), user: userName(), check, irreversible, force, timeoutMs };
-    const handle = await startWorkflow(client, UPGRADE_WORKFLOW, UPGRADE_ID, document);
+    const staticSummary = `${check ? 'check the ' : ''}${rollback ? 'rollback' : 'upgrade'} of the cluster`;
+    const handle = await startWorkflow(client, UPGRADE_WORKFLOW, UPGRADE_ID, document, { staticSummary });
     say(`this goes on after Ctrl-C; "feitian work watch ${UPGRADE_ID}" shows it again`);
     return handle;
   };

@@ -3,6 +3,7 @@ import { withTemporal } from '../../connect/temporal.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { showProgress } from '../../temporal/follow-workflow.ts';
 import { printStarted, shortId, startedWorkflowOf, startWorkflow } from '../../temporal/start-workflow.ts';
+import { workflowSummary } from '../../temporal/workflow-summary.ts';
 import { printJson } from '../../terminal/action.ts';
 import { LineDisplay } from '../../terminal/progress-display.ts';
 import type { VerbOptions } from '../shared/verb.ts';
@@ -15,7 +16,9 @@ export async function runOssWork(
   options: VerbOptions & { wait: boolean },
 ): Promise<void> {
   await withTemporal(options.dir, async (client, cluster) => {
-    const handle = await startWorkflow(client, OSS_WORKFLOWS[kind], shortId('oss', kind, document.bucket), document);
+    const handle = await startWorkflow(client, OSS_WORKFLOWS[kind], shortId('oss', kind, document.bucket), document, {
+      staticSummary: workflowSummary(OSS_WORKFLOWS[kind], document.bucket),
+    });
     if (!options.wait) return printStarted(startedWorkflowOf(cluster, handle), options);
     await showProgress(handle, new LineDisplay<OssWorkProgress>(process.stderr, ossWorkLine));
     const progress: OssWorkProgress = await handle.result().catch((error) => {

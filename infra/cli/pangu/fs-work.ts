@@ -4,6 +4,7 @@ import { PANGU_WORKFLOWS, REPAIR_ID, type WorkDocument, type WorkKind } from '..
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { panguMasterOf } from '../../connect/pangu-master.ts';
 import { type StartOptions, shortId, startAndFollow, startWorkflow, withWaitOptions } from '../../temporal/start-workflow.ts';
+import { workflowSummary } from '../../temporal/workflow-summary.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { positiveSize } from '../shared/arguments.ts';
@@ -79,9 +80,10 @@ function run(kind: WorkKind, defaultId: string, nodes: string[], options: WorkOp
   const document: WorkDocument = { user, nodes, bytesPerSecond: rate };
   // Only one repair runs at a time, so attach to the one that is running.
   const workflowIdConflictPolicy = kind === 'repair' ? 'USE_EXISTING' : 'FAIL';
+  const staticSummary = workflowSummary(PANGU_WORKFLOWS[kind], nodes.join(', '));
   return startAndFollow(
     options,
-    (client) => startWorkflow(client, PANGU_WORKFLOWS[kind], id, document, { workflowIdConflictPolicy }),
+    (client) => startWorkflow(client, PANGU_WORKFLOWS[kind], id, document, { workflowIdConflictPolicy, staticSummary }),
     PANGU_WORK,
   );
 }

@@ -14,6 +14,7 @@ import { findSchedule, JOB_WORKFLOW_TYPE, scheduleHandle } from '../../temporal/
 import { OPEN_WORKFLOWS_QUERY } from '../../temporal/running-workflows.ts';
 import { startRollout } from '../../temporal/start-rollout.ts';
 import { shortId, startWorkflow } from '../../temporal/start-workflow.ts';
+import { workflowSummary } from '../../temporal/workflow-summary.ts';
 import { say, UsageError } from '../../terminal/action.ts';
 import { sendRelease } from '../dayu/send-release.ts';
 import { applyJob } from '../fuxi/job-schedules.ts';
@@ -71,7 +72,10 @@ export async function removePipeline(
   if (open) throw new Error(`the workflow ${open} needs the worker of ${name}; wait for it, or cancel it in the Web UI`);
   await removeSchedule(client, name);
   const application = deploymentOf(name);
-  await waitForSuccess(await startWorkflow(client, 'dayuRemove', shortId('remove', application), { application, user: userName() }));
+  const options = { staticSummary: workflowSummary('dayuRemove', application) };
+  await waitForSuccess(
+    await startWorkflow(client, 'dayuRemove', shortId('remove', application), { application, user: userName() }, options),
+  );
   return { name, removed: true };
 }
 

@@ -7,6 +7,7 @@ import { withTemporal, workflowRunUrl } from '../../connect/temporal.ts';
 import { explainFailure } from '../../temporal/failure.ts';
 import { followProgress } from '../../temporal/follow-workflow.ts';
 import { startWorkflow } from '../../temporal/start-workflow.ts';
+import { workflowSummary } from '../../temporal/workflow-summary.ts';
 import { say, UsageError } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { formatMs } from '../../terminal/units.ts';
@@ -76,7 +77,7 @@ async function start(client: Client, change: ChangeRequest, document: object): P
   const { type, name, workflowId, status, waitsFor, cancels } = change;
   for (;;) {
     try {
-      return await startWorkflow(client, type, workflowId, document, { staticSummary: `${type} ${name}` });
+      return await startWorkflow(client, type, workflowId, document, { staticSummary: workflowSummary(type, name) });
     } catch (error) {
       if ((error as Error).name !== 'WorkflowExecutionAlreadyStartedError') throw error;
     }

@@ -1,0 +1,45 @@
+/** What each type of workflow does to its subject, for the summary in the Temporal Web UI. */
+const SUMMARIES: Readonly<Record<string, (subject: string) => string>> = {
+  dayuExpand: (nodes) => `add ${nodes} to the cluster`,
+  dayuRemove: (name) => `remove the service ${name}`,
+  dayuShrink: (nodes) => `remove ${nodes} from the cluster`,
+  ecsCreate: (name) => `create the guest ${name}`,
+  ecsMigrate: (name) => `move the guest ${name} to another node`,
+  ecsRemove: (name) => `remove the guest ${name}`,
+  ecsResize: (name) => `resize the guest ${name}`,
+  ecsRestart: (name) => `restart the guest ${name}`,
+  ecsRule: (name) => `change the network rules of ${name}`,
+  ecsSnapshot: (name) => `take or remove a snapshot of the guest ${name}`,
+  ecsStart: (name) => `start the guest ${name}`,
+  ecsStop: (name) => `stop the guest ${name}`,
+  fuxiForecast: (job) => `find the tasks that a run of ${job} would skip`,
+  odpsCompact: (table) => `merge the small files of the table ${table}`,
+  ossCompact: () => 'free the space of deleted objects',
+  ossEmpty: (bucket) => `empty the bucket ${bucket}`,
+  ossImport: (bucket) => `import objects into the bucket ${bucket}`,
+  ossLifecycle: () => 'apply the lifecycle rules of the buckets',
+  otsAddIndex: (table) => `fill the new indexes of the table ${table}`,
+  otsExpire: (table) => `remove expired items from the table ${table}`,
+  otsExport: (table) => `export the table ${table}`,
+  otsImport: (table) => `import the table ${table}`,
+  otsRestore: (table) => `restore the table ${table}`,
+  panguBalance: () => 'balance the data across the nodes',
+  panguDrain: (nodes) => `move all data off ${nodes}`,
+  panguRepair: () => 'replace missing replicas',
+  rdsChange: (name) => `change the database ${name}`,
+  rdsCreate: (name) => `create the database ${name}`,
+  rdsExport: (name) => `export the database ${name}`,
+  rdsImport: (name) => `import into the database ${name}`,
+  rdsRemove: (name) => `remove the database ${name}`,
+  rdsRestore: (name) => `restore the database ${name}`,
+  rdsSwitchover: (name) => `switch the database ${name} to another primary`,
+  rdsUpgrade: (name) => `upgrade the database ${name}`,
+};
+
+/** Temporal limits the size of a summary, and a list of nodes can be long. */
+const SUBJECT_LENGTH_MAX = 100;
+
+export function workflowSummary(type: string, subject = ''): string {
+  const shown = subject.length > SUBJECT_LENGTH_MAX ? `${subject.slice(0, SUBJECT_LENGTH_MAX)}…` : subject;
+  return (SUMMARIES[type]?.(shown) ?? `${type} ${shown}`).trim();
+}
