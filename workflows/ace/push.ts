@@ -17,12 +17,13 @@ import type { Activities } from '../../activities/index.ts';
 import { type BuiltPackage, type Push, type PushProgress, pushSchema } from '../../services/ace/contract.ts';
 import { buildId } from '../../services/ace/core/build-job.ts';
 import { releaseId } from '../../services/ace/core/release-job.ts';
+import { codeBlock } from '../../services/base/code-block.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
 import { type RolloutResult, rolloutWorkflowId } from '../../services/dayu/contract.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from '../fuxi/search-attributes.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { progressQuery } from '../long-work.ts';
-import { rootFailureOf } from '../root-cause.ts';
+import { rootCauseOf, rootFailureOf } from '../root-cause.ts';
 
 const LIMITS = {
   startToCloseTimeout: '1 day',
@@ -45,9 +46,10 @@ export async function acePush(document: unknown): Promise<BuiltPackage> {
   const progress: PushProgress = { phase: 'building', steps: [] };
   setHandler(progressQuery, () => progress, { description: 'The phase, and the workflows of this push' });
   upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.user, value: push.user }]);
-  const enterPhase = (phase: PushProgress['phase']): void => {
+  const enterPhase = (phase: PushProgress['phase'], failure?: string): void => {
     progress.phase = phase;
-    setCurrentDetails(`**${push.app} ${push.version}**: ${phase}`);
+    const reason = failure ? ['', ...codeBlock(failure)] : [];
+    setCurrentDetails([`**${push.app} ${push.version}**: ${phase}`, ...reason].join('\n'));
     upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
   };
   try {
@@ -55,7 +57,8 @@ export async function acePush(document: unknown): Promise<BuiltPackage> {
     enterPhase('done');
     return built;
   } catch (error) {
-    enterPhase(isCancellation(error) ? 'cancelled' : 'failed');
+    if (isCancellation(error)) enterPhase('cancelled');
+    else enterPhase('failed', rootCauseOf(error).message);
     throw rootFailureOf(error);
   }
 }

@@ -66,7 +66,8 @@ async function remove(removal: Removal): Promise<RolloutResult> {
   progress.phase = failures.length > 0 ? 'failed' : 'removed';
   progress.finishedAtMs = Date.now();
   const reason = failures.length > 0 ? `${NOT_REMOVED}${failures.join('; ')}` : '';
-  if (placements.length > 0) await endRollout.executeWithOptions({ summary: progress.phase }, [{ ...self, state: progress.phase, reason }]);
+  if (placements.length > 0)
+    await endRollout.executeWithOptions({ summary: 'record the outcome' }, [{ ...self, state: progress.phase, reason }]);
   show();
   if (failures.length > 0) throw failure('RemovalFailed', `${reason}. Repeat the removal when these nodes are up again`);
   return { outcome: 'removed', nodes: Object.fromEntries(placements.map(({ node }) => [node, NO_VERSION])) };

@@ -14,7 +14,7 @@ import type { DocumentSchema, KeeperProgress } from '../../services/keepers/cont
 import { SEARCH_ATTRIBUTE_KEYS } from '../dayu/search-attributes.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { progressQuery } from '../long-work.ts';
-import { rootFailureOf } from '../root-cause.ts';
+import { rootCauseOf, rootFailureOf } from '../root-cause.ts';
 
 /** What differs between the workflows of the two kinds of *resource*: databases (RDS) and guests (ECS). */
 export interface ResourceKind {
@@ -42,6 +42,7 @@ export class KeeperRun {
   readonly holder = { workflowId: workflowInfo().workflowId, runId: workflowInfo().runId };
   readonly #kind: ResourceKind;
   readonly #progress: KeeperProgress = { phase: 'running', steps: [], startedAtMs: Date.now() };
+  #failure = '';
 
   constructor(kind: ResourceKind, name: string, user: string) {
     this.#kind = kind;
@@ -68,6 +69,7 @@ export class KeeperRun {
       return await work();
     } catch (error) {
       phase = isCancellation(error) ? 'cancelled' : 'failed';
+      if (phase === 'failed') this.#failure = rootCauseOf(error).message;
       if (!(error instanceof this.#kind.error)) throw rootFailureOf(error);
       throw ApplicationFailure.create({ nonRetryable: true, type: error.code, message: error.reason });
     } finally {
@@ -85,6 +87,7 @@ export class KeeperRun {
 
   #show(): void {
     const { phase, steps } = this.#progress;
-    setCurrentDetails([`${this.#kind.title} **${this.name}**: ${phase}`, '', ...codeBlock(steps.join('\n'))].join('\n'));
+    const blocks = [this.#failure, steps.join('\n')].flatMap((text) => (text ? ['', ...codeBlock(text)] : []));
+    setCurrentDetails([`${this.#kind.title} **${this.name}**: ${phase}`, ...blocks].join('\n'));
   }
 }

@@ -36,7 +36,7 @@ const { planQuery } = proxyActivities<Activities>({
   retry: { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' },
 });
 
-type EnterPhase = (phase: QueryProgress['phase']) => void;
+type EnterPhase = (phase: QueryProgress['phase'], failure?: string) => void;
 
 export async function odpsQuery(document: unknown): Promise<JobResult> {
   const parsed = queryDocumentSchema.safeParse(document);
@@ -48,9 +48,10 @@ export async function odpsQuery(document: unknown): Promise<JobResult> {
     { key: SEARCH_ATTRIBUTE_KEYS.user, value: query.user },
     { key: SEARCH_ATTRIBUTE_KEYS.quotaGroup, value: query.quotaGroup },
   ]);
-  const enter: EnterPhase = (phase) => {
+  const enter: EnterPhase = (phase, failure) => {
     progress.phase = phase;
-    setCurrentDetails([`**${phase}**`, '', ...codeBlock([query.sql, ...progress.notes].join('\n\n'))].join('\n'));
+    const reason = failure ? ['', ...codeBlock(failure)] : [];
+    setCurrentDetails([`**${phase}**`, ...reason, '', ...codeBlock([query.sql, ...progress.notes].join('\n\n'))].join('\n'));
     upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
   };
   enter('planning');
@@ -59,7 +60,8 @@ export async function odpsQuery(document: unknown): Promise<JobResult> {
     enter('done');
     return result;
   } catch (error) {
-    enter(isCancellation(error) ? 'cancelled' : 'failed');
+    if (isCancellation(error)) enter('cancelled');
+    else enter('failed', rootCauseOf(error).message);
     throw rootFailureOf(error);
   }
 }
