@@ -27,10 +27,10 @@ const STEP_SUMMARIES: Readonly<Record<OssWorkKind, string>> = {
 };
 
 const TITLES: Readonly<Record<OssWorkKind, string>> = {
-  lifecycle: 'Objects are removed by the rules of their buckets',
-  compact: 'Space of deleted objects is freed',
-  empty: 'A bucket is emptied',
-  import: 'Objects are copied from another service',
+  lifecycle: 'Removal of expired objects',
+  compact: 'Compaction of objects',
+  empty: 'Emptying of a bucket',
+  import: 'Import of objects',
 };
 
 /** Removes objects, old versions and uploads as the lifecycle rules of the buckets say. */

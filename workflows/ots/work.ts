@@ -26,11 +26,11 @@ const STEP_SUMMARIES: Readonly<Record<OtsWorkKind, string>> = {
 };
 
 const TITLES: Readonly<Record<OtsWorkKind, string>> = {
-  addIndex: 'A new index is filled',
-  expire: 'Items are removed whose time to live has passed',
-  export: 'A table is copied to object storage',
-  import: 'A table is filled from object storage',
-  restore: 'A table is restored from the archive',
+  addIndex: 'Backfill of an index',
+  expire: 'Removal of expired items',
+  export: 'Export of a table',
+  import: 'Import of a table',
+  restore: 'Restore of a table',
 };
 
 /** Backfills the new indexes of a table, while the table stays online. */

@@ -8,13 +8,14 @@ export function nodesDetails(progress: NodesProgress, plan: NodesPlan | undefine
   const title = progress.kind === 'expand' ? 'Nodes join' : 'Nodes leave';
   const lines = [`**${title}**: ${progress.phase}`, ''];
   if (progress.reason) lines.push(...codeBlock(progress.reason), '');
-  lines.push(...fencedLines(nodesTable(progress)), '');
+  lines.push(...fencedLines(nodesTable(progress, { isNarrow: true })), '');
   for (const [id, { message }] of Object.entries(progress.nodes)) if (message) lines.push(`- **${id}**: ${codeSpan(message)}`);
   if (plan && progress.finishedAtMs === undefined) lines.push('', ...plan.steps.map((step, i) => `${i + 1}. ${step}`));
   return lines.join('\n').trimEnd();
 }
 
-export function nodesTable({ nodes }: NodesProgress): string[] {
+/** @param isNarrow leaves out the replicas, so that the table fits the panel of the Web UI */
+export function nodesTable({ nodes }: NodesProgress, { isNarrow = false }: { isNarrow?: boolean } = {}): string[] {
   const rows = [['node', 'rack', 'state', 'replicas moved', 'left', 'bytes moved', 'left']];
   for (const [id, node] of Object.entries(nodes))
     rows.push([
@@ -26,5 +27,5 @@ export function nodesTable({ nodes }: NodesProgress): string[] {
       formatBytes(node.bytesMoved),
       formatBytes(node.bytesLeft),
     ]);
-  return alignColumns(rows, { left: 3 });
+  return alignColumns(isNarrow ? rows.map((row) => row.toSpliced(3, 2)) : rows, { left: 3 });
 }

@@ -3,7 +3,7 @@ import { alignColumns } from '../../base/columns.ts';
 import { formatBytes } from '../../base/units.ts';
 import type { WorkPlan, WorkProgress } from '../work-contract.ts';
 
-const TITLES = { repair: 'Replicas are created again', balance: 'Nodes are balanced', drain: 'Nodes are drained' } as const;
+const TITLES = { repair: 'Repair of replicas', balance: 'Balancing of nodes', drain: 'Drain of nodes' } as const;
 
 /** The Markdown that the Temporal Web UI shows as the current details of a repair, balance or drain. */
 export function workDetails(progress: WorkProgress, plan: WorkPlan | undefined): string {
