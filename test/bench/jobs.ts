@@ -1,7 +1,6 @@
 import { ok } from 'node:assert';
 import { execFileSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
-import { cpus } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { WorkflowHandle } from '@temporalio/client';
 import temporal from '@temporalio/proto';
@@ -11,11 +10,14 @@ import { runProgram } from '../../services/base/run-program.ts';
 import { openCluster, processesOf, resultOf, type TestCluster } from '../helpers/cluster.ts';
 import { eventually } from '../helpers/eventually.ts';
 import { feitian } from '../infra/feitian.ts';
+import { hostBusyMs } from './host-load.ts';
 import type { BenchOptions, Row } from './main.ts';
 import { figuresOf, mibByPart, msByPart } from './parts-of-cluster.ts';
 import { putInput, SMALL_JOBS } from './small-jobs.ts';
 
 type Say = BenchOptions['say'];
+
+const ALL_DONE = 'seconds until all are done';
 
 /**
  * What an idle cluster, small jobs and short instances cost. Beside them, as a measure of the host's speed: starts of Node and of `true`, two at a time.
@@ -34,15 +36,15 @@ export async function run(options: BenchOptions): Promise<Row[]> {
   return rows;
 }
 
-async function runOnCluster(only: string, { quick, say }: BenchOptions): Promise<Row[]> {
+async function runOnCluster(only: string, { quick, say, rounds = quick ? 1 : 3 }: BenchOptions): Promise<Row[]> {
   // As the README starts it.
   const cluster = await openCluster(only.includes('together') ? {} : { together: false, nuwaServers: 3 }, only.includes('real-temporal'));
   const jobs = quick ? 20 : 100;
   const parts: Record<string, () => Promise<Row>> = {
     idle: () => idle(cluster, quick ? 10 : 30, say),
     single: () => singleJobs(cluster, say),
-    commands: () => manyJobs(cluster, 'commands', jobs, say),
-    modules: () => manyJobs(cluster, 'modules', jobs, say),
+    commands: () => medianRound(rounds, () => manyJobs(cluster, 'commands', jobs, say)),
+    modules: () => medianRound(rounds, () => manyJobs(cluster, 'modules', jobs, say)),
     instances: () => shortInstances(cluster, quick ? 500 : 10_000, say),
     running: () => runningContainers(cluster, quick ? 10 : 30, say),
     mixed: () => mixedJobs(cluster, 10 * jobs, say),
@@ -85,6 +87,15 @@ async function singleJobs(cluster: TestCluster, say: Say): Promise<Row> {
   return { what: 'a job of one small command', figures: { 'seconds, median': times[5]!, 'seconds, slowest of 11': times[10]! } };
 }
 
+/** The first round is the slowest, because V8 has not compiled the cluster's code yet. */
+async function medianRound(rounds: number, measure: () => Promise<Row>): Promise<Row> {
+  const rows: Row[] = [];
+  while (rows.length < rounds) rows.push(await measure());
+  const secondsOf = ({ figures }: Row): number => Number(figures[ALL_DONE]);
+  const { what, figures } = rows.toSorted((a, b) => secondsOf(a) - secondsOf(b))[rounds >> 1]!;
+  return { what, figures: { 'seconds of each round': rows.map((row) => secondsOf(row).toFixed(1)).join(', '), ...figures } };
+}
+
 async function manyJobs(cluster: TestCluster, kind: 'commands' | 'modules', jobs: number, say: Say): Promise<Row> {
   say(`${jobs} word counts with ${kind} at once …`);
   const ended: WorkflowHandle[] = [];
@@ -102,7 +113,7 @@ async function manyJobs(cluster: TestCluster, kind: 'commands' | 'modules', jobs
   return {
     what: `${jobs} small word counts with ${kind} at once`,
     figures: {
-      'seconds until all are done': seconds.at(-1)!,
+      [ALL_DONE]: seconds.at(-1)!,
       'seconds until the first is done': seconds[0]!,
       'positions off the order of submission, mean': await positionsOffOrder(ended),
       'MiB of the process with the worker, at most': await peakMibOfWorker(cluster),
@@ -224,9 +235,7 @@ async function positionsOffOrder(ended: readonly WorkflowHandle[]): Promise<numb
 }
 
 async function timed(work: () => Promise<unknown>): Promise<{ ms: number; cpuMs: number }> {
-  const [startedMs, busyMs] = [performance.now(), machineBusyMs()];
+  const [startedMs, busyMs] = [performance.now(), hostBusyMs()];
   await work();
-  return { ms: performance.now() - startedMs, cpuMs: machineBusyMs() - busyMs };
+  return { ms: performance.now() - startedMs, cpuMs: hostBusyMs() - busyMs };
 }
-
-const machineBusyMs = (): number => cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);

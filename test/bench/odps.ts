@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { renderTable } from '../../infra/terminal/table.ts';
 import { openCluster } from '../helpers/cluster.ts';
-import { runProcess } from './batch/peers.ts';
+import { runProcess, runs } from './batch/peers.ts';
 import type { BenchOptions, Row } from './main.ts';
 import { measureInserts } from './odps/inserts.ts';
 import { measureLoad } from './odps/load.ts';
@@ -34,11 +34,9 @@ export async function run({ quick, say, rounds = quick ? 1 : 3, scale = quick ? 
     await runProcess([python, fileURLToPath(new URL('odps/make-data.py', import.meta.url)), 'tpch', String(scale), data]);
     const queries = JSON.parse(await readFile(join(data, 'queries.json'), 'utf8')) as Record<string, string>;
     const files = await storeTables(cluster, data);
-    systems.push(
-      await openFeitian(cluster.cluster.info, queries, files),
-      await openDuckDb(data, queries, limits),
-      openSpark(python, data, limits),
-    );
+    systems.push(await openFeitian(cluster.cluster.info, queries, files), await openDuckDb(data, queries, limits));
+    if (await runs([python, '-c', 'import pyspark'])) systems.push(openSpark(python, data, limits));
+    else say('Spark is left out, as it is not installed');
     const rows: Row[] = [];
     for (const query of only?.split(',') ?? Object.keys(queries)) {
       const times = await measure(systems, query, rounds);

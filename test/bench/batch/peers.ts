@@ -47,7 +47,7 @@ export async function findPeers(directory: string | undefined, threads: number):
   return { peers, missing };
 }
 
-const runs = (command: string[]): Promise<boolean> =>
+export const runs = (command: string[]): Promise<boolean> =>
   runProcess(command).then(
     () => true,
     () => false,

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { outputLines, resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { feitian } from '../../infra/feitian.ts';
+import { untilQuiet } from '../host-load.ts';
 import type { Row } from '../main.ts';
 import { median } from '../nuwa/rounds.ts';
 
@@ -97,12 +98,13 @@ export async function measureSteps(
     say(`${system.name} warms up …`);
     await system.run(request(4));
   }
+  await untilQuiet();
   for (let round = 0; round < rounds; round++)
     for (const [system, times] of seconds) {
       const startedMs = performance.now();
       const ms = await system.run(request(steps));
       times.push(Number(ms ?? performance.now() - startedMs) / 1_000);
-      say(`${system.name}: ${times.at(-1)!.toFixed(1)} s`);
+      say(`${system.name}: ${times.at(-1)!.toFixed(1)} s, and the host was busy for ${await untilQuiet()} s more`);
     }
   const medianOf = (system: System): number => median(seconds.get(system)!);
   const ratios =
