@@ -3,8 +3,9 @@ import { get } from 'node:http';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { applySchedule } from '../../infra/temporal/job-schedules.ts';
 import { type PageName, type PageQuery, pageUrl } from '../../services/base/page-links.ts';
-import { failureOf, resultOf, type TestCluster } from '../helpers/cluster.ts';
+import { failureOf, progressOf, resultOf, type TestCluster } from '../helpers/cluster.ts';
 import { lacks } from '../helpers/requirements.ts';
 import { hasBrowser, WebUi } from '../helpers/web-ui.ts';
 import { feitian } from '../infra/feitian.ts';
@@ -62,6 +63,20 @@ export const pagesSuite = (cluster: () => TestCluster) =>
       await shows('summary', '✓ done');
       await expect.poll(() => page.locator('[data-live]').count()).toBe(0);
       expect(await page.evaluate('window.isSameDocument')).toBe(true);
+    });
+
+    it('a job that fits on no node is shown as waiting, with the scheduled jobs of its group that wait for it', async () => {
+      const tasks = { huge: { ...shell('true'), resources: { cpu: 1000 } } };
+      const groups = { 'page-next': 'default', 'page-unrelated': 'other' };
+      for (const [name, quotaGroup] of Object.entries(groups))
+        await applySchedule(test.temporal, { name, quotaGroup, tasks, after: { jobs: ['huge'] }, schedule: { cron: '0 0 29 2 *' } });
+      const job = await test.submit({ name: 'huge', tasks }, 'page-huge');
+      await expect.poll(async () => (await progressOf(job)).phase).toBe('running');
+      await page.goto(urlOf('job', { id: 'page-huge' }));
+      await page.locator('#summary .waiting').waitFor();
+      await shows('dependents', /Howpage-nextwaits for huge\s*$/);
+      await job.cancel();
+      for (const name of Object.keys(groups)) await test.temporal.schedule.getHandle(name).delete();
     });
 
     it('a long log opens at its end, and a search leads to a line', async () => {

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { S3 } from '@aws-sdk/client-s3';
@@ -10,7 +10,8 @@ import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
 import { connectSecrets, secretsClient } from '../../services/secrets/client.ts';
 import { openIdentity } from '../../services/zhongkui/client.ts';
-import { openCluster, type TestCluster } from '../helpers/cluster.ts';
+import { openCluster, resultOf, type TestCluster } from '../helpers/cluster.ts';
+import { lacks } from '../helpers/requirements.ts';
 import { textsToSearch } from '../helpers/secrets.ts';
 import { COMMAND, feitian } from '../infra/feitian.ts';
 import { ask } from '../services/router/ask.ts';
@@ -62,6 +63,20 @@ test('people set and list the secrets of their groups, and only roles read them'
   await expect(alice.remove({ group: 'research', name: 'KEY' })).rejects.toMatchObject(DENIED);
   await expect(alice.list({ group: 'default' })).rejects.toMatchObject(DENIED);
   await expect(alice.bind({ group: 'research/search', binding: { bucket: 'photos' } })).rejects.toMatchObject(DENIED);
+});
+
+test.skipIf(lacks('python3'))('the tasks after one with a secret get another interpreter, and share that one', async () => {
+  await secretsClient(cluster.kuafu, 'local').set({ group: 'default', name: 'PIN', value: 'first-task-only' });
+  // Each interpreter has its own seed for hashes, which its forks share.
+  const files = {
+    'look.py': 'import os\ndef look(): print(hash("a"), "PIN" in os.environ, file=open(os.environ["SEEN"], "a"), flush=True)',
+  };
+  const look = { run: { python: 'look.py#look' }, env: { SEEN: join(cluster.dir, 'seen') } };
+  const tasks = { a: { ...look, secrets: ['PIN'] }, b: { ...look, needs: ['a'] }, c: { ...look, needs: ['b'] } };
+  await resultOf(await cluster.submit({ name: 'pin', files, tasks }));
+  const [a, b, c] = (await readFile(look.env.SEEN, 'utf8')).split('\n').map((line) => line.split(' '));
+  expect([a![1], b![1], c]).toEqual(['True', 'False', b]);
+  expect(b![0]).not.toBe(a![0]);
 });
 
 function awsOptions(env: Record<string, string>, endpoint: string) {

@@ -13,6 +13,8 @@ const END_MARK = randomUUID();
 /** Least recently used first. A process is reused only with the same directory and environment. */
 const idle: { context: string; child: ChildProcess }[] = [];
 
+export const idlePids = (): number[] => idle.map(({ child }) => child.pid!);
+
 export async function runWarm(command: string, args: readonly string[], env: NodeJS.ProcessEnv, execArgv: string[]): Promise<Ended> {
   const context = JSON.stringify([process.cwd(), env]);
   const at = idle.findLastIndex((each) => each.context === context && each.child.connected);

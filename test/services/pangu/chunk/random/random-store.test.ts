@@ -152,15 +152,19 @@ describe('a store of chunks that are written anywhere', () => {
   });
 
   it.each(SEEDS)('has every acknowledged write after a loss of power tore what was on its way (seed %i)', async (seed) => {
-    await run(seed, (directory, random) => {
-      const copy = snapshot(directory);
-      losePower(
-        directory,
-        (path) => path.replace(directory, copy),
-        () => random.next(),
-      );
-      return reopened(copy);
-    });
+    let tornSectors = 0;
+    // Few crashes of a run meet a write.
+    for (let more = 0; tornSectors === 0 && more < 20; more++)
+      await run(seed + more * SEEDS.length, (directory, random) => {
+        const copy = snapshot(directory);
+        tornSectors += losePower(
+          directory,
+          (path) => path.replace(directory, copy),
+          () => random.next(),
+        );
+        return reopened(copy);
+      });
+    expect(tornSectors).toBeGreaterThan(0);
   });
 
   it('keeps what was written without a sync when the process is killed', async () => {
