@@ -11,6 +11,9 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
+/** Without this flag, V8 marks the whole heap after each 64 MiB of buffers, and a worker's heap holds all modules that it has ever loaded. */
+const BUFFER_FLAGS = process.version.startsWith('v24.') ? ['--external-memory-accounted-in-global-limit'] : [];
+
 export default defineConfig({
   root: ROOT,
   test: {
@@ -19,7 +22,7 @@ export default defineConfig({
     env: { npm_command: '' },
     setupFiles: ['test/runner/setup.ts'],
     pool: 'forks',
-    execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=64'],
+    execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=64', ...BUFFER_FLAGS],
     // A worker process runs several files and keeps the loaded modules. Loading them again for each file takes a quarter of the total time.
     isolate: false,
     // Where Node runs TypeScript itself, Vite's transforms only cost time. So tests can't use `vi.mock`.
