@@ -82,6 +82,7 @@ const connect = (host: string, database: string): postgres.Sql =>
     max: 1,
     onnotice: () => {},
     fetch_types: false,
+    backoff: false, // After failed attempts, the driver would wait up to 20 s before the next.
     connection: { search_path: 'pg_catalog' },
   });
 
