@@ -1,6 +1,6 @@
 /** Runs the tasks of a job on tables, each in a real runner, over a real Pangu. It plans their inputs as the job's planner does. */
 import { spawnSync } from 'node:child_process';
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type DuckDBConnection, DuckDBInstance } from '@duckdb/node-api';
@@ -113,18 +113,21 @@ export class TableTasks {
       return run;
     } finally {
       const isReusable = run.results.length === instances && !runner.isSpent && memoryMiB === MEMORY_MIB;
-      if (isReusable) this.#idle = { runner, directory };
+      if (isReusable && !this.#idle) this.#idle = { runner, directory };
       else await runner.kill();
     }
   }
 
-  /** As on a node, a runner serves further tasks until one has failed or started a function. */
-  async #runnerFor({ files }: TaskSpec, memoryMiB: number): Promise<Container> {
+  /** As on a node, a runner serves further tasks until one has failed. */
+  async #runnerFor({ files, program }: TaskSpec, memoryMiB: number): Promise<Container> {
     const idle = this.#idle;
-    if (idle && !files && memoryMiB === MEMORY_MIB) {
-      this.#idle = undefined;
+    this.#idle = undefined;
+    if (idle && (!files || 'function' in program) && memoryMiB === MEMORY_MIB && (await idle.runner.endTask()) !== 'nothing') {
+      const work = join(idle.directory, 'work');
+      for (const name of await readdir(work)) await rm(join(work, name), { recursive: true });
       return idle;
     }
+    await idle?.runner.kill();
     const directory = join(this.directory, newId('container'));
     for (const name of ['work', 'scratch', 'tmp']) await mkdir(join(directory, name), { recursive: true });
     await writeFile(join(directory, 'package.json'), '{ "type": "module" }');
