@@ -1,4 +1,4 @@
-import { codeBlock, codeSpan, fencedLines } from '../../base/code-block.ts';
+import { codeBlock, codeSpan } from '../../base/code-block.ts';
 import { alignColumns } from '../../base/columns.ts';
 import { formatBytes, quantity } from '../../base/units.ts';
 import type { BackupProgress } from '../contract.ts';
@@ -8,7 +8,9 @@ export function backupDetails(progress: BackupProgress, to: string): string {
   const { phase, set, message, chunksLeft } = progress;
   const lines = [`**Backup of the cluster**: ${phase}`, '', `Set \`${set}\` in ${codeSpan(to)}`, ''];
   if (message) lines.push(...codeBlock(message), '');
-  lines.push(...fencedLines(partTable(progress)));
+  // As a table, the parts are too wide for the panel.
+  for (const [part, { bytes, summary }] of Object.entries(progress.parts))
+    lines.push(`- **${part}**, ${formatBytes(bytes)}: ${codeSpan(summary)}`);
   if (chunksLeft > 0) lines.push('', `${quantity(chunksLeft, 'chunk')} left`);
   return lines.join('\n');
 }
