@@ -186,7 +186,7 @@ describe('revocations in Nuwa', () => {
   });
 
   test('are of ids and fingerprints only', async () => {
-    for (const of of ['../nuwa', 'a', 'a/b/c/d/e/f/g', ''])
-      await expect(revoke(nuwa, of, { expiresAtMs: 1, reason: 'x' }, 0)).rejects.toThrow(expect.objectContaining({ code: 'NoSuchKey' }));
+    for (const id of ['../nuwa', 'a', 'a/b/c/d/e/f/g', ''])
+      await expect(revoke(nuwa, id, { expiresAtMs: 1, reason: 'x' }, 0)).rejects.toThrow(expect.objectContaining({ code: 'NoSuchKey' }));
   });
 });
