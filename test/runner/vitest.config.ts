@@ -26,7 +26,7 @@ export default defineConfig({
     // A worker process runs several files and keeps the loaded modules. Loading them again for each file takes a quarter of the total time.
     isolate: false,
     // Where Node runs TypeScript itself, Vite's transforms only cost time. So tests can't use `vi.mock`.
-    experimental: { viteModuleRunner: !process.features.typescript, nodeLoader: false },
+    experimental: { viteModuleRunner: !Reflect.get(process.features, 'typescript'), nodeLoader: false },
     // Long time limits, only for tests that would never end: a computer may be ten times slower than the one where a test was written.
     testTimeout: 300_000,
     hookTimeout: 300_000,
