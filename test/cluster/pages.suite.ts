@@ -3,7 +3,7 @@ import { get } from 'node:http';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { applySchedule } from '../../infra/temporal/job-schedules.ts';
+import { applySchedule, scheduleIdOfJob } from '../../infra/temporal/job-schedules.ts';
 import { type PageName, type PageQuery, pageUrl } from '../../services/base/page-links.ts';
 import { failureOf, progressOf, resultOf, type TestCluster } from '../helpers/cluster.ts';
 import { lacks } from '../helpers/requirements.ts';
@@ -76,7 +76,7 @@ export const pagesSuite = (cluster: () => TestCluster) =>
       await page.locator('#summary .waiting').waitFor();
       await shows('dependents', /Howpage-nextwaits for huge\s*$/);
       await job.cancel();
-      for (const name of Object.keys(groups)) await test.temporal.schedule.getHandle(name).delete();
+      for (const name of Object.keys(groups)) await test.temporal.schedule.getHandle(scheduleIdOfJob(name)).delete();
     });
 
     it('a long log opens at its end, and a search leads to a line', async () => {
