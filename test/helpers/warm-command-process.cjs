@@ -33,6 +33,8 @@ Object.defineProperty(process, 'stdin', {
   },
 });
 
+// The logger of each run adds a listener for `exit`, and Node would warn of that on standard error.
+process.setMaxListeners(0);
 process.on('disconnect', () => process.exit());
 process.on('message', (args) => {
   const env = JSON.stringify(process.env);
