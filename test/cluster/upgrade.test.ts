@@ -26,7 +26,7 @@ async function shownFiles(): Promise<Record<string, string>> {
 /** Each of a dozen processes starts anew, one after the other. */
 const UPGRADE = { timeout: 900_000 };
 
-/** A restart takes a second or more, so each one still meets several writes. */
+/** A restart takes a second or more, so each one still meets several requests. */
 const pause = (): Promise<void> => delay(200);
 
 let cluster: TestCluster;
@@ -106,7 +106,7 @@ test('an upgrade is noticed neither by jobs and pipelines, nor by clients of Pan
   const before = await pids();
   const working = { on: true };
   const lock = await cluster.nuwa.lock('/upgrade/lock');
-  const requests = new SteadyRequests(cluster.cluster.info.router!.http, { repeats: true });
+  const requests = new SteadyRequests(cluster.cluster.info.router!.http, { repeats: true, wait: pause });
   const { endpoint, region } = cluster.cluster.info.oss!;
   const credentials = JSON.parse(await readFile(clusterLayoutOf(cluster.dir).s3KeyFile, 'utf8')) as KeyPair;
   const s3 = new S3Client({ endpoint, region, credentials });
@@ -125,7 +125,7 @@ test('an upgrade is noticed neither by jobs and pipelines, nor by clients of Pan
     let done = 0;
     for (; working.on; done++)
       await resultOf(
-        await cluster.submit({ name: 'short', tasks: { nap: { run: { command: ['sleep', '1'] }, instances: 4 } } }, newId('short')),
+        await cluster.submit({ name: 'short', tasks: { nap: { run: { command: ['sleep', '3'] }, instances: 4 } } }, newId('short')),
       );
     return done;
   })();

@@ -18,11 +18,11 @@ export class SteadyRequests {
   readonly #clients: Promise<unknown>;
 
   /** `repeats`: only sends requests that can be repeated, and repeats them while the router itself is being restarted. */
-  constructor(router: string, { repeats = false } = {}) {
+  constructor(router: string, { repeats = false, wait = pause } = {}) {
     this.#router = router;
     this.#repeats = repeats;
     const client = async (method: string): Promise<void> => {
-      for (; !this.#stopping; await pause()) await this.#ask(method);
+      for (; !this.#stopping; await wait()) await this.#ask(method);
     };
     this.#clients = Promise.all(['GET', 'GET', repeats ? 'GET' : 'POST'].map(client));
   }
