@@ -12,6 +12,10 @@ export function fencedLines(lines: readonly string[]): string[] {
 /** Returns the lines of a code block with the wrapped text. */
 export const codeBlock = (text: string): string[] => fencedLines([text]);
 
+/** A title, and a code block for each text that is not empty. */
+export const withCodeBlocks = (title: string, ...texts: (string | undefined)[]): string =>
+  [title, ...texts.flatMap((text) => (text ? ['', ...codeBlock(text)] : []))].join('\n');
+
 /** Inline code. Line breaks become spaces, because a new line could end the paragraph. */
 export function codeSpan(text: string): string {
   const delimiter = '`'.repeat(longestBackticks(text) + 1);

@@ -17,7 +17,7 @@ import type { Activities } from '../../activities/index.ts';
 import { type BuiltPackage, type Push, type PushProgress, pushSchema } from '../../services/ace/contract.ts';
 import { buildId } from '../../services/ace/core/build-job.ts';
 import { releaseId } from '../../services/ace/core/release-job.ts';
-import { codeBlock } from '../../services/base/code-block.ts';
+import { withCodeBlocks } from '../../services/base/code-block.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
 import { type RolloutResult, rolloutWorkflowId } from '../../services/dayu/contract.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from '../fuxi/search-attributes.ts';
@@ -48,8 +48,7 @@ export async function acePush(document: unknown): Promise<BuiltPackage> {
   upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.user, value: push.user }]);
   const enterPhase = (phase: PushProgress['phase'], failure?: string): void => {
     progress.phase = phase;
-    const reason = failure ? ['', ...codeBlock(failure)] : [];
-    setCurrentDetails([`**${push.app} ${push.version}**: ${phase}`, ...reason].join('\n'));
+    setCurrentDetails(withCodeBlocks(`**${push.app} ${push.version}**: ${phase}`, failure));
     upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
   };
   try {

@@ -7,7 +7,7 @@ import {
   upsertSearchAttributes,
   workflowInfo,
 } from '@temporalio/workflow';
-import { codeBlock } from '../../services/base/code-block.ts';
+import { withCodeBlocks } from '../../services/base/code-block.ts';
 import type { ErrorClass } from '../../services/base/errors.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
 import type { DocumentSchema, KeeperProgress } from '../../services/keepers/contract.ts';
@@ -87,7 +87,6 @@ export class KeeperRun {
 
   #show(): void {
     const { phase, steps } = this.#progress;
-    const blocks = [this.#failure, steps.join('\n')].flatMap((text) => (text ? ['', ...codeBlock(text)] : []));
-    setCurrentDetails([`${this.#kind.title} **${this.name}**: ${phase}`, ...blocks].join('\n'));
+    setCurrentDetails(withCodeBlocks(`${this.#kind.title} **${this.name}**: ${phase}`, this.#failure, steps.join('\n')));
   }
 }

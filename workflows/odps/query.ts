@@ -14,7 +14,7 @@ import {
   workflowInfo,
 } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
-import { codeBlock } from '../../services/base/code-block.ts';
+import { withCodeBlocks } from '../../services/base/code-block.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
 import { withSuggestedTypes } from '../../services/datasets/core/type-mismatch.ts';
 import type { JobResult } from '../../services/fuxi/contract.ts';
@@ -50,8 +50,7 @@ export async function odpsQuery(document: unknown): Promise<JobResult> {
   ]);
   const enter: EnterPhase = (phase, failure) => {
     progress.phase = phase;
-    const reason = failure ? ['', ...codeBlock(failure)] : [];
-    setCurrentDetails([`**${phase}**`, ...reason, '', ...codeBlock([query.sql, ...progress.notes].join('\n\n'))].join('\n'));
+    setCurrentDetails(withCodeBlocks(`**${phase}**`, failure, [query.sql, ...progress.notes].join('\n\n')));
     upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
   };
   enter('planning');
