@@ -104,7 +104,8 @@ export async function measureSteps(
       const startedMs = performance.now();
       const ms = await system.run(request(steps));
       times.push(Number(ms ?? performance.now() - startedMs) / 1_000);
-      say(`${system.name}: ${times.at(-1)!.toFixed(1)} s, and the host was busy for ${await untilQuiet()} s more`);
+      const busySeconds = await untilQuiet();
+      say(`${system.name}: ${times.at(-1)!.toFixed(1)} s, and the host was busy for ${busySeconds} s more`);
     }
   const medianOf = (system: System): number => median(seconds.get(system)!);
   const ratios =
