@@ -1,7 +1,7 @@
 /** Stops a service on all nodes, and has the activity `place` delete each node's assignment. Its releases and configuration stay for later. */
 import { ApplicationFailure, CancellationScope, proxyActivities, setCurrentDetails, setHandler, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
-import { fencedLines } from '../../services/base/code-block.ts';
+import { withCodeBlocks } from '../../services/base/code-block.ts';
 import {
   NO_VERSION,
   NOT_REMOVED,
@@ -13,6 +13,7 @@ import {
 import { nodeTable } from '../../services/dayu/core/details.ts';
 import { parseRemoval } from '../../services/dayu/core/rollout.ts';
 import { invalidDocument } from '../invalid-document.ts';
+import { rootCauseOf } from '../root-cause.ts';
 import { activitiesOnNode, describeAgentFailure } from './agent-requests.ts';
 import { DESCRIPTIONS, progressQuery } from './messages.ts';
 
@@ -35,10 +36,18 @@ async function remove(removal: Removal): Promise<RolloutResult> {
   const startedAtMs = Date.now();
   const progress: RolloutProgress = { application, version: NO_VERSION, phase: 'planning', wave: 1, waves: 1, nodes: {}, startedAtMs };
   setHandler(progressQuery, () => progress, { description: DESCRIPTIONS.progress });
-  const show = (): void =>
-    setCurrentDetails([`Removal of **${application}**: ${progress.phase}`, '', ...fencedLines(nodeTable(progress))].join('\n'));
+  const show = (text = nodeTable(progress).join('\n')): void =>
+    setCurrentDetails(withCodeBlocks(`Removal of **${application}**: ${progress.phase}`, text));
 
-  const placements = await beginRemoval.executeWithOptions({ summary: `find the nodes of ${application}` }, [{ ...self, removal }]);
+  show('');
+  let placements: Placement[];
+  try {
+    placements = await beginRemoval.executeWithOptions({ summary: `find the nodes of ${application}` }, [{ ...self, removal }]);
+  } catch (error) {
+    Object.assign(progress, { phase: 'failed', finishedAtMs: Date.now() });
+    show(rootCauseOf(error).message);
+    throw error;
+  }
   for (const { node, version } of placements) progress.nodes[node] = { state: 'pending', from: version, to: NO_VERSION, wave: 1 };
   progress.phase = 'rolling';
   show();

@@ -1,5 +1,6 @@
 import type { WorkflowFailedError } from '@temporalio/client';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { DayuError } from '../../../services/dayu/contract.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
 import { factsOf, failing, playRollout } from '../../helpers/dayu-workflows.ts';
 import { openStage, type Stage } from '../../helpers/fuxi-workflows.ts';
@@ -35,6 +36,18 @@ it('says which nodes could not be asked, and leaves them written down', async ()
   expect(result).toMatchObject({ type: 'RemovalFailed', message: expect.stringContaining('node-2: StorageFailed: the disk is full') });
   expect(trace.placed.map(({ node }) => node)).toEqual(['node-1']);
   expect(trace.ended).toMatchObject([{ state: 'failed' }]);
+});
+
+it('shows the reason in the Web UI if it cannot begin', async () => {
+  const master = { application: () => Promise.reject(new DayuError('RolloutInProgress', 'hello is being rolled out')) } as never;
+  await playRollout(stage, { master }, async () => {
+    await expect(remove('remove-refused')).rejects.toThrow();
+    const handle = stage.environment.client.workflow.getHandle('remove-refused');
+    expect(await handle.query('progress')).toMatchObject({ phase: 'failed' });
+    expect(await handle.query('__temporal_workflow_metadata')).toMatchObject({
+      currentDetails: expect.stringMatching(/: failed\n.*hello is being rolled out/s),
+    });
+  });
 });
 
 it('refuses a document that names nothing', async () => {
