@@ -8,7 +8,7 @@ export interface OtsServices {
   otsWork: ServiceClient<typeof otsWorkService>;
 }
 
-/** The activities of long OTS tasks; `otsWork` is their RPC client. `otsAbandon` removes the partial results of a failed or cancelled one. */
+/** The activities of long OTS tasks; `otsWork` is their RPC client. `otsAbandon` records that one has failed or was cancelled. */
 export function createOtsSteps({ otsWork }: OtsServices) {
   return {
     /** Runs the next part of a long OTS task, such as a backup or an index build, on a frontend (OTS server). Failures: WorkFailed. */

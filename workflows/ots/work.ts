@@ -88,7 +88,7 @@ async function run(kind: OtsWorkKind, document: unknown): Promise<OtsWorkProgres
   const undo = async (error: unknown): Promise<void> => {
     if (task === undefined) return;
     const request = { kind, task, reason: rootCauseOf(error).message, isCancelled: isCancellation(error) };
-    await otsAbandon.executeWithOptions({ summary: 'remove partial results' }, [request]);
+    await otsAbandon.executeWithOptions({ summary: `abandon the ${kind}` }, [request]);
   };
   await longWork.main(
     () =>
