@@ -21,12 +21,20 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
     const { rds, refused, status } = commandsOf(cluster);
     let address: Address;
     let url: string;
+    let earlyWarning: string;
     const answers = (at = url) => until('an answer', () => query(at, 'select 1'));
 
     beforeAll(async () => {
-      address = JSON.parse(await rds('create', 'solo', '--disk', '512MiB', '--json'));
+      const creating = rds('create', 'solo', '--disk', '512MiB', '--json');
+      await until('its record', () => new DatabaseRecords(cluster().nuwa).get('solo'));
+      earlyWarning = (await feitian(['rds', 'url', 'solo', '--dir', cluster().dir])).stderr;
+      address = JSON.parse(await creating);
       url = address.url;
       await query(url, 'create table rows (id int primary key)');
+    });
+
+    test('warns that its address does not work yet while it is being created', () => {
+      expect(earlyWarning).toContain('solo refuses connections, because its state is "creating"');
     });
 
     test('has both addresses, a file with its password, and a backup that was restored as a trial', async () => {

@@ -9,6 +9,7 @@ import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { writePrivateFile } from '../../cluster/private-file.ts';
 import type { ClusterConnection } from '../../connect/cluster.ts';
 import { teamsOf } from '../../connect/ownership.ts';
+import { say } from '../../terminal/action.ts';
 import type { VerbOptions } from '../shared/verb.ts';
 
 export function routerHost({ router }: ClusterInfo): string {
@@ -25,6 +26,9 @@ export async function databaseLogin(connection: ClusterConnection, name: string,
   const database = await new DatabaseRecords(nuwa).get(name);
   if (user !== ADMIN && !Object.hasOwn(database.users, user))
     throw new Error(`${name} has no user ${user}; its users are ${[...Object.keys(database.users), ADMIN].join(', ')}`);
+  // Postgres would only tell the client that pg_hba.conf has no entry for it.
+  if (user !== ADMIN && database.state !== 'open')
+    say(`warning: ${name} refuses connections, because its state is "${database.state}"; see: feitian rds status ${name}`);
   const password = team
     ? (await teamsOf(connection).databasePassword({ database: name, user })).password
     : passwordOf(await readKey(nuwa, database.id), database, user);
