@@ -34,7 +34,7 @@ test('a query sums a CSV file', async () => {
 test('the commands of tests share a process, without which they take five times as long', async () => {
   const before = idlePids();
   const pidsAfter = async (...args: string[]): Promise<number[]> => {
-    await feitian(args, { FEITIAN_DIR: cluster.dir });
+    expect(await feitian(args, { FEITIAN_DIR: cluster.dir })).toMatchObject({ code: 0 });
     return idlePids().filter((pid) => !before.includes(pid));
   };
   const [pid] = await pidsAfter('fs', 'ls', '/');

@@ -6,7 +6,7 @@ import { chown, mkdtemp, realpath, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import postgres from 'postgres';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { postgresPrograms } from '../../../../infra/setup/postgres.ts';
 import type { Database } from '../../../../services/rds/contract.ts';
 import { settingsOf } from '../../../../services/rds/core/postgres-settings.ts';
@@ -144,8 +144,9 @@ describe('a user with the access read', () => {
 });
 
 describe.skipIf(lacksLinux())('the processes of Postgres', () => {
-  test('have nothing in /dev/shm', () => {
-    const maps = postgresProcesses(home).map((pid) => readFileSync(`/proc/${pid}/maps`, 'utf8'));
+  test('have nothing in /dev/shm', async () => {
+    // A backend of an earlier test may exit before it is read.
+    const maps = await vi.waitFor(() => postgresProcesses(home).map((pid) => readFileSync(`/proc/${pid}/maps`, 'utf8')));
     expect(maps.length).toBeGreaterThan(2);
     expect(maps.join().match(/\/dev\/shm\S*/g)).toBeNull();
   });
