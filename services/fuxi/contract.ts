@@ -350,8 +350,15 @@ export const tuboService = defineService(TUBO_SERVICE, {
   methods: {
     /** The attempts of a job run on this node. Without `runId`: all attempts that are running now. */
     attempts: idempotentMethod({
-      request: z.object({ runId: z.string().optional(), task: z.string().optional() }),
+      request: z.object({
+        runId: z.string().optional(),
+        task: z.string().optional(),
+        instance: z.int().optional(),
+        limit: z.int().positive().optional(),
+      }),
       response: z.object({
+        /** The number of attempts with a log that are past the limit. */
+        omittedLogs: z.int().optional(),
         attempts: z.array(
           z.object({
             runId: z.string(),

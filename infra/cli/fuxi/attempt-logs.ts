@@ -19,6 +19,15 @@ export interface LogFilter {
   runId: string;
   task?: string;
   instance?: number;
+  /** The most attempts that each node lists. */
+  limit?: number;
+}
+
+/** What a list of logs lacks. */
+export interface Gaps {
+  /** The nodes that did not answer, with the errors. */
+  silent: string[];
+  omittedLogs: number;
 }
 
 export interface ListedAttempt extends Omit<AttemptLog, 'text'> {
@@ -31,50 +40,44 @@ const READ_BYTES = 1_048_576;
 const tuboOf = ({ cluster, kuafu }: ClusterConnection, node: string): ServiceClient<typeof tuboService> =>
   kuafu.service(tuboService, `nuwa://${cluster.name}/${TUBO_SERVICE}/${node}`);
 
-/** Standard error of all attempts of one run, collected from every registered Tubo. `silent`: the nodes that did not answer, with the errors. */
-export async function attemptLogs(connection: ClusterConnection, filter: LogFilter): Promise<{ logs: AttemptLog[]; silent: string[] }> {
-  const [logs, silent] = await askNodes(connection, async (node) => {
-    const found: AttemptLog[] = [];
-    for (const listed of await attemptsOfNode(connection, node, filter)) {
-      const { task, instance, attempt, state, startedAtMs, logBytes } = listed;
-      found.push({ node, task, instance, attempt, state, startedAtMs, text: logBytes > 0 ? `${await readLog(connection, listed)}` : '' });
-    }
-    return found;
+/** Standard error of all attempts of one run, collected from every registered Tubo. */
+export async function attemptLogs(connection: ClusterConnection, filter: LogFilter): Promise<{ logs: AttemptLog[] } & Gaps> {
+  const [logs, gaps] = await askNodes(connection, filter, async (listed): Promise<AttemptLog> => {
+    const { node, task, instance, attempt, state, startedAtMs, logBytes } = listed;
+    return { node, task, instance, attempt, state, startedAtMs, text: logBytes > 0 ? `${await readLog(connection, listed)}` : '' };
   });
   logs.sort((a, b) => (a.task < b.task ? -1 : a.task > b.task ? 1 : 0) || a.instance - b.instance || a.attempt - b.attempt);
-  return { logs, silent };
+  return { logs, ...gaps };
 }
 
-export async function listAttempts(
+export async function listAttempts(connection: ClusterConnection, filter: LogFilter): Promise<{ attempts: ListedAttempt[] } & Gaps> {
+  const [attempts, gaps] = await askNodes(connection, filter, async (listed) => listed);
+  return { attempts, ...gaps };
+}
+
+async function askNodes<T>(
   connection: ClusterConnection,
   filter: LogFilter,
-): Promise<{ attempts: ListedAttempt[]; silent: string[] }> {
-  const [attempts, silent] = await askNodes(connection, (node) => attemptsOfNode(connection, node, filter));
-  return { attempts, silent };
-}
-
-async function askNodes<T>({ nuwa }: ClusterConnection, ask: (node: string) => Promise<T[]>): Promise<[answers: T[], silent: string[]]> {
-  const { children } = await nuwa.list(`${SERVICES_PATH}/${TUBO_SERVICE}`);
+  read: (listed: ListedAttempt) => Promise<T>,
+): Promise<[T[], Gaps]> {
+  const { children } = await connection.nuwa.list(`${SERVICES_PATH}/${TUBO_SERVICE}`);
   const nodes = children.map((child) => child.path.slice(child.path.lastIndexOf('/') + 1));
-  const silent: string[] = [];
-  const perNode = await Promise.all(
-    nodes.map((node) =>
-      ask(node).catch((error): T[] => {
-        if (hasCode(error, 'PermissionDenied')) throw error;
-        silent.push(`${node} (${messageOf(error)})`);
-        return [];
-      }),
-    ),
-  );
-  return [perNode.flat(), silent];
-}
-
-async function attemptsOfNode(connection: ClusterConnection, node: string, { runId, task, instance }: LogFilter): Promise<ListedAttempt[]> {
-  const { attempts } = await tuboOf(connection, node).attempts({ runId, task });
-  // An older Tubo ignores `task`.
-  return attempts
-    .filter((each) => (task === undefined || each.task === task) && (instance === undefined || each.instance === instance))
-    .map((each) => ({ ...each, node }));
+  const gaps: Gaps = { silent: [], omittedLogs: 0 };
+  const ask = async (node: string): Promise<T[]> => {
+    const found: T[] = [];
+    try {
+      const { attempts, omittedLogs = 0 } = await tuboOf(connection, node).attempts(filter);
+      gaps.omittedLogs += omittedLogs;
+      // An older Tubo filters only by the run.
+      const wanted = attempts.filter(({ task, instance }) => task === (filter.task ?? task) && instance === (filter.instance ?? instance));
+      for (const each of wanted) found.push(await read({ ...each, node }));
+    } catch (error) {
+      if (hasCode(error, 'PermissionDenied')) throw error;
+      gaps.silent.push(`${node} (${messageOf(error)})`);
+    }
+    return found;
+  };
+  return [(await Promise.all(nodes.map(ask))).flat(), gaps];
 }
 
 export async function readLog(

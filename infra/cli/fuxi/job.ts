@@ -11,7 +11,8 @@ import { tryQuery } from '../../temporal/follow-workflow.ts';
 import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
 import { pausedWorkflow, terminateWorkflow } from '../../temporal/paused-work.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
-import { action, printJson, withNpxPrefix } from '../../terminal/action.ts';
+import { action, printJson, say, withNpxPrefix } from '../../terminal/action.ts';
+import { quantity } from '../../terminal/units.ts';
 import { wholeNumber } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { attemptLogs } from './attempt-logs.ts';
@@ -127,8 +128,11 @@ export function register(program: Command): void {
     .answer(
       async (id: string, { dir, json, task, instance }: VerbOptions & { task?: string; instance?: number }) => {
         const { runId } = await withTemporal(dir, (client) => requireJob(client, id));
-        const { logs, silent } = await withClusterConnection(dir, (connection) => attemptLogs(connection, { runId, task, instance }));
+        const { logs, silent, omittedLogs } = await withClusterConnection(dir, (connection) =>
+          attemptLogs(connection, { runId, task, instance }),
+        );
         if (silent.length > 0) warnUnreachable(silent);
+        if (omittedLogs > 0) say(`warning: this leaves out ${quantity(omittedLogs, 'log')}; choose fewer with --task or --instance`);
         if (logs.length === 0 && !json)
           process.stderr.write(
             withNpxPrefix(

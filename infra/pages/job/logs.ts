@@ -1,6 +1,7 @@
 /** Shows a window of one attempt's log, or searches the logs of a task or job. */
 import { stripVTControlCharacters } from 'node:util';
 import { pageUrl } from '../../../services/base/page-links.ts';
+import { byRelevance } from '../../../services/fuxi/core/attempt-order.ts';
 import { type ListedAttempt, listAttempts, readLog } from '../../cli/fuxi/attempt-logs.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { formatBytes, formatCount, quantity } from '../../terminal/units.ts';
@@ -13,7 +14,6 @@ import type { Run } from './run.ts';
 const LISTED_MAX = 12;
 const MATCHES_MAX = 200;
 const [SEARCHED_LOGS_MAX, SEARCHED_BYTES_MAX] = [500, 64 * 2 ** 20];
-const STATE_ORDER = ['running', 'failed', 'done', 'killed'];
 
 const nameOf = ({ task, instance, attempt }: ListedAttempt): string => `${task} #${instance}, attempt ${attempt}`;
 const keyOf = ({ task, instance, attempt }: ListedAttempt) => ({ task, instance, attempt });
@@ -21,12 +21,13 @@ const keyOf = ({ task, instance, attempt }: ListedAttempt) => ({ task, instance,
 export async function renderLogs(viewer: Viewer, run: Run, query: Query): Promise<Content> {
   const { workflowId: id, runId } = run.described;
   const { task, instance, attempt, search } = query;
-  const { attempts, silent } = await listAttempts(viewer, { runId, task });
-  // A running job is followed, and an ended one shows why it failed.
-  const rankOf = ({ state }: ListedAttempt): number => STATE_ORDER.indexOf(state);
-  const logs = attempts.filter(({ logBytes }) => logBytes > 0).sort((a, b) => rankOf(a) - rankOf(b) || b.startedAtMs - a.startedAtMs);
-  const chosen =
-    instance === undefined ? logs[0] : attempts.find((each) => `${each.instance}` === instance && `${each.attempt}` === attempt);
+  const { attempts, silent, omittedLogs } = await listAttempts(viewer, { runId, task, limit: SEARCHED_LOGS_MAX });
+  const logs = attempts.filter(({ logBytes }) => logBytes > 0).sort(byRelevance);
+  const total = logs.length + omittedLogs;
+  const isNamed = (each: ListedAttempt): boolean => `${each.instance}` === instance && `${each.attempt}` === attempt;
+  let chosen = instance === undefined ? logs[0] : attempts.find(isNamed);
+  if (attempts.length >= SEARCHED_LOGS_MAX && /^\d{1,9}$/.test(instance ?? ''))
+    chosen ??= (await listAttempts(viewer, { runId, task, instance: Number(instance) })).attempts.find(isNamed);
   const isSearch = search !== undefined && instance === undefined && logs.length > 0;
   const isListed = instance === undefined ? attempts.length > 0 : chosen !== undefined;
   const nothing = isListed
@@ -39,8 +40,8 @@ export async function renderLogs(viewer: Viewer, run: Run, query: Query): Promis
       html`<form action="${pageUrl('job')}#logs" role="search">${hiddenFields({ id, run: runId, task })}
 <input type="search" name="search" value="${search}" maxlength="200" aria-label="Search the logs" placeholder="Search the logs"><button>Search</button></form>`,
     isSearch
-      ? await searchLogs(viewer, run, logs, search)
-      : [listOf(run, logs, chosen), chosen?.logBytes ? await showLog(viewer, run, chosen, query) : hint(nothing)],
+      ? await searchLogs(viewer, run, logs, total, search)
+      : [listOf(run, logs, total, chosen), chosen?.logBytes ? await showLog(viewer, run, chosen, query) : hint(nothing)],
   ];
 }
 
@@ -53,14 +54,14 @@ async function whyNotListed({ overview }: Run, task: string | undefined): Promis
   return mayHaveRun ? 'No running node has this log. A log stays on its node for 7 days.' : 'There is no log.';
 }
 
-const listOf = (run: Run, logs: readonly ListedAttempt[], chosen: ListedAttempt | undefined): Content =>
+const listOf = (run: Run, logs: readonly ListedAttempt[], total: number, chosen: ListedAttempt | undefined): Content =>
   logs.some((each) => each !== chosen) &&
   inRow(
     logs.slice(0, LISTED_MAX).map((each) => {
       const label = badge(each.state === 'killed' ? 'stopped' : each.state, nameOf(each));
       return html`<a href="${run.url(keyOf(each), 'logs')}" aria-current="${`${each === chosen}`}" title="${each.state}">${label}</a>`;
     }),
-    logs.length > LISTED_MAX && hint(`and ${formatCount(logs.length - LISTED_MAX)} more; choose a task or an attempt above`),
+    total > LISTED_MAX && hint(`and ${formatCount(total - LISTED_MAX)} more; choose a task or an attempt above`),
   );
 
 async function showLog(viewer: Viewer, run: Run, attempt: ListedAttempt, { offset, search }: Query): Promise<Content> {
@@ -88,7 +89,7 @@ function highlight(raw: string, search: string | undefined): Content {
   return search === undefined ? text : text.split(patternOf(search)).map((part, i) => (i % 2 === 1 ? html`<mark>${part}</mark>` : part));
 }
 
-async function searchLogs(viewer: Viewer, run: Run, logs: readonly ListedAttempt[], search: string): Promise<Content> {
+async function searchLogs(viewer: Viewer, run: Run, logs: readonly ListedAttempt[], total: number, search: string): Promise<Content> {
   const rows: Content[][] = [];
   let [searched, bytes] = [0, 0];
   while (searched < Math.min(logs.length, SEARCHED_LOGS_MAX) && bytes < SEARCHED_BYTES_MAX && rows.length < MATCHES_MAX) {
@@ -101,7 +102,7 @@ async function searchLogs(viewer: Viewer, run: Run, logs: readonly ListedAttempt
         break;
     }
   }
-  const isPartial = searched < logs.length || rows.length === MATCHES_MAX;
+  const isPartial = searched < total || rows.length === MATCHES_MAX;
   return [
     hint(`${quantity(rows.length, 'line')} found in ${quantity(searched, 'log')}.`),
     isPartial && hint('The search stopped there. Choose a task, or get all logs with ', command('job', 'logs', run.described.workflowId)),

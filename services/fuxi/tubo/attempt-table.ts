@@ -15,11 +15,12 @@ export interface AttemptRow {
 
 export interface AttemptIndex {
   add(row: AttemptRow): void;
-  /** The last row of each attempt. */
-  read(runId: string): AttemptRow[];
+  first(runId: string): AttemptRow | undefined;
+  /** The rows as they were added, in batches, so that a large run does not block the process. */
+  read(runId: string): AsyncIterable<AttemptRow[]>;
 }
 
-/** Number of ended attempts that are kept in memory. */
+/** Number of ended attempts that are also kept in memory, because the index misses those that ran while the disk was full. */
 const ENDED_MAX = 10_000;
 
 export class AttemptTable {
@@ -32,7 +33,6 @@ export class AttemptTable {
   }
 
   begin(row: Omit<AttemptRow, 'state'>): AttemptRow {
-    this.#load(row.runId);
     // This row remains the last one if the node dies.
     this.#index?.add({ ...row, state: 'killed' });
     const begun: AttemptRow = { ...row, state: 'running' };
@@ -50,29 +50,30 @@ export class AttemptTable {
   }
 
   ownerOf(runId: string): AttemptRow['owner'] | undefined {
-    return this.#load(runId)?.owner;
-  }
-
-  /** Reads a run from the index, unless it is in memory. @returns one of its attempts */
-  #load(runId: string): AttemptRow | undefined {
     const isOfRun = (row: AttemptRow): boolean => row.runId === runId;
-    const known = this.#ended.findLast(isOfRun) ?? [...this.#running].find(isOfRun);
-    if (known) return known;
-    const stored = this.#index?.read(runId).slice(-ENDED_MAX) ?? [];
-    if (stored.length > 0) this.#ended = [...this.#ended.slice(-ENDED_MAX), ...stored];
-    return stored[0];
+    return (this.#ended.findLast(isOfRun) ?? this.running().find(isOfRun) ?? this.#index?.first(runId))?.owner;
   }
 
-  /** The attempts of one job run, oldest first. Without `runId`: all running attempts. */
-  list(runId: string | undefined): AttemptRow[] {
-    if (runId === undefined) return [...this.#running];
-    this.#load(runId);
-    return [...this.#ended, ...this.#running].filter((row) => row.runId === runId);
+  running(): AttemptRow[] {
+    return [...this.#running];
+  }
+
+  /** The attempts of one job run, oldest first. */
+  async list(runId: string, isWanted: (row: AttemptRow) => boolean): Promise<AttemptRow[]> {
+    const latest = new Map<string, AttemptRow>();
+    const add = (rows: AttemptRow[]): void => {
+      for (const row of rows) if (row.runId === runId && isWanted(row)) latest.set(`${row.task} ${row.instance} ${row.attempt}`, row);
+    };
+    for await (const rows of this.#index?.read(runId) ?? []) add(rows);
+    add([...this.#ended, ...this.#running]);
+    return [...latest.values()];
   }
 }
 
+export const logName = ({ instance, attempt }: Pick<AttemptRow, 'instance' | 'attempt'>): string => `${instance}.${attempt}.log`;
+
 export function logFile(logsDirectory: string, attempt: Pick<AttemptRow, 'runId' | 'task' | 'instance' | 'attempt'>): string {
-  return join(logsDirectory, escapeFileName(attempt.runId), escapeFileName(attempt.task), `${attempt.instance}.${attempt.attempt}.log`);
+  return join(logsDirectory, escapeFileName(attempt.runId), escapeFileName(attempt.task), logName(attempt));
 }
 
 export async function fileBytes(path: string): Promise<number> {

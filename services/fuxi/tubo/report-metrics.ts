@@ -14,7 +14,7 @@ export function reportAttempts(table: AttemptTable): AttemptMetrics {
   // Initialise the counters with zero: Prometheus shows an increase only if the counter existed before.
   for (const outcome of ['done', 'failed', 'killed']) metrics.attempts.inc({ outcome }, 0);
   for (const direction of ['in', 'out']) metrics.bytes.inc({ direction }, 0);
-  const stop = collectOnScrape(metrics.attemptsRunning, () => [{ value: table.list(undefined).length }]);
+  const stop = collectOnScrape(metrics.attemptsRunning, () => [{ value: table.running().length }]);
   return {
     recordEnd(state, result) {
       metrics.attempts.inc({ outcome: state });

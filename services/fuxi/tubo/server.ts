@@ -176,8 +176,7 @@ export async function startTubo(
           services,
           deviceIds(config.resources?.virtual?.[GPU] ?? 0, process.env.CUDA_VISIBLE_DEVICES),
         );
-        const inUse = (): Set<string> =>
-          new Set([...table.list(undefined).map(({ runId }) => escapeFileName(runId)), ...containers.images()]);
+        const inUse = (): Set<string> => new Set([...table.running().map(({ runId }) => escapeFileName(runId)), ...containers.images()]);
         const stopTidying = startRetentionSweeps(
           [directories.attempts, directories.logs, directories.packages],
           inUse,

@@ -1,8 +1,14 @@
+import { readdir } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import type { ServiceHandlers } from '../../../kuafu/contract.ts';
 import type { tuboService } from '../../contract.ts';
-import { type AttemptTable, logFile } from '../attempt-table.ts';
+import { byRelevance } from '../../core/attempt-order.ts';
+import { type AttemptRow, type AttemptTable, logFile, logName } from '../attempt-table.ts';
 import type { LogAccess } from '../log-access.ts';
 import { logBytes } from '../read-log.ts';
+
+/** They fit a message even with long task names. */
+const ATTEMPTS_MAX = 20_000;
 
 /** Tubo's method `attempts`: lists the attempts of one job's run on this node, or all running ones, with the sizes of their logs. */
 export function createAttempts(
@@ -10,11 +16,27 @@ export function createAttempts(
   logsDirectory: string,
   mayRead: LogAccess,
 ): ServiceHandlers<typeof tuboService>['attempts'] {
-  return async ({ runId, task }, { caller }) => {
-    const rows = mayRead(caller, runId) ? table.list(runId).filter((row) => task === undefined || row.task === task) : [];
+  return async ({ runId, task, instance, limit = ATTEMPTS_MAX }, { caller }) => {
+    if (!mayRead(caller, runId)) return { attempts: [] };
+    const isWanted = (row: AttemptRow): boolean => row.task === (task ?? row.task) && row.instance === (instance ?? row.instance);
+    const all = runId === undefined ? table.running().filter(isWanted) : await table.list(runId, isWanted);
+    const { rows, omittedLogs } = await mostRelevant(all, Math.min(limit, ATTEMPTS_MAX), logsDirectory);
     const attempts = await Promise.all(
       rows.map(async ({ owner: _, ...row }) => ({ ...row, logBytes: await logBytes(logFile(logsDirectory, row)) })),
     );
-    return { attempts };
+    return { attempts, omittedLogs };
   };
+}
+
+/** Prefers the attempts that have a log. Listing a task's directory finds them much faster than a `stat` for each. */
+async function mostRelevant(all: AttemptRow[], limit: number, logsDirectory: string): Promise<{ rows: AttemptRow[]; omittedLogs: number }> {
+  if (all.length <= limit) return { rows: all, omittedLogs: 0 };
+  const logsByTask = new Map<string, Set<string>>();
+  const [logged, others]: [AttemptRow[], AttemptRow[]] = [[], []];
+  for (const row of all.toSorted(byRelevance)) {
+    const key = `${row.runId} ${row.task}`;
+    if (!logsByTask.has(key)) logsByTask.set(key, new Set(await readdir(dirname(logFile(logsDirectory, row))).catch(() => [])));
+    (logsByTask.get(key)!.has(logName(row)) ? logged : others).push(row);
+  }
+  return { rows: [...logged, ...others].slice(0, limit), omittedLogs: Math.max(0, logged.length - limit) };
 }
