@@ -61,7 +61,8 @@ const listOf = (run: Run, logs: readonly ListedAttempt[], total: number, chosen:
       const label = badge(each.state === 'killed' ? 'stopped' : each.state, nameOf(each));
       return html`<a href="${run.url(keyOf(each), 'logs')}" aria-current="${`${each === chosen}`}" title="${each.state}">${label}</a>`;
     }),
-    total > LISTED_MAX && hint(`and ${formatCount(total - LISTED_MAX)} more; choose a task or an attempt above`),
+    total > LISTED_MAX &&
+      hint(`and ${formatCount(total - LISTED_MAX)} more; choose one above, or use `, command('job', 'logs', run.described.workflowId)),
   );
 
 async function showLog(viewer: Viewer, run: Run, attempt: ListedAttempt, { offset, search }: Query): Promise<Content> {
@@ -105,7 +106,7 @@ async function searchLogs(viewer: Viewer, run: Run, logs: readonly ListedAttempt
   const isPartial = searched < total || rows.length === MATCHES_MAX;
   return [
     hint(`${quantity(rows.length, 'line')} found in ${quantity(searched, 'log')}.`),
-    isPartial && hint('The search stopped there. Choose a task, or get all logs with ', command('job', 'logs', run.described.workflowId)),
+    isPartial && hint('The search stopped there. Get all logs with ', command('job', 'logs', run.described.workflowId)),
     table('Matches', ['Attempt', 'Line', 'Text'], rows),
   ];
 }
