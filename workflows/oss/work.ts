@@ -90,9 +90,10 @@ async function run(kind: OssWorkKind, document: unknown): Promise<OssWorkProgres
   return state.progress();
 }
 
-function detailsOf({ kind, phase, objects, bytes, objectsPerSecond, message }: OssWorkProgress, { bucket }: OssWork): string {
+function detailsOf({ kind, phase, objects, bytes, objectsPerSecond, message }: OssWorkProgress, { bucket, from }: OssWork): string {
   const lines = [`**${TITLES[kind]}**: ${phase}`, ''];
   if (bucket !== undefined) lines.push(`Bucket \`${bucket}\``, '');
+  if (from) lines.push(...codeBlock(`from s3://${from.bucket}/${from.prefix}`), '');
   if (message) lines.push(...codeBlock(message), '');
   lines.push(`${quantity(objects, 'object')}, ${formatBytes(bytes)} done`);
   if (objectsPerSecond !== null) lines.push(`at up to ${quantity(objectsPerSecond, 'object')} per second`);

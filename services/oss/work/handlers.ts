@@ -35,9 +35,10 @@ export const workHandlers = (context: WorkContext) => ({
       const { message = '', ...rest } = await runStep(context, work, pace, cursor);
       return { objects: pace.objects, bytes: pace.bytes, message, ...rest };
     } catch (error) {
+      const advice = kind === 'import' ? `make it with: feitian oss mb ${work.bucket}` : 'see: feitian oss ls';
       if (error instanceof S3Error)
         throw error.code === 'NoSuchBucket'
-          ? new OssWorkError('NoSuchBucket', `there is no bucket ${work.bucket}; make it with: feitian oss mb ${work.bucket}`, {
+          ? new OssWorkError('NoSuchBucket', `there is no bucket ${work.bucket}; ${advice}`, {
               cause: error,
             })
           : new OssWorkError('WorkFailed', error.message, { cause: error });

@@ -45,6 +45,7 @@ export function failureOfService(error: unknown): { reason: string; isTemporary:
   if (status === undefined)
     return { reason: `cannot be reached: ${what}`, isTemporary: name === 'TimeoutError' || TEMPORARY_CODES.includes(code) };
   if (isTemporary(status)) return { reason: `answers with status ${status}: ${what}`, isTemporary: true };
+  if (name === 'NoSuchBucket') return { reason: 'refused: the source bucket does not exist', isTemporary: false };
   const hint = name === 'AuthorizationHeaderMalformed' || name === 'PermanentRedirect' ? '; name its region with --region' : '';
   return { reason: `refused: ${what}${hint}`, isTemporary: false };
 }
