@@ -23,7 +23,7 @@ export function ecsCreate(document: unknown): Promise<GuestResult> {
     const origin = await quickActivity.findMachineOrigin.executeWithOptions({ summary: 'read the image' }, [create]);
     const { drafts, notes } = await plan(run, create, origin);
     const added = await CancellationScope.nonCancellable(() =>
-      quickActivity.addMachines.executeWithOptions({ summary: 'record it' }, [{ drafts }]),
+      quickActivity.addMachines.executeWithOptions({ summary: `register ${run.name}` }, [{ drafts }]),
     );
     const guestSteps = added.map((guest) => new GuestSteps(run, guest));
     const start = async (): Promise<void> => {

@@ -70,7 +70,7 @@ export class GuestSteps {
   }
 
   inspect(): Promise<ObservedGuest> {
-    return quickActivity.lookAtMachine.executeWithOptions({ summary: 'ask its keeper' }, [this.guest]);
+    return quickActivity.lookAtMachine.executeWithOptions({ summary: `check the state of ${this.name}` }, [this.guest]);
   }
 
   /** Chooses a node and an engine, without changing anything. Errors: NoRoom, ProgramMissing. */
@@ -94,7 +94,7 @@ export class GuestSteps {
 
   /** Asks Dayu to start a keeper on this node. Not cancellable, because the next step needs the Dayu service's lock, which the rollout holds. */
   deploy(node: string): Promise<void> {
-    const { summary } = this.step(`start the keeper of ${this.name} on ${node}`);
+    const { summary } = this.step(`start ${this.name} on ${node}`);
     const application = applicationOf(this.name);
     return CancellationScope.nonCancellable(async () => {
       const version = await quickActivity.registerMachine.executeWithOptions({ summary: 'register the service' }, [this.guest]);
@@ -110,7 +110,7 @@ export class GuestSteps {
    */
   async releaseOthers({ placed, keepers, up }: ObservedGuest): Promise<void> {
     const release = async (node: string): Promise<void> => {
-      const options = this.step(`end the keeper of ${this.name} on ${node}`);
+      const options = this.step(`free the resources of ${this.name} on ${node}`);
       if (up.includes(node))
         await stopKeeper(this.#run, applicationOf(this.name), node, { ...options, scheduleToStartTimeout: '10 seconds' });
       await quickActivity.releaseMachineNode.executeWithOptions(options, [{ name: this.name, node, holder: this.#run.holder }]);

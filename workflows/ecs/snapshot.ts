@@ -13,7 +13,10 @@ export function ecsSnapshot(document: unknown): Promise<GuestResult> {
     const path = snapshotPath(steps.guest, snapshot);
     const others = snapshots.filter((each) => each.name !== snapshot);
     const removeFile = (skipTrash: boolean) =>
-      quickActivity.removeMachineFile.executeWithOptions({ summary: 'remove the file' }, [{ path, skipTrash }]);
+      quickActivity.removeMachineFile.executeWithOptions(
+        { summary: skipTrash ? 'remove any partial snapshot' : `remove the snapshot ${snapshot}` },
+        [{ path, skipTrash }],
+      );
     if (remove) {
       if (others.length === snapshots.length)
         throw new EcsError('UnknownSnapshot', `${name} has no snapshot ${snapshot}; see: feitian ecs status ${name}`);
@@ -28,7 +31,7 @@ export function ecsSnapshot(document: unknown): Promise<GuestResult> {
     // A workflow that was terminated may have left a file of this name, with older data.
     await removeFile(true);
     try {
-      const syncProblem = await longActivity.cloneMachineDisk.executeWithOptions(steps.step('clone the disk'), [
+      const syncProblem = await longActivity.cloneMachineDisk.executeWithOptions(steps.step(`take the snapshot ${snapshot}`), [
         { source: { machine: name }, to: path, bytesMax: diskBytes },
       ]);
       await steps.enlarge({ snapshots: [...snapshots, { name: snapshot, bytes: diskBytes, atMs: Date.now() }] });

@@ -17,7 +17,7 @@ import {
   workflowInfo,
 } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
-import { codeBlock } from '../../services/base/code-block.ts';
+import { withCodeBlocks } from '../../services/base/code-block.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
 import {
   completeStep,
@@ -135,7 +135,7 @@ class Upgrade {
 
       if (step.kind === 'task' && step.task.kind === 'schema') state.undo = undefined;
       if (step.kind === 'switch') state.busy ??= { state: 'switching', sinceMs: Date.now() };
-      setCurrentDetails(codeBlock(progressOf(state).message).join('\n'));
+      this.#show();
       const outcome = await advanceUpgrade.executeWithOptions({ summary: progressOf(state).message.slice(0, 100) }, [
         { id: { run: this.#run, number: state.number }, step, force, timeoutMs },
       ]);
@@ -153,6 +153,10 @@ class Upgrade {
     }
   }
 
+  #show(message = progressOf(this.#state).message): void {
+    setCurrentDetails(withCodeBlocks(`**Upgrade of the cluster**: ${this.#state.phase}`, message));
+  }
+
   #turnBack(cause: string, failed?: UpgradeStep): void {
     const obstacle = turnBack(this.#state, cause, failed);
     if (obstacle) throw ApplicationFailure.nonRetryable(obstacle, 'UpgradeFailed');
@@ -160,7 +164,7 @@ class Upgrade {
 
   async #end(phase: UpgradePhase, message: string): Promise<void> {
     Object.assign(this.#state, { phase, message, finishedAtMs: Date.now() });
-    setCurrentDetails(codeBlock(message).join('\n'));
+    this.#show(message);
     upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
     await endUpgrade.executeWithOptions({ summary: 'record the end of the upgrade' }, [
       { run: this.#run, prunes: phase === 'done' && !this.#document.check },

@@ -8,7 +8,7 @@ import {
   workflowInfo,
 } from '@temporalio/workflow';
 import { withCodeBlocks } from '../../services/base/code-block.ts';
-import type { ErrorClass } from '../../services/base/errors.ts';
+import { type ErrorClass, reasonOf } from '../../services/base/errors.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
 import type { DocumentSchema, KeeperProgress } from '../../services/keepers/contract.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from '../dayu/search-attributes.ts';
@@ -42,7 +42,8 @@ export class KeeperRun {
   readonly holder = { workflowId: workflowInfo().workflowId, runId: workflowInfo().runId };
   readonly #kind: ResourceKind;
   readonly #progress: KeeperProgress = { phase: 'running', steps: [], startedAtMs: Date.now() };
-  #failure = '';
+  /** The summary of the result, or the reason of the failure. */
+  #outcome = '';
 
   constructor(kind: ResourceKind, name: string, user: string) {
     this.#kind = kind;
@@ -53,6 +54,7 @@ export class KeeperRun {
       { key: SEARCH_ATTRIBUTE_KEYS.user, value: user },
       { key: SEARCH_ATTRIBUTE_KEYS.application, value: kind.applicationOf(name) },
     ]);
+    this.#show();
   }
 
   /** Adds a step to the progress. @returns activity options with the same summary */
@@ -63,13 +65,18 @@ export class KeeperRun {
   };
 
   /** Runs `work`, which must take the resource's lock first. Whatever the outcome, records the final phase and calls `unlock`. */
-  async main<Result>(work: () => Promise<Result>, unlock: (options: { summary: string }) => Promise<void>): Promise<Result> {
+  async main<Result extends { summary: string }>(
+    work: () => Promise<Result>,
+    unlock: (options: { summary: string }) => Promise<void>,
+  ): Promise<Result> {
     let phase: KeeperProgress['phase'] = 'done';
     try {
-      return await work();
+      const result = await work();
+      this.#outcome = result.summary;
+      return result;
     } catch (error) {
       phase = isCancellation(error) ? 'cancelled' : 'failed';
-      if (phase === 'failed') this.#failure = rootCauseOf(error).message;
+      if (phase === 'failed') this.#outcome = reasonOf(rootCauseOf(error));
       if (!(error instanceof this.#kind.error)) throw rootFailureOf(error);
       throw ApplicationFailure.create({ nonRetryable: true, type: error.code, message: error.reason });
     } finally {
@@ -87,6 +94,6 @@ export class KeeperRun {
 
   #show(): void {
     const { phase, steps } = this.#progress;
-    setCurrentDetails(withCodeBlocks(`${this.#kind.title} **${this.name}**: ${phase}`, this.#failure, steps.join('\n')));
+    setCurrentDetails(withCodeBlocks(`${this.#kind.title} **${this.name}**: ${phase}`, this.#outcome, steps.join('\n')));
   }
 }

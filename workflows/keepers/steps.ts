@@ -3,6 +3,7 @@ import { type ActivityOptions, CancellationScope, executeChild, proxyActivities,
 import type { Activities } from '../../activities/index.ts';
 import { type RolloutResult, rolloutWorkflowId } from '../../services/dayu/contract.ts';
 import { activitiesOnNode, describeAgentFailure } from '../dayu/agent-requests.ts';
+import { changeSummary } from './change-summary.ts';
 import type { KeeperRun } from './run.ts';
 
 const retry = { initialInterval: '200 milliseconds', maximumInterval: '3 seconds' } as const;
@@ -23,7 +24,7 @@ export function changeRecord<Input extends { change: object }, Output>(
   activity: { executeWithOptions(options: ActivityOptions, args: [Input]): Promise<Output> },
   input: NoInfer<Input>,
 ): Promise<Output> {
-  const summary = `record ${Object.keys(input.change).join(', ')}`;
+  const summary = changeSummary(input.change);
   return CancellationScope.nonCancellable(() => activity.executeWithOptions({ summary }, [input]));
 }
 

@@ -109,9 +109,10 @@ async function run(kind: OtsWorkKind, document: unknown): Promise<OtsWorkProgres
 
 function detailsOf({ kind, phase, items, bytes, itemsPerSecond, message }: OtsWorkProgress, { table }: OtsWork): string {
   const lines = [`**${TITLES[kind]}**: ${phase}`, ''];
-  if (table !== undefined) lines.push(...codeBlock(table), '');
+  if (table !== undefined) lines.push(...codeBlock(`Table ${table}`), '');
   if (message) lines.push(...codeBlock(message), '');
-  lines.push(`${quantity(items, 'item')}, ${formatBytes(bytes)} done`);
+  lines.push(`${quantity(items, 'item')}, ${formatBytes(bytes)} processed`);
+  if (kind === 'addIndex') lines.push('(counted once for each new index, including that of a time to live)');
   if (itemsPerSecond !== null) lines.push(`at up to ${quantity(itemsPerSecond, 'item')} per second`);
   return lines.join('\n');
 }

@@ -51,7 +51,7 @@ async function provision(run: DatabaseRun, planned: Draft): Promise<string> {
   const draft = planned.origin && checksBeforeMoves() ? await withoutRejectedParameters(run, planned, nodes[0]!) : planned;
   const id = uuid4().replaceAll('-', '').slice(0, 12);
   run.record = await CancellationScope.nonCancellable(() =>
-    quickActivity.addDatabase.executeWithOptions({ summary: 'record it' }, [{ draft, id, nodes }]),
+    quickActivity.addDatabase.executeWithOptions({ summary: 'register the database' }, [{ draft, id, nodes }]),
   );
   const start = async (): Promise<string> => {
     await run.deploy(nodes);
