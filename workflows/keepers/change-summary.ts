@@ -1,12 +1,11 @@
 /** What a field of a database's or guest's record means to users. */
 const SUBJECTS: Readonly<Record<string, string>> = {
   build: 'the build of Postgres',
-  cpu: 'the size',
   isReplicated: 'whether it has standbys',
   moveTo: 'the state of the migration',
   newExtensions: 'the extensions',
   nextPrimary: 'the state of the switchover',
-  node: 'where it runs',
+  node: 'that it has left its node',
   nodes: 'where it runs',
   oldVersion: 'the state of the upgrade',
   snapshots: 'the list of snapshots',
