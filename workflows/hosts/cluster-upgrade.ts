@@ -135,8 +135,9 @@ class Upgrade {
 
       if (step.kind === 'task' && step.task.kind === 'schema') state.undo = undefined;
       if (step.kind === 'switch') state.busy ??= { state: 'switching', sinceMs: Date.now() };
-      this.#show();
-      const outcome = await advanceUpgrade.executeWithOptions({ summary: progressOf(state).message.slice(0, 100) }, [
+      const { message } = progressOf(state);
+      this.#show(message);
+      const outcome = await advanceUpgrade.executeWithOptions({ summary: message.slice(0, 100) }, [
         { id: { run: this.#run, number: state.number }, step, force, timeoutMs },
       ]);
       if (outcome.state !== 'switching' && outcome.state !== 'silent') state.busy = undefined;
@@ -153,7 +154,7 @@ class Upgrade {
     }
   }
 
-  #show(message = progressOf(this.#state).message): void {
+  #show(message: string): void {
     setCurrentDetails(withCodeBlocks(`**Upgrade of the cluster**: ${this.#state.phase}`, message));
   }
 

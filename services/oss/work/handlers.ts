@@ -35,13 +35,11 @@ export const workHandlers = (context: WorkContext) => ({
       const { message = '', ...rest } = await runStep(context, work, pace, cursor);
       return { objects: pace.objects, bytes: pace.bytes, message, ...rest };
     } catch (error) {
-      const advice = kind === 'import' ? `make it with: feitian oss mb ${work.bucket}` : 'see: feitian oss ls';
-      if (error instanceof S3Error)
-        throw error.code === 'NoSuchBucket'
-          ? new OssWorkError('NoSuchBucket', `there is no bucket ${work.bucket}; ${advice}`, {
-              cause: error,
-            })
-          : new OssWorkError('WorkFailed', error.message, { cause: error });
+      if (error instanceof S3Error) {
+        if (error.code !== 'NoSuchBucket') throw new OssWorkError('WorkFailed', error.message, { cause: error });
+        const advice = kind === 'import' ? `make it with: feitian oss mb ${work.bucket}` : 'see: feitian oss ls';
+        throw new OssWorkError('NoSuchBucket', `there is no bucket ${work.bucket}; ${advice}`, { cause: error });
+      }
       const failure = failureOfService(error);
       if (!failure || !work.from) throw error;
       const { endpoint } = work.from;

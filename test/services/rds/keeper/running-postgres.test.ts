@@ -6,7 +6,7 @@ import { chown, mkdtemp, realpath, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import postgres from 'postgres';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { postgresPrograms } from '../../../../infra/setup/postgres.ts';
 import type { Database } from '../../../../services/rds/contract.ts';
 import { settingsOf } from '../../../../services/rds/core/postgres-settings.ts';
@@ -20,6 +20,7 @@ import { HBA_FILE, withPrivatePostgres } from '../../../../services/rds/keeper/p
 import { keepReadersGranted } from '../../../../services/rds/keeper/readers.ts';
 import { samplePostgres } from '../../../../services/rds/keeper/sample.ts';
 import { applyUsers } from '../../../../services/rds/keeper/users.ts';
+import { eventually } from '../../../helpers/eventually.ts';
 import { lacksLinux } from '../../../helpers/requirements.ts';
 import { shop } from '../core/records.ts';
 
@@ -146,7 +147,7 @@ describe('a user with the access read', () => {
 describe.skipIf(lacksLinux())('the processes of Postgres', () => {
   test('have nothing in /dev/shm', async () => {
     // A backend of an earlier test may exit before it is read.
-    const maps = await vi.waitFor(() => postgresProcesses(home).map((pid) => readFileSync(`/proc/${pid}/maps`, 'utf8')));
+    const maps = await eventually(() => postgresProcesses(home).map((pid) => readFileSync(`/proc/${pid}/maps`, 'utf8')), 1_000);
     expect(maps.length).toBeGreaterThan(2);
     expect(maps.join().match(/\/dev\/shm\S*/g)).toBeNull();
   });
