@@ -4,16 +4,16 @@ import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { BundleOptions, WorkflowBundleOption } from '@temporalio/worker';
+import type { WorkflowBundleOption } from '@temporalio/worker';
+import type { Configuration } from 'webpack';
 import { assertInvariant } from '../services/base/assert.ts';
 import type { Logger } from '../services/base/log.ts';
 import { cacheDirectory } from './setup/cache-directory.ts';
-
-type Configuration = Parameters<NonNullable<BundleOptions['webpackConfigHook']>>[0];
+import { withWorkerSdk } from './temporal/worker-sdk.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 /** All our sources that a workflow may import; see the import rules in test/house.test.ts. */
-const SOURCES = ['workflows', 'services', 'infra/workflow-bundle.ts'];
+const SOURCES = ['workflows', 'services', 'infra/workflow-bundle.ts', 'infra/temporal/worker-sdk.ts'];
 
 /** The workflows as one script for Temporal's sandbox. Webpack needs seconds, so the script is cached under the hash of all its sources. */
 export async function workflowBundle(log: Logger): Promise<WorkflowBundleOption & { code: string }> {
@@ -58,16 +58,16 @@ function adaptWebpackConfig(config: Configuration): Configuration {
     changed++;
   }
   assertInvariant(changed > 0, 'the SDK compiles workflows with swc-loader');
-  return config;
+  return withWorkerSdk(config);
 }
 
 export async function areWorkflowsCompiled(): Promise<boolean> {
   return existsSync(await cachePath());
 }
 
-/** Defines the global of workflows/page-links.ts, on the first line, so that the source map still fits. */
+/** Replaces the constant of workflows/page-links.ts. Webpack could do that, but then each address would need a bundle of its own. */
 export const withPagesUrl = ({ code }: { code: string }, url: string | undefined): { code: string } => ({
-  code: url === undefined ? code : `globalThis.FEITIAN_PAGES_URL = ${JSON.stringify(url)}; ${code}`,
+  code: url === undefined ? code : code.replaceAll('__PAGES_URL__', () => JSON.stringify(url)),
 });
 
 async function cachePath(): Promise<string> {

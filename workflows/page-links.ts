@@ -1,8 +1,8 @@
 import { type PageName, type PageQuery, pageUrl } from '../services/base/page-links.ts';
 
-/** The worker defines this (infra/workflow-bundle.ts). It can differ in a replay, so it may only be used for what the Web UI shows. */
-declare const FEITIAN_PAGES_URL: string | undefined;
+/** The worker replaces this (infra/workflow-bundle.ts). It can differ in a replay, so it may only be used for what the Web UI shows. */
+declare const __PAGES_URL__: string | undefined;
 
 /** Undefined if the cluster has no pages. */
 export const pageUrlOf = (page: PageName, query: PageQuery): string | undefined =>
-  typeof FEITIAN_PAGES_URL === 'string' ? pageUrl(page, query, FEITIAN_PAGES_URL) : undefined;
+  typeof __PAGES_URL__ === 'string' ? pageUrl(page, query, __PAGES_URL__) : undefined;

@@ -3,7 +3,7 @@
  *
  * A local cluster has a dozen Node processes on a few cores. Started through tsx, each of them loads the tsx loader and compiles every file again:
  * 0.8 to 1.3 s of CPU time and 96 to 136 MB. Compiled in advance into one file per program, together with V8's code cache (see start.cjs), it takes a
- * quarter of that. The compiler is the esbuild that comes with tsx, so nothing else has to be installed.
+ * quarter of that.
  *
  * Most packages are bundled, including Temporal's worker: loading its 600 separate files made a node of the cluster start 50 % slower.
  *
@@ -13,7 +13,6 @@
  */
 import { createHash } from 'node:crypto';
 import { accessSync, constants, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { homedir } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -31,6 +30,7 @@ const PROGRAMS = { main: 'infra/cli/main.ts', runner: 'services/fuxi/runner/main
 const NOT_COMPILED = [
   '@aws-sdk/*',
   '@duckdb/*',
+  'esbuild',
   'webpack',
   '@swc/*',
   '@node-rs/crc32',
@@ -163,8 +163,7 @@ function ownCaches() {
 }
 
 async function build(directory, programs) {
-  const fromTsx = createRequire(createRequire(import.meta.url).resolve('tsx/package.json'));
-  const esbuild = fromTsx('esbuild');
+  const esbuild = await import('esbuild');
   const temporary = `${directory}.${process.pid}`;
   mkdirSync(temporary, { recursive: true });
   try {

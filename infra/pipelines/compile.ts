@@ -2,17 +2,17 @@
  * Compiles a pipeline's file, its imports and the library into one module. Temporal's SDK stays outside, because a worker can run only its own version
  * of it. So a deployed version keeps its behaviour, and still runs after an upgrade of Feitian.
  */
-import { createRequire, isBuiltin } from 'node:module';
+import { isBuiltin } from 'node:module';
 import { basename, dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { compileFunction } from 'node:vm';
 import type { BuildFailure, Message, Plugin } from 'esbuild';
+import { requireAsWorker } from '../temporal/worker-sdk.ts';
 import { UsageError } from '../terminal/action.ts';
 
 const LIBRARY = fileURLToPath(new URL('../../services/fuxi/pipeline/', import.meta.url));
 /** The modules that Temporal's sandbox provides. */
 const SANDBOX_MODULES = /^(@temporalio\/(workflow|common)|assert|url|util)$/;
-const loadPackage = createRequire(import.meta.url);
 
 export interface CompiledPipeline {
   code: string;
@@ -35,8 +35,7 @@ const workflowImports: Plugin = {
 
 /** @param fields the fields of all jobs that the pipeline starts. Errors: UsageError, with each mistake and its line. */
 export async function compilePipeline(file: string, fields: object = {}): Promise<CompiledPipeline> {
-  // The compiler comes with tsx.
-  const esbuild: typeof import('esbuild') = createRequire(loadPackage.resolve('tsx/package.json'))('esbuild');
+  const esbuild = await import('esbuild');
   const directory = dirname(resolve(file));
   const entry = `export * from ${JSON.stringify(`./${basename(file)}`)};
     export const interceptors = require(${JSON.stringify(`${LIBRARY}interceptors.cjs`)}).createInterceptors(${JSON.stringify(fields)});`;
@@ -69,7 +68,7 @@ const describeBuildError = ({ location, text }: Message): string => `  ${locatio
 export function exportsOf({ code }: CompiledPipeline): Record<string, unknown> {
   const module: { exports: Record<string, unknown> } = { exports: {} };
   // These globals are hidden, as they are in a workflow.
-  compileFunction(code, ['module', 'require', 'process', 'Buffer', 'fetch'])(module, loadPackage);
+  compileFunction(code, ['module', 'require', 'process', 'Buffer', 'fetch'])(module, requireAsWorker);
   const { interceptors: _, ...own } = module.exports;
   return own;
 }

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { msToTs } from '@temporalio/common/lib/time.js';
+import { msToTs } from '@temporalio/common/time';
 import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import { ALREADY_EXISTS, hasSearchAttributes, registerSearchAttributes } from '../cluster/temporal.ts';
 import { ClusterError } from '../errors.ts';

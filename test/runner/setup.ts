@@ -1,7 +1,6 @@
 /** Runs before each test file. */
-import { createRequire } from 'node:module';
 import fc from 'fast-check';
-import { afterEach, expect } from 'vitest';
+import { expect } from 'vitest';
 import { RUN_SEED } from '../helpers/seeds.ts';
 
 fc.configureGlobal({ seed: RUN_SEED });
@@ -15,11 +14,3 @@ const worker = globalThis as { [key: symbol]: true | undefined };
 const HAS_TESTER = Symbol.for('feitian.compare-bytes');
 if (!worker[HAS_TESTER]) expect.addEqualityTesters([equalBytes]);
 worker[HAS_TESTER] = true;
-
-// A replay of workflows leaves a promise hook in this thread, which would compile a function for each promise of all later tests.
-const { cache, resolve } = createRequire(import.meta.url);
-const hooksModule = resolve('@temporalio/worker/lib/workflow/vm-shared.js');
-afterEach(() => {
-  const handlers = cache[hooksModule]?.exports.globalHandlers;
-  if (handlers?.installed) handlers.uninstall();
-});

@@ -1,6 +1,7 @@
 """Provides the Python version that an app asks for: `python3 python-version.py VERSION FILE`. A version that this node lacks is downloaded into
 the package. If that fails, the build prints a notice and uses the installed version."""
 
+import operator
 import os
 import pathlib
 import platform
@@ -10,19 +11,27 @@ import subprocess
 import sys
 import tempfile
 
-from pip._vendor.packaging.specifiers import InvalidSpecifier, SpecifierSet
-
 wanted, file = sys.argv[1:]
 own = platform.python_version()
 shown = re.sub(r'^==|\.\*$', '', wanted)
 home = pathlib.Path('.ace/pythons')
 
+COMPARISONS = {'==': operator.eq, '===': operator.eq, '!=': operator.ne, '<': operator.lt, '<=': operator.le, '>': operator.gt, '>=': operator.ge}
 
-def is_own():
-    try:
-        return SpecifierSet(wanted).contains(own, prereleases=True)
-    except InvalidSpecifier:
+
+def allows_own(clause):
+    """Evaluates one clause of a version specifier (PEP 440) for this Python's release number."""
+    match = re.fullmatch(r'(===?|[!~]=|[<>]=?)\s*v?(\d+(?:\.\d+){0,2})(?:(\.\*)|(\.?(?:a|b|rc|dev)\d*))?', clause.strip())
+    if not match:
         return False
+    sign, number, wildcard, prerelease = match.groups()
+    release = tuple(map(int, number.split('.')))
+    if wildcard:
+        return sign in ('==', '!=') and COMPARISONS[sign](sys.version_info[: len(release)], release)
+    mine, theirs = (sys.version_info[:3], True), ((*release, 0, 0)[:3], not prerelease)
+    if sign == '~=':
+        return mine >= theirs and sys.version_info[: len(release) - 1] == release[:-1]
+    return COMPARISONS[sign](mine, theirs)
 
 
 def fetch_wanted():
@@ -38,7 +47,7 @@ def fetch_wanted():
     return found.name.split('-')[1]
 
 
-if not is_own():
+if not all(allows_own(clause) for clause in wanted.split(',') if clause.strip()):
     version = fetch_wanted()
     shutil.rmtree(home, ignore_errors=True)
     print(

@@ -1,61 +1,121 @@
 /**
- * Decompresses bzip2, one block at a time. The stream of the package unbzip2-stream decompresses all the blocks it is given at once, using eight or
- * more bytes of memory per output byte, so a few kilobytes of repetitive input could exhaust memory. A block holds 900 kB, or up to 46 MB if bytes
- * repeat.
+ * Decompresses bzip2, one block at a time, so that a few kilobytes of repetitive input can't exhaust memory. A block holds 900 kB, or up to 46 MB if
+ * bytes repeat. The package decodes and verifies each block. It can't wait for input, so this file buffers a whole block for it.
+ *
+ * A file is a series of members. A member is a header, blocks, and a trailer. Blocks and trailers start at any bit, with a magic number and a checksum.
  */
 import { createRequire } from 'node:module';
 import { allocate } from '../core/memory.ts';
 
-/** A bit reader: returns the next `bits` bits; `null` skips to the next byte. */
-interface Bits {
-  (bits: number | null): number;
-  bytesRead: number;
-}
-
-interface Bzip2 {
-  /** Reads the header of a member (one of the concatenated streams in a file). @returns the block size, in units of 100 kB. */
-  header(bits: Bits): number;
-  /** Calls `put` for each byte. @returns the checksum of the blocks so far, or null at the end of the member. */
-  decompress(bits: Bits, put: (byte: number) => void, buffer: Int32Array, bufferBytes: number, checksum: number): number | null;
-}
-
-const require = createRequire(import.meta.url);
-const bzip2: Bzip2 = require('unbzip2-stream/lib/bzip2.js');
-const readBits: (next: () => Uint8Array | undefined) => Bits = require('unbzip2-stream/lib/bit_iterator.js');
+const bzip2: { decodeBlock(input: BlockInput, startBit: number, output: OutputBuffers): void } = createRequire(import.meta.url)(
+  'seek-bzip',
+);
 
 const PIECE_BYTES = 256 * 1024;
 const HEADER_BYTES = 4;
-/** Allowance for a block's Huffman tables. A block must be fully buffered before decoding, because the package can't wait for input. */
-const TABLES_BYTES = 25_000;
+const BLOCK_MAGIC = 0x314159265359;
+const TRAILER_MAGIC = 0x177245385090;
+const MAGIC_BITS = 48;
+const CHECKSUM_BITS = 32;
+/** 900,000 symbols of at most 20 bits, and their Huffman tables. */
+const BLOCK_BYTES_MAX = 2_300_000;
 
 export async function* unbzip(compressed: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const waiting: Uint8Array[] = [];
-  let receivedBytes = 0;
-  let bits: Bits | undefined;
-  const unreadBytes = (): number => receivedBytes - (bits?.bytesRead ?? 0);
-  let member: { blockBytes: number; checksum: number } | undefined;
+  const decoder = new Decoder();
+  let waiting: Uint8Array[] = [];
+  let waitingBytes = 0;
+  for await (const bytes of compressed) {
+    waiting.push(bytes);
+    waitingBytes += bytes.length;
+    if (waitingBytes < BLOCK_BYTES_MAX) continue;
+    decoder.append(waiting);
+    [waiting, waitingBytes] = [[], 0];
+    while (decoder.unread.length >= BLOCK_BYTES_MAX) yield* decoder.step();
+  }
+  decoder.append(waiting);
+  while (decoder.unread.length > 0 || decoder.member) yield* decoder.step();
+}
 
-  const step = (): Uint8Array[] => {
-    bits ??= readBits(() => waiting.shift());
+class Decoder {
+  unread: Buffer = Buffer.alloc(0);
+  member: { header: Buffer; checksum: number } | undefined;
+  /** The position in the first unread byte. */
+  #bit = 0;
+
+  append(pieces: readonly Uint8Array[]): void {
+    this.unread = Buffer.concat([this.unread, ...pieces]);
+  }
+
+  /** Reads a header, a block or a trailer. */
+  step(): Uint8Array[] {
+    const { member } = this;
     if (!member) {
-      member = { blockBytes: 100_000 * bzip2.header(bits), checksum: 0 };
+      const header = Buffer.from(this.unread.subarray(0, HEADER_BYTES));
+      if (!/^BZh[1-9]$/.test(header.toString('latin1'))) throw new Error('a bzip2 header is missing');
+      this.member = { header, checksum: 0 };
+      this.#moveTo(8 * HEADER_BYTES);
       return [];
     }
-    const pieces = new OutputBuffers();
-    const { blockBytes } = member;
-    const checksum = bzip2.decompress(bits, (byte) => pieces.put(byte), new Int32Array(blockBytes), blockBytes, member.checksum);
-    member = checksum === null ? undefined : { blockBytes, checksum };
-    return pieces.end();
-  };
-
-  for await (const bytes of compressed) {
-    if (bytes.length === 0) continue;
-    waiting.push(bytes);
-    receivedBytes += bytes.length;
-    while (unreadBytes() >= (member ? member.blockBytes + TABLES_BYTES : HEADER_BYTES)) yield* step();
+    const checksum = this.#bitsAt(this.#bit + MAGIC_BITS, CHECKSUM_BITS);
+    if (this.#bitsAt(this.#bit, MAGIC_BITS) === TRAILER_MAGIC) {
+      if (checksum !== member.checksum) throw new Error('its checksum is wrong');
+      this.member = undefined;
+      this.#moveTo(8 * Math.ceil((this.#bit + MAGIC_BITS + CHECKSUM_BITS) / 8));
+      return [];
+    }
+    const [input, output] = [new BlockInput(member.header, this.unread), new OutputBuffers()];
+    bzip2.decodeBlock(input, this.#bit, output);
+    member.checksum = (((member.checksum << 1) | (member.checksum >>> 31)) ^ checksum) >>> 0;
+    this.#moveTo(this.#endOfBlock(input.offset));
+    return output.end();
   }
-  while (unreadBytes() > 0) yield* step();
-  if (member) throw new Error('it ends too early');
+
+  /** A block ends within its last byte, where the next magic number starts. */
+  #endOfBlock(blockBytes: number): number {
+    for (let bit = 8 * blockBytes - 7; bit <= 8 * blockBytes; bit++)
+      if ([BLOCK_MAGIC, TRAILER_MAGIC].includes(this.#bitsAt(bit, MAGIC_BITS))) return bit;
+    throw new Error('a bzip2 block is corrupt');
+  }
+
+  #bitsAt(start: number, count: number): number {
+    let value = 0;
+    for (let bit = start; bit < start + count; bit++) value = 2 * value + ((byteAt(this.unread, bit >> 3) >> (7 - (bit & 7))) & 1);
+    return value;
+  }
+
+  #moveTo(bit: number): void {
+    this.unread = this.unread.subarray(bit >> 3);
+    this.#bit = bit & 7;
+  }
+}
+
+function byteAt(bytes: Buffer, offset: number): number {
+  if (offset >= bytes.length) throw new Error('it ends too early');
+  return bytes[offset]!;
+}
+
+/** The package reads the member's header with `read`, and then seeks to the block. */
+class BlockInput {
+  offset = 0;
+  readonly #header: Buffer;
+  readonly #bytes: Buffer;
+
+  constructor(header: Buffer, bytes: Buffer) {
+    this.#header = header;
+    this.#bytes = bytes;
+  }
+
+  read(target: Buffer): number {
+    return this.#header.copy(target);
+  }
+
+  seek(offset: number): void {
+    this.offset = offset;
+  }
+
+  readByte(): number {
+    return byteAt(this.#bytes, this.offset++);
+  }
 }
 
 class OutputBuffers {
@@ -63,7 +123,7 @@ class OutputBuffers {
   #piece = allocate(PIECE_BYTES);
   #used = 0;
 
-  put(byte: number): void {
+  writeByte(byte: number): void {
     if (this.#used === PIECE_BYTES) {
       this.#full.push(this.#piece);
       this.#piece = allocate(PIECE_BYTES);

@@ -36,13 +36,11 @@ export async function withoutTypes(file: string, directory: string): Promise<str
 export const toJavaScript = (source: string, file: string, loader: 'ts' | 'tsx'): string =>
   compiler().transformSync(source, { loader, format: 'esm', target: 'node20', sourcemap: 'inline', sourcefile: file }).code;
 
-/** The esbuild that the TypeScript loader (tsx) uses. */
 export function compiler(): Compiler {
-  const loaderRequire = createRequire(createRequire(import.meta.url).resolve('tsx/package.json'));
   // With worker threads, esbuild keeps a thread and a process running, which costs more than our few calls do.
   process.env.ESBUILD_WORKER_THREADS = '0';
   try {
-    return loaderRequire('esbuild') as Compiler;
+    return createRequire(import.meta.url)('esbuild') as Compiler;
   } finally {
     delete process.env.ESBUILD_WORKER_THREADS;
   }

@@ -69,7 +69,7 @@ function pythonCommand(server: string, services: RunnerServices): string[] {
 }
 
 function nodeCommand(server: string, { image, resources }: AttemptAssignment): string[] {
-  const loader = join(dirname(createRequire(import.meta.url).resolve('tsx/package.json')), 'dist/loader.mjs');
+  const loader = createRequire(import.meta.url).resolve('tsx');
   const heap = `--max-old-space-size=${Math.floor(resources.memoryMiB * HEAP_SHARE)}`;
   return [image ? 'node' : process.execPath, heap, join(server, 'serve.mjs'), pathToFileURL(loader).href];
 }

@@ -247,8 +247,12 @@ def print_dependencies():
     try:
         import tomllib
     except ModuleNotFoundError:  # before Python 3.11
-        sys.path.extend(filter(None, [pip_wheel()]))
-        from pip._vendor import tomli as tomllib
+        if succeeds([*pip_install(f'{TOOLS}/tomli'), '--retries', '1', '--timeout', '15', 'tomli']):
+            sys.path.append(f'{TOOLS}/tomli')
+            import tomli as tomllib
+        else:  # A private index may lack it. Then pip's internal copy is the only one.
+            sys.path.extend(filter(None, [pip_wheel()]))
+            from pip._vendor import tomli as tomllib
     try:
         with open('pyproject.toml', encoding='utf-8') as file:
             project = tomllib.loads(file.read())

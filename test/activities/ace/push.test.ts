@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { checkPusher, signedPush } from '../../../activities/ace/push-signature.ts';
 import { createMeasureBuild, createRegisterBuild } from '../../../activities/ace/register-build.ts';
 import type { AceServices } from '../../../activities/ace/services.ts';
-import { type BuiltPackage, type Push, pushSchema } from '../../../services/ace/contract.ts';
+import { type Push, pushSchema } from '../../../services/ace/contract.ts';
 import { packagePath } from '../../../services/dayu/contract.ts';
 import { PanguError } from '../../../services/pangu/contract.ts';
 import {
@@ -77,7 +77,7 @@ test('what a build has written becomes a release, also if the worker dies after 
   };
   const services = { pangu, dayuMaster: { registerRelease } } as unknown as AceServices;
   const environment = new MockActivityEnvironment();
-  const built = await environment.run<[Push], BuiltPackage, (push: Push) => Promise<BuiltPackage>>(createMeasureBuild(services), push);
+  const built = await environment.run(createMeasureBuild(services), push);
   expect(built.bytes).toBe(7);
   const register = () => createRegisterBuild(services)({ push, ...built });
   await expect(register()).rejects.toThrow('the worker was killed');

@@ -47,6 +47,25 @@ describe('a version that an app asks for', () => {
   });
 
   const hasPip = spawnSync('python3', ['-m', 'pip', '--version']).status === 0;
+  test.skipIf(lacks('pip', hasPip))('of Python is compared as pip compares it', () => {
+    const script = `
+import itertools, platform, runpy, sys
+from pip._vendor.packaging.specifiers import InvalidSpecifier, Specifier
+allows_own = runpy.run_path(sys.argv.pop(1))['allows_own']
+_, minor, patch = sys.version_info[:3]
+numbers = ['3', '4', *(f'3.{minor + d}{end}' for d in (-1, 0, 1) for end in ('', '.0', f'.{patch}', f'.{patch + 1}'))]
+for clause in map(''.join, itertools.product('== != ~= < <= > >='.split(), numbers, ['', '.*', 'rc1'])):
+    try:
+        assert allows_own(clause) == Specifier(clause).contains(platform.python_version()), clause
+    except InvalidSpecifier:
+        pass`;
+    const file = fileURLToPath(new URL('../../../services/ace/runtime/python-version.py', import.meta.url));
+    expect(spawnSync('python3', ['-c', script, file, '>=3', 'pyproject.toml'], { encoding: 'utf8' })).toMatchObject({
+      status: 0,
+      stderr: '',
+    });
+  });
+
   test.skipIf(lacks('pip', hasPip))('of Python too', () => {
     expect(choose('python3', 'python-version.py', '>=3.6', 'pyproject.toml')).toBe('');
     expect(choose('python3', 'python-version.py', '==3.5.*', 'runtime.txt')).toMatch(

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import esbuild from 'esbuild';
 import type { Mutation } from './mutations.ts';
 import type { simulate } from './simulate.ts';
 
@@ -11,8 +11,6 @@ const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 
 /** The simulator over a core that is broken by one mutation. The sources stay as they are: the text is changed on its way into a bundle. */
 export async function simulatorOf({ file, find, replace }: Mutation): Promise<typeof simulate> {
-  const fromTsx = createRequire(createRequire(import.meta.url).resolve('tsx/package.json'));
-  const esbuild = fromTsx('esbuild') as typeof import('esbuild');
   const target = join(ROOT, file);
   const source = readFileSync(target, 'utf8');
   const parts = source.split(find);

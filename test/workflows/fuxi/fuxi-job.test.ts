@@ -1,15 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { WorkflowFailedError } from '@temporalio/client';
-import { Worker } from '@temporalio/worker';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { workflowBundle } from '../../../infra/workflow-bundle.ts';
-import { silentLogger } from '../../../services/base/log.ts';
 import { typeMismatchMessage } from '../../../services/datasets/core/type-mismatch.ts';
 import { FEITIAN_QUEUE, type JobProgress, type JobResult } from '../../../services/fuxi/contract.ts';
 import type { FilesInput } from '../../../services/fuxi/core/job.ts';
 import { noProgress } from '../../../services/fuxi/core/progress.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { openStage, play, type RunBatch, type Stage, succeed } from '../../helpers/fuxi-workflows.ts';
+import { replayErrors } from '../../helpers/replay.ts';
 
 /** On a busy host a backup would start now and then, and another attempt win. */
 const backup = { enabled: false };
@@ -93,7 +91,7 @@ describe('fuxiJob', () => {
       expect(await failureOf(handle.result())).toMatchObject({ type: 'ProgramFailed' });
       return { ...(await handle.fetchHistory()), id: handle.workflowId };
     });
-    await Worker.runReplayHistory({ workflowBundle: await workflowBundle(silentLogger) }, history, history.id);
+    expect(await replayErrors({ workflowId: history.id, history })).toEqual([null]);
   });
 
   it('starts again with other types, if a value does not fit what the samples of its files showed, and stays paused', async () => {

@@ -1,6 +1,5 @@
 /** Jobs with their dates and records, on a real Temporal and Postgres. Their tasks are literals. */
 import type { Client, ScheduleSpec, WorkflowFailedError } from '@temporalio/client';
-import { Worker } from '@temporalio/worker';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createScheduleActivities } from '../../../activities/fuxi/read-schedule.ts';
 import type { Activities } from '../../../activities/index.ts';
@@ -12,9 +11,7 @@ import { applySchedule, findSchedule, scheduleHandle, scheduleOptions } from '..
 import { runStatus } from '../../../infra/temporal/running-workflows.ts';
 import { readScheduleFields } from '../../../infra/temporal/schedule-fields.ts';
 import { isBufferFull, planScheduleChange } from '../../../infra/temporal/skipped-runs.ts';
-import { workflowBundle } from '../../../infra/workflow-bundle.ts';
 import { type OpenDatabase, openDatabase } from '../../../services/base/database.ts';
-import { silentLogger } from '../../../services/base/log.ts';
 import { FEITIAN_QUEUE, type JobProgress } from '../../../services/fuxi/contract.ts';
 import { failedOrLateJobs, recordJob } from '../../../services/shennong/job-records.ts';
 import { createEndRecorder } from '../../../services/shennong/record-ends.ts';
@@ -22,6 +19,7 @@ import { type Ledger, succeededJob } from '../../../services/shennong/succeeded-
 import { eventually } from '../../helpers/eventually.ts';
 import { openStage, play, type Stage, succeed } from '../../helpers/fuxi-workflows.ts';
 import { type TestPostgres, withPostgres } from '../../helpers/postgres.ts';
+import { replayErrors } from '../../helpers/replay.ts';
 
 let stage: Stage;
 let client: Client;
@@ -199,7 +197,7 @@ describe('a schedule of a Temporal client', () => {
     const [run] = await runsOf(job('dated', '{date}', { parameters: {} }), tokyo, night);
     expect(echoed.get('dated')).toEqual(['2025-03-04']);
     expect((await run!.query<JobProgress>('progress')).notes).toEqual([expect.stringContaining('nobody is told')]);
-    await Worker.runReplayHistory({ workflowBundle: await workflowBundle(silentLogger) }, await run!.fetchHistory(), run!.workflowId);
+    expect(await replayErrors({ workflowId: run!.workflowId, history: await run!.fetchHistory() })).toEqual([null]);
     await runsOf(job('undated', '{print}'), tokyo, night);
     await eventually(async () => expect(await asked('undated', '2025-03-04')).toMatch(/^undated-/));
     expect(await asked('undated', '2025-03')).toMatch(/^it has no run for 2025-03-01 and 29 more/);

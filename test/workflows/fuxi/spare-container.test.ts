@@ -1,7 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { Worker } from '@temporalio/worker';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { workflowBundle } from '../../../infra/workflow-bundle.ts';
 import { systemClock } from '../../../services/base/clock.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { seededRandom } from '../../../services/base/random.ts';
@@ -10,6 +8,7 @@ import { FuxiMaster } from '../../../services/fuxi/master/master.ts';
 import { createExchange } from '../../../services/fuxi/master/ops/exchange.ts';
 import { exchangeSchema } from '../../../services/fuxi/master-contract.ts';
 import { openStage, play, type RunBatch, type Stage, succeed } from '../../helpers/fuxi-workflows.ts';
+import { replayErrors } from '../../helpers/replay.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
 
 let stage: Stage;
@@ -166,5 +165,5 @@ it('a random graph runs each instance once, only in booked containers, while the
       .sort(),
   );
   expect(new Set(asked).size).toBeLessThan(50);
-  await Worker.runReplayHistory({ workflowBundle: await workflowBundle(silentLogger) }, history, 'random');
+  expect(await replayErrors({ workflowId: 'random', history })).toEqual([null]);
 });

@@ -1,6 +1,12 @@
+import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
+import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decompress } from '../../../../services/datasets/files/decompress.ts';
+import { lacks } from '../../../helpers/requirements.ts';
+import { seeds } from '../../../helpers/seeds.ts';
 
 const lines = (from: number, to: number): string => Array.from({ length: to - from + 1 }, (_, i) => `${from + i}\n`).join('');
 
@@ -55,4 +61,39 @@ test.each<['gzip' | 'bzip2', () => Buffer, number]>([
   }
   expect(bytes).toBe(length);
   expect(longest).toBeLessThanOrEqual(256 * 1024);
+});
+
+describe.skipIf(lacks('bzip2'))('what the bzip2 command writes', () => {
+  const noise = (bytes: number): Buffer => createHash('shake128', { outputLength: bytes }).update(String(bytes)).digest();
+  const pack = (input: Buffer, level: number): Buffer => execFileSync('bzip2', [`-${level}`], { input, maxBuffer: Infinity });
+  const unpack = (file: Buffer, bytes = 65_536): Promise<Buffer> => buffer(decompress(inBlocks(file, bytes), 'bzip2'));
+
+  test('is read back, whatever its members and blocks', () => {
+    const member = fc.oneof(
+      fc.nat(250_000).map(noise),
+      fc.nat(50_000).map((count) => Buffer.from(lines(1, count))),
+    );
+    return fc.assert(
+      fc.asyncProperty(fc.array(member, { minLength: 1, maxLength: 3 }), fc.integer({ min: 100, max: 99_999 }), async (members, bytes) => {
+        expect(await unpack(Buffer.concat(members.map((each, i) => pack(each, 1 + i))), bytes)).toEqual(Buffer.concat(members));
+      }),
+      { numRuns: seeds(24) },
+    );
+  });
+
+  test('is read back when it is longer than the buffer', async () => {
+    const bytes = noise(2_400_000);
+    expect(await unpack(pack(bytes, 9))).toEqual(bytes);
+  });
+
+  test('never gives other bytes after a cut or a flipped bit', async () => {
+    const text = Buffer.from(lines(1, 20));
+    const file = pack(text, 1);
+    for (let length = 1; length < file.length; length++) await expect(unpack(file.subarray(0, length))).rejects.toThrow();
+    for (let bit = 0; bit < 8 * file.length; bit++) {
+      const flipped = Buffer.from(file);
+      flipped[bit >> 3]! ^= 1 << (bit & 7);
+      expect(await unpack(flipped).catch(() => text)).toEqual(text);
+    }
+  });
 });
