@@ -13,24 +13,18 @@ const { Script } = require('node:vm');
 const SAVE_AFTER_MS = 1_000;
 
 /** Runs `<name>.code.js` of `directory`: a CommonJS module that is already wrapped in Node's module function. */
-module.exports = (directory, name) => load(directory, name)();
-module.exports.load = load;
-
-/** @returns a function that runs the program. Tests call it many times, and `adapt` the code for that. */
-function load(directory, name, adapt) {
+module.exports = function start(directory, name) {
   const filename = join(directory, `${name}.code.js`);
-  const cacheFile = join(directory, `${name}-${flagsHash()}${adapt ? '-adapted' : ''}.v8`);
+  const cacheFile = join(directory, `${name}-${flagsHash()}.v8`);
   const cachedData = readIfExists(cacheFile);
   // The program is pure ASCII.
-  const code = readFileSync(filename, 'latin1');
-  const script = new Script(adapt?.(code) ?? code, { filename, cachedData });
+  const script = new Script(readFileSync(filename, 'latin1'), { filename, cachedData });
   if (!cachedData || script.cachedDataRejected) saveCodeCache(script, cacheFile);
   mapStackTraces(filename);
   const module = { exports: {} };
   // Packages are resolved from this file, wherever the compiled program is stored.
-  const program = script.runInThisContext();
-  return () => program(module.exports, createRequire(__filename), module, filename, directory);
-}
+  script.runInThisContext()(module.exports, createRequire(__filename), module, filename, directory);
+};
 
 /**
  * V8 rejects a cache made with other flags, so each set of flags has its own. All roles share the command's cache: parsing the program and writing a

@@ -5,7 +5,6 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type ClusterHandle, startCluster } from '../../infra/cluster/launch.ts';
 import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
 import { Page } from '../helpers/page.ts';
-import { RUNS_VARIANTS } from '../helpers/seeds.ts';
 
 /** Every command of docs/first-job.md, word-count.md, services.md and the first job of README.md, typed as it stands there, and what the pages say one sees. */
 let place: string;
@@ -53,26 +52,25 @@ describe('docs/word-count.md', () => {
   });
 });
 
-if (RUNS_VARIANTS)
-  describe('docs/services.md', () => {
-    let page: Page;
-    beforeAll(async () => {
-      page = await Page.open('services.md', place);
-    });
-
-    it('a service is packed and deployed', async () => {
-      expect(await page.section('Deploy one')).toMatch(/node-2 +1\.0\.0 .* healthy/);
-    });
-
-    it('its configuration changes', async () => {
-      await page.section('Configuration');
-      expect((await page.type('npx feitian dayu status hello')).output).toContain('GREETING=hi');
-    });
-
-    it('a document rolls it out', async () => {
-      expect(await page.section('Rollouts')).toContain('unchanged: 2 nodes');
-    });
+describe('docs/services.md', () => {
+  let page: Page;
+  beforeAll(async () => {
+    page = await Page.open('services.md', place);
   });
+
+  it('a service is packed and deployed', async () => {
+    expect(await page.section('Deploy one')).toMatch(/node-2 +1\.0\.0 .* healthy/);
+  });
+
+  it('its configuration changes', async () => {
+    await page.section('Configuration');
+    expect((await page.type('npx feitian dayu status hello')).output).toContain('GREETING=hi');
+  });
+
+  it('a document rolls it out', async () => {
+    expect(await page.section('Rollouts')).toContain('unchanged: 2 nodes');
+  });
+});
 
 describe('README.md', () => {
   it('the first job runs', async () => {

@@ -14,8 +14,8 @@ const DAYS = [5, 4, 3].map((ago) => new Date(Date.now() - ago * 86_400_000).toIS
 /** The schedules must not start a run during the test. */
 const HOUR = String((new Date().getUTCHours() + 12) % 24).padStart(2, '0');
 
-/** Makes `kinds` of the six kinds of changes, chosen by the seed. A node is killed during one of the repairs. */
-export const repairModelSuite = (cluster: () => TestCluster, kinds: number) =>
+/** Makes six kinds of changes, in an order chosen by the seed. A node is killed during one of the repairs. */
+export const repairModelSuite = (cluster: () => TestCluster) =>
   it('after each repair of a random graph, the outputs are those of the model, and no unchanged task has run', {
     timeout: 900_000,
   }, async () => {
@@ -109,7 +109,6 @@ export const repairModelSuite = (cluster: () => TestCluster, kinds: number) =>
     await compare('the first runs');
     const left = Object.keys(changes);
     const withKill = pick(['a corrected file', 'an edited program', 'a failed day']);
-    while (left.length > kinds) left.splice(left.indexOf(pick(left.filter((change) => change !== withKill))), 1);
     while (left.length > 0) {
       const [change, job, day] = [left.splice(random.int(left.length), 1)[0]!, pick(model.jobs), pick(DAYS)];
       await changes[change]!(job, day);

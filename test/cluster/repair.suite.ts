@@ -7,7 +7,6 @@ import { outputLines, type TestCluster } from '../helpers/cluster.ts';
 import { eventually } from '../helpers/eventually.ts';
 import { jobCommand } from '../helpers/job-command.ts';
 import { Page } from '../helpers/page.ts';
-import { RUNS_VARIANTS } from '../helpers/seeds.ts';
 import { feitian } from '../infra/feitian.ts';
 
 export function repairSuite(cluster: () => TestCluster): void {
@@ -20,12 +19,11 @@ export function repairSuite(cluster: () => TestCluster): void {
     // Paused, because the test may run at the time of the schedules.
     const pause = '$&; for name in orders revenue growth; do npx feitian job schedules pause $name & done; wait';
     const page = await Page.open('repair.md', local('.'), (commands) => commands.replace(/job apply .*/, pause));
-    for (const title of ['Three jobs', ...(RUNS_VARIANTS ? ['Break a day', 'Repair it'] : [])]) {
+    for (const title of ['Three jobs', 'Break a day', 'Repair it']) {
       const output = await page.section(title);
       for (const block of page.blocks(title, '')) expect.soft(output).toContain(block);
     }
-    if (RUNS_VARIANTS)
-      expect(await answer('backfill', 'orders', '--only', 'failed,stale,unknown', '--downstream')).toEqual({ runs: [], notes: [] });
+    expect(await answer('backfill', 'orders', '--only', 'failed,stale,unknown', '--downstream')).toEqual({ runs: [], notes: [] });
   });
 
   it('a changed script makes a run by hand stale, and its repair survives a killed worker', { timeout: 300_000 }, async () => {

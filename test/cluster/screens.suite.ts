@@ -2,7 +2,6 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { releaseHello } from '../../infra/demo/hello-releases.ts';
 import { failureOf, progressOf, resultOf, type TestCluster } from '../helpers/cluster.ts';
 import { lacks } from '../helpers/requirements.ts';
-import { RUNS_VARIANTS } from '../helpers/seeds.ts';
 import { hasBrowser, WebUi } from '../helpers/web-ui.ts';
 
 /** The Web UI in a real browser: what people see of jobs, not what was sent. */
@@ -51,16 +50,15 @@ export const screensSuite = (cluster: () => TestCluster) =>
       await ui.shows('marked', 'User Metadata', `Output: ${output}`);
     });
 
-    if (RUNS_VARIANTS)
-      it('a running job shows how far it is', async () => {
-        const handle = await test.submit(job('running', ['sh', '-c', 'sleep 60'], ['cat']), 'running');
-        await expect.poll(async () => (await progressOf(handle)).tasks.map?.running ?? 0).toBe(1);
-        await ui.shows('running', 'User Metadata', 'running: running', /map +0\/1 +1/);
-        await ui.shows('running', 'Search Attributes', '"FeitianPhase": "running"');
-        await handle.cancel();
-        await handle.result().catch(() => {});
-        await ui.shows('running', 'Search Attributes', 'CANCELED', '"FeitianPhase": "cancelled"');
-      });
+    it('a running job shows how far it is', async () => {
+      const handle = await test.submit(job('running', ['sh', '-c', 'sleep 60'], ['cat']), 'running');
+      await expect.poll(async () => (await progressOf(handle)).tasks.map?.running ?? 0).toBe(1);
+      await ui.shows('running', 'User Metadata', 'running: running', /map +0\/1 +1/);
+      await ui.shows('running', 'Search Attributes', '"FeitianPhase": "running"');
+      await handle.cancel();
+      await handle.result().catch(() => {});
+      await ui.shows('running', 'Search Attributes', 'CANCELED', '"FeitianPhase": "cancelled"');
+    });
 
     it('a failed job shows why, and links to its log', async () => {
       const handle = await test.submit(job('failing', ['sh', '-c', 'echo no such table >&2; exit 3'], ['cat']), 'failing');
@@ -90,15 +88,14 @@ export const screensSuite = (cluster: () => TestCluster) =>
       await ui.shows('waiting', 'User Metadata', /hello 2\.0\.0.*done/, /node-3 +.*healthy/);
     });
 
-    if (RUNS_VARIANTS)
-      it('one that rolled itself back shows what was wrong and what it went back to', async () => {
-        const handle = await test.rollOut('3.0.0', {}, 'bad');
-        expect(await failureOf(handle)).toMatchObject({ type: 'RolledBack' });
-        await ui.shows('bad', 'Timeline', 'FAILED', /deploy • .*roll back, node-1: 3\.0\.0 → 2\.0\.0/);
-        await ui.shows('bad', 'Event History', /hello 3\.0\.0 was rolled back: canary node-1: StartFailed/);
-        await ui.shows('bad', 'User Metadata', /hello 3\.0\.0.*rolledBack/, /ended with exit code 3/, /node-1 +.*rolledBack/);
-        await ui.shows('bad', 'Search Attributes', '"FeitianPhase": "rolledBack"', '"FeitianVersion": "3.0.0"');
-      });
+    it('one that rolled itself back shows what was wrong and what it went back to', async () => {
+      const handle = await test.rollOut('3.0.0', {}, 'bad');
+      expect(await failureOf(handle)).toMatchObject({ type: 'RolledBack' });
+      await ui.shows('bad', 'Timeline', 'FAILED', /deploy • .*roll back, node-1: 3\.0\.0 → 2\.0\.0/);
+      await ui.shows('bad', 'Event History', /hello 3\.0\.0 was rolled back: canary node-1: StartFailed/);
+      await ui.shows('bad', 'User Metadata', /hello 3\.0\.0.*rolledBack/, /ended with exit code 3/, /node-1 +.*rolledBack/);
+      await ui.shows('bad', 'Search Attributes', '"FeitianPhase": "rolledBack"', '"FeitianVersion": "3.0.0"');
+    });
   });
 
 function job(name: string, map: string[], reduce: string[]) {

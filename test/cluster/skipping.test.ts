@@ -1,6 +1,5 @@
 import { afterAll, beforeAll } from 'vitest';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
-import { repairModelSuite } from './repair-model.suite.ts';
 import { skippingSuite } from './skipping.suite.ts';
 
 let test: TestCluster;
@@ -10,4 +9,3 @@ beforeAll(async () => {
 afterAll(() => test?.stop());
 
 skippingSuite(() => test);
-repairModelSuite(() => test, 3);

@@ -3,7 +3,6 @@ import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { releaseHello } from '../../infra/demo/hello-releases.ts';
 import { openCluster, outputLines, resultOf, type TestCluster } from '../helpers/cluster.ts';
-import { idlePids } from '../helpers/warm-command.ts';
 import { feitian } from '../infra/feitian.ts';
 
 let cluster: TestCluster;
@@ -29,14 +28,4 @@ test('a query sums a CSV file', async () => {
   const sql = "select city, sum(amount) as total from 'pangu://local/sales.csv' group by city order by city";
   const answer = await feitian(['sql', '-e', sql, '--csv', '--dir', cluster.dir]);
   expect(answer).toMatchObject({ code: 0, stderr: '', stdout: 'city,total\nOslo,8\nRome,4\n' });
-});
-
-test('the commands of tests share a process, without which they take five times as long', async () => {
-  const before = idlePids();
-  const pidsAfter = async (...args: string[]): Promise<number[]> => {
-    expect(await feitian(args, { FEITIAN_DIR: cluster.dir })).toMatchObject({ code: 0 });
-    return idlePids().filter((pid) => !before.includes(pid));
-  };
-  const [pid] = await pidsAfter('fs', 'ls', '/');
-  expect(await pidsAfter('job', 'list')).toEqual([pid]);
 });

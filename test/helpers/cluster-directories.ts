@@ -6,7 +6,6 @@ import { type LauncherRecord, readLauncherRecord } from '../../infra/cluster/lau
 import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { isPortFree, isReservedElsewhere } from '../../infra/cluster/ports.ts';
 import { isSameProcess } from '../../services/base/process.ts';
-import { idlePids } from './warm-command.ts';
 
 const made: string[] = [];
 
@@ -46,7 +45,7 @@ async function processesNaming(dir: string): Promise<string[]> {
   if (process.platform !== 'linux') return [];
   const found: string[] = [];
   for (const pid of await readdir('/proc')) {
-    if (!/^\d+$/.test(pid) || [process.pid, ...idlePids()].includes(Number(pid))) continue;
+    if (!/^\d+$/.test(pid) || Number(pid) === process.pid) continue;
     const [command, environment, cwd] = await Promise.all([
       readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => ''),
       readFile(`/proc/${pid}/environ`, 'utf8').catch(() => ''),

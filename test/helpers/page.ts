@@ -3,7 +3,7 @@ import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
-import { COMMAND, NODE_FLAG } from '../infra/feitian.ts';
+import { COMMAND } from '../infra/feitian.ts';
 
 /** Runs the commands of a page in `docs/` verbatim, in a directory that has a cluster in `.feitian`. */
 export class Page {
@@ -26,7 +26,7 @@ export class Page {
   static async open(name: string, place: string, adapt = (commands: string) => commands): Promise<Page> {
     const text = await readFile(fileURLToPath(new URL(`../../docs/${name}`, import.meta.url)), 'utf8');
     const page = new Page(place, text, adapt);
-    await page.addProgram('npx', `#!/bin/sh\nshift\nexec "${process.execPath}" ${NODE_FLAG} "${COMMAND}" "$@"\n`);
+    await page.addProgram('npx', `#!/bin/sh\nshift\nexec "${process.execPath}" "${COMMAND}" "$@"\n`);
     return page;
   }
 

@@ -1,17 +1,14 @@
 /** The seed of this run. The runner draws and prints it, and `FEITIAN_SEED` sets it. Tests take their random choices from it. */
 export const RUN_SEED: number = Number(process.env.FEITIAN_SEED ?? 1);
 
-/** Set by `npm run soak -- variants`, which adds rounds, and slow variants of what CI tests in another way. */
-export const RUNS_VARIANTS: boolean = process.env.FEITIAN_TEST_VARIANTS === 'on';
-
-const isQuick = (process.env.FEITIAN_TEST_SUITE ?? 'quick') === 'quick';
+const isQuick = process.env.FEITIAN_TEST_ROUNDS !== 'all';
 
 /**
- * The number of seeds or rounds of a randomised test: an eighth of `all` in `npm test`, a third in `test:all`, and all in the soak `variants`.
+ * The number of seeds or rounds of a randomised test: `all` of them, or an eighth in `npm test`.
  * @param least the fewest rounds that reach every case which the test asserts to have seen
  */
 export function seeds(all: number, least = 1): number {
-  return RUNS_VARIANTS ? all : Math.max(least, Math.ceil(all / (isQuick ? 8 : 3)));
+  return isQuick ? Math.max(least, Math.ceil(all / 8)) : all;
 }
 
 /** All of the cases, or every eighth in `npm test`. */

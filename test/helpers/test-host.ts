@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { COMMAND, type Ended, NODE_FLAG } from '../infra/feitian.ts';
+import { COMMAND, type Ended } from '../infra/feitian.ts';
 import { shareOneWeight } from './cpu-weight.ts';
 
 export const ip = (...args: string[]): string => execFileSync('ip', args, { encoding: 'utf8', stdio: 'pipe' });
@@ -93,7 +93,7 @@ export class TestHost {
 
   /** Runs the `feitian` command, which may fail. */
   run(args: readonly string[], env: Record<string, string> = {}): Promise<Ended> {
-    return this.spawn([process.execPath, NODE_FLAG, this.program, ...args], env).ended;
+    return this.spawn([process.execPath, this.program, ...args], env).ended;
   }
 
   /** @returns the command's output. Rejects if it fails. */

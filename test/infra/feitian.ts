@@ -1,11 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { runWarm } from '../helpers/warm-command.ts';
 
 export const COMMAND = fileURLToPath(new URL('../../infra/bin/feitian.mjs', import.meta.url));
-
-/** A command ends before V8's optimising compiler pays off, which takes a sixth of its CPU time. The processes of a cluster don't inherit this. */
-export const NODE_FLAG = '--no-opt';
 
 export interface Ended {
   code: number | null;
@@ -19,7 +15,7 @@ export function startFeitian(
   args: readonly string[],
   env: Record<string, string | undefined> = {},
 ): { child: ChildProcess; ended: Promise<Ended>; said(pattern: RegExp): Promise<void> } {
-  const child = spawn(process.execPath, [...(args[0] === 'run' ? [] : [NODE_FLAG]), COMMAND, ...args], {
+  const child = spawn(process.execPath, [COMMAND, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, NO_COLOR: '1', ...env },
   });
@@ -42,11 +38,5 @@ export function startFeitian(
   return { child, ended, said };
 }
 
-/** These start or stop processes that outlive the command. */
-const COLD_VERBS = new Set(['up', 'down', 'run', 'restore', 'upgrade', 'demo', 'init', 'join', 'agent', 'backup']);
-
-export function feitian(args: readonly string[], env: Record<string, string | undefined> = {}): Promise<Ended> {
-  const whole: NodeJS.ProcessEnv = { ...process.env, NO_COLOR: '1', ...env };
-  const isWarm = whole.VITEST && whole.FEITIAN_BUILD && !args.some((word) => COLD_VERBS.has(word));
-  return isWarm ? runWarm(COMMAND, args, whole, [NODE_FLAG]) : startFeitian(args, env).ended;
-}
+export const feitian = (args: readonly string[], env: Record<string, string | undefined> = {}): Promise<Ended> =>
+  startFeitian(args, env).ended;

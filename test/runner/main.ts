@@ -19,9 +19,6 @@ if (files.length === 0) fail(`No test file matches ${filter.join(' ')}.`);
 // The workers inherit these (test/helpers/seeds.ts).
 process.env.FEITIAN_SEED = seed;
 process.env.FEITIAN_TEST_SUITE = suite;
-// These trade memory for CPU time: fewer garbage collections in Temporal's server, and fewer page faults in all processes.
-process.env.GOGC ??= '400';
-process.env.GLIBC_TUNABLES ??= 'glibc.malloc.hugetlb=1';
 
 console.log(`${files.length} test ${files.length === 1 ? 'file' : 'files'}, FEITIAN_SEED=${seed}`);
 rmSync(OUTPUT_LOG, { force: true });

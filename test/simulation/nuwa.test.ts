@@ -6,7 +6,7 @@ import { type SimulationReport, simulate } from './nuwa/simulate.ts';
  * Whole groups of Nuwa servers and their clients, each schedule from one seed: what may go wrong and what must hold all the same stands in
  * nuwa/faults.ts, nuwa/checks.ts and nuwa/work. `npm run soak -- nuwa` goes on from here.
  */
-const FIXED = seeds(600, 225);
+const FIXED = seeds(1_800);
 const FRESH = seeds(210);
 
 function runSeeds(from: number, count: number): SimulationReport[] {

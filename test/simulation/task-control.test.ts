@@ -8,7 +8,7 @@ import { TaskWorld } from './task-world.ts';
 /** Runs one task for each seed. The world checks each step, and this checks the outcome against what the programs of the world are made to do. */
 function simulate(isGang: boolean): Set<string> {
   const seen = new Set<string>();
-  for (let round = 0; round < seeds(800); round++) {
+  for (let round = 0; round < seeds(2_400); round++) {
     const seed = RUN_SEED * 10_000 + round;
     try {
       const world = new TaskWorld(seed, isGang);

@@ -8,4 +8,4 @@ beforeAll(async () => {
 });
 afterAll(() => test?.stop());
 
-repairModelSuite(() => test, 6);
+repairModelSuite(() => test);

@@ -93,7 +93,7 @@ test('freshness and readers are those of a model, in a random graph with random 
     await (i < 2 ? edit : run)(nodes[i]!);
   }
   const made = nodes.slice(2);
-  for (let step = 0; step < seeds(40, 30); step++) {
+  for (let step = 0; step < seeds(80, 30); step++) {
     const any = made[random.int(made.length)]!;
     if (random.int(6) === 0) await edit(nodes[random.int(nodes.length)]!);
     else await run(random.int(4) === 0 ? any : (made.find(isStale) ?? any));

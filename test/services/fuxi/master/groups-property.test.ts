@@ -12,7 +12,7 @@ import { nodeOf } from './pool-builders.ts';
 import { SharedCluster, type TaskOptions } from './shared-cluster.ts';
 
 /** Clusters, groups and jobs from a seed. A failure names the seed. */
-const SEEDS = seeds(12, 3);
+const SEEDS = seeds(24);
 /** Containers are asked back at most once a second. */
 const PATIENCE_MS = GRACE_MS + 2_000;
 
