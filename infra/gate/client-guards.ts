@@ -41,6 +41,7 @@ export function clientGuards(call: GateCall): Guards {
     refuseCallbacks(request);
     // The task would come with the answer, and so past the guards for workers.
     request.requestEagerExecution = false;
+    request.timeSkippingStatePropagation = null; // only for Temporal's own use
     const author = await authorOfStart(call, request);
     stampOrRefuse(call, author, request);
     refuseReservedId(call, author, request);

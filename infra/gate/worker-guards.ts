@@ -47,6 +47,8 @@ export function workerGuards(call: GateCall): Guards {
     const { name, kind, normalName } = request.taskQueue ?? {};
     const taskQueue = (kind === STICKY ? normalName : name) ?? '';
     await admitWorker(taskQueue, request);
+    // A session names a sticky queue of its own, which could be that of another team's worker.
+    if (request.sessionOptions) access.assertAdministrator('use worker sessions');
     request.taskQueue = kind === STICKY ? stickyQueue(taskQueue, name) : { name: taskQueue };
     const response = await send();
     wrap(taskQueue, response);

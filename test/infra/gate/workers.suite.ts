@@ -45,6 +45,12 @@ export const workersSuite = (stage: () => GateStage) =>
       },
     );
 
+    it("can't join a session, whose name could be that of another team's worker", async () => {
+      const request = { namespace, taskQueue: { name: 'sales/queue' }, sessionOptions: { singleSession: { stableIdentity: 'of-ads' } } };
+      expect(await verdictOf(ann.workflowService.pollWorkflowTaskQueue(request))).toBe('refused');
+      expect(await verdictOf(ann.workflowService.pollActivityTaskQueue(request))).toBe('refused');
+    });
+
     it("gets only its own tasks from a sticky queue with the name of another worker's", async () => {
       const sticky = (normalName: string) => ({ name: 'same', kind: 2, normalName });
       const stickTo = (queue: string) => ({
