@@ -20,6 +20,9 @@ const COMMANDS = {
   bench: ['--import', 'tsx', 'test/bench/main.ts'],
   soak: ['--import', 'tsx', 'test/soak/main.ts'],
   test: [...RUNNER, 'quick'],
+  'test:core': [...RUNNER, 'core'],
+  'test:suite': [...RUNNER, 'suite'],
+  'test:changed': [...RUNNER, 'changed'],
   'test:all': [...RUNNER, 'all'],
   'test:clusters': [...RUNNER, 'clusters'],
 };
@@ -36,7 +39,8 @@ async function main([name, ...args]) {
   const installMs = await installPackages();
   if (!COMMANDS[name]) return;
   // Compile the `feitian` command once, so that the first tests don't each do it. The tests report any compile error.
-  const compiled = name.startsWith('test') && (await (await import('./bin/compile.mjs')).compiledMain().catch(() => undefined));
+  const runsTests = name.startsWith('test') && !args.includes('--list');
+  const compiled = runsTests && (await (await import('./bin/compile.mjs')).compiledMain().catch(() => undefined));
   const env = {
     ...process.env,
     ...(installMs > 0 ? { FEITIAN_INSTALL_MS: String(installMs) } : {}),

@@ -1,4 +1,4 @@
-/** Changes to Patroni, whose version is pinned, that its configuration does not offer. The soak `postgres` must pass before that version changes. */
+/** Changes to Patroni, whose version is pinned, that its configuration does not offer. test/cluster/host-faults/postgres.test.ts must pass before that version changes. */
 
 /** Patroni tries the ZooKeeper addresses in the given order, and verifies the certificates of other members, to which it sends its password. */
 const CONNECTIONS = `

@@ -2,7 +2,7 @@
 export const TEMPORAL_VERSIONS: readonly string[] = ['1.32.0'];
 export const TEMPORAL_VERSION: string = TEMPORAL_VERSIONS.at(-1)!;
 
-/** The gate serves this UI's API, so run `npm run soak -- web-ui` with a new one. */
+/** The gate serves this UI's API, so run `npm run test:all -- security/web-ui` with a new one. */
 export const UI_VERSION = '2.54.1';
 
 const minorOf = (version: string): number => Number(version.split('.')[1]);

@@ -1,4 +1,4 @@
-/** Takes hosts of a cluster away under the workload. For test/cluster/hosts.test.ts and the soak `hosts`. */
+/** Takes hosts of a cluster away under the workload. For test/cluster/hosts/hosts.test.ts and the soak `hosts`. */
 import assert from 'node:assert/strict';
 import { preparePostgresHost } from '../../infra/hosts/postgres.ts';
 import { prepareTemporalHost } from '../../infra/hosts/temporal.ts';

@@ -1,5 +1,5 @@
 /**
- * Who may use each verb of `feitian` on a secure cluster. The soak `verbs` runs the rows in order, so later rows use what earlier ones made. All
+ * Who may use each verb of `feitian` on a secure cluster. test/cluster/teams/verbs.test.ts runs the rows in order, so later rows use what earlier ones made. All
  * things of the team `sales` have "tulip" in their names. Callers without a key, or with a revoked one, are refused unless a row is `open`.
  */
 export interface Row {

@@ -44,7 +44,7 @@ test('a unit has the flags and variables in a file that only root reads, and sys
   const units = ['tubo', 'cluster-local'].map((name) => join(root, `etc/systemd/system/feitian-${name}.service`));
   const [tubo, cluster] = await Promise.all(units.map((path) => readFile(path, 'utf8')));
   expect(tubo).not.toContain('postgres://');
-  // `npm run soak -- cgroups` tries these on a real cgroup v2.
+  // `npm run test:all -- guests/cgroups` tries these on a real cgroup v2.
   expect(tubo).toMatch(/^Delegate=yes$.*^ExecStopPost=.*echo -cpu -memory -pids/ms);
   expect(cluster).toContain(' up --nodes 2 --together --dir "/srv/100%% \\"fei\\" $$tian"\n');
   if (!lacks('systemd-analyze'))

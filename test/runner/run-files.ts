@@ -2,7 +2,8 @@ import { createWriteStream, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { availableParallelism, tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { type CliOptions, MinimalReporter, type SerializedError, startVitest, type TestModule } from 'vitest/node';
-import { isClusterTest, OUTPUT_LOG, ROOT, runsAlone } from './suites.ts';
+import { OUTPUT_LOG, ROOT } from './paths.ts';
+import { isClusterTest, runsAlone } from './suites.ts';
 import type { FileResult } from './summary.ts';
 
 /** Tests wait for disks and timers a third of their time, so there is one more worker than there are cores. */

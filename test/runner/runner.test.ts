@@ -1,10 +1,10 @@
 /** The runner itself, in a copy of the tree whose only tests are the given ones. */
-import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { ROOT, SLOW_FILES } from './suites.ts';
+import { ROOT } from './paths.ts';
 
 const IMPORTS = Object.entries({
   'node:fs': 'existsSync, writeFileSync',
@@ -15,16 +15,37 @@ const IMPORTS = Object.entries({
   .map(([from, names]) => `import { ${names} } from ${JSON.stringify(from)};`)
   .join('');
 
-function run(tests: Record<string, string>, env: Record<string, string>) {
+function newTree() {
   const root = mkdtempSync(join(tmpdir(), 'feitian-test-runner-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
   for (const path of ['package.json', 'test/runner', 'test/helpers'])
     cpSync(join(ROOT, path), join(root, path), { recursive: true, filter: (file) => !file.endsWith('.test.ts') });
   symlinkSync(join(ROOT, 'node_modules'), join(root, 'node_modules'));
-  for (const [name, text] of Object.entries(tests)) writeFileSync(join(root, `test/${name}.test.ts`), `${IMPORTS}\n${text}`);
-  const options = { cwd: root, env: { PATH: process.env.PATH, NO_COLOR: '1', ...env }, encoding: 'utf8' } as const;
-  const { status, stdout } = spawnSync(process.execPath, ['--import', 'tsx', 'test/runner/main.ts', 'all'], options);
-  return { status, stdout, last: stdout.trimEnd().split('\n').at(-1) };
+  return {
+    root,
+    write(path: string, text = '') {
+      mkdirSync(dirname(join(root, path)), { recursive: true });
+      writeFileSync(join(root, path), text);
+    },
+    runner(args: string[], env: Record<string, string> = {}) {
+      const options = { cwd: root, env: { PATH: process.env.PATH, NO_COLOR: '1', ...env }, encoding: 'utf8' } as const;
+      const { status, stdout, stderr } = spawnSync(process.execPath, ['--import', 'tsx', 'test/runner/main.ts', ...args], options);
+      return { status, stdout, stderr, last: stdout.trimEnd().split('\n').at(-1) };
+    },
+  };
+}
+
+function run(tests: Record<string, string>, env: Record<string, string>) {
+  const { write, runner } = newTree();
+  for (const [name, text] of Object.entries(tests)) write(`test/${name}.test.ts`, `${IMPORTS}\n${text}`);
+  return runner(['all'], env);
+}
+
+function treeWithSuites() {
+  const tree = newTree();
+  for (const path of ['a', 'cluster/guests/a', 'cluster/install/a', 'cluster/backup/a'])
+    tree.write(`test/${path}.test.ts`, `import { test } from 'vitest'; test('a', () => {});`);
+  return tree;
 }
 
 test('in CI, a test that fails for one seed fails again when retried, and the summary says how to repeat it', () => {
@@ -65,6 +86,26 @@ test('a missing program is named, and fails the run only in CI', () => {
   expect(ci).toMatchObject({ status: 1, last: '1 passed, 2 failed, 3 skipped' });
 });
 
-test('the list of slow files names only files that exist', () => {
-  expect(Object.keys(SLOW_FILES).filter((file) => !existsSync(join(ROOT, file)))).toEqual([]);
+test('named suites run, and the summary names the others', () => {
+  const { runner } = treeWithSuites();
+  const { status, stdout, last } = runner(['suite', 'guests', 'quick']);
+  expect(stdout).toMatch(/^Not run.*\n {2}backup, install\n/m);
+  expect({ status, last }).toEqual({ status: 0, last: '2 passed, 0 failed' });
+  expect(runner(['suite', 'guests', 'gests'])).toMatchObject({ status: 2, stderr: expect.stringContaining('no suite "gests"') });
+});
+
+test('the changes since a commit include untracked files, and both names of a moved one', () => {
+  const { root, write, runner } = treeWithSuites();
+  const git = (...args: string[]) =>
+    execFileSync('git', ['-c', 'user.name=test', '-c', 'user.email=test@example.org', ...args], { cwd: root });
+  write('services/ecs/磁盘.ts', 'export {};');
+  git('init', '--quiet');
+  git('add', '.');
+  git('commit', '--no-gpg-sign', '--message', 'Test');
+  expect(runner(['changed', 'HEAD'])).toMatchObject({ status: 0, stdout: 'Nothing has changed since HEAD.\n' });
+  git('mv', 'services/ecs/磁盘.ts', 'moved.txt');
+  write('infra/demo/new.ts');
+  expect(runner(['changed', '--list', 'HEAD'])).toMatchObject({ status: 0, stdout: 'quick\nguests\ninstall\n' });
+  expect(runner(['changed', 'HEAD']).last).toBe('3 passed, 0 failed');
+  expect(runner(['changed', 'nothing'])).toMatchObject({ status: 2, stderr: expect.stringContaining('since "nothing"') });
 });

@@ -1,31 +1,90 @@
-/** Which test files belong to which suite. That never depends on the speed of the computer. */
+/** Which test file belongs to which suite, and which suites a source folder concerns. That never depends on the speed of the computer. */
 import { readFileSync } from 'node:fs';
-import { isAbsolute, join, normalize, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { dirname } from 'node:path';
 import { filesBelow } from '../helpers/source-files.ts';
+import { ROOT } from './paths.ts';
 
-export const ROOT: string = fileURLToPath(new URL('../..', import.meta.url));
+/** These start several whole hosts, and need Temporal's production server. */
+export const HOST_SUITES = ['hosts', 'host-faults', 'host-backup', 'host-upgrade', 'deployment'] as const;
 
-/** Receives the standard output and error of the test processes. Each run starts it anew. */
-export const OUTPUT_LOG: string = join(ROOT, 'test-output.log');
+export const SUITES = [
+  ...(['quick', 'jobs', 'schedules', 'scale', 'sql', 'storage', 'coordination', 'services', 'databases', 'database-faults'] as const),
+  ...(['guests', 'security', 'teams', 'backup', 'operations', 'install'] as const),
+  ...HOST_SUITES,
+] as const;
+export type Suite = (typeof SUITES)[number];
 
-/** The npm script of each suite. */
-export const COMMANDS = { quick: 'npm test', all: 'npm run test:all', clusters: 'npm run test:clusters' } as const;
-export type Suite = keyof typeof COMMANDS;
+export const isSuite = (name: string): name is Suite => (SUITES as readonly string[]).includes(name);
 
-/** The files that `npm test` leaves out, with their rough duration in seconds. */
+/**
+ * The suites that a change in a source folder concerns, besides `quick`. A name stands for the folders of that name in `services`, `workflows`,
+ * `activities`, `infra` and `infra/cli`. The folder's own slow tests belong to the first suite.
+ */
+const SUITES_BY_FOLDERS: Record<string, readonly Suite[]> = {
+  'fuxi temporal': ['jobs', 'schedules', 'scale', 'sql', 'install'],
+  'libraries pages examples': ['jobs', 'services', 'install'],
+  'lineage repair pipelines': ['schedules', 'jobs', 'install'],
+  'odps datasets': ['sql', 'jobs'],
+  pangu: ['storage', 'jobs', 'backup', 'install'],
+  'oss ots': ['storage', 'jobs', 'databases', 'operations'],
+  'nuwa kuafu': ['coordination', 'operations', 'hosts', 'install'],
+  'dayu ace router': ['services', 'databases', 'operations', 'install'],
+  'rds keepers': ['databases', 'database-faults', 'guests', 'install'],
+  'ecs images': ['guests'],
+  'zhongkui security gate rights access-keys audit secrets': ['security', 'teams', 'hosts'],
+  sandbox: ['security', 'jobs', 'services', 'guests'],
+  'backup archive': ['backup', 'databases', 'host-backup'],
+  'shennong prometheus dashboards': ['operations', 'schedules', 'hosts'],
+  'cluster completion manual': ['operations', 'storage', 'security', 'backup', 'install'],
+  'hosts balancer postgres temporal-server': HOST_SUITES,
+  systemd: ['deployment', 'guests'],
+  demo: ['install'],
+  'base bin connect migrations roles setup shared terminal': ['operations', ...SUITES],
+};
+
+/** The suites of the slow tests in folders that mirror no subsystem. */
+const SUITE_BY_TEST_FOLDER: Record<string, Suite> = {
+  'test/bench/kuafu': 'coordination',
+  'test/simulation': 'coordination',
+  'test/infra': 'operations',
+  'test/runner': 'install',
+};
+
+/** What CI runs after `npm test`, which has a rollout, a query and the replays. Each of these files is in a suite too. */
+export const CORE_FILES: readonly string[] = [
+  'test/cluster/install/tarball.test.ts',
+  'test/cluster/install/released-store.test.ts',
+  'test/cluster/install/released-521353ed.test.ts',
+  'test/cluster/install/released-5c4ebee8.test.ts',
+  'test/cluster/jobs/kill.test.ts',
+  'test/cluster/operations/other-services.test.ts',
+  'test/cluster/security/secure.test.ts',
+  'test/infra/gate/gate.test.ts',
+  'test/workflows/dayu/dayu-rollout.test.ts',
+  'test/workflows/fuxi/fuxi-job.test.ts',
+];
+
+/** The files that are too slow for `quick`, with their rough duration in seconds. */
 export const SLOW_FILES: Readonly<Record<string, number>> = JSON.parse(readFileSync(new URL('slow-files.json', import.meta.url), 'utf8'));
 
-/** Too long for `test:all`. `npm run soak` runs them. */
-const isSoakTest = (file: string): boolean => file.startsWith('test/soak/');
-export const isClusterTest = (file: string): boolean => file.startsWith('test/cluster/') || isSoakTest(file);
-/** It checks how fast three whole hosts recover, and needs all processors for that. */
-export const runsAlone = (file: string): boolean => file === 'test/cluster/hosts.test.ts';
+export const testFiles = (): string[] => filesBelow(ROOT, 'test').filter((file) => file.endsWith('.test.ts'));
 
-/** A filter is a part of a path. It selects slow files too, so that `npm test -- FILE` runs any file; a soak test needs `soak/` in it. */
-export function filesOf(suite: Suite, filters: readonly string[]): string[] {
-  const all = filesBelow(ROOT, 'test').filter((file) => file.endsWith('.test.ts') && (suite !== 'clusters' || isClusterTest(file)));
-  if (filters.length === 0) return all.filter((file) => !isSoakTest(file) && !(suite === 'quick' && file in SLOW_FILES));
-  const parts = filters.map((filter) => (isAbsolute(filter) ? relative(ROOT, filter) : normalize(filter)).replace(/:\d+$/, ''));
-  return all.filter((file) => parts.some((part) => file.includes(part) && (!isSoakTest(file) || part.includes('soak/'))));
+export const isClusterTest = (file: string): boolean => file.startsWith('test/cluster/');
+
+/** These check how fast hosts recover or jobs grow, and need all processors for that. */
+export const runsAlone = (file: string): boolean => [...HOST_SUITES, 'scale'].some((suite) => file.startsWith(`test/cluster/${suite}/`));
+
+/** The row of the table for a source file. Undefined if its folder has none. */
+export function suitesOfSource(file: string): readonly Suite[] | undefined {
+  const folder = /^(?:(?:services|workflows|activities|infra\/cli|infra)\/)?([^/]+)\//.exec(file)?.[1];
+  return Object.entries(SUITES_BY_FOLDERS).find(([folders]) => folders.split(' ').includes(folder ?? ''))?.[1];
+}
+
+/** Undefined for a file in a wrong folder, which suites.test.ts reports. */
+export function suiteOf(file: string): Suite | undefined {
+  if (file === 'test/cluster/smoke.test.ts') return 'quick';
+  if (isClusterTest(file)) return SUITES.find((suite) => file.startsWith(`test/cluster/${suite}/`));
+  if (file.startsWith('test/soak/')) return undefined;
+  if (!(file in SLOW_FILES)) return 'quick';
+  return suitesOfSource(file.slice('test/'.length))?.[0] ?? SUITE_BY_TEST_FOLDER[dirname(file)];
 }

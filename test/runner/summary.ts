@@ -1,7 +1,9 @@
 /** Decides whether a run is green, and words its summary. The last line is `N passed, N failed`, with `, N skipped` if there are any. */
 import { basename } from 'node:path';
 import { OPTIONAL_IN_CI } from './optional-in-ci.ts';
-import { COMMANDS, OUTPUT_LOG, SLOW_FILES, type Suite } from './suites.ts';
+import { OUTPUT_LOG } from './paths.ts';
+import type { Command } from './select.ts';
+import { SUITES, suiteOf } from './suites.ts';
 
 export interface FileResult {
   file: string;
@@ -14,7 +16,9 @@ export interface FileResult {
 }
 
 export interface Run {
-  suite: Suite;
+  command: Command;
+  /** The test files of all suites, to name what did not run. Empty if the user has chosen files. */
+  all: string[];
   seed: string;
   first: FileResult[];
   /** The second try of each file that failed. */
@@ -27,16 +31,15 @@ export interface Run {
 
 const SLOWEST_LISTED = 5;
 
-export function summarize({ suite, seed, first, retried, isCi, isFiltered, seconds }: Run): { lines: string[]; isGreen: boolean } {
+export function summarize({ command, all, seed, first, retried, isCi, isFiltered, seconds }: Run): { lines: string[]; isGreen: boolean } {
   const results = first.map((result) => retried.find(({ file }) => file === result.file) ?? result);
   const failed = results.filter((result) => result.failed > 0);
   const gaps = gapsOf(results, isFiltered);
   const forbidden = isCi ? gaps.filter(({ requirement }) => !(requirement in OPTIONAL_IN_CI)) : [];
   const repeat = ({ file }: FileResult): string =>
-    `FEITIAN_SEED=${seed} ${COMMANDS[suite]}${file.startsWith('test/') ? ` -- ${file}` : ''}`;
+    `FEITIAN_SEED=${seed} ${command === 'quick' ? 'npm test' : 'npm run test:all'}${file.startsWith('test/') ? ` -- ${file}` : ''}`;
   const slowest = results.length > SLOWEST_LISTED ? results.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_LISTED) : [];
   const total = (count: 'passed' | 'failed' | 'skipped'): number => results.reduce((sum, result) => sum + result[count], 0);
-  const leftOut = Object.keys(SLOW_FILES).filter((file) => !results.some((result) => result.file === file)).length;
   const lines = [
     ...section(
       'Slowest files:',
@@ -49,14 +52,24 @@ export function summarize({ suite, seed, first, retried, isCi, isFiltered, secon
     ...section('Failed, then passed when retried:', retried.filter((result) => result.failed === 0).map(repeat)),
     ...section('Failed. To repeat:', failed.map(repeat)),
     ...(failed.length > 0 ? [`The output of the test processes is in ${basename(OUTPUT_LOG)}.`] : []),
+    ...section('Not run; `npm run test:suite -- NAME` runs a suite:', notRun(command, all, results)),
     '',
-    `${Math.floor(seconds / 60)} min ${Math.floor(seconds % 60)} s, FEITIAN_SEED=${seed}.` +
-      (suite === 'quick' && leftOut === Object.keys(SLOW_FILES).length && slowest.length > 0
-        ? ` \`${COMMANDS.all}\` also runs ${leftOut} slow files.`
-        : ''),
+    `${Math.floor(seconds / 60)} min ${Math.floor(seconds % 60)} s, FEITIAN_SEED=${seed}.`,
     `${total('passed')} passed, ${total('failed') + forbidden.length} failed${total('skipped') > 0 ? `, ${total('skipped')} skipped` : ''}`,
   ];
   return { lines, isGreen: failed.length + forbidden.length === 0 };
+}
+
+/** One line with the suites that have files left. CI runs the core after `npm test`, so that counts as run. */
+function notRun(command: Command, all: readonly string[], results: readonly FileResult[]): string[] {
+  const ran = new Set(results.map(({ file }) => file));
+  const names = SUITES.filter((suite) => command !== 'core' || suite !== 'quick').flatMap((suite) => {
+    const files = all.filter((file) => suiteOf(file) === suite);
+    const left = files.filter((file) => !ran.has(file)).length;
+    if (left === 0) return [];
+    return left === files.length ? suite : `${suite} (${left} of ${files.length} files)`;
+  });
+  return names.length === 0 ? [] : [names.join(', ')];
 }
 
 interface Gap {

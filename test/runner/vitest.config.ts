@@ -1,7 +1,8 @@
 import { relative } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { ROOT, SLOW_FILES } from './suites.ts';
+import { ROOT } from './paths.ts';
+import { SLOW_FILES } from './suites.ts';
 
 /** A long file that starts last would leave the other cores idle. */
 class LongestFirst extends BaseSequencer {

@@ -1,14 +1,12 @@
-/** Runs the cluster tests of jobs, schedules, rollouts and kills once, on two production Temporal servers. */
-import { spawnSync } from 'node:child_process';
+/** Runs the cluster tests of jobs, schedules, rollouts and kills on two production Temporal servers, with one seed after the other. */
 import { prepareTemporalHost } from '../../infra/hosts/temporal.ts';
+import { runTests } from './run-tests.ts';
 
-const FILES = ['jobs', 'schedules', 'changes', 'kill'].map((name) => `test/cluster/${name}.test.ts`);
+const FILES = ['jobs/jobs', 'jobs/kill', 'schedules/schedules', 'services/changes'].map((name) => `test/cluster/${name}.test.ts`);
 
-export async function run({ seed }: { seed?: number }): Promise<void> {
+export async function run({ minutes, seed }: { minutes: number; seed?: number }): Promise<void> {
   await prepareTemporalHost();
-  const env = { ...process.env, FEITIAN_TEST_TEMPORAL: 'real', ...(seed === undefined ? {} : { FEITIAN_SEED: String(seed) }) };
-  if (
-    spawnSync(process.execPath, ['infra/bootstrap.mjs', 'test:all', ...FILES, '--maxWorkers', '2'], { stdio: 'inherit', env }).status !== 0
-  )
-    process.exit(1);
+  const endMs = performance.now() + minutes * 60_000;
+  for (let round = 0; round === 0 || performance.now() < endMs; round++)
+    runTests([...FILES, '--maxWorkers', '2'], round === 0 ? seed : undefined, { FEITIAN_TEST_TEMPORAL: 'real' });
 }

@@ -29,7 +29,7 @@ beforeAll(async () => {
   return () => rm(dir, { recursive: true, force: true });
 });
 
-/** The tables stand for Temporal's. The soak `host-backup` uses the real server. */
+/** The tables stand for Temporal's. test/cluster/host-backup/host-backup.test.ts uses the real server. */
 describe('three databases', () => {
   let server: TestPostgres;
   let urls: Snapshots['ids'];

@@ -1,4 +1,4 @@
-/** The Web UI's handler with a real Temporal, UI server and provider. Its gate has no rules: test/cluster/secure-web.suite.ts has the real one. */
+/** The Web UI's handler with a real Temporal, UI server and provider. Its gate has no rules: test/cluster/security/secure-web.suite.ts has the real one. */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createSecureServer, type Http2SecureServer } from 'node:http2';

@@ -1,4 +1,4 @@
-/** One real server. test/soak/temporal-faults.test.ts has the faults of several. */
+/** One real server. test/cluster/host-faults/temporal-faults.test.ts has the faults of several. */
 import { execFileSync } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

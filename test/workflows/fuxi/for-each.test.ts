@@ -4,7 +4,7 @@ import { FEITIAN_QUEUE, type JobResult } from '../../../services/fuxi/contract.t
 import { openStage, play, type RunBatch, type Stage, succeed } from '../../helpers/fuxi-workflows.ts';
 import { HISTORY_EVENTS_MAX, largestHistory } from '../../helpers/history-sizes.ts';
 
-/** The soak `for-each` does the same on a real cluster. */
+/** test/cluster/scale/for-each.test.ts does the same on a real cluster. */
 describe('forEach over many values', () => {
   let stage: Stage;
   beforeAll(async () => {

@@ -14,7 +14,7 @@ const PATH = '/usr/bin:/bin';
 type Start = (start: CommandStart) => CommandProcess | Promise<CommandProcess>;
 async function run(start: Start, command: string[], { env = {}, input }: { env?: Record<string, string>; input?: string } = {}) {
   const child = await start({ command, directory, env: { PATH, ...env }, hasInput: input !== undefined });
-  child.stdin?.end(input);
+  child.stdin?.on('error', () => {}).end(input); // the program may have exited
   const [exit, stdout, stderr] = await Promise.all([child.exited.catch(({ code }) => ({ code })), text(child.stdout), text(child.stderr)]);
   return { ...exit, stdout, stderr };
 }

@@ -1,4 +1,4 @@
-/** Imports from Postgres 15 into 18, and exports. pg_dump of both sides is the judge. The soak `database-transfer` runs the commands. */
+/** Imports from Postgres 15 into 18, and exports. pg_dump of both sides is the judge. test/cluster/databases/database-transfer.test.ts runs the commands. */
 import { createReadStream, createWriteStream, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';

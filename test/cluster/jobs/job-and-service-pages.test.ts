@@ -1,0 +1,80 @@
+import { readFile, symlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { type ClusterHandle, startCluster } from '../../../infra/cluster/launch.ts';
+import { clearTestDirectories, newTestDirectory } from '../../helpers/cluster-directories.ts';
+import { Page } from '../../helpers/page.ts';
+
+/** Every command of docs/first-job.md, word-count.md, services.md and the first job of README.md, typed as it stands there, and what the pages say one sees. */
+let place: string;
+let cluster: ClusterHandle;
+beforeAll(async () => {
+  place = await newTestDirectory();
+  // As where somebody has Feitian: the examples, and packages that a program of theirs can import.
+  for (const name of ['infra', 'node_modules', 'README.md', 'docs'])
+    await symlink(fileURLToPath(new URL(`../../../${name}`, import.meta.url)), join(place, name));
+  cluster = await startCluster({ dir: join(place, '.feitian'), nodes: 2, nuwaServers: 1, together: true });
+});
+afterAll(async () => {
+  await cluster.stop();
+  await clearTestDirectories();
+});
+
+describe('docs/first-job.md', () => {
+  it.each(['Run a project', 'Read a file and load a table', 'From a Temporal client'])(
+    '"%s" gives what the page shows',
+    { timeout: 300_000 },
+    async (title) => {
+      const page = await Page.open('first-job.md', place);
+      expect(await page.section(title)).toContain(page.blocks(title, '').at(-1));
+    },
+  );
+
+  it('shows the files that `job init` writes', async () => {
+    const page = await Page.open('first-job.md', place);
+    for (const [file, language] of Object.entries({ 'job.yaml': 'yaml', 'shop.py': 'python' }))
+      expect(page.blocks('What is in it', language)).toEqual([await readFile(join(place, 'first-job', file), 'utf8')]);
+  });
+});
+
+describe('docs/word-count.md', () => {
+  let page: Page;
+  beforeAll(async () => {
+    page = await Page.open('word-count.md', place);
+    await page.section('Counting words');
+  });
+
+  it.each(['Python', 'CSV in Python', 'Shell', 'TypeScript'])('the job of "%s" gives what the page shows', async (language) => {
+    const output = await page.section(language);
+    expect(output).toMatch(/phase +done/);
+    expect(output).toContain(page.blocks(language, '').at(-1));
+  });
+});
+
+describe('docs/services.md', () => {
+  let page: Page;
+  beforeAll(async () => {
+    page = await Page.open('services.md', place);
+  });
+
+  it('a service is packed and deployed', async () => {
+    expect(await page.section('Deploy one')).toMatch(/node-2 +1\.0\.0 .* healthy/);
+  });
+
+  it('its configuration changes', async () => {
+    await page.section('Configuration');
+    expect((await page.type('npx feitian dayu status hello')).output).toContain('GREETING=hi');
+  });
+
+  it('a document rolls it out', async () => {
+    expect(await page.section('Rollouts')).toContain('unchanged: 2 nodes');
+  });
+});
+
+describe('README.md', () => {
+  it('the first job runs', async () => {
+    const page = await Page.open('../README.md', place, (commands) => commands.replace('npm ci', 'true'));
+    expect(await page.section('Run a job')).toMatch(/phase +done.*\nLyon,15,0.75\n/s);
+  });
+});

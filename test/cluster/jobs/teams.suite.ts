@@ -1,0 +1,50 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { FUXI_MASTER_SERVICE } from '../../../services/fuxi/contract.ts';
+import { GRACE_MS } from '../../../services/fuxi/core/pool/take-back.ts';
+import { fuxiMasterService } from '../../../services/fuxi/master-contract.ts';
+import type { ServiceClient } from '../../../services/kuafu/contract.ts';
+import { joinAsAdmin, progressOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';
+
+const sleeping = (name: string, instances: number, seconds: number, more: object = {}) => ({
+  name,
+  tasks: { work: { run: { command: ['sleep', String(seconds)] }, instances, backup: { enabled: false } } },
+  ...more,
+});
+
+/** `cpus`: of all nodes together. */
+export const teamsSuite = (cluster: () => TestCluster, cpus: number) =>
+  describe('teams that share a cluster', () => {
+    let test: TestCluster;
+    let master: ServiceClient<typeof fuxiMasterService>;
+    let leave: () => Promise<void>;
+
+    beforeAll(async () => {
+      test = cluster();
+      const member = await joinAsAdmin(test.cluster.info, 'teams');
+      leave = member.leave;
+      master = member.kuafu.service(fuxiMasterService, `nuwa://${test.cluster.info.name}/${FUXI_MASTER_SERVICE}/`);
+    });
+    afterAll(() => leave?.());
+
+    const untilRunning = (handle: Awaited<ReturnType<TestCluster['submit']>>, instances: number, timeout = 60_000) =>
+      expect
+        .poll(async () => (await progressOf(handle)).tasks.work?.running ?? 0, { interval: 50, timeout })
+        .toBeGreaterThanOrEqual(instances);
+
+    it('one team gets its minimum within the grace period, although the job of another runs everywhere', async () => {
+      expect(await master.setGroups({ groups: { urgent: { min: { cpu: 2 } } } })).toEqual({ problems: [] });
+      const large = await test.submit(sleeping('large', 1_000, 600));
+      await untilRunning(large, cpus);
+      const startedMs = performance.now();
+      const small = await test.submit(sleeping('small', 2, 1, { quotaGroup: 'urgent' }));
+      await untilRunning(small, 2);
+      // Beside the grace period there is the time to kill the programs and to start the others.
+      expect(performance.now() - startedMs).toBeLessThan(GRACE_MS + 10_000);
+      await resultOf(small);
+      const { failedAttempts } = (await progressOf(large)).tasks.work!;
+      expect(failedAttempts).toBe(0);
+      await untilRunning(large, cpus);
+      await large.cancel();
+      await large.result().catch(() => {});
+    });
+  });

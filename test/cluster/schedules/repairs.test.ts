@@ -1,0 +1,11 @@
+import { afterAll, beforeAll } from 'vitest';
+import { openCluster, type TestCluster } from '../../helpers/cluster.ts';
+import { repairModelSuite } from './repair-model.suite.ts';
+
+let test: TestCluster;
+beforeAll(async () => {
+  test = await openCluster({ nodes: 3, cpuPerNode: 1 });
+});
+afterAll(() => test?.stop());
+
+repairModelSuite(() => test);

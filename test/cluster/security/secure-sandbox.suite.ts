@@ -1,0 +1,74 @@
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { runProgram } from '../../../services/base/run-program.ts';
+import { runningProcesses } from '../../../services/base/running-processes.ts';
+import { installationPaths, sandboxProblem } from '../../../services/sandbox/client.ts';
+import { lacks } from '../../helpers/requirements.ts';
+import type { SecureCluster } from '../../helpers/secure-cluster.ts';
+import { connectCommand, lacksFirewall, reachableAs } from '../../services/sandbox/connect-as.ts';
+
+const canSandbox = (await sandboxProblem(installationPaths())) === undefined;
+const lacksSandbox = (): boolean => lacksFirewall() || lacks('a checkout that all users may read', canSandbox);
+
+async function directoryWith(name: string, content: string): Promise<string> {
+  const directory = await mkdtemp(join(tmpdir(), 'feitian-test-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  await writeFile(join(directory, name), content);
+  return directory;
+}
+
+export const secureSandboxSuite = (secure: () => SecureCluster) =>
+  describe('sandbox', () => {
+    async function asAnn(...args: string[]): Promise<string> {
+      const { code, stdout, stderr } = await secure().ann.feitian(...args);
+      expect(code, stdout + stderr).toBe(0);
+      return stdout;
+    }
+
+    /** Asks the kernel, because some ports are random. */
+    async function listenersOf(role: string): Promise<string[]> {
+      const { pid } = (await secure().cluster.refresh()).processes.find((each) => each.role === role)!;
+      const { stdout } = await runProgram('ss', ['-Hltnp'], { timeoutMs: 30_000 });
+      return stdout.split('\n').flatMap((line) => (line.includes(`pid=${pid},`) ? line.split(/\s+/)[3]! : []));
+    }
+
+    test.skipIf(lacksSandbox() || lacks('ss'))('jobs and services reach the entrances, and nothing behind them', async () => {
+      const { temporal, sql, router, oss, ots, nuwa } = secure().cluster.info;
+      const open = [temporal.address, sql!.address, router!.http, new URL(oss!.endpoint).host, new URL(ots!.endpoint).host];
+      const server = await listenersOf('temporal');
+      const all = [...open, ...server, ...(await listenersOf('postgres')), ...nuwa.zookeeper];
+      expect(server.length).toBeGreaterThan(4);
+      expect(await reachableAs({ uid: 0, gid: 0 }, all)).toEqual(all);
+      expect(await reachableAs({ uid: 65_534, gid: 65_534 }, server)).toEqual([]);
+
+      const command = connectCommand(all);
+      const job = await secure().submit({ name: 'reach', tasks: { reach: { run: { command }, output: '/reach' } } });
+      const roles = { main: { command: ['sleep', '600'], instances: 1, health: { command: ['true'], timeoutMs: 30_000 } } };
+      await asAnn('dayu', 'pack', await directoryWith('dayu.json', JSON.stringify({ name: 'boxed', version: '1', roles })));
+      await asAnn('dayu', 'deploy', 'boxed', '1', '--bake', '0s', '--wait');
+      expect(await asAnn('dayu', 'exec', 'boxed', '--', ...command)).toBe(`${open.join('\n')}\n`);
+      await job.result();
+      expect(String(await secure().pangu.readFile('/reach/part-00000'))).toBe(`${open.join('\n')}\n`);
+    });
+
+    test("a member's pipeline runs in a process without keys, which is replaced when it dies", async () => {
+      const code = "import { sql } from 'feitian/pipeline'; export const boxed = () => sql`select 6 * 7007`.value();";
+      await asAnn('pipeline', 'deploy', join(await directoryWith('boxed.ts', code), 'boxed.ts'));
+      if (canSandbox) {
+        const host = Number(await readFile(join(secure().dir, 'nodes/node-1/tubo/services/pipeline-boxed/run/worker.pid'), 'utf8'));
+        const worker = (await runningProcesses()).find(({ group, uid }) => group === host && uid !== 0)!;
+        expect(await readFile(`/proc/${worker.pid}/environ`, 'utf8')).not.toMatch(/BUILT_IN|IDENTITY/);
+        process.kill(worker.pid, 'SIGKILL');
+      }
+      expect(await asAnn('pipeline', 'start', 'boxed', '--wait', '--json')).toContain('42042');
+      await asAnn('pipeline', 'remove', 'boxed');
+    });
+
+    test.skipIf(lacksSandbox())("of the cluster's files, other users can read only public certificates", async () => {
+      const script = `find . -type f -print0 | setpriv --reuid 65534 --regid 65534 --clear-groups xargs -0 sh -c 'for f; do [ ! -r "$f" ] || echo "$f"; done' sh`;
+      const { stdout } = await runProgram('sh', ['-c', script], { cwd: secure().dir, timeoutMs: 60_000 });
+      expect(stdout.split('\n').filter((file) => !/^$|^\.\/(ca(-bundle)?\.pem|\.gitignore)$/.test(file))).toEqual([]);
+    });
+  });
