@@ -4,7 +4,7 @@ import { filesBelow, importsOf, readSource } from './helpers/source-files.ts';
 import { ROOT, SOURCE_FOLDERS } from './runner/paths.ts';
 
 const manifest = JSON.parse(readSource(ROOT, 'package.json'));
-const locked: Record<string, { version: string }> = JSON.parse(readSource(ROOT, 'package-lock.json')).packages;
+const locked: Record<string, { version: string; dev?: true }> = JSON.parse(readSource(ROOT, 'package-lock.json')).packages;
 const dependencies: Record<string, string> = { ...manifest.dependencies, ...manifest.optionalDependencies };
 
 /** Other packages load these by a range of versions. We depend on them too, so that npm chooses ours. */
@@ -18,6 +18,11 @@ test('each dependency has the exact version of the lock file', () => {
 test.each(PINNED_FOR_OTHERS)('%s is pinned, and has no second copy', (name) => {
   expect(dependencies[name]).toBeDefined();
   expect(Object.keys(locked).filter((path) => path.endsWith(`node_modules/${name}`))).toHaveLength(1);
+});
+
+test('the parts of the S3 client, which are released almost daily, are pinned too', () => {
+  const parts = Object.keys(locked).filter((path) => /@(aws-sdk|smithy)\/(?!types$)[^/]+$/.test(path) && !locked[path]!.dev);
+  expect(parts.filter((path) => !(path.slice('node_modules/'.length) in dependencies))).toEqual([]);
 });
 
 const packagesIn = (folders: readonly string[]): { file: string; specifier: string }[] =>
