@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { basename, dirname, join } from 'node:path';
 import { filesBelow, readSource } from '../helpers/source-files.ts';
 import { ROOT, SOURCE_FOLDERS } from './paths.ts';
-import { SUITES, type Suite, suiteOf, suitesOfSource } from './suites.ts';
+import { isClusterTest, SUITES, type Suite, suiteOf, suitesOfSource } from './suites.ts';
 
 /** These affect every test. */
 const COMMON_FILES = ['package.json', 'package-lock.json', 'test/runner/setup.ts', 'test/runner/vitest.config.ts'];
@@ -25,7 +25,10 @@ export function concernedSuites(changed: readonly string[]): Suite[] {
   return SUITES.filter((suite) => suite === 'quick' || ofSources.includes(suite) || ofTests.includes(suite));
 }
 
-/** A test uses the files that its strings name: imports and programs by their relative paths, fixtures and the manual's pages by their names. */
+/**
+ * A test uses the files that its strings name: imports and programs by their relative paths, fixtures and the manual's pages by their names.
+ * Any file in a suite's folder counts as a test.
+ */
 function testsThatUse(files: readonly string[]): string[] {
   const sources = filesBelow(ROOT, 'test')
     .filter((path) => path.endsWith('.ts'))
@@ -37,5 +40,5 @@ function testsThatUse(files: readonly string[]): string[] {
   const reached = new Set(files);
   for (const file of reached)
     for (const { path, paths, names } of sources) if (paths.has(file) || names.has(basename(file))) reached.add(path);
-  return [...reached].filter((file) => file.endsWith('.test.ts'));
+  return [...reached].filter((file) => file.endsWith('.test.ts') || isClusterTest(file));
 }

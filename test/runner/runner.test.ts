@@ -98,12 +98,12 @@ test('the changes since a commit include untracked files, and both names of a mo
   const { root, write, runner } = treeWithSuites();
   const git = (...args: string[]) =>
     execFileSync('git', ['-c', 'user.name=test', '-c', 'user.email=test@example.org', ...args], { cwd: root });
-  write('services/ecs/磁盘.ts', 'export {};');
+  write('infra/systemd/磁盘.ts', 'export {};');
   git('init', '--quiet');
   git('add', '.');
   git('commit', '--no-gpg-sign', '--message', 'Test');
   expect(runner(['changed', 'HEAD'])).toMatchObject({ status: 0, stdout: 'Nothing has changed since HEAD.\n' });
-  git('mv', 'services/ecs/磁盘.ts', 'moved.txt');
+  git('mv', 'infra/systemd/磁盘.ts', 'moved.txt');
   write('infra/demo/new.ts');
   expect(runner(['changed', '--list', 'HEAD'])).toMatchObject({ status: 0, stdout: 'quick\nguests\ninstall\n' });
   expect(runner(['changed', 'HEAD']).last).toBe('3 passed, 0 failed');

@@ -1,5 +1,6 @@
+import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { filesBelow, readSource } from '../helpers/source-files.ts';
+import { filesBelow, importsOf, readSource } from '../helpers/source-files.ts';
 import { concernedSuites } from './changed.ts';
 import { ROOT, SOURCE_FOLDERS } from './paths.ts';
 import { CORE_FILES, SLOW_FILES, SUITES, suiteOf, suitesOfSource, testFiles } from './suites.ts';
@@ -11,6 +12,14 @@ test('each test file is in a suite', () => {
     /(?<!\/job-templates\/.*)\.test\.ts$/.test(file),
   );
   expect([...outside, ...files.filter((file) => !suiteOf(file))], 'see "Suites" in CONTRIBUTING.md').toEqual([]);
+});
+
+test('each `.suite.ts` is imported, without which its tests would never run', () => {
+  const parts = filesBelow(ROOT, 'test').filter((file) => file.endsWith('.suite.ts'));
+  const imported = [...files, ...parts].flatMap((file) =>
+    importsOf(readSource(ROOT, file)).map(({ specifier }) => join(dirname(file), specifier)),
+  );
+  expect(parts.filter((file) => !imported.includes(file))).toEqual([]);
 });
 
 test('each source folder concerns a suite', () => {
@@ -31,13 +40,13 @@ test('the slow files and the core exist', () => {
 });
 
 test.each([
-  ['services/ecs/contract.ts', ['quick', 'guests']],
-  ['infra/cli/odps/deleted.ts', ['quick', 'jobs', 'sql']],
+  ['services/ecs/contract.ts', ['quick', 'guests', 'teams', 'backup', 'operations']],
+  ['infra/cli/odps/deleted.ts', ['quick', 'jobs', 'sql', 'teams', 'install']],
   ['infra/config.ts', SUITES],
   ['package-lock.json', SUITES],
   ['services/ecs/README.md', ['quick']],
   ['docs/services.md', expect.arrayContaining(['jobs'])],
-  ['test/cluster/guests/cgroups-guest.ts', ['quick', 'guests']],
+  ['test/cluster/sql/dbt/conftest.py', ['quick', 'sql']],
   ['test/fixtures/released/cluster/archive.ts', ['quick', 'install', 'host-backup']],
   ['test/fixtures/released/cluster/5c4ebee8.tar.br', ['quick', 'install']],
 ])('a change of %s concerns its suites', (file, suites) => {
