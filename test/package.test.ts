@@ -21,7 +21,7 @@ test.each(PINNED_FOR_OTHERS)('%s is pinned, and has no second copy', (name) => {
 });
 
 test('the parts of the S3 client, which are released almost daily, are pinned too', () => {
-  const parts = Object.keys(locked).filter((path) => /@(aws-sdk|smithy)\/(?!types$)[^/]+$/.test(path) && !locked[path]!.dev);
+  const parts = Object.keys(locked).filter((path) => /@(aws-sdk|smithy)\/[^/]+$/.test(path) && !locked[path]!.dev);
   expect(parts.filter((path) => !(path.slice('node_modules/'.length) in dependencies))).toEqual([]);
 });
 
