@@ -24,7 +24,7 @@ type Scenario = (hosts: readonly TestHost[]) => Promise<void>;
 const STEP_MS_MAX = 900_000;
 const NEXT_TEMPORAL = `1.${Number(TEMPORAL_VERSION.split('.')[1]) + 1}.0`;
 
-export const SCENARIOS: Record<string, Scenario> = {
+const SCENARIOS: Record<string, Scenario> = {
   async 'a version that cannot replay the running workflows is refused'(hosts) {
     const first = '  const parsed =';
     const changes = { 'workflows/hosts/cluster-upgrade.ts': [first, `await condition(() => false, 1);${first}`] };
