@@ -1,6 +1,6 @@
 /** Authenticates and authorizes the signer of a workflow's input, because Temporal lets any client start workflows without Feitian's checks. */
 import { hasCode, messageOf } from '../services/base/errors.ts';
-import type { SubmitterStatement } from '../services/fuxi/core/submission.ts';
+import type { SubmitterStatement } from '../services/fuxi/core/document/submission.ts';
 import type { Caller, Challenge, Guard } from '../services/kuafu/guard-contract.ts';
 import { refuse } from './fuxi/failures.ts';
 

@@ -2,7 +2,7 @@
 import { inspect } from 'node:util';
 import { ApplicationFailure } from '@temporalio/activity';
 import { messageOf } from '../../services/base/errors.ts';
-import type { JobSecrets } from '../../services/fuxi/core/planned-job.ts';
+import type { JobSecrets } from '../../services/fuxi/core/plan/planned-job.ts';
 import { createMask, type Mask, readExisting } from '../../services/secrets/client.ts';
 import type { FuxiServices } from './services.ts';
 

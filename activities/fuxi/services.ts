@@ -9,7 +9,7 @@ import type { ossFilesService } from '../../services/oss/files-contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import type { Secrets } from '../../services/secrets/client.ts';
 import type { shennongService } from '../../services/shennong/contract.ts';
-import type { Submitters } from './check-submitter.ts';
+import type { Submitters } from './admit/check-submitter.ts';
 
 /** Dependencies of Fuxi's activities on the task queue `feitian`. */
 export interface FuxiServices {

@@ -1,7 +1,7 @@
 /** Pure functions that plan a local cluster: which processes it has, and the command and environment of each. The launcher starts them. */
 
 import { PAGES_ROUTE } from '../../services/base/page-links.ts';
-import { NO_DEVICES } from '../../services/fuxi/core/devices.ts';
+import { NO_DEVICES } from '../../services/fuxi/core/node/devices.ts';
 import type { RoleNeeds } from '../../services/roles/contract.ts';
 import type { HostFiles } from '../../services/zhongkui/client.ts';
 import type { SecurityConfig } from '../../services/zhongkui/contract.ts';

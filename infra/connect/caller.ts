@@ -2,7 +2,7 @@
 import { userInfo } from 'node:os';
 import { resolve } from 'node:path';
 import { tryOr } from '../../services/base/errors.ts';
-import { NO_USER, userOfIdentity } from '../../services/fuxi/core/job-user.ts';
+import { NO_USER, userOfIdentity } from '../../services/fuxi/core/document/job-user.ts';
 import { teamOf } from '../../services/zhongkui/core/ownership.ts';
 import { ADMIN } from '../../services/zhongkui/key-directory.ts';
 import { type HeldIdentity, openIdentity } from '../../services/zhongkui/keys/identity-file.ts';

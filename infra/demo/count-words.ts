@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { Client } from '@temporalio/client';
 import { FEITIAN_QUEUE, type JobProgress, type JobResult } from '../../services/fuxi/contract.ts';
-import { jobSummary } from '../../services/fuxi/core/job-summary.ts';
+import { jobSummary } from '../../services/fuxi/core/job-master/job-summary.ts';
 import { newJobId } from '../cli/fuxi/job-document.ts';
 import { type JobDisplay, watchJob } from '../cli/fuxi/watch-job.ts';
 import { describeFailure, explainFailure } from '../temporal/failure.ts';

@@ -1,6 +1,6 @@
 /** Turns a stamp into the rights that its key has now. The gate and the worker both do. */
 import type { FindRights } from '../../services/access-keys/client.ts';
-import { userOfIdentity } from '../../services/fuxi/core/job-user.ts';
+import { userOfIdentity } from '../../services/fuxi/core/document/job-user.ts';
 import type { RoleConfig } from '../../services/roles/config-contract.ts';
 import type { Capability } from '../../services/zhongkui/contract.ts';
 import { allows } from '../../services/zhongkui/core/ownership.ts';

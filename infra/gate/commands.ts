@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import proto, { type temporal } from '@temporalio/proto';
 import { hasCode } from '../../services/base/errors.ts';
-import { STEPS_SIGNAL } from '../../services/fuxi/core/pipelines.ts';
+import { STEPS_SIGNAL } from '../../services/fuxi/core/job-master/pipelines.ts';
 import { type Action, isClusterSignal, isDeclared } from '../../workflows/rights/decide.ts';
 import { isPipelineQueue } from '../../workflows/rights/task-queues.ts';
 import { type Execution, type Run, workflowOf } from '../temporal/find-runs.ts';

@@ -4,7 +4,7 @@ import { type Client, isGrpcServiceError } from '@temporalio/client';
 import type { AuditLog } from '../../services/audit/contract.ts';
 import { isDatabaseUnavailable } from '../../services/base/database.ts';
 import { hasCode, messageOf } from '../../services/base/errors.ts';
-import { userOfIdentity } from '../../services/fuxi/core/job-user.ts';
+import { userOfIdentity } from '../../services/fuxi/core/document/job-user.ts';
 import { RunFinder } from '../temporal/find-runs.ts';
 import type { AnyGuard } from '../temporal/guards.ts';
 import { type Report, WorkflowAccess } from '../temporal/workflow-access.ts';

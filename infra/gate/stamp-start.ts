@@ -2,7 +2,7 @@
 import { defaultPayloadConverter, type Payload } from '@temporalio/common';
 import { tryOr } from '../../services/base/errors.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
-import { NO_USER, userOfIdentity } from '../../services/fuxi/core/job-user.ts';
+import { NO_USER, userOfIdentity } from '../../services/fuxi/core/document/job-user.ts';
 import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
 import { ODPS_QUERY } from '../../services/odps/query-contract.ts';
 import { isDeclared, jobsIn, type Workflow } from '../../workflows/rights/decide.ts';

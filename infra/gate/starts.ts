@@ -3,7 +3,7 @@
 import { tryOr } from '../../services/base/errors.ts';
 import { BACKFILL_TYPES, FUXI_BACKFILL_PLAN } from '../../services/fuxi/backfill-contract.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
-import { parseJob } from '../../services/fuxi/core/document.ts';
+import { parseJob } from '../../services/fuxi/core/document/document.ts';
 import { jobChallenge } from '../../services/fuxi/sign-job.ts';
 import { resourcesOf } from '../../workflows/rights/decide.ts';
 import { type Input, isAdministrator } from '../../workflows/rights/needs.ts';

@@ -1,13 +1,13 @@
 /** Finds the successful periods of a job that are stale: lineage reports changed data, or the job's schedule now has different programs. */
 import { isDeepStrictEqual } from 'node:util';
-import { outputKey, outputOf } from '../../activities/fuxi/match-outputs.ts';
-import { compareRecorded } from '../../activities/fuxi/recorded-programs.ts';
+import { compareRecorded } from '../../activities/fuxi/reuse/recorded-programs.ts';
+import { outputKey, outputOf } from '../../activities/fuxi/schedule/match-outputs.ts';
 import { hasCode, ignoreCodes } from '../../services/base/errors.ts';
 import { onDemand } from '../../services/base/on-demand.ts';
-import { declaredOutputs } from '../../services/fuxi/core/declared-data.ts';
-import type { Job } from '../../services/fuxi/core/job.ts';
-import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
-import { isStepTable } from '../../services/fuxi/core/pipelines.ts';
+import { declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
+import type { Job } from '../../services/fuxi/core/document/job.ts';
+import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
+import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { isManifest } from '../../services/fuxi/project-contract.ts';
 import type { CheckedRecord, Output } from '../../services/lineage/contract.ts';
 import { describeReason } from '../../services/lineage/core/describe-reason.ts';

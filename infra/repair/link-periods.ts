@@ -1,7 +1,7 @@
 /** Finds what each period depends on: by its `after`, by the inputs in its document, and by what lineage has recorded. */
 
-import { mayRead, outputKey } from '../../activities/fuxi/match-outputs.ts';
-import type { DeclaredInput } from '../../services/fuxi/core/declared-data.ts';
+import { mayRead, outputKey } from '../../activities/fuxi/schedule/match-outputs.ts';
+import type { DeclaredInput } from '../../services/fuxi/core/document/declared-data.ts';
 import type { Output } from '../../services/lineage/contract.ts';
 import { append } from './append.ts';
 import { OutputIndex } from './output-index.ts';

@@ -1,8 +1,8 @@
 /** Finds the outputs that an input may read. An input that names a directory or some days is not compared with the outputs of all other days. */
 
-import { mayRead } from '../../activities/fuxi/match-outputs.ts';
-import type { DeclaredInput } from '../../services/fuxi/core/declared-data.ts';
-import type { SqlTableSource } from '../../services/fuxi/core/job.ts';
+import { mayRead } from '../../activities/fuxi/schedule/match-outputs.ts';
+import type { DeclaredInput } from '../../services/fuxi/core/document/declared-data.ts';
+import type { SqlTableSource } from '../../services/fuxi/core/document/job.ts';
 import type { ColumnCondition } from '../../services/fuxi/tables-contract.ts';
 import type { Output } from '../../services/lineage/contract.ts';
 import { locationsAbove, rootOf } from '../../services/lineage/core/locations.ts';

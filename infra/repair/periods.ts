@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { dateOf, localMsOf, type Timetable, timetableOf } from '../../services/base/timetable.ts';
 import { DAY_MS } from '../../services/base/units.ts';
-import { describeParameters } from '../../services/fuxi/core/run-fields.ts';
+import { describeParameters } from '../../services/fuxi/core/document/run-fields.ts';
 import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
 import { append } from './append.ts';
 

@@ -1,8 +1,8 @@
 /** Tells whether a run of a pipeline is current although another version is deployed, because only files have changed that none of its steps has read. */
 import type { Client } from '@temporalio/client';
-import { FILES } from '../../activities/fuxi/program-hashes.ts';
+import { FILES } from '../../activities/fuxi/reuse/program-hashes.ts';
 import { tryOr } from '../../services/base/errors.ts';
-import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
+import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import type { CheckedRecord } from '../../services/lineage/contract.ts';
 import { ignoreNotFound } from '../temporal/paused-work.ts';
 import type { Sources } from './sources.ts';

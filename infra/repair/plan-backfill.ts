@@ -1,13 +1,13 @@
 /** The planner of all backfills. It runs in an activity of their workflow. */
 
 import { ApplicationFailure } from '@temporalio/common';
-import { outputKey } from '../../activities/fuxi/match-outputs.ts';
+import { outputKey } from '../../activities/fuxi/schedule/match-outputs.ts';
 import { hasCode, messageOf } from '../../services/base/errors.ts';
 import { describeProblems } from '../../services/base/problems.ts';
 import { shellWord } from '../../services/base/shell-words.ts';
 import { quantity } from '../../services/base/units.ts';
 import { type Backfill, type BackfillPlan, type RepairPlan, repairOf } from '../../services/fuxi/backfill-contract.ts';
-import { repairProblems } from '../../services/fuxi/core/repair-checks.ts';
+import { repairProblems } from '../../services/fuxi/core/schedule/repair-checks.ts';
 import { outputName } from '../../services/lineage/core/locations.ts';
 import { jobSchedules } from '../temporal/job-schedules.ts';
 import { UsageError } from '../terminal/action.ts';

@@ -1,11 +1,11 @@
 /** What the planner of backfills reads in a worker. The worker may see everything, so these show only what the workflow's author may see. */
 
 import { activityCaller } from '../../activities/caller.ts';
-import { jobPrograms } from '../../activities/fuxi/program-hashes.ts';
-import { readProgramFiles } from '../../activities/fuxi/read-program-files.ts';
-import { resolveJob } from '../../activities/fuxi/resolve-task.ts';
+import { resolveJob } from '../../activities/fuxi/inputs/resolve-task.ts';
+import { jobPrograms } from '../../activities/fuxi/reuse/program-hashes.ts';
+import { readProgramFiles } from '../../activities/fuxi/reuse/read-program-files.ts';
 import type { FuxiServices } from '../../activities/fuxi/services.ts';
-import type { Job } from '../../services/fuxi/core/job.ts';
+import type { Job } from '../../services/fuxi/core/document/job.ts';
 import { type Action, refusalOf } from '../../workflows/rights/decide.ts';
 import type { Author } from '../gate/contract.ts';
 import { JOB_WORKFLOW_TYPE } from '../temporal/job-schedules.ts';

@@ -2,12 +2,12 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { outputKey, outputOf } from '../../activities/fuxi/match-outputs.ts';
+import { outputKey, outputOf } from '../../activities/fuxi/schedule/match-outputs.ts';
 import { dateOf, localMsOf, timetableOf } from '../../services/base/timetable.ts';
 import type { Backfill } from '../../services/fuxi/backfill-contract.ts';
-import { declaredOutputs } from '../../services/fuxi/core/declared-data.ts';
-import { parseJob } from '../../services/fuxi/core/document.ts';
-import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
+import { declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
+import { parseJob } from '../../services/fuxi/core/document/document.ts';
+import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { readRecords } from './check-periods.ts';
 import { type JobHistory, readHistory } from './job-history.ts';
 import { linkPeriods } from './link-periods.ts';

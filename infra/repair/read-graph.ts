@@ -1,8 +1,8 @@
 /** Reads the periods of a job and of the scheduled jobs that may depend on it, as the graph that a repair is planned on. */
 
-import { mayRead, outputKey } from '../../activities/fuxi/match-outputs.ts';
-import type { DeclaredInput } from '../../services/fuxi/core/declared-data.ts';
-import type { Job } from '../../services/fuxi/core/job.ts';
+import { mayRead, outputKey } from '../../activities/fuxi/schedule/match-outputs.ts';
+import type { DeclaredInput } from '../../services/fuxi/core/document/declared-data.ts';
+import type { Job } from '../../services/fuxi/core/document/job.ts';
 import type { LineageRecord, Output } from '../../services/lineage/contract.ts';
 import type { JobSchedule } from '../temporal/job-schedules.ts';
 import { checkPeriod, readRecords } from './check-periods.ts';

@@ -2,12 +2,12 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { changingInputs, mayRead, outputKey, outputOf } from '../../activities/fuxi/match-outputs.ts';
-import { type DeclaredInput, declaredInputs, declaredOutputs } from '../../services/fuxi/core/declared-data.ts';
-import type { Job } from '../../services/fuxi/core/job.ts';
-import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
-import { isStepTable } from '../../services/fuxi/core/pipelines.ts';
-import { watchedInputs } from '../../services/fuxi/core/watched-inputs.ts';
+import { changingInputs, mayRead, outputKey, outputOf } from '../../activities/fuxi/schedule/match-outputs.ts';
+import { type DeclaredInput, declaredInputs, declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
+import type { Job } from '../../services/fuxi/core/document/job.ts';
+import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
+import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
+import { watchedInputs } from '../../services/fuxi/core/schedule/watched-inputs.ts';
 import type { CheckedRecord, LineageRecord, Output } from '../../services/lineage/contract.ts';
 import type { JobRecords } from './check-periods.ts';
 import type { JobHistory } from './job-history.ts';

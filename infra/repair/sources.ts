@@ -1,12 +1,12 @@
 /** The clients and helpers with which `job days` and repairs read the state of a job's periods. */
 
 import type { Client } from '@temporalio/client';
-import type { ProgramFiles } from '../../activities/fuxi/program-files.ts';
-import type { TaskPrograms } from '../../activities/fuxi/program-hashes.ts';
+import type { ProgramFiles } from '../../activities/fuxi/reuse/program-files.ts';
+import type { TaskPrograms } from '../../activities/fuxi/reuse/program-hashes.ts';
 import { describeProblems } from '../../services/base/problems.ts';
-import { parseJob } from '../../services/fuxi/core/document.ts';
-import type { Job } from '../../services/fuxi/core/job.ts';
-import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
+import { parseJob } from '../../services/fuxi/core/document/document.ts';
+import type { Job } from '../../services/fuxi/core/document/job.ts';
+import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import type { SqlPlanner } from '../../services/fuxi/sql-contract.ts';
 import { type LineageReader, lineageClient } from '../../services/lineage/client.ts';
 import { type ClusterConnection, usePangu, withClusterConnection } from '../connect/cluster.ts';
@@ -29,8 +29,8 @@ export const withSources = <T>(client: Client, dir: string, use: (sources: Sourc
 
 export async function useSources<T>(client: Client, connection: ClusterConnection, use: (sources: Sources) => Promise<T>): Promise<T> {
   // Imported lazily, since the other verbs of `job` need none of these.
-  const { jobPrograms } = await import('../../activities/fuxi/program-hashes.ts');
-  const { readProgramFiles } = await import('../../activities/fuxi/read-program-files.ts');
+  const { jobPrograms } = await import('../../activities/fuxi/reuse/program-hashes.ts');
+  const { readProgramFiles } = await import('../../activities/fuxi/reuse/read-program-files.ts');
   const { openDatabase } = await import('../../services/datasets/duckdb/database.ts');
   const { linkQueries } = await import('../../services/fuxi/sql/link-queries.ts');
   const { nameJobTables } = await import('../../services/odps/stages/name-job-tables.ts');

@@ -1,8 +1,8 @@
-import { mayRead, outputOf } from '../../activities/fuxi/match-outputs.ts';
-import { type DeclaredInput, declaredOutputs } from '../../services/fuxi/core/declared-data.ts';
-import type { Job } from '../../services/fuxi/core/job.ts';
-import { type JsonObject, mentionsHour } from '../../services/fuxi/core/job-dates.ts';
-import { watchedInputs } from '../../services/fuxi/core/watched-inputs.ts';
+import { mayRead, outputOf } from '../../activities/fuxi/schedule/match-outputs.ts';
+import { type DeclaredInput, declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
+import type { Job } from '../../services/fuxi/core/document/job.ts';
+import { type JsonObject, mentionsHour } from '../../services/fuxi/core/schedule/job-dates.ts';
+import { watchedInputs } from '../../services/fuxi/core/schedule/watched-inputs.ts';
 import type { Output } from '../../services/lineage/contract.ts';
 import { outputName } from '../../services/lineage/core/locations.ts';
 

@@ -11,7 +11,7 @@ import { findFiles } from '../../services/datasets/files/find-files.ts';
 import { findObjects } from '../../services/datasets/files/find-objects.ts';
 import { hiddenFileTest } from '../../services/datasets/files/hidden-files.ts';
 import { patternMatcher } from '../../services/datasets/files/pattern-matcher.ts';
-import { fileSelector } from '../../services/fuxi/core/table-partitions.ts';
+import { fileSelector } from '../../services/fuxi/core/plan/table-partitions.ts';
 import type { FileVersion, PatternSource } from '../../services/fuxi/inputs-contract.ts';
 import { resourceOf } from '../../services/kuafu/resource-contract.ts';
 import { isPath } from '../../services/lineage/core/locations.ts';

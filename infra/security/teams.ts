@@ -1,6 +1,6 @@
 /** A team is a name that a quota group, a directory, a schema and a bucket share. Its members are the keys with its rights. */
 
-import { STEP_TABLES_DIRECTORY } from '../../services/fuxi/core/pipelines.ts';
+import { STEP_TABLES_DIRECTORY } from '../../services/fuxi/core/job-master/pipelines.ts';
 import type { Capability, Operation } from '../../services/zhongkui/contract.ts';
 import { teamDirectory, teamResource } from '../../services/zhongkui/owners-contract.ts';
 

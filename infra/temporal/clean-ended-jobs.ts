@@ -6,7 +6,7 @@ import { inBatches } from '../../services/base/in-batches.ts';
 import type { Logger } from '../../services/base/log.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';
 import { FAILED_JOBS_DIRECTORY, JOBS_DIRECTORY, jobDirectory, SENT_PROGRAMS_DIRECTORY } from '../../services/fuxi/contract.ts';
-import { KEPT_DIRECTORY } from '../../services/fuxi/core/kept-outputs.ts';
+import { KEPT_DIRECTORY } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { WATCHED_DIRECTORY } from '../../services/fuxi/trigger-contract.ts';
 import { LIBRARIES_DIRECTORY } from '../../services/libraries/contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';

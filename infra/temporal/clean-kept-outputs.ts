@@ -4,7 +4,7 @@ import { hasCode, ignoreCodes } from '../../services/base/errors.ts';
 import type { Logger } from '../../services/base/log.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';
 import { DAY_MS } from '../../services/base/units.ts';
-import { KEPT_DAYS, KEPT_DIRECTORY } from '../../services/fuxi/core/kept-outputs.ts';
+import { KEPT_DAYS, KEPT_DIRECTORY } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { FileStat, PanguClient } from '../../services/pangu/contract.ts';
 
 const POLL_MS = 600_000;

@@ -5,8 +5,8 @@ import { systemClock } from '../../services/base/clock.ts';
 import type { Logger } from '../../services/base/log.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';
 import { DAY_MS } from '../../services/base/units.ts';
-import { KEPT_DAYS } from '../../services/fuxi/core/kept-outputs.ts';
-import { STEP_TABLES_DIRECTORY, workflowIdOfDirectory } from '../../services/fuxi/core/pipelines.ts';
+import { STEP_TABLES_DIRECTORY, workflowIdOfDirectory } from '../../services/fuxi/core/job-master/pipelines.ts';
+import { KEPT_DAYS } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import { oldEntries } from './old-entries.ts';
 

@@ -1,9 +1,9 @@
-import { missingRight } from '../../activities/fuxi/check-submitter.ts';
+import { missingRight } from '../../activities/fuxi/admit/check-submitter.ts';
 import { messageOf } from '../../services/base/errors.ts';
 import { describeProblems } from '../../services/base/problems.ts';
-import { parseJob } from '../../services/fuxi/core/document.ts';
-import { type JsonObject, withDate } from '../../services/fuxi/core/job-dates.ts';
-import { onChangeOf, watchedInputs } from '../../services/fuxi/core/watched-inputs.ts';
+import { parseJob } from '../../services/fuxi/core/document/document.ts';
+import { type JsonObject, withDate } from '../../services/fuxi/core/schedule/job-dates.ts';
+import { onChangeOf, watchedInputs } from '../../services/fuxi/core/schedule/watched-inputs.ts';
 import { linkQueries } from '../../services/fuxi/sql/link-queries.ts';
 import type { NameTables } from '../../services/fuxi/sql-contract.ts';
 import type { Principal } from '../../workflows/rights/needs.ts';

@@ -5,9 +5,9 @@ import { type Cron, parseCron } from '../../services/base/cron.ts';
 import { periodCalendars } from '../../services/base/cron-calendars.ts';
 import { parseMs } from '../../services/base/units.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
-import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
-import { jobSummary } from '../../services/fuxi/core/job-summary.ts';
-import { scheduleSchema } from '../../services/fuxi/core/run-fields.ts';
+import { scheduleSchema } from '../../services/fuxi/core/document/run-fields.ts';
+import { jobSummary } from '../../services/fuxi/core/job-master/job-summary.ts';
+import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 
 export const JOB_WORKFLOW_TYPE = 'fuxiJob';
 

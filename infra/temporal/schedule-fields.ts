@@ -4,7 +4,7 @@ import { tsToMs } from '@temporalio/common';
 import type { temporal } from '@temporalio/proto';
 import { utcOffsetOf } from '../../services/base/clock-changes.ts';
 import { isTimeZone } from '../../services/base/cron.ts';
-import type { ScheduleFields } from '../../services/fuxi/core/run-identity.ts';
+import type { ScheduleFields } from '../../services/fuxi/core/schedule/run-identity.ts';
 
 type Spec = temporal.api.schedule.v1.IScheduleSpec;
 type Ranges = temporal.api.schedule.v1.IRange[] | null | undefined;

@@ -5,8 +5,8 @@
  */
 import type { Client } from '@temporalio/client';
 import { timetableOf } from '../../services/base/timetable.ts';
-import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
-import { type ScheduleChange, scheduleChange } from '../../services/fuxi/core/schedule-change.ts';
+import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
+import { type ScheduleChange, scheduleChange } from '../../services/fuxi/core/schedule/schedule-change.ts';
 import { startedDates } from './job-runs.ts';
 import { type JobSchedule, lastRunMs, timesWithoutRun } from './job-schedules.ts';
 import { scheduleFields } from './schedule-fields.ts';

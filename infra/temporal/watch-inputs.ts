@@ -4,13 +4,13 @@
  */
 
 import { ApplicationFailure, type Client, WorkflowClient } from '@temporalio/client';
-import { findChange, inputsOfViews, type WatchServices, watchedJobs } from '../../activities/fuxi/input-changes.ts';
+import { findChange, inputsOfViews, type WatchServices, watchedJobs } from '../../activities/fuxi/schedule/input-changes.ts';
 import { systemClock } from '../../services/base/clock.ts';
 import { messageOf } from '../../services/base/errors.ts';
 import type { Logger } from '../../services/base/log.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
-import { onChangeOf, watchedInputs } from '../../services/fuxi/core/watched-inputs.ts';
+import { onChangeOf, watchedInputs } from '../../services/fuxi/core/schedule/watched-inputs.ts';
 import { FUXI_TRIGGER, triggerId } from '../../services/fuxi/trigger-contract.ts';
 import type { LineageReader } from '../../services/lineage/client.ts';
 import { watchProblem } from '../repair/watch-problem.ts';

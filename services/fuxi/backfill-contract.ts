@@ -1,6 +1,6 @@
 /** Input and progress of the workflow `fuxiBackfill`, which runs one job for many dates. */
 import { z } from 'zod';
-import { dateSchema } from './core/run-fields.ts';
+import { dateSchema } from './core/document/run-fields.ts';
 
 export const FUXI_BACKFILL = 'fuxiBackfill';
 /** Takes the same input, and only returns the plan. */

@@ -14,7 +14,7 @@ import { FeitianError } from '../base/errors.ts';
 import type { InputFormat, RecordFormat, Splits, TableFormat, TableReading, TextFormat } from '../datasets/contract.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import type { LibraryRequest } from '../libraries/contract.ts';
-import type { SortOrder } from './core/sort-options.ts';
+import type { SortOrder } from './core/document/sort-options.ts';
 import { tailRequest, tailResponse } from './log-contract.ts';
 import type { SqlProgram } from './query-contract.ts';
 
@@ -301,7 +301,7 @@ export interface AttemptCounts {
   recordsOut: number;
 }
 
-/** A small table that instance 0 has written. With it, the job can plan the next task without reading the file (core/plan-step.ts). */
+/** A small table that instance 0 has written. With it, the job can plan the next task without reading the file (core/plan/plan-step.ts). */
 export interface WrittenTable {
   id: string;
   size: number;
@@ -323,7 +323,7 @@ export type AttemptResult =
       isOutOfMemory?: true;
     };
 
-/** The files that a task has read, as ranges `[from, to)` of positions among the `count` files that came with its job (core/used-files.ts). */
+/** The files that a task has read, as ranges `[from, to)` of positions among the `count` files that came with its job (core/reuse/used-files.ts). */
 export interface UsedFiles {
   count: number;
   ranges: [number, number][];

@@ -1,7 +1,7 @@
 /** The versions of the stored data that a task has read. Planning collects them, and publishing records them as lineage. */
-import type { SqlTableSource } from './core/job.ts';
+import type { SqlTableSource } from './core/document/job.ts';
 
-export { isStepTable } from './core/pipelines.ts';
+export { isStepTable } from './core/job-master/pipelines.ts';
 
 export interface PatternSource {
   pattern: string;

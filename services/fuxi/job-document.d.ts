@@ -1,5 +1,5 @@
 /**
- * The job document, as people and programs write it. `core/document-schema.ts` has the schema that checks it. The type check of
+ * The job document, as people and programs write it. `core/document/document-schema.ts` has the schema that checks it. The type check of
  * test/services/fuxi/job-document.test.ts fails if the two differ in a field, at any depth.
  *
  *     const job: JobDocument = { name: 'hello', tasks: { hello: { run: { command: ['echo', 'hello'] }, instances: 1 } } };

@@ -1,9 +1,9 @@
-/** Signs job documents, so that a cluster can tell who submitted a job and check their permissions (see core/submission.ts). */
+/** Signs job documents, so that a cluster can tell who submitted a job and check their permissions (see core/document/submission.ts). */
 import { createHash } from 'node:crypto';
 import type { Challenge, Identity } from '../kuafu/guard-contract.ts';
-import { parseJob } from './core/document.ts';
-import type { Job } from './core/job.ts';
-import { submissionText } from './core/submission.ts';
+import { parseJob } from './core/document/document.ts';
+import type { Job } from './core/document/job.ts';
+import { submissionText } from './core/document/submission.ts';
 
 /**
  * A job is signed as if it were an authentication challenge, so that the same code makes and checks both. A server can't obtain a job signature by

@@ -4,9 +4,9 @@ import type { DuckDBConnection } from '@duckdb/node-api';
 import type { Problem } from '../base/problems.ts';
 import type { QueryText, SplitsFile, TableColumn, TableFormat, TableOptions, TableReading } from '../datasets/contract.ts';
 import type { InstanceValues } from './contract.ts';
-import type { Job, SqlTableSource } from './core/job.ts';
-import type { JobLinks } from './core/link-tables.ts';
-import type { RowGroupSize } from './core/row-ranges.ts';
+import type { Job, SqlTableSource } from './core/document/job.ts';
+import type { JobLinks } from './core/document/link-tables.ts';
+import type { RowGroupSize } from './core/plan/row-ranges.ts';
 import type { QueryPlan, QueryTablePlan, SqlProgram } from './query-contract.ts';
 import type { NamedPath } from './tables-contract.ts';
 

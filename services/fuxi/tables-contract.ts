@@ -1,7 +1,7 @@
 /** How jobs read and load SQL tables. ODPS implements it as a library, so no process of the role `odps` has to run. */
 
 import type { TableColumn, TableFormat } from '../datasets/contract.ts';
-import type { SqlTableSource } from './core/job.ts';
+import type { SqlTableSource } from './core/document/job.ts';
 import type { SqlProgram } from './query-contract.ts';
 
 export interface TableDestination {

@@ -13,7 +13,7 @@ import { connectClient } from '../../infra/temporal/connect.ts';
 import { newId } from '../../services/base/ids.ts';
 import { DAYU_MASTER_SERVICE, dayuMasterService } from '../../services/dayu/contract.ts';
 import { FAILED_JOBS_DIRECTORY, FEITIAN_QUEUE, type JobProgress, type JobResult } from '../../services/fuxi/contract.ts';
-import { KEPT_DIRECTORY } from '../../services/fuxi/core/kept-outputs.ts';
+import { KEPT_DIRECTORY } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { KuafuClient, ServiceClient } from '../../services/kuafu/contract.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';

@@ -17,7 +17,7 @@ import {
   SIGNALS,
   tuboQueue,
 } from '../../services/fuxi/contract.ts';
-import type { FinishedTasks, PlannedJob } from '../../services/fuxi/core/planned-job.ts';
+import type { FinishedTasks, PlannedJob } from '../../services/fuxi/core/plan/planned-job.ts';
 
 /**
  * Runs the workflows on a real Temporal development server with stub activities: FuxiMaster grants a fixed set of containers, one per

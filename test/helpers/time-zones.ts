@@ -11,8 +11,8 @@ import { ensureTemporalCli } from '../../infra/setup/temporal.ts';
 import { cronOf } from '../../infra/temporal/job-schedules.ts';
 import { periodCalendars } from '../../services/base/cron-calendars.ts';
 import { timetableOf } from '../../services/base/timetable.ts';
-import { fillDocument } from '../../services/fuxi/core/placeholders.ts';
-import { runsOncePerDate } from '../../services/fuxi/core/start-checks.ts';
+import { fillDocument } from '../../services/fuxi/core/document/placeholders.ts';
+import { runsOncePerDate } from '../../services/fuxi/core/schedule/start-checks.ts';
 import { withPostgres } from './postgres.ts';
 
 /** Past years, on whose rules all three agree. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { expectedWaitMs, timeLeftMs } from '../../infra/cli/fuxi/expected-wait.ts';
-import { noProgress } from '../../services/fuxi/core/progress.ts';
+import { noProgress } from '../../services/fuxi/core/task-master/progress.ts';
 
 test('the rest of a task takes as long as its instances did until now', () => {
   const progress = { ...noProgress(100, 0), done: 20, running: 4, attemptMs: 20_000 };

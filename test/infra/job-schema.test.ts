@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import { jobJsonSchema } from '../../infra/cli/fuxi/job-schema.ts';
-import { parseJob } from '../../services/fuxi/core/document.ts';
+import { parseJob } from '../../services/fuxi/core/document/document.ts';
 
 const schema = jobJsonSchema() as z.core.JSONSchema.JSONSchema;
 const problemsOf = (document: unknown) => z.fromJSONSchema(schema).safeParse(document).error?.issues ?? [];

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { jobJsonSchema } from '../../infra/cli/fuxi/job-schema.ts';
 import { packPrograms } from '../../infra/cli/fuxi/local-programs.ts';
 import { walk } from '../../services/dayu/package/walk.ts';
-import { jobSchema } from '../../services/fuxi/core/document-schema.ts';
+import { jobSchema } from '../../services/fuxi/core/document/document-schema.ts';
 
 test('the schema for editors has all fields, and allows what is completed before a job is sent', () => {
   const schema = jobJsonSchema() as { properties: Record<string, object>; required: string[] };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { NO_WINNER } from '../../services/fuxi/contract.ts';
-import { TaskMaster } from '../../services/fuxi/core/task-master.ts';
-import { winningAttempt } from '../../services/fuxi/core/winners.ts';
+import { TaskMaster } from '../../services/fuxi/core/task-master/task-master.ts';
+import { winningAttempt } from '../../services/fuxi/core/task-master/winners.ts';
 import { RUN_SEED, seeds } from '../helpers/seeds.ts';
 import { TaskWorld } from './task-world.ts';
 

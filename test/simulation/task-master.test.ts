@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type Random, seededRandom } from '../../services/base/random.ts';
 import type { AttemptResult, Container, FuxiCode } from '../../services/fuxi/contract.ts';
-import { type Batch, TaskMaster } from '../../services/fuxi/core/task-master.ts';
+import { type Batch, TaskMaster } from '../../services/fuxi/core/task-master/task-master.ts';
 import { seeds } from '../helpers/seeds.ts';
 
 /**

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { type Random, seededRandom } from '../../services/base/random.ts';
 import type { AttemptResult, Container, FuxiCode } from '../../services/fuxi/contract.ts';
-import { type Batch, type Decisions, TaskMaster } from '../../services/fuxi/core/task-master.ts';
+import { type Batch, type Decisions, TaskMaster } from '../../services/fuxi/core/task-master/task-master.ts';
 
 const INITIAL_MIB = 100;
 /** Just enough for three doublings and three failures of the program's own. A backup can run out of memory at each size once more. */

@@ -1,7 +1,7 @@
 /** Runs the tasks with `when`: those that follow the publication of a job's outputs, and those that follow its failure. */
 import { isCancellation, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
-import type { Task } from '../../services/fuxi/core/job.ts';
+import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import { runTasks } from './run-tasks.ts';

@@ -15,9 +15,9 @@ import {
   FUXI_REPAIR,
   repairOf,
 } from '../../services/fuxi/backfill-contract.ts';
-import { localTime } from '../../services/fuxi/core/job-dates.ts';
-import { choiceProblems } from '../../services/fuxi/core/repair-checks.ts';
-import { backfillProblems } from '../../services/fuxi/core/start-checks.ts';
+import { localTime } from '../../services/fuxi/core/schedule/job-dates.ts';
+import { choiceProblems } from '../../services/fuxi/core/schedule/repair-checks.ts';
+import { backfillProblems } from '../../services/fuxi/core/schedule/start-checks.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { rootFailureOf } from '../root-cause.ts';
 import { BackfillRun, isCancelled } from './backfill-run.ts';

@@ -1,8 +1,8 @@
 import { isCancellation, proxyActivities, setCurrentDetails, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { withCodeBlocks } from '../../services/base/code-block.ts';
-import { parseJob } from '../../services/fuxi/core/document.ts';
-import { withDate } from '../../services/fuxi/core/job-dates.ts';
+import { parseJob } from '../../services/fuxi/core/document/document.ts';
+import { withDate } from '../../services/fuxi/core/schedule/job-dates.ts';
 import type { JobForecast } from '../../services/fuxi/forecast-contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { rootCauseOf } from '../root-cause.ts';

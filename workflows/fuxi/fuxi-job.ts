@@ -7,12 +7,12 @@
 
 import { CancellationScope, continueAsNew, isCancellation, patched, upsertSearchAttributes, workflowInfo } from '@temporalio/workflow';
 import type { JobResult } from '../../services/fuxi/contract.ts';
-import { parseJob } from '../../services/fuxi/core/document.ts';
-import type { ParsedJob } from '../../services/fuxi/core/job.ts';
-import type { JobControls } from '../../services/fuxi/core/job-state.ts';
-import type { PlannedJob } from '../../services/fuxi/core/planned-job.ts';
-import { maySkip } from '../../services/fuxi/core/skipping.ts';
-import { needsCurrentWorker } from '../../services/fuxi/core/task-settings.ts';
+import { parseJob } from '../../services/fuxi/core/document/document.ts';
+import type { ParsedJob } from '../../services/fuxi/core/document/job.ts';
+import type { JobControls } from '../../services/fuxi/core/job-master/job-state.ts';
+import type { PlannedJob } from '../../services/fuxi/core/plan/planned-job.ts';
+import { needsCurrentWorker } from '../../services/fuxi/core/plan/task-settings.ts';
+import { maySkip } from '../../services/fuxi/core/reuse/skipping.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { hasTasksFor, runAfterPublishing, runOnFailure } from './final-tasks.ts';
 import { conflictedRunOf, isConflict, recordConflict } from './job-conflict.ts';

@@ -1,7 +1,7 @@
 /** Carries out a plan that is already made: one that a user has confirmed, or that of a `fuxiBackfill` which has chosen its periods itself. */
 import { schemaProblems } from '../../services/base/problems.ts';
 import { type BackfillProgress, repairSchema } from '../../services/fuxi/backfill-contract.ts';
-import { repairProblems } from '../../services/fuxi/core/repair-checks.ts';
+import { repairProblems } from '../../services/fuxi/core/schedule/repair-checks.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { BackfillRun } from './backfill-run.ts';
 

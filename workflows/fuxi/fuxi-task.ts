@@ -6,10 +6,10 @@
 
 import { getExternalWorkflowHandle, setCurrentDetails, setHandler, workflowInfo } from '@temporalio/workflow';
 import { quantity } from '../../services/base/units.ts';
-import { taskDetails } from '../../services/fuxi/core/details.ts';
-import { progressIntervalMs } from '../../services/fuxi/core/progress.ts';
-import { SHARDS_AT_ONCE } from '../../services/fuxi/core/shards.ts';
-import type { TaskMaster } from '../../services/fuxi/core/task-master.ts';
+import { taskDetails } from '../../services/fuxi/core/job-master/details.ts';
+import { SHARDS_AT_ONCE } from '../../services/fuxi/core/plan/shards.ts';
+import { progressIntervalMs } from '../../services/fuxi/core/task-master/progress.ts';
+import type { TaskMaster } from '../../services/fuxi/core/task-master/task-master.ts';
 import {
   containersLostSignal,
   controlSignal,

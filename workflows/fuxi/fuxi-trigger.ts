@@ -4,7 +4,7 @@
  */
 import { ChildWorkflowFailure, executeChild, ParentClosePolicy, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
-import { jobSummary } from '../../services/fuxi/core/job-summary.ts';
+import { jobSummary } from '../../services/fuxi/core/job-master/job-summary.ts';
 
 const retry = { initialInterval: '1 second', maximumInterval: '15 seconds' } as const;
 const { findInputChange } = proxyActivities<Activities>({ startToCloseTimeout: '10 minutes', heartbeatTimeout: '15 seconds', retry });

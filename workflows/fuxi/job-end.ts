@@ -2,10 +2,10 @@
 
 import { ChildWorkflowFailure, isCancellation, ParentClosePolicy, workflowInfo } from '@temporalio/workflow';
 import { type SuggestedTypes, withSuggestedTypes, withTypesOf } from '../../services/datasets/core/type-mismatch.ts';
-import { sharedCopyDestinations } from '../../services/fuxi/core/copy-task.ts';
-import type { FinishedTasks } from '../../services/fuxi/core/planned-job.ts';
-import { DEFINITION } from '../../services/fuxi/core/task-definition.ts';
-import { usageOf } from '../../services/fuxi/core/usage.ts';
+import { sharedCopyDestinations } from '../../services/fuxi/core/document/copy-task.ts';
+import { usageOf } from '../../services/fuxi/core/job-master/usage.ts';
+import type { FinishedTasks } from '../../services/fuxi/core/plan/planned-job.ts';
+import { DEFINITION } from '../../services/fuxi/core/reuse/task-definition.ts';
 import { rootCauseOf, rootFailureOf } from '../root-cause.ts';
 import { isConflict } from './job-conflict.ts';
 import { noteNotKept, outputsToKeep, withKeptFiles } from './job-kept.ts';

@@ -1,10 +1,10 @@
-/** Keeps the outputs of a job's finished tasks, however the job ends, so that later runs can skip them (core/kept-outputs.ts). */
+/** Keeps the outputs of a job's finished tasks, however the job ends, so that later runs can skip them (core/reuse/kept-outputs.ts). */
 import { ApplicationFailure, isCancellation, workflowInfo } from '@temporalio/workflow';
 import { outputsOf } from '../../services/fuxi/contract.ts';
-import { type OneDestination, tablePositionOf } from '../../services/fuxi/core/job.ts';
-import { KEPT_DIRECTORY, type TaskToKeep } from '../../services/fuxi/core/kept-outputs.ts';
-import type { PlannedTask } from '../../services/fuxi/core/planned-job.ts';
-import { hasShuffle } from '../../services/fuxi/core/skipping.ts';
+import { type OneDestination, tablePositionOf } from '../../services/fuxi/core/document/job.ts';
+import type { PlannedTask } from '../../services/fuxi/core/plan/planned-job.ts';
+import { KEPT_DIRECTORY, type TaskToKeep } from '../../services/fuxi/core/reuse/kept-outputs.ts';
+import { hasShuffle } from '../../services/fuxi/core/reuse/skipping.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import { runStep } from './short-steps.ts';

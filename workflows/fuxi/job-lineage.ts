@@ -1,8 +1,8 @@
 /** What a run of `fuxiJob` tells lineage. */
 import { ApplicationFailure, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
-import { identityOf } from '../../services/fuxi/core/run-identity.ts';
-import { taskOrigins } from '../../services/fuxi/core/task-origins.ts';
+import { taskOrigins } from '../../services/fuxi/core/job-master/task-origins.ts';
+import { identityOf } from '../../services/fuxi/core/schedule/run-identity.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import type { JobRun } from './job-run.ts';
 import { runStart } from './job-times.ts';

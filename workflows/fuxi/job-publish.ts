@@ -3,9 +3,9 @@
 import { ActivityFailure, ApplicationFailure, CancellationScope, patched, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { KEEPS_ROWS_MEMO } from '../../services/fuxi/backfill-contract.ts';
-import { describeDestination } from '../../services/fuxi/core/describe-job.ts';
-import { isStepTable } from '../../services/fuxi/core/pipelines.ts';
-import { needsCurrentWorker } from '../../services/fuxi/core/task-settings.ts';
+import { describeDestination } from '../../services/fuxi/core/job-master/describe-job.ts';
+import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
+import { needsCurrentWorker } from '../../services/fuxi/core/plan/task-settings.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
 import { lineageOf } from './job-lineage.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';

@@ -3,15 +3,15 @@ import { defineSearchAttributeKey } from '@temporalio/common';
 import { upsertMemo, workflowInfo } from '@temporalio/workflow';
 import type { Problem } from '../../services/base/problems.ts';
 import { timetableOf } from '../../services/base/timetable.ts';
-import { type JsonObject, withDate } from '../../services/fuxi/core/job-dates.ts';
-import { identityOf, SCHEDULE_MEMO, withScheduleFields } from '../../services/fuxi/core/run-identity.ts';
+import { type JsonObject, withDate } from '../../services/fuxi/core/schedule/job-dates.ts';
+import { identityOf, SCHEDULE_MEMO, withScheduleFields } from '../../services/fuxi/core/schedule/run-identity.ts';
 import {
   cronWorkflowProblems,
   runsOncePerDate,
   scheduledProblems,
   scheduleNotes,
   unscheduledNotes,
-} from '../../services/fuxi/core/start-checks.ts';
+} from '../../services/fuxi/core/schedule/start-checks.ts';
 import { plannedStartMs, runStart } from './job-times.ts';
 import { hasPatch } from './patches.ts';
 import { runStep } from './short-steps.ts';

@@ -1,7 +1,7 @@
 import { condition } from '@temporalio/workflow';
 import { quantity } from '../../services/base/units.ts';
-import { RERUN_SHARD } from '../../services/fuxi/core/job-state.ts';
-import { replaceWinners } from '../../services/fuxi/core/winners.ts';
+import { RERUN_SHARD } from '../../services/fuxi/core/job-master/job-state.ts';
+import { replaceWinners } from '../../services/fuxi/core/task-master/winners.ts';
 import type { JobRun } from './job-run.ts';
 import { restartsAsOne, type TaskMasters } from './task-masters.ts';
 

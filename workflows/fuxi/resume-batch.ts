@@ -9,7 +9,7 @@ function lacksHeartbeats(error: unknown): boolean {
   return cause instanceof TimeoutFailure && cause.timeoutType === 'HEARTBEAT';
 }
 
-/** Heartbeats also stop while Temporal itself is away, so the batch may still run (activities/fuxi/kept-batches.ts). If not, `failure` stands. */
+/** Heartbeats also stop while Temporal itself is away, so the batch may still run (activities/fuxi/run/kept-batches.ts). If not, `failure` stands. */
 export async function resumeAfter(failure: unknown, resume: () => Promise<BatchResult>): Promise<BatchResult> {
   let last = failure;
   while (lacksHeartbeats(last) && !CancellationScope.current().consideredCancelled && hasPatch('batches-resume')) {

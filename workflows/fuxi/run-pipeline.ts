@@ -16,9 +16,15 @@ import {
 } from '@temporalio/workflow';
 import { KEEPS_ROWS_MEMO } from '../../services/fuxi/backfill-contract.ts';
 import type { JobResult, JsonValue } from '../../services/fuxi/contract.ts';
-import type { JsonObject } from '../../services/fuxi/core/job-dates.ts';
-import { describeSteps, PIPELINE_MEMO, pipelineWorkflowId, STEPS_SIGNAL, type StepsReport } from '../../services/fuxi/core/pipelines.ts';
-import { identityOf } from '../../services/fuxi/core/run-identity.ts';
+import {
+  describeSteps,
+  PIPELINE_MEMO,
+  pipelineWorkflowId,
+  STEPS_SIGNAL,
+  type StepsReport,
+} from '../../services/fuxi/core/job-master/pipelines.ts';
+import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
+import { identityOf } from '../../services/fuxi/core/schedule/run-identity.ts';
 import { pageUrlOf } from '../page-links.ts';
 import type { JobRun } from './job-run.ts';
 import { runStart } from './job-times.ts';

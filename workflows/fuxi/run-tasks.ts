@@ -1,5 +1,5 @@
 import { ApplicationFailure, CancellationScope, condition, sleep } from '@temporalio/workflow';
-import type { Task } from '../../services/fuxi/core/job.ts';
+import type { Task } from '../../services/fuxi/core/document/job.ts';
 import type { JobRun } from './job-run.ts';
 import { hasPatch } from './patches.ts';
 import { repairLoop } from './repair-shuffles.ts';

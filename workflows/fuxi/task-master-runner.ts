@@ -35,14 +35,14 @@ import {
   type Winners,
   type WrittenTable,
 } from '../../services/fuxi/contract.ts';
-import { BATCH_BUDGET_MS } from '../../services/fuxi/core/batching.ts';
-import { withPackableGpus } from '../../services/fuxi/core/devices.ts';
-import type { Task } from '../../services/fuxi/core/job.ts';
-import type { InstanceInputs } from '../../services/fuxi/core/planned-job.ts';
-import { joinFailures } from '../../services/fuxi/core/task-limits.ts';
-import { type Batch, type Decisions, TaskMaster } from '../../services/fuxi/core/task-master.ts';
-import type { TaskSettings } from '../../services/fuxi/core/task-settings.ts';
-import { joinUsedFiles } from '../../services/fuxi/core/used-files.ts';
+import type { Task } from '../../services/fuxi/core/document/job.ts';
+import { withPackableGpus } from '../../services/fuxi/core/node/devices.ts';
+import type { InstanceInputs } from '../../services/fuxi/core/plan/planned-job.ts';
+import type { TaskSettings } from '../../services/fuxi/core/plan/task-settings.ts';
+import { joinUsedFiles } from '../../services/fuxi/core/reuse/used-files.ts';
+import { BATCH_BUDGET_MS } from '../../services/fuxi/core/task-master/batching.ts';
+import { joinFailures } from '../../services/fuxi/core/task-master/task-limits.ts';
+import { type Batch, type Decisions, TaskMaster } from '../../services/fuxi/core/task-master/task-master.ts';
 import type { ContainersLostSignal, Exchange, GiveBackSignal, GrantSignal } from '../../services/fuxi/master-contract.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import type { Control, InputsRepaired, ShuffleLostSignal } from './messages.ts';

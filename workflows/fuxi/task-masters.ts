@@ -1,9 +1,9 @@
 import { CancellationScope, ParentClosePolicy, startChild, workflowInfo } from '@temporalio/workflow';
 import { FEITIAN_QUEUE, type TaskInput } from '../../services/fuxi/contract.ts';
-import type { Task } from '../../services/fuxi/core/job.ts';
-import { taskInputOf, taskOutputOf } from '../../services/fuxi/core/task-io.ts';
-import { failuresAllowed } from '../../services/fuxi/core/task-limits.ts';
-import { taskSettingsOf, taskToRun } from '../../services/fuxi/core/task-settings.ts';
+import type { Task } from '../../services/fuxi/core/document/job.ts';
+import { taskInputOf, taskOutputOf } from '../../services/fuxi/core/plan/task-io.ts';
+import { taskSettingsOf, taskToRun } from '../../services/fuxi/core/plan/task-settings.ts';
+import { failuresAllowed } from '../../services/fuxi/core/task-master/task-limits.ts';
 import { fuxiTask } from './fuxi-task.ts';
 import type { JobRun } from './job-run.ts';
 import { type Control, controlSignal, type InputsRepaired, inputsRepairedSignal } from './messages.ts';

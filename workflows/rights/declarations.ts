@@ -1,6 +1,6 @@
 /** The rights that each workflow type needs, and the messages that it takes. docs/permissions.md has the same for users. */
 import { SIGNALS } from '../../services/fuxi/contract.ts';
-import { STEPS_SIGNAL } from '../../services/fuxi/core/pipelines.ts';
+import { STEPS_SIGNAL } from '../../services/fuxi/core/job-master/pipelines.ts';
 import type * as workflows from '../index.ts';
 import { type Declaration, inputOf, type Messages } from './needs.ts';
 import {

@@ -4,7 +4,7 @@ import { isPlainPush } from '../../services/ace/contract.ts';
 import { TEAM_PORTS } from '../../services/dayu/teams-contract.ts';
 import { NODES, OUTSIDE } from '../../services/ecs/contract.ts';
 import { namesOf, createSchema as newGuestSchema } from '../../services/ecs/work-contract.ts';
-import { isUserOf } from '../../services/fuxi/core/job-user.ts';
+import { isUserOf } from '../../services/fuxi/core/document/job-user.ts';
 import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
 import { pathResource } from '../../services/pangu/core/resources.ts';
 import { databaseName } from '../../services/rds/contract.ts';

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../../services/base/errors.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
-import { mapQueries } from '../../../services/fuxi/core/query-files.ts';
+import { mapQueries } from '../../../services/fuxi/core/document/query-files.ts';
 import { isManifest } from '../../../services/fuxi/project-contract.ts';
 import { teamDirectory } from '../../security/teams.ts';
 import { readDocument } from '../shared/read-document.ts';

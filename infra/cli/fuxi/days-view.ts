@@ -1,7 +1,7 @@
 /** Formats the answer of `feitian job days`: a calendar, and a list of the periods that are not done. */
 
 import { shellWord } from '../../../services/base/shell-words.ts';
-import { describeParameters } from '../../../services/fuxi/core/run-fields.ts';
+import { describeParameters } from '../../../services/fuxi/core/document/run-fields.ts';
 import { PERIOD_STATES, type Period, type PeriodState } from '../../repair/periods.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { renderTable } from '../../terminal/table.ts';

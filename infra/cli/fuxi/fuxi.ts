@@ -1,9 +1,9 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { describeProblem, issueProblems, type Problem } from '../../../services/base/problems.ts';
 import { shellWord } from '../../../services/base/shell-words.ts';
-import { CONTAINERS_MAX } from '../../../services/fuxi/core/container-wants.ts';
-import type { Task } from '../../../services/fuxi/core/job.ts';
-import { predecessorsOf } from '../../../services/fuxi/core/task-graph.ts';
+import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import { predecessorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
+import { CONTAINERS_MAX } from '../../../services/fuxi/core/task-master/container-wants.ts';
 import {
   type Amounts,
   type Explanation,

@@ -15,7 +15,7 @@ import {
   type RepairPlan,
   repairOf,
 } from '../../../services/fuxi/backfill-contract.ts';
-import { localTime } from '../../../services/fuxi/core/job-dates.ts';
+import { localTime } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import { onTemporal, type Temporal } from '../../connect/temporal.ts';
 import { dailyUnlessTimed } from '../../repair/periods.ts';
 import { showProgress } from '../../temporal/follow-workflow.ts';

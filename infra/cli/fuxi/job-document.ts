@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { dirname } from 'node:path';
 import { describeProblem } from '../../../services/base/problems.ts';
-import { parseJob } from '../../../services/fuxi/core/document.ts';
-import type { Job } from '../../../services/fuxi/core/job.ts';
+import { parseJob } from '../../../services/fuxi/core/document/document.ts';
+import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { sqlProblems } from '../../../services/fuxi/sql/check-job.ts';
 import { linkQueries } from '../../../services/fuxi/sql/link-queries.ts';
 import type { NameTables } from '../../../services/fuxi/sql-contract.ts';

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { messageOf } from '../../../services/base/errors.ts';
-import { jobSchema } from '../../../services/fuxi/core/document-schema.ts';
+import { jobSchema } from '../../../services/fuxi/core/document/document-schema.ts';
 import type { Delivery, Team } from '../../../services/shennong/jobs-contract.ts';
 import { type ClusterConnection, onCluster } from '../../connect/cluster.ts';
 import { shennongOf } from '../../connect/shennong.ts';

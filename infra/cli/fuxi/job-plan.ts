@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
-import { describePipes, describeProgram, type PipeDescription } from '../../../services/fuxi/core/describe-job.ts';
-import { countOf } from '../../../services/fuxi/core/for-each.ts';
-import type { Job, Task } from '../../../services/fuxi/core/job.ts';
-import { withDate } from '../../../services/fuxi/core/job-dates.ts';
-import { predecessorsOf } from '../../../services/fuxi/core/task-graph.ts';
+import { countOf } from '../../../services/fuxi/core/document/for-each.ts';
+import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
+import { predecessorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
+import { describePipes, describeProgram, type PipeDescription } from '../../../services/fuxi/core/job-master/describe-job.ts';
+import { withDate } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import type { JobForecast, TaskForecast } from '../../../services/fuxi/forecast-contract.ts';
 import { readClusterFile } from '../../connect/cluster.ts';
 import { commandPrincipal } from '../../connect/principal.ts';

@@ -3,9 +3,9 @@ import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/
 import { type Command, Option } from 'commander';
 import { shellWord } from '../../../services/base/shell-words.ts';
 import { timetableOf } from '../../../services/base/timetable.ts';
-import type { Job } from '../../../services/fuxi/core/job.ts';
-import { describeParameters, OVERLAPS } from '../../../services/fuxi/core/run-fields.ts';
-import { onChangeOf, watchedDays } from '../../../services/fuxi/core/watched-inputs.ts';
+import type { Job } from '../../../services/fuxi/core/document/job.ts';
+import { describeParameters, OVERLAPS } from '../../../services/fuxi/core/document/run-fields.ts';
+import { onChangeOf, watchedDays } from '../../../services/fuxi/core/schedule/watched-inputs.ts';
 import { triggerId } from '../../../services/fuxi/trigger-contract.ts';
 import { groupsAbove } from '../../../services/shennong/core/job-message.ts';
 import { readClusterFile, withClusterConnection } from '../../connect/cluster.ts';

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { z } from 'zod';
-import { jobSchema, taskSchema } from '../../../services/fuxi/core/document-schema.ts';
-import { INSTANCES_MAX } from '../../../services/fuxi/core/shards.ts';
-import { sortOptionsSchema } from '../../../services/fuxi/core/sort-options.ts';
+import { jobSchema, taskSchema } from '../../../services/fuxi/core/document/document-schema.ts';
+import { sortOptionsSchema } from '../../../services/fuxi/core/document/sort-options.ts';
+import { INSTANCES_MAX } from '../../../services/fuxi/core/plan/shards.ts';
 import { describeFields } from './schema-descriptions.ts';
 
 const DOCUMENT_TYPES = new URL('../../../services/fuxi/job-document.d.ts', import.meta.url);

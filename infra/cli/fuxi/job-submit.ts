@@ -1,9 +1,9 @@
 import type { Client, WorkflowHandle, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { type Command, Option } from 'commander';
 import { shellWord } from '../../../services/base/shell-words.ts';
-import { withDate } from '../../../services/fuxi/core/job-dates.ts';
-import { jobSummary } from '../../../services/fuxi/core/job-summary.ts';
-import { hasUnfilledDate } from '../../../services/fuxi/core/start-checks.ts';
+import { jobSummary } from '../../../services/fuxi/core/job-master/job-summary.ts';
+import { withDate } from '../../../services/fuxi/core/schedule/job-dates.ts';
+import { hasUnfilledDate } from '../../../services/fuxi/core/schedule/start-checks.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { pageUrlInWebUi, withTemporal } from '../../connect/temporal.ts';
 import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';

@@ -1,8 +1,8 @@
 /** Applies command-line values to a job document: `--set`, `--date` and the submitting user. */
 
 import { type Command, InvalidArgumentError } from 'commander';
-import type { JsonObject } from '../../../services/fuxi/core/job-dates.ts';
-import { userOfIdentity } from '../../../services/fuxi/core/job-user.ts';
+import { userOfIdentity } from '../../../services/fuxi/core/document/job-user.ts';
+import type { JsonObject } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { callerOf } from '../../connect/caller.ts';
 import { say, UsageError } from '../../terminal/action.ts';

@@ -1,7 +1,7 @@
 /** Formats a job's status and progress for `feitian job status` and `watch`. "Backups" are speculative second attempts of slow instances. */
 import type { JobProgress, JobResult, TaskProgress } from '../../../services/fuxi/contract.ts';
-import { waitLines } from '../../../services/fuxi/core/details.ts';
-import { describeValues } from '../../../services/fuxi/core/for-each.ts';
+import { describeValues } from '../../../services/fuxi/core/document/for-each.ts';
+import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
 import { describeFailure, type JobFailure } from '../../temporal/failure.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';

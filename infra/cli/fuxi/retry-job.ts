@@ -2,10 +2,10 @@
 import type { WorkflowExecutionDescription } from '@temporalio/client';
 import { shellWord } from '../../../services/base/shell-words.ts';
 import { FAILED_KEPT_MS } from '../../../services/fuxi/contract.ts';
-import { parseJob } from '../../../services/fuxi/core/document.ts';
-import { withDate } from '../../../services/fuxi/core/job-dates.ts';
-import { whyNotRerun } from '../../../services/fuxi/core/pipelines.ts';
-import { withScheduleFields } from '../../../services/fuxi/core/run-identity.ts';
+import { parseJob } from '../../../services/fuxi/core/document/document.ts';
+import { whyNotRerun } from '../../../services/fuxi/core/job-master/pipelines.ts';
+import { withDate } from '../../../services/fuxi/core/schedule/job-dates.ts';
+import { withScheduleFields } from '../../../services/fuxi/core/schedule/run-identity.ts';
 import type { Temporal } from '../../connect/temporal.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
 import { UsageError, withNpxPrefix } from '../../terminal/action.ts';

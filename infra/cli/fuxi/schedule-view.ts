@@ -1,6 +1,6 @@
 /** Formats job schedules for `feitian job schedules`. `described` is Temporal's description of a schedule. */
-import { localTime } from '../../../services/fuxi/core/job-dates.ts';
-import { onChangeOf } from '../../../services/fuxi/core/watched-inputs.ts';
+import { localTime } from '../../../services/fuxi/core/schedule/job-dates.ts';
+import { onChangeOf } from '../../../services/fuxi/core/schedule/watched-inputs.ts';
 import { CANNOT_WATCH, HOW_TO_TAKE_OVER, type JobSchedule } from '../../temporal/job-schedules.ts';
 import { BUFFER_MAX } from '../../temporal/skipped-runs.ts';
 import { renderTable } from '../../terminal/table.ts';

@@ -1,6 +1,6 @@
 import type { WorkflowHandle } from '@temporalio/client';
 import type { JobProgress, TaskProgress } from '../../../services/fuxi/contract.ts';
-import { waitLines } from '../../../services/fuxi/core/details.ts';
+import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
 import { followProgress } from '../../temporal/follow-workflow.ts';
 import { type Bar, createDisplay, type ProgressDisplay } from '../../terminal/progress-display.ts';
 import { formatBytes, formatMs, quantity } from '../../terminal/units.ts';

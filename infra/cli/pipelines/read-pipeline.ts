@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { messageOf } from '../../../services/base/errors.ts';
 import { describeProblem } from '../../../services/base/problems.ts';
-import { parseJob } from '../../../services/fuxi/core/document.ts';
+import { parseJob } from '../../../services/fuxi/core/document/document.ts';
 import { teamDirectory } from '../../../services/zhongkui/owners-contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { commandPrincipal } from '../../connect/principal.ts';

@@ -1,8 +1,8 @@
 /** `feitian pipeline run` and `start`: one run, on a worker in this process or on the deployed one. */
 import type { Client, WorkflowHandle, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
-import { withDate } from '../../../services/fuxi/core/job-dates.ts';
-import { jobSummary } from '../../../services/fuxi/core/job-summary.ts';
-import { LOCAL_QUEUE_PREFIX } from '../../../services/fuxi/core/pipelines.ts';
+import { jobSummary } from '../../../services/fuxi/core/job-master/job-summary.ts';
+import { LOCAL_QUEUE_PREFIX } from '../../../services/fuxi/core/job-master/pipelines.ts';
+import { withDate } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import { DEFAULT_GROUP } from '../../../services/fuxi/groups-contract.ts';
 import type { TemporalConfig } from '../../../services/roles/config-contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';

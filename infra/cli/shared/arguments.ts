@@ -1,7 +1,7 @@
 /** Parsers for the values of arguments and options. Commander prints their errors together with the name of the option. */
 import { InvalidArgumentError, Option } from 'commander';
 import { parseMs } from '../../../services/base/units.ts';
-import { localMsOf } from '../../../services/fuxi/core/job-dates.ts';
+import { localMsOf } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import { REPLICAS_MAX } from '../../../services/pangu/contract-fields.ts';
 import { parseBytes } from '../../terminal/units.ts';
 

@@ -1,8 +1,8 @@
 /** The calendar: all jobs in one month, one job in twelve months, or the periods of one day. */
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { localMsOf } from '../../../services/base/timetable.ts';
-import { describeParameters } from '../../../services/fuxi/core/run-fields.ts';
-import { identityOf } from '../../../services/fuxi/core/run-identity.ts';
+import { describeParameters } from '../../../services/fuxi/core/document/run-fields.ts';
+import { identityOf } from '../../../services/fuxi/core/schedule/run-identity.ts';
 import { shennongOf } from '../../connect/shennong.ts';
 import { jobSchedules } from '../../temporal/job-schedules.ts';
 import type { Page, Query, Viewer } from '../contract.ts';

@@ -1,7 +1,7 @@
 /** The jobs that depend on a job: scheduled ones that wait for it, and those that have read its outputs. */
 import { pageUrl } from '../../../services/base/page-links.ts';
-import { parseJob } from '../../../services/fuxi/core/document.ts';
-import type { Job } from '../../../services/fuxi/core/job.ts';
+import { parseJob } from '../../../services/fuxi/core/document/document.ts';
+import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { lineageClient } from '../../../services/lineage/client.ts';
 import { outputName } from '../../../services/lineage/core/locations.ts';
 import { jobDocumentOf } from '../../cli/fuxi/existing-job.ts';

@@ -1,7 +1,7 @@
 /** Shows a window of one attempt's log, or searches the logs of a task or job. */
 import { stripVTControlCharacters } from 'node:util';
 import { pageUrl } from '../../../services/base/page-links.ts';
-import { byRelevance } from '../../../services/fuxi/core/attempt-order.ts';
+import { byRelevance } from '../../../services/fuxi/core/node/attempt-order.ts';
 import { type ListedAttempt, listAttempts, readLog } from '../../cli/fuxi/attempt-logs.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { formatBytes, formatCount, quantity } from '../../terminal/units.ts';

@@ -1,6 +1,6 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
 import type { JobProgress } from '../../../services/fuxi/contract.ts';
-import { waitLines } from '../../../services/fuxi/core/details.ts';
+import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
 import { jobDocumentOf } from '../../cli/fuxi/existing-job.ts';
 import { jobAttributesOf } from '../../cli/fuxi/job-list.ts';
 import { workflowRunUrl } from '../../connect/temporal.ts';

@@ -16,7 +16,7 @@ const {
 const { refuse } = require('./refuse.cjs');
 const { quoted, quotedName } = require('./sql-text.cjs');
 
-// These three are also in core/pipelines.ts.
+// These three are also in core/job-master/pipelines.ts.
 const PIPELINE_MEMO = 'feitianPipeline';
 const STEPS_SIGNAL = 'stepsDone';
 const STEP_TABLES_DIRECTORY = '/.pipelines';

@@ -71,7 +71,7 @@ async function prepare(
   log: AttemptLog,
 ): Promise<PreparedProgram> {
   if ('sql' in program) return (await import('../sql/prepare-sql.ts')).prepareSql(program, assignment, services, log);
-  if ('function' in program) return (await import('../tables/prepare-function.ts')).prepareFunction(program, assignment, services, log);
+  if ('function' in program) return (await import('../functions/prepare-function.ts')).prepareFunction(program, assignment, services, log);
   // Store side inputs (extra files that each instance reads in full) first, because a module may read them while it is being imported.
   if (assignment.sideInputs) await storeSideInputs(assignment.sideInputs, services);
   if ('module' in program) return prepareModule(program.module, assignment, services);

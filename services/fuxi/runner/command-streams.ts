@@ -6,10 +6,10 @@ import type { Cursor } from '../../datasets/core/cursor.ts';
 import type { InputSlice } from '../../datasets/files/input-files.ts';
 import type { InputCounts } from '../../datasets/files/open-input.ts';
 import { FuxiError } from '../contract.ts';
-import { KeyGroups } from '../core/key-groups.ts';
-import { encodeLines, keyEndOf } from '../core/key-value-line.ts';
-import { LineEnds } from '../core/line-ends.ts';
-import { createCutter } from '../core/record-cutter.ts';
+import { KeyGroups } from '../core/records/key-groups.ts';
+import { encodeLines, keyEndOf } from '../core/records/key-value-line.ts';
+import { LineEnds } from '../core/records/line-ends.ts';
+import { createCutter } from '../core/records/record-cutter.ts';
 import type { AttemptOutput } from './output.ts';
 
 const NEWLINE = 0x0a;

@@ -1,9 +1,9 @@
 /** Locates the part of an upstream instance's shuffle file that one reader needs: a partition, or a key range. A run is a sorted record list. */
 import type { FileStat, PanguClient, PanguFile } from '../../pangu/contract.ts';
 import { FuxiError } from '../contract.ts';
-import type { KeyRange } from '../core/key-ranges.ts';
-import { byteRangeAround, decodeSamples, positionOf, type SampledRun } from '../core/sampled-file.ts';
-import { decodeTail, entryPosition, type RunExtent } from '../core/shuffle-file.ts';
+import type { KeyRange } from '../core/records/key-ranges.ts';
+import { byteRangeAround, decodeSamples, positionOf, type SampledRun } from '../core/records/sampled-file.ts';
+import { decodeTail, entryPosition, type RunExtent } from '../core/records/shuffle-file.ts';
 
 /** Size of the first read from the end of a file. Covers the footer, and an index of 2,700 partitions or most lists of key samples. */
 const TAIL_BYTES = 64 << 10;

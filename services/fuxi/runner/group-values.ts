@@ -1,5 +1,5 @@
 import { FuxiError } from '../contract.ts';
-import type { KeyGroups } from '../core/key-groups.ts';
+import type { KeyGroups } from '../core/records/key-groups.ts';
 import type { Values } from '../sdk.d.ts';
 
 /** The `values` argument of a user's `reduce` or `combine` function: an iterator over the values of the current key. */

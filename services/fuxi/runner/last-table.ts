@@ -19,7 +19,7 @@ let last: SmallFile | undefined;
 export async function keepTable(file: SmallFile): Promise<WrittenTable | undefined> {
   last = file;
   const { path, id, size } = file.stat;
-  const reading = await (await import('../tables/read-schema.ts')).readDeclaredSchema(path, file.bytes);
+  const reading = await (await import('../functions/read-schema.ts')).readDeclaredSchema(path, file.bytes);
   return reading && id !== undefined && JSON.stringify(reading).length <= COLUMNS_TEXT_MAX ? { id, size, reading } : undefined;
 }
 

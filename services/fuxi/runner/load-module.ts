@@ -16,7 +16,7 @@ import { withoutTypes } from './without-types.ts';
 const REQUIRED_FUNCTION = { files: 'map', shuffle: 'reduce', none: 'run' } as const satisfies Record<TaskInput['kind'], string>;
 const INPUTS = { files: 'files to read', shuffle: 'a shuffle to read', none: 'no input' };
 
-/** The exports of tables/javascript/loader.mjs, which the processes of functions use too. */
+/** The exports of functions/javascript/loader.mjs, which the processes of functions use too. */
 interface Loader {
   isTypeScript(file: string): boolean;
   findTsconfig(directory: string, file: string): string | undefined;
@@ -34,7 +34,7 @@ interface Source {
 
 /** Call this before the runner drops its privileges, because the sandbox user may be unable to read Feitian's directory. */
 export const importLoader = async (): Promise<Loader> =>
-  (await importModule(new URL('../tables/javascript/loader.mjs', import.meta.url).href)) as unknown as Loader;
+  (await importModule(new URL('../functions/javascript/loader.mjs', import.meta.url).href)) as unknown as Loader;
 
 export type LoadedProgram = Partial<MapProgram & ReduceProgram & SourceProgram>;
 

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { Cursor } from '../../datasets/core/cursor.ts';
 import { NO_BYTES } from '../../datasets/core/memory.ts';
 import { FuxiError } from '../contract.ts';
-import { RunCursor } from '../core/sorted-run.ts';
+import { RunCursor } from '../core/records/sorted-run.ts';
 
 /** Limits on the size of one read. Within these limits, the runs share the available memory equally. */
 const READ_BYTES_MIN = 16 * 1024;

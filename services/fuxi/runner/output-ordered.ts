@@ -1,7 +1,7 @@
 /** An attempt's output for a `one-to-one` pipe: a shuffle file with a single partition, whose records stay in the order of writing. */
 import type { PanguFile } from '../../pangu/contract.ts';
-import { encodeTail } from '../core/shuffle-file.ts';
-import { RECORD_HEADER_BYTES_MAX, writeRecord } from '../core/sorted-run.ts';
+import { encodeTail } from '../core/records/shuffle-file.ts';
+import { RECORD_HEADER_BYTES_MAX, writeRecord } from '../core/records/sorted-run.ts';
 import { BlockOutput } from './output-blocks.ts';
 
 export class OrderedOutput extends BlockOutput {

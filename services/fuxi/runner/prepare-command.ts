@@ -48,7 +48,9 @@ export function prepareCommand(
   return {
     async run(input, output, counts) {
       const tables =
-        stdin || tableFormat ? await (await import('../tables/command-tables.ts')).CommandTables.create(assignment, services) : undefined;
+        stdin || tableFormat
+          ? await (await import('../functions/command-tables.ts')).CommandTables.create(assignment, services)
+          : undefined;
       const runOnce = (input: CommandOptions['input'], extraEnv: Record<string, string> = {}): Promise<void> => {
         const run: RunCommand = (onOutput) => start(input, extraEnv, onOutput);
         return tableFormat ? tables!.capture(run) : writeRecords(run, output);

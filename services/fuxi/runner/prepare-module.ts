@@ -2,7 +2,7 @@
 import type { RecordFormat } from '../../datasets/contract.ts';
 import { allocate, copied } from '../../datasets/core/memory.ts';
 import type { InputSlice } from '../../datasets/files/input-files.ts';
-import type { Combine } from '../core/combine.ts';
+import type { Combine } from '../core/records/combine.ts';
 import type { MapProgram, ProgramContext, ReduceProgram, SourceProgram } from '../sdk.d.ts';
 import { awaitLateEmits } from './await-late-emits.ts';
 import { textOfValue } from './emit.ts';

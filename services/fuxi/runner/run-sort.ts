@@ -10,9 +10,9 @@ import { NO_BYTES } from '../../datasets/core/memory.ts';
 import type { InputSlice } from '../../datasets/files/input-files.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import { FuxiError, type SortProgram } from '../contract.ts';
-import { KeyMaker, prefixLength } from '../core/comparable-key.ts';
-import type { KeyGroups } from '../core/key-groups.ts';
-import { createCutter, type RecordCutter } from '../core/record-cutter.ts';
+import { KeyMaker, prefixLength } from '../core/records/comparable-key.ts';
+import type { KeyGroups } from '../core/records/key-groups.ts';
+import { createCutter, type RecordCutter } from '../core/records/record-cutter.ts';
 import type { AttemptOutput } from './output.ts';
 import { FilesOutput } from './output-files.ts';
 import type { PreparedProgram } from './runner-services.ts';
@@ -46,7 +46,7 @@ async function sortParts(
   output: AttemptOutput,
   counts: InputCounts,
 ): Promise<void> {
-  // The cast is safe, because core/connect-pipes.ts refuses other formats.
+  // The cast is safe, because core/document/connect-pipes.ts refuses other formats.
   await cutRecords(pieces, format as RecordFormat, counts, ({ buffer, start, end }) => {
     if (prefix === undefined) {
       const keyLength = keys.make(buffer, start, end);

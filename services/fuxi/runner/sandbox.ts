@@ -3,7 +3,7 @@ import type { SpawnOptions } from 'node:child_process';
 import { chownSync, mkdirSync } from 'node:fs';
 import { UNWRAP_AND_EXEC } from '../../base/wrapped-variables.ts';
 import { type Account, dropPrivileges } from '../../sandbox/contract.ts';
-import { GPU } from '../core/devices.ts';
+import { GPU } from '../core/node/devices.ts';
 import { enterImage } from './enter-image.ts';
 import type { AttemptAssignment, ImageOfTask, RunnerSandbox } from './messages.ts';
 import type { RunnerServices } from './runner-services.ts';

@@ -3,8 +3,8 @@ import type { Problem } from '../../base/problems.ts';
 import { queryProblem, syntaxProblem } from '../../datasets/duckdb/check-query.ts';
 import { type Database, openDatabase } from '../../datasets/duckdb/database.ts';
 import { outputsOf } from '../contract.ts';
-import type { Job, OneDestination, Task } from '../core/job.ts';
-import { queryPathOf } from '../core/link-tables.ts';
+import type { Job, OneDestination, Task } from '../core/document/job.ts';
+import { queryPathOf } from '../core/document/link-tables.ts';
 import type { SqlProgram } from '../query-contract.ts';
 
 /** Validates the SQL of a linked job before submission. On a host without DuckDB it finds nothing, and the first attempt reports the errors. */

@@ -4,7 +4,7 @@ import { readFooter, readRowGroup } from '../../datasets/core/parquet-footer.ts'
 import { readFooterBytes } from '../../datasets/parquet/infer-parquet-schema.ts';
 import type { TableFile } from '../../datasets/schema/samples.ts';
 import { FuxiError } from '../contract.ts';
-import type { RowGroupSize } from '../core/row-ranges.ts';
+import type { RowGroupSize } from '../core/plan/row-ranges.ts';
 
 const FILES_AT_ONCE = 16;
 

@@ -7,9 +7,9 @@ import { quotedName } from '../../base/sql-quote.ts';
 import { queryProblem } from '../../datasets/duckdb/check-query.ts';
 import { openDatabase } from '../../datasets/duckdb/database.ts';
 import { FuxiError } from '../contract.ts';
-import { filesSourceOf } from '../core/files-source.ts';
-import type { Job, TableSource, Task } from '../core/job.ts';
-import { type JobLinks, linkTables, queryPathOf, tasksNamed } from '../core/link-tables.ts';
+import { filesSourceOf } from '../core/document/files-source.ts';
+import type { Job, TableSource, Task } from '../core/document/job.ts';
+import { type JobLinks, linkTables, queryPathOf, tasksNamed } from '../core/document/link-tables.ts';
 import type { LinkedJob, NamedTable, NameTables } from '../sql-contract.ts';
 
 /** On a host without DuckDB it finds no links, and the first attempt of a query reports a missing table. */

@@ -12,8 +12,8 @@ import { inferParquetSchema } from '../../datasets/parquet/infer-parquet-schema.
 import { detectFormat } from '../../datasets/schema/detect-format.ts';
 import { inferTable } from '../../datasets/schema/infer-table.ts';
 import { FuxiError } from '../contract.ts';
+import { readTableSchema } from '../functions/read-schema.ts';
 import type { NameTables, SqlPlanner } from '../sql-contract.ts';
-import { readTableSchema } from '../tables/read-schema.ts';
 import { sqlProblems } from './check-job.ts';
 import { describeQuery } from './describe-query.ts';
 import { readRowGroupSizes } from './inspect-files.ts';

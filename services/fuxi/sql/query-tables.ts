@@ -6,7 +6,7 @@ import type { QueryAnalysis } from '../../datasets/duckdb/analyze-query.ts';
 import type { TypedTable } from '../../datasets/duckdb/needed-types.ts';
 import type { SourceTable } from '../../datasets/duckdb/source-tables.ts';
 import { nullColumnSql } from '../../datasets/duckdb/stored-files.ts';
-import { hasUnknownColumns, openInputTable, type TableSource } from '../tables/open-input-table.ts';
+import { hasUnknownColumns, openInputTable, type TableSource } from '../functions/open-input-table.ts';
 
 export interface QueryTables {
   tables: SourceTable[];

@@ -8,7 +8,7 @@ import { nullColumnSql, pathListSql } from '../../datasets/duckdb/stored-files.t
 import { recycleBytes } from '../../pangu/client.ts';
 import type { PanguFile } from '../../pangu/contract.ts';
 import { FuxiError, type ShuffleSource } from '../contract.ts';
-import type { RunExtent } from '../core/shuffle-file.ts';
+import type { RunExtent } from '../core/records/shuffle-file.ts';
 import type { QueryStage, StageRead } from '../query-contract.ts';
 import { findPartitions, readExactly } from '../runner/find-run.ts';
 import { listSources, withFile } from '../runner/input-shuffle.ts';

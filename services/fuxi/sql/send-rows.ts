@@ -7,7 +7,7 @@ import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { allocate } from '../../datasets/core/memory.ts';
 import type { PanguFile } from '../../pangu/contract.ts';
-import { encodeTail, type RunExtent } from '../core/shuffle-file.ts';
+import { encodeTail, type RunExtent } from '../core/records/shuffle-file.ts';
 import type { QueryStage } from '../query-contract.ts';
 import { type OutputCounts, withWriteErrors } from '../runner/output.ts';
 import { partitionCountOf } from './receive-rows.ts';

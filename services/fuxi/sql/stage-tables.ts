@@ -16,9 +16,9 @@ import { openTable, type SourceTable } from '../../datasets/duckdb/source-tables
 import { asTableFiles } from '../../datasets/files/table-files.ts';
 import { type SparseTable, sparseTable } from '../../datasets/parquet/sparse-parquet.ts';
 import { FuxiError } from '../contract.ts';
-import { partOfTable } from '../core/stage-part.ts';
-import { declareFunctions } from '../functions/declare-functions.ts';
+import { partOfTable } from '../core/plan/stage-part.ts';
 import type { QueryTablePlan } from '../query-contract.ts';
+import { declareFunctions } from '../sql-functions/declare-functions.ts';
 import { receiveRows } from './receive-rows.ts';
 import type { StageRun } from './run-stage.ts';
 

@@ -17,8 +17,8 @@ import { createKeyPair, formatPrivateKey, type KeyPair, revoke, tokenIdOf } from
 import type { Capability, ProcessIdentity } from '../../zhongkui/contract.ts';
 import { type AttemptId, attemptTokenParts } from '../attempt-contract.ts';
 import { attemptPath, type BatchRequest, type OneOutput, outputsOf, type Program, type TaskInput, taskDirectory } from '../contract.ts';
-import { coveringPaths, inputFilesOf } from '../core/attempt-inputs.ts';
-import { filesOfStage } from '../core/stage-part.ts';
+import { coveringPaths, inputFilesOf } from '../core/node/attempt-inputs.ts';
+import { filesOfStage } from '../core/plan/stage-part.ts';
 import type { QueryPlan } from '../query-contract.ts';
 import type { AttemptIdentity } from '../runner/messages.ts';
 

@@ -26,9 +26,9 @@ import {
   type UsedFiles,
   type WorkflowPort,
 } from '../contract.ts';
-import { describeValues } from '../core/for-each.ts';
-import type { NodeHealth } from '../core/node-health.ts';
-import { joinUsedFiles } from '../core/used-files.ts';
+import { describeValues } from '../core/document/for-each.ts';
+import type { NodeHealth } from '../core/node/node-health.ts';
+import { joinUsedFiles } from '../core/reuse/used-files.ts';
 import { attemptFailure } from '../runner/failures.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import type { Assignments } from './assignments.ts';

@@ -1,7 +1,7 @@
 import { basename, dirname } from 'node:path';
 import { systemClock } from '../../base/clock.ts';
 import { type BatchRequest, type BatchResult, FuxiError } from '../contract.ts';
-import { chooseDevices, type DeviceShares, GPU } from '../core/devices.ts';
+import { chooseDevices, type DeviceShares, GPU } from '../core/node/devices.ts';
 import { type BatchControl, type BatchServices, runBatchInContainer } from './batch.ts';
 import type { Container } from './container.ts';
 import type { MonitoredContainer } from './watch-use.ts';

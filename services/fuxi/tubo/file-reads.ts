@@ -7,8 +7,8 @@ import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { tryOr } from '../../base/errors.ts';
 import type { Program, UsedFiles } from '../contract.ts';
-import { rangesOf } from '../core/instance-ranges.ts';
-import { comparePaths, DOCUMENTATION, joinUsedFiles, SOURCE_FILE } from '../core/used-files.ts';
+import { rangesOf } from '../core/plan/instance-ranges.ts';
+import { comparePaths, DOCUMENTATION, joinUsedFiles, SOURCE_FILE } from '../core/reuse/used-files.ts';
 
 /** What a file system's access times show. With `reads`, it can also clone a file without a trace, as `cp` does on XFS, Btrfs and APFS. */
 export type AccessTimes = 'reads and copies' | 'reads' | 'nothing';

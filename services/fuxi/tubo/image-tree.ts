@@ -8,7 +8,7 @@ import { chmod, lchown, link, lstat, mkdir, open, readdir, readlink, rm, symlink
 import { basename, dirname, join, posix } from 'node:path';
 import { Parser, type ReadEntry } from 'tar';
 import { assertScratchSpace } from '../../base/measure-disk.ts';
-import { modeInImage, whiteoutOf } from '../core/image-layer.ts';
+import { modeInImage, whiteoutOf } from '../core/node/image-layer.ts';
 
 /** Machine learning images have around 100,000 files and 10 GiB. Much larger ones are a mistake, or meant to fill the disk. */
 export const IMAGE_LIMITS = { entries: 1_000_000, bytes: 32 * 2 ** 30 };

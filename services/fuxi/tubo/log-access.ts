@@ -1,7 +1,7 @@
 import { KuafuError } from '../../kuafu/contract.ts';
 import { type Caller, NOBODY } from '../../kuafu/guard-contract.ts';
 import { resourceOf } from '../../kuafu/resource-contract.ts';
-import { isUserOf } from '../core/job-user.ts';
+import { isUserOf } from '../core/document/job-user.ts';
 import { quotaResource } from '../master-contract.ts';
 import type { AttemptTable } from './attempt-table.ts';
 

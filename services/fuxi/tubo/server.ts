@@ -27,8 +27,8 @@ import {
   tuboService,
   type WorkflowPort,
 } from '../contract.ts';
-import { deviceIds, GPU, withoutDevices } from '../core/devices.ts';
-import { NodeHealth } from '../core/node-health.ts';
+import { deviceIds, GPU, withoutDevices } from '../core/node/devices.ts';
+import { NodeHealth } from '../core/node/node-health.ts';
 import { attributesOf, attributesOfServices, type ServicesUsage } from '../core/pool/registration.ts';
 import { PROJECTS_NODE_LABEL } from '../project-contract.ts';
 import { passedEnvironment } from '../runner/environment.ts';

@@ -6,7 +6,7 @@ import type { Logger } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
 import { measureDisk } from '../../base/measure-disk.ts';
 import { createMetrics } from '../../base/metrics.ts';
-import type { NodeHealth } from '../core/node-health.ts';
+import type { NodeHealth } from '../core/node/node-health.ts';
 import { TUBO_METRICS } from '../metrics.ts';
 
 const CHECK_MS = 10_000;

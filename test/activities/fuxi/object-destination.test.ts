@@ -1,8 +1,8 @@
 import { MockActivityEnvironment } from '@temporalio/testing';
 import { expect, it } from 'vitest';
-import { createPlanJob } from '../../../activities/fuxi/plan-job.ts';
+import { createPlanJob } from '../../../activities/fuxi/plan/plan-job.ts';
 import type { FuxiServices } from '../../../activities/fuxi/services.ts';
-import { parseJob } from '../../../services/fuxi/core/document.ts';
+import { parseJob } from '../../../services/fuxi/core/document/document.ts';
 import { OssFilesError } from '../../../services/oss/files-contract.ts';
 
 const failing = (code: 'NoSuchBucket', message: string): FuxiServices => {

@@ -7,7 +7,7 @@ import { probeAccessTimes } from '../../../services/fuxi/tubo/file-reads.ts';
 import { openCluster, resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { pipelines } from '../../helpers/pipelines.ts';
 import { RUN_SEED, seeds } from '../../helpers/seeds.ts';
-import { lacksPythonTables } from '../../services/fuxi/tables/table-tasks.ts';
+import { lacksPythonTables } from '../../services/fuxi/functions/table-tasks.ts';
 import { type Files, writeFiles } from '../../services/libraries/tiny-packages.ts';
 import { generateProject } from './generated-project.ts';
 

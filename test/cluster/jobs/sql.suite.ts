@@ -3,7 +3,7 @@ import postgres from 'postgres';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { newId } from '../../../services/base/ids.ts';
 import { type JobProgress, taskDirectory } from '../../../services/fuxi/contract.ts';
-import { queryTasks } from '../../../services/fuxi/core/query-tasks.ts';
+import { queryTasks } from '../../../services/fuxi/core/document/query-tasks.ts';
 import { QUERIES_DIRECTORY, type QueryPlan } from '../../../services/fuxi/query-contract.ts';
 import { outputLines, resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { feitian } from '../../infra/feitian.ts';

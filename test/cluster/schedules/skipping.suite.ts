@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { cleanKeptOutputs } from '../../../infra/temporal/clean-kept-outputs.ts';
 import { createLogger } from '../../../services/base/log.ts';
 import type { JobResult } from '../../../services/fuxi/contract.ts';
-import { KEPT_DIRECTORY } from '../../../services/fuxi/core/kept-outputs.ts';
+import { KEPT_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { leftovers, outputLines, progressOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { sh, shortJobs } from '../../helpers/short-jobs.ts';
 import { feitian } from '../../infra/feitian.ts';

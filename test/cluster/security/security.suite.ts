@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createExchange } from '../../../activities/fuxi/exchange.ts';
+import { createExchange } from '../../../activities/fuxi/run/exchange.ts';
 import { callByName, describeServices } from '../../../infra/cli/kuafu/rpc-calls.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { type AttemptId, attemptTokenParts } from '../../../services/fuxi/attempt-contract.ts';

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { parseDataName } from '../../../infra/pages/data/links.ts';
 import { findLines, OVERLAP_BYTES, WINDOW_BYTES, wholeLines } from '../../../infra/pages/job/log-text.ts';
 import { pageUrl } from '../../../services/base/page-links.ts';
-import { jobSummary } from '../../../services/fuxi/core/job-summary.ts';
+import { jobSummary } from '../../../services/fuxi/core/job-master/job-summary.ts';
 import { outputName } from '../../../services/lineage/core/locations.ts';
 
 const textOf = (characters: string, minLength = 0) => fc.string({ unit: fc.constantFrom(...characters), minLength });

@@ -4,7 +4,7 @@ import type { JobHistory } from '../../../infra/repair/job-history.ts';
 import type { Period } from '../../../infra/repair/periods.ts';
 import type { Sources } from '../../../infra/repair/sources.ts';
 import { timetableOf } from '../../../services/base/timetable.ts';
-import { parseJob } from '../../../services/fuxi/core/document.ts';
+import { parseJob } from '../../../services/fuxi/core/document/document.ts';
 import type { CheckedRecord } from '../../../services/lineage/contract.ts';
 
 const output = { location: '/total' };

@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { outputKey } from '../../../activities/fuxi/match-outputs.ts';
+import { outputKey } from '../../../activities/fuxi/schedule/match-outputs.ts';
 import { type DeclaredPeriod, linkPeriods } from '../../../infra/repair/link-periods.ts';
 import { OutputIndex } from '../../../infra/repair/output-index.ts';
 import { addDays, type PeriodState } from '../../../infra/repair/periods.ts';
 import { planRepair } from '../../../infra/repair/plan-repair.ts';
-import type { DeclaredInput } from '../../../services/fuxi/core/declared-data.ts';
-import { repairProblems } from '../../../services/fuxi/core/repair-checks.ts';
-import { scheduleSchema } from '../../../services/fuxi/core/run-fields.ts';
+import type { DeclaredInput } from '../../../services/fuxi/core/document/declared-data.ts';
+import { scheduleSchema } from '../../../services/fuxi/core/document/run-fields.ts';
+import { repairProblems } from '../../../services/fuxi/core/schedule/repair-checks.ts';
 
 const dayOf = (day: number): string => addDays('2026-01-29', day);
 

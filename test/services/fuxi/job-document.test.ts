@@ -3,9 +3,9 @@ import { createRequire } from 'node:module';
 import { expect, expectTypeOf, test } from 'vitest';
 import { parse } from 'yaml';
 import type { z } from 'zod';
-import { parseJob } from '../../../services/fuxi/core/document.ts';
-import type { jobSchema } from '../../../services/fuxi/core/document-schema.ts';
-import type { sortOptionsSchema } from '../../../services/fuxi/core/sort-options.ts';
+import { parseJob } from '../../../services/fuxi/core/document/document.ts';
+import type { jobSchema } from '../../../services/fuxi/core/document/document-schema.ts';
+import type { sortOptionsSchema } from '../../../services/fuxi/core/document/sort-options.ts';
 import type { JobDocument, SortOptions } from '../../../services/fuxi/job-document.d.ts';
 
 const { exports } = JSON.parse(readFileSync(new URL('../../../package.json', import.meta.url), 'utf8'));

@@ -1,7 +1,7 @@
 /** Jobs with their dates and records, on a real Temporal and Postgres. Their tasks are literals. */
 import type { Client, ScheduleSpec, WorkflowFailedError } from '@temporalio/client';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createScheduleActivities } from '../../../activities/fuxi/read-schedule.ts';
+import { createScheduleActivities } from '../../../activities/fuxi/schedule/read-schedule.ts';
 import type { Activities } from '../../../activities/index.ts';
 import { scheduleProblems } from '../../../infra/cli/fuxi/schedule-health.ts';
 import { scheduleTable, scheduleView } from '../../../infra/cli/fuxi/schedule-view.ts';

@@ -2,7 +2,7 @@
 import { createReadStream, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { digestOf } from '../../../../services/base/digest.ts';
-import { comparePaths, SEARCHED_BYTES_MAX, traitsOf } from '../../../../services/fuxi/core/used-files.ts';
+import { comparePaths, SEARCHED_BYTES_MAX, traitsOf } from '../../../../services/fuxi/core/reuse/used-files.ts';
 import { MANIFEST_ENDING, type Manifest, type ProjectFile } from '../../../../services/fuxi/project-contract.ts';
 import type { ListedFile } from './list-project.ts';
 import { type ProjectCache, readProjectCache } from './project-cache.ts';

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { decodeText } from '../../../../services/base/decode-text.ts';
 import { messageOf } from '../../../../services/base/errors.ts';
-import { isQueryFile, mapQueries } from '../../../../services/fuxi/core/query-files.ts';
+import { isQueryFile, mapQueries } from '../../../../services/fuxi/core/document/query-files.ts';
 import { UsageError } from '../../../terminal/action.ts';
 import { statFile } from '../matching-files.ts';
 import { adviceForMissing, assertInside, type Project } from './find-project.ts';

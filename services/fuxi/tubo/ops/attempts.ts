@@ -2,7 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { ServiceHandlers } from '../../../kuafu/contract.ts';
 import type { tuboService } from '../../contract.ts';
-import { byRelevance } from '../../core/attempt-order.ts';
+import { byRelevance } from '../../core/node/attempt-order.ts';
 import { type AttemptRow, type AttemptTable, logFile, logName } from '../attempt-table.ts';
 import type { LogAccess } from '../log-access.ts';
 import { logBytes } from '../read-log.ts';

@@ -8,8 +8,8 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { writeProject } from '../../../../infra/cli/fuxi/job-init.ts';
 import { packPrograms } from '../../../../infra/cli/fuxi/local-programs.ts';
-import { parseJob } from '../../../../services/fuxi/core/document.ts';
-import { lacksPythonTables } from '../../../services/fuxi/tables/table-tasks.ts';
+import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
+import { lacksPythonTables } from '../../../services/fuxi/functions/table-tasks.ts';
 
 const PROGRAMS = fileURLToPath(new URL('../../../../node_modules/.bin', import.meta.url));
 

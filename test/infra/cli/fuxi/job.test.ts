@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { register } from '../../../../infra/cli/fuxi/job.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { type BatchRequest, FEITIAN_QUEUE, TUBO_SERVICE, tuboService } from '../../../../services/fuxi/contract.ts';
-import type { PlannedJob } from '../../../../services/fuxi/core/planned-job.ts';
+import type { PlannedJob } from '../../../../services/fuxi/core/plan/planned-job.ts';
 import { implement, serve } from '../../../../services/kuafu/server.ts';
 import { joinCluster } from '../../../../services/nuwa/client.ts';
 import { startNuwa } from '../../../../services/nuwa/server.ts';

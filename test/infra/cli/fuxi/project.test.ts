@@ -10,7 +10,7 @@ import type { JsonObject } from '../../../../infra/cli/fuxi/job-values.ts';
 import { packPrograms } from '../../../../infra/cli/fuxi/local-programs.ts';
 import type { PackedPrograms } from '../../../../infra/cli/fuxi/packing.ts';
 import { listProject } from '../../../../infra/cli/fuxi/project/list-project.ts';
-import { parseJob } from '../../../../services/fuxi/core/document.ts';
+import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
 import { seeds } from '../../../helpers/seeds.ts';
 import { type Files, writeFiles } from '../../../services/libraries/tiny-packages.ts';
 

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { buildJob } from '../../../../services/ace/core/build-job.ts';
 import { cronJob } from '../../../../services/ace/core/cron-job.ts';
-import { parseJob } from '../../../../services/fuxi/core/document.ts';
+import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
 
 const cron = { cluster: 'local', application: 'shop', user: 'ann', command: ['sh', '-c', 'echo "$GREETING" "$1"', 'sh', '$(id) `id`'] };
 const facts = { package: '/.dayu/packages/abc.tgz', variables: { GREETING: "it's; $HOME\n*", FEITIAN_RUNTIME: 'node' } };

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { stragglerAgeMs } from '../../../../services/fuxi/core/backup.ts';
-import { batchSize } from '../../../../services/fuxi/core/batching.ts';
-import { ContainerWants } from '../../../../services/fuxi/core/container-wants.ts';
-import { findCycle, topologicalOrder } from '../../../../services/fuxi/core/dag.ts';
-import { retryDelayMs } from '../../../../services/fuxi/core/failure-policy.ts';
-import { noProgress, progressIntervalMs, sumProgress } from '../../../../services/fuxi/core/progress.ts';
-import { shardsOf } from '../../../../services/fuxi/core/shards.ts';
-import { expectedMs, noTimings, recordTiming } from '../../../../services/fuxi/core/timings.ts';
-import { joinWinners, replaceWinners, winningAttempt } from '../../../../services/fuxi/core/winners.ts';
+import { findCycle, topologicalOrder } from '../../../../services/fuxi/core/document/dag.ts';
+import { shardsOf } from '../../../../services/fuxi/core/plan/shards.ts';
+import { stragglerAgeMs } from '../../../../services/fuxi/core/task-master/backup.ts';
+import { batchSize } from '../../../../services/fuxi/core/task-master/batching.ts';
+import { ContainerWants } from '../../../../services/fuxi/core/task-master/container-wants.ts';
+import { retryDelayMs } from '../../../../services/fuxi/core/task-master/failure-policy.ts';
+import { noProgress, progressIntervalMs, sumProgress } from '../../../../services/fuxi/core/task-master/progress.ts';
+import { expectedMs, noTimings, recordTiming } from '../../../../services/fuxi/core/task-master/timings.ts';
+import { joinWinners, replaceWinners, winningAttempt } from '../../../../services/fuxi/core/task-master/winners.ts';
 
 describe('timings', () => {
   it('expects a careful 20 MB/s before anything has finished', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseJob } from '../../../../services/fuxi/core/document.ts';
+import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
 
 const RUNS = {
   python: { python: 'a.py#f' },

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseJob } from '../../../../services/fuxi/core/document.ts';
+import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: the tests put into the document what does not belong there.
 type Anything = any;

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { RecordFormat } from '../../../../services/datasets/contract.ts';
 import { type RangeTrimmer, trimFixed, trimLines } from '../../../../services/datasets/core/records.ts';
-import { createCutter } from '../../../../services/fuxi/core/record-cutter.ts';
+import { createCutter } from '../../../../services/fuxi/core/records/record-cutter.ts';
 
 /** Text with many line borders, some long lines, and no promise of a final newline. */
 const text = fc

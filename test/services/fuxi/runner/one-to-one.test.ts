@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { attemptPath, outputDirectory, type Program } from '../../../../services/fuxi/contract.ts';
-import { parseJob } from '../../../../services/fuxi/core/document.ts';
-import type { PlannedJob } from '../../../../services/fuxi/core/planned-job.ts';
-import { taskInputOf, taskOutputOf } from '../../../../services/fuxi/core/task-io.ts';
+import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
+import type { PlannedJob } from '../../../../services/fuxi/core/plan/planned-job.ts';
+import { taskInputOf, taskOutputOf } from '../../../../services/fuxi/core/plan/task-io.ts';
 import { type NodeUnderTest, okay, startNodeUnderTest } from './node-under-test.ts';
 
 let node: NodeUnderTest;

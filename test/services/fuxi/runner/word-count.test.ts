@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { attemptPath, type Program, type TaskInput, type TaskOutput } from '../../../../services/fuxi/contract.ts';
-import { planSplits } from '../../../../services/fuxi/core/splits.ts';
+import { planSplits } from '../../../../services/fuxi/core/plan/splits.ts';
 import { awkwardTexts, referenceCounts, sortedLines } from '../../../helpers/word-count.ts';
 import { type NodeUnderTest, okay, startNodeUnderTest } from './node-under-test.ts';
 

@@ -3,8 +3,8 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { z } from 'zod';
 import { seededRandom } from '../../../../services/base/random.ts';
-import { KeyMaker, prefixLength } from '../../../../services/fuxi/core/comparable-key.ts';
-import { sortOptionsSchema, sortOrder } from '../../../../services/fuxi/core/sort-options.ts';
+import { sortOptionsSchema, sortOrder } from '../../../../services/fuxi/core/document/sort-options.ts';
+import { KeyMaker, prefixLength } from '../../../../services/fuxi/core/records/comparable-key.ts';
 
 type Options = z.input<typeof sortOptionsSchema>;
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { chooseBounds, rangeOf } from '../../../../services/fuxi/core/key-ranges.ts';
-import { bufferedRecords } from '../../../../services/fuxi/core/memory-cursors.ts';
+import { chooseBounds, rangeOf } from '../../../../services/fuxi/core/records/key-ranges.ts';
+import { bufferedRecords } from '../../../../services/fuxi/core/records/memory-cursors.ts';
 import {
   byteRangeAround,
   compareKeys,
@@ -10,10 +10,10 @@ import {
   positionOf,
   type SampledRun,
   Sampler,
-} from '../../../../services/fuxi/core/sampled-file.ts';
-import { encodeShuffle } from '../../../../services/fuxi/core/shuffle-file.ts';
-import { SortBuffer } from '../../../../services/fuxi/core/sort-buffer.ts';
-import { RunCursor } from '../../../../services/fuxi/core/sorted-run.ts';
+} from '../../../../services/fuxi/core/records/sampled-file.ts';
+import { encodeShuffle } from '../../../../services/fuxi/core/records/shuffle-file.ts';
+import { SortBuffer } from '../../../../services/fuxi/core/records/sort-buffer.ts';
+import { RunCursor } from '../../../../services/fuxi/core/records/sorted-run.ts';
 
 function encode(keys: readonly Buffer[]): Buffer {
   const buffer = new SortBuffer(1, 1 << 30);

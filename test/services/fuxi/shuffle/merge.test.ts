@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { BaseCursor, type Cursor } from '../../../../services/datasets/core/cursor.ts';
-import { combineCursor } from '../../../../services/fuxi/core/combine.ts';
-import { KeyGroups } from '../../../../services/fuxi/core/key-groups.ts';
-import { mergeCursors } from '../../../../services/fuxi/core/merge.ts';
+import { combineCursor } from '../../../../services/fuxi/core/records/combine.ts';
+import { KeyGroups } from '../../../../services/fuxi/core/records/key-groups.ts';
+import { mergeCursors } from '../../../../services/fuxi/core/records/merge.ts';
 
 interface Pair {
   key: Uint8Array;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { hashBytes, partitionOf } from '../../../../services/fuxi/core/partition.ts';
+import { hashBytes, partitionOf } from '../../../../services/fuxi/core/records/partition.ts';
 
 const hash = (text: string): number => hashBytes(Buffer.from(text), 0, Buffer.byteLength(text));
 

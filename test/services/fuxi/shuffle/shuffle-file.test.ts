@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { bufferedRecords } from '../../../../services/fuxi/core/memory-cursors.ts';
-import { partitionOf } from '../../../../services/fuxi/core/partition.ts';
-import { decodeTail, encodeShuffle, entryPosition } from '../../../../services/fuxi/core/shuffle-file.ts';
-import { FOOTER_BYTES } from '../../../../services/fuxi/core/shuffle-footer.ts';
-import { SortBuffer } from '../../../../services/fuxi/core/sort-buffer.ts';
-import { RunCursor } from '../../../../services/fuxi/core/sorted-run.ts';
+import { bufferedRecords } from '../../../../services/fuxi/core/records/memory-cursors.ts';
+import { partitionOf } from '../../../../services/fuxi/core/records/partition.ts';
+import { decodeTail, encodeShuffle, entryPosition } from '../../../../services/fuxi/core/records/shuffle-file.ts';
+import { FOOTER_BYTES } from '../../../../services/fuxi/core/records/shuffle-footer.ts';
+import { SortBuffer } from '../../../../services/fuxi/core/records/sort-buffer.ts';
+import { RunCursor } from '../../../../services/fuxi/core/records/sorted-run.ts';
 
 type Pair = [key: Buffer, value: Buffer];
 

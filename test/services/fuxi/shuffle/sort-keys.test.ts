@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type Keys, sortKeys } from '../../../../services/fuxi/core/sort-keys.ts';
+import { type Keys, sortKeys } from '../../../../services/fuxi/core/records/sort-keys.ts';
 
 interface Entry {
   key: Uint8Array;

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { summedRecords } from '../../../../services/fuxi/core/memory-cursors.ts';
-import { partitionOf } from '../../../../services/fuxi/core/partition.ts';
-import { SumTable } from '../../../../services/fuxi/core/sum-table.ts';
+import { summedRecords } from '../../../../services/fuxi/core/records/memory-cursors.ts';
+import { partitionOf } from '../../../../services/fuxi/core/records/partition.ts';
+import { SumTable } from '../../../../services/fuxi/core/records/sum-table.ts';
 import { seeds } from '../../../helpers/seeds.ts';
 
 const refuse = (sum: number): never => {

@@ -1,9 +1,9 @@
 import { attemptPath, type BatchResult, jobDirectory, outputDirectory } from '../../../../services/fuxi/contract.ts';
-import { parseJob } from '../../../../services/fuxi/core/document.ts';
-import type { Job } from '../../../../services/fuxi/core/job.ts';
-import type { PlannedJob } from '../../../../services/fuxi/core/planned-job.ts';
-import { queryTasks } from '../../../../services/fuxi/core/query-tasks.ts';
-import { taskInputOf, taskOutputOf } from '../../../../services/fuxi/core/task-io.ts';
+import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
+import type { Job } from '../../../../services/fuxi/core/document/job.ts';
+import { queryTasks } from '../../../../services/fuxi/core/document/query-tasks.ts';
+import type { PlannedJob } from '../../../../services/fuxi/core/plan/planned-job.ts';
+import { taskInputOf, taskOutputOf } from '../../../../services/fuxi/core/plan/task-io.ts';
 import { QUERIES_DIRECTORY, type QueryPlan } from '../../../../services/fuxi/query-contract.ts';
 import { type NodeUnderTest, okay, type TestJob } from '../runner/node-under-test.ts';
 

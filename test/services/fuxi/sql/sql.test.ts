@@ -5,7 +5,7 @@ import { Readable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
 import type { SplitsFile } from '../../../../services/datasets/contract.ts';
-import { parseJob } from '../../../../services/fuxi/core/document.ts';
+import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
 import { sqlProblems } from '../../../../services/fuxi/sql/check-job.ts';
 import { files, runSql, type SqlOptions, shuffled } from './run-sql.ts';
 

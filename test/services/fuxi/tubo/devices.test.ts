@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { newId } from '../../../../services/base/ids.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { processStartTime } from '../../../../services/base/process.ts';
-import { chooseDevices, type DeviceShares, deviceIds, withPackableGpus } from '../../../../services/fuxi/core/devices.ts';
+import { chooseDevices, type DeviceShares, deviceIds, withPackableGpus } from '../../../../services/fuxi/core/node/devices.ts';
 import { countFitting } from '../../../../services/fuxi/core/pool/resources.ts';
 import { startTubo, type Tubo } from '../../../../services/fuxi/tubo/server.ts';
 import { eventually } from '../../../helpers/eventually.ts';

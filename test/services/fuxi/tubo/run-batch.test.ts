@@ -2,8 +2,8 @@ import type { ApplicationFailure, CancelledFailure } from '@temporalio/common';
 import { MockActivityEnvironment } from '@temporalio/testing';
 import { DefaultLogger } from '@temporalio/worker';
 import { expect, test } from 'vitest';
-import { type BatchRunner, KeptBatches } from '../../../../activities/fuxi/kept-batches.ts';
-import { createResumeBatch, createRunBatch } from '../../../../activities/fuxi/run-batch.ts';
+import { type BatchRunner, KeptBatches } from '../../../../activities/fuxi/run/kept-batches.ts';
+import { createResumeBatch, createRunBatch } from '../../../../activities/fuxi/run/run-batch.ts';
 import { ManualClock } from '../../../../services/base/clock.ts';
 import type { AttemptResult, BatchRequest, BatchResult, FuxiError } from '../../../../services/fuxi/contract.ts';
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { nodesIn, openDatabase, parseSql } from '../../../../services/datasets/client.ts';
-import { selectFiles } from '../../../../services/fuxi/core/table-partitions.ts';
+import { selectFiles } from '../../../../services/fuxi/core/plan/table-partitions.ts';
 import { tableReferences } from '../../../../services/odps/engine/cte-references.ts';
 import { viewConditions } from '../../../../services/odps/stages/view-conditions.ts';
 import { seeds } from '../../../helpers/seeds.ts';

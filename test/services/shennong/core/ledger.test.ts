@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { identityOf } from '../../../../services/fuxi/core/run-identity.ts';
+import { identityOf } from '../../../../services/fuxi/core/schedule/run-identity.ts';
 import { evaluateSpan } from '../../../../services/shennong/core/ledger.ts';
 import type { LedgerRun } from '../../../../services/shennong/jobs-contract.ts';
 

@@ -1,0 +1,76 @@
+/**
+ * Part of planning a job: follows the columns of its tables from task to task, as far as they are known, so that a wrong column or a missing table
+ * fails the job before anything runs. The columns that a function or a command gives are known only when it has run.
+ */
+
+import type { Problem } from '../../../services/base/problems.ts';
+import type { TableColumn } from '../../../services/datasets/contract.ts';
+import { refusedColumn } from '../../../services/fuxi/core/columns/column-support.ts';
+import { inlineValues } from '../../../services/fuxi/core/columns/sql-values.ts';
+import { countOf, valueNamesProblem, valuesOf } from '../../../services/fuxi/core/document/for-each.ts';
+import { type Job, sqlTablesOf, type Task, tablePositionOf } from '../../../services/fuxi/core/document/job.ts';
+import { queryPathOf } from '../../../services/fuxi/core/document/link-tables.ts';
+import { ancestorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
+import { findTableFiles, readTableFiles } from '../inputs/find-tables.ts';
+import { type ResolvedTask, resolveTask, tryResolveTask } from '../inputs/resolve-task.ts';
+import type { FuxiServices } from '../services.ts';
+
+type Columns = readonly TableColumn[] | undefined;
+
+/** @param names the tasks that are still to run, in topological order. Failures: those of reading a table. */
+export async function columnProblems(services: FuxiServices, job: Job, names: readonly string[]): Promise<Problem[]> {
+  const problems: Problem[] = [];
+  const known = new Map<string, Columns>();
+  const report = (path: string, message: string | undefined): void => void (message === undefined || problems.push({ path, message }));
+  for (const linked of names.map((name) => job.tasks[name]!)) {
+    const isSettled = !mayFindNewInput(job, linked) && !linked.pendingLoads;
+    const resolved = await (isSettled ? resolveTask : tryResolveTask)(services, linked);
+    const { task } = resolved;
+    const { name, program, forEach, load } = task;
+    const inputs = await inputColumns(services, resolved, known, { isSettled });
+    if (inputs.input) report(`tasks.${name}.input`, refusedColumn(inputs.input, program));
+    if (forEach && 'task' in forEach)
+      report(`tasks.${name}.forEach`, valueNamesProblem((known.get(forEach.task) ?? []).map((column) => column.name)));
+
+    const sql = describableQuery(task);
+    const areKnown = (isSettled || sqlTablesOf(linked).length === 0) && Object.values(inputs).every((columns) => columns?.length);
+    const { columns, problem } =
+      sql !== undefined && areKnown ? await services.sql.describe({ ...program, sql }, inputs as Record<string, TableColumn[]>) : {};
+    report(queryPathOf(task), problem);
+    if (columns && tablePositionOf(task) >= 0) report(queryPathOf(task), refusedColumn(columns, 'table'));
+    known.set(name, columns);
+    if (load && !mayFindNewInput(job, task)) report(`tasks.${name}.output`, await services.sqlTables.loadProblem(load, columns));
+  }
+  return problems;
+}
+
+/** The query of a task that reads or gives tables, and has no pipes from files or shuffles. With `forEach`, it has the first instance's values. */
+function describableQuery(task: Task): string | undefined {
+  const { program, forEach, tables, input, sideInputs } = task;
+  if (!('sql' in program) || program.functions || input.kind !== 'none' || sideInputs || (!tables && tablePositionOf(task) < 0))
+    return undefined;
+  if (!forEach) return program.sql;
+  return 'task' in forEach || countOf(forEach) === 0 || task.mayFail ? undefined : inlineValues(program.sql, valuesOf(forEach)[0]);
+}
+
+async function inputColumns(
+  services: FuxiServices,
+  resolved: ResolvedTask,
+  known: ReadonlyMap<string, Columns>,
+  { isSettled }: { isSettled: boolean },
+): Promise<Record<string, Columns>> {
+  const { task } = resolved;
+  const inputs: Record<string, Columns> = {};
+  for (const [name, source] of Object.entries(task.tables ?? {})) {
+    if ('task' in source) inputs[name] = known.get(source.task);
+    else {
+      const table = isSettled ? await readTableFiles(services, task, name, await findTableFiles(services, resolved, name)) : undefined;
+      inputs[name] = table?.reading.isEmpty ? undefined : table?.reading.columns;
+    }
+  }
+  return inputs;
+}
+
+/** Whether the job itself may create or change the task's files and SQL tables first: by publishing, or by a task that is named in `needs`. */
+const mayFindNewInput = ({ tasks }: Job, { name, when }: Task): boolean =>
+  when !== undefined || [name, ...ancestorsOf(tasks, name)].some((each) => tasks[each]!.needs !== undefined);

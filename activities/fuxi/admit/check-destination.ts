@@ -1,0 +1,39 @@
+import { hasCode } from '../../../services/base/errors.ts';
+import { isOssPath, parseObjectPath } from '../../../services/datasets/core/object-path.ts';
+import { type Job, publishedOutput, type Task } from '../../../services/fuxi/core/document/job.ts';
+import { holdsInput } from '../../../services/fuxi/core/plan/holds-input.ts';
+import { PanguError } from '../../../services/pangu/contract.ts';
+import { refuse } from '../failures.ts';
+import { assertHoldsOnlyParts } from '../publish/publish-job.ts';
+import type { FuxiServices } from '../services.ts';
+
+/** Part of planning a job: checks that a task may write its directory or prefix. Failures: OutputExists, InvalidJob, StorageFailed. */
+export async function assertDestinationIsFree({ pangu, ossFiles }: FuxiServices, job: Job, task: Task): Promise<void> {
+  const published = publishedOutput(task);
+  if (!published) return;
+  const { directory, overwrite, ending } = published;
+  // Overwritten objects can't be recovered, because OSS has no trash.
+  if (overwrite && isOssPath(directory) && holdsInput(job, directory))
+    throw refuse(
+      'InvalidJob',
+      `${directory} can have input of this job, and replacing it would delete that for good; choose another destination`,
+    );
+  if (overwrite === 'parts') return assertHoldsOnlyParts({ pangu, ossFiles }, directory, ending);
+  if (isOssPath(directory)) {
+    const { bucket, key } = parseObjectPath(directory);
+    const { objects } = await ossFiles.list({ bucket, prefix: `${key}/` }).catch((error) => {
+      if (!hasCode(error, 'NoSuchBucket')) throw error;
+      throw refuse('StorageFailed', `${directory} is in no bucket; make it with: feitian oss mb ${bucket}`, { cause: error });
+    });
+    if (overwrite || objects.length === 0) return;
+    throw refuse('OutputExists', `${directory} already has objects; remove them, or set "overwrite": true next to its filePattern`);
+  }
+  if (overwrite) return;
+  try {
+    await pangu.stat(directory);
+  } catch (error) {
+    if (error instanceof PanguError && error.code === 'ENOENT') return;
+    throw error;
+  }
+  throw refuse('OutputExists', `${directory} already exists; remove it, or set "overwrite": true next to its filePattern`);
+}

@@ -1,0 +1,161 @@
+import { messageOf } from '../../../services/base/errors.ts';
+import { isOssPath, parseObjectPath } from '../../../services/datasets/core/object-path.ts';
+import { isSharedDirectoryPath, pathOnNode } from '../../../services/datasets/core/shared-path.ts';
+import { jobChallenge } from '../../../services/fuxi/client.ts';
+import type { DeclaredInput } from '../../../services/fuxi/core/document/declared-data.ts';
+import { fileSourcesOf, type Job, sqlTablesOf, type Task } from '../../../services/fuxi/core/document/job.ts';
+import { isUserOf, NO_USER } from '../../../services/fuxi/core/document/job-user.ts';
+import { baseDirectoryOf, fileAccessesOf } from '../../../services/fuxi/core/document/submission.ts';
+import { quotaResource } from '../../../services/fuxi/master-contract.ts';
+import type { Caller } from '../../../services/kuafu/guard-contract.ts';
+import { resourceOf } from '../../../services/kuafu/resource-contract.ts';
+import { functionResource } from '../../../services/odps/client.ts';
+import { functionLocation, jobTableName } from '../../../services/odps/core/table-name.ts';
+import { keyResource } from '../../../services/oss/files-contract.ts';
+import { pathResource } from '../../../services/pangu/client.ts';
+import { bindingPermissions, secretPermissions } from '../../../services/secrets/contract.ts';
+import { type ActivityCaller, activityCaller } from '../../caller.ts';
+import { assertPermitted, type RequiredPermission, type SignatureGuard, signerOf } from '../../signed-by.ts';
+import { refuse } from '../failures.ts';
+import { type ResolvedTask, withViews } from '../inputs/resolve-task.ts';
+import { tablePermission } from './table-permission.ts';
+
+/** Dependencies of the signature check, in clusters that require signed jobs (`requireSubmitter`). */
+export interface Submitters {
+  guard: SignatureGuard;
+  cluster: string;
+}
+
+const METHOD = 'fuxi.planJob';
+
+/**
+ * Checks that a job's signature is valid for this job (see services/fuxi/core/document/submission.ts), and that its submitter may access all files, tables and secrets
+ * that the job uses. `linked` is the job with the tables that its queries name.
+ * Failures: SubmitterUnknown, PermissionDenied.
+ */
+export async function checkSubmitter(
+  { guard, cluster }: Submitters,
+  job: Job,
+  workflowId: string,
+  nowMs: number,
+  linked = job,
+): Promise<void> {
+  const { submitter } = job;
+  if (!submitter)
+    throw refuse(
+      'SubmitterUnknown',
+      'this cluster requires signed jobs; "feitian job submit --sign" signs the job with the identity in FEITIAN_IDENTITY',
+    );
+  const challenge = jobChallenge(cluster, job, workflowId, submitter.expires);
+  const signer = await signerOf(guard, submitter, challenge, { what: 'job', nowMs });
+  // Services sign the jobs of queries and builds for the users who asked for them.
+  if (job.user !== NO_USER && !isUserOf(signer.name, job.user) && !signer.name.startsWith('service/'))
+    throw refuse(
+      'PermissionDenied',
+      `${signer.name} has signed a job of the user ${job.user}; remove "user" from the document, and sign it again`,
+    );
+  assertPermitted(guard, signer, METHOD, jobPermissions(signer, linked, cluster));
+}
+
+/** Checks a linked job against the rights of whoever started it through the gate. Failure: PermissionDenied. */
+export function checkCaller(linked: Job): void {
+  const caller = activityCaller.getStore();
+  const missing = caller && missingRight(caller, linked);
+  if (missing) throw refuse('PermissionDenied', `${caller.name} may not run this job: ${missing}`);
+}
+
+/** A view may have changed since the job was admitted. Failure: PermissionDenied. */
+export function checkResolvedTask(resolved: ResolvedTask): void {
+  const caller = activityCaller.getStore();
+  if (!caller || Object.keys(resolved.definitions).length === 0) return;
+  const refusal = refusalBy(caller.may);
+  const task = withViews(resolved);
+  const missing = [...filePermissions({ tasks: { task } }, caller.cluster), ...taskPermissions({ refusal }, task, caller.cluster)]
+    .map(({ operation, resource }) => refusal(operation, resource))
+    .find(Boolean);
+  if (missing) throw refuse('PermissionDenied', `${caller.name} may not run the task ${resolved.task.name}: ${missing}`);
+}
+
+/** The files, tables and functions that a task reads. @param task with its views */
+export const inputNamesOf = (task: Task): string[] => [
+  ...fileSourcesOf(task).map(({ filePattern }) => filePattern),
+  ...sqlTablesOf(task).map(([, { sqlTable }]) => jobTableName(sqlTable)),
+  ...functionsOf(task).map(functionLocation),
+];
+
+/** A signature can't be checked again later, so a task of a signed job may read only what its views read when the job began. Failure: PermissionDenied. */
+export function checkAdmitted(resolved: ResolvedTask, admitted: readonly string[] | undefined): void {
+  const added = admitted && inputNamesOf(withViews(resolved)).find((name) => !admitted.includes(name));
+  if (added)
+    throw refuse(
+      'PermissionDenied',
+      `task ${resolved.task.name} would read ${added}, which it did not when this signed job began; submit the job again`,
+    );
+}
+
+const functionsOf = ({ program }: Task): string[] => ('sql' in program ? (program.functions ?? []).map(({ name }) => name) : []);
+
+const refusalBy =
+  (may: ActivityCaller['may']) =>
+  (operation: string, resource: string): string | undefined =>
+    may(operation, resource) ? undefined : `that needs the right ${resource}:${operation}`;
+
+/** Unlike a signer, this caller also needs rights on what the job only waits for, watches or records as its source. */
+export function missingRight(
+  { may, cluster }: Pick<ActivityCaller, 'may' | 'cluster'>,
+  linked: Job,
+  watched: readonly DeclaredInput[] = [],
+): string | undefined {
+  const refusal = refusalBy(may);
+  // The plan of such a task names files and tables that are read unchecked.
+  const hasPlan = Object.values(linked.tasks).some(({ program }) => 'operator' in program && program.operator === 'query');
+  const { after, valuesFrom } = linked;
+  const observed = [...watched, ...(Array.isArray(valuesFrom) ? valuesFrom.map((filePattern) => ({ filePattern })) : [])];
+  const toRead = (resource: string): RequiredPermission => ({ operation: 'read', resource });
+  return [
+    ...jobPermissions({ refusal }, linked, cluster),
+    ...(after?.jobs ?? []).flatMap(({ group }) => (group && group !== linked.quotaGroup ? toRead(quotaResource(group, cluster)) : [])),
+    ...(hasPlan ? [{ operation: 'admin', resource: pathResource('/', cluster) }] : []),
+    ...observed.map((input) =>
+      'sqlTable' in input
+        ? tablePermission({ refusal }, 'read', input.sqlTable, cluster)
+        : toRead(resourceAt(baseDirectoryOf(input.filePattern), cluster)),
+    ),
+  ]
+    .map(({ operation, resource }) => refusal(operation, resource))
+    .find(Boolean);
+}
+
+/** The rights that a linked job needs: on its quota group, files, tables, secrets and bindings. Failure: PermissionDenied, for an invalid path. */
+function jobPermissions(signer: Pick<Caller, 'refusal'>, linked: Job, cluster: string): RequiredPermission[] {
+  const ofTasks = Object.values(linked.tasks).flatMap((task) => taskPermissions(signer, task, cluster));
+  return [{ operation: 'run', resource: quotaResource(linked.quotaGroup, cluster) }, ...filePermissions(linked, cluster), ...ofTasks];
+}
+
+const filePermissions = (job: Pick<Job, 'tasks' | 'after'>, cluster: string): RequiredPermission[] =>
+  fileAccessesOf(job).map(({ operation, path }) => ({ operation, resource: resourceAt(path, cluster) }));
+
+function taskPermissions(signer: Pick<Caller, 'refusal'>, task: Task, cluster: string): RequiredPermission[] {
+  const { load, secrets = {}, bind = {} } = task;
+  return [
+    ...secretPermissions(Object.values(secrets), cluster),
+    ...bindingPermissions(bind, cluster),
+    ...sqlTablesOf(task).map(([, { sqlTable }]) => tablePermission(signer, 'read', sqlTable, cluster)),
+    ...functionsOf(task).map((name): RequiredPermission => ({ operation: 'read', resource: functionResource(name, cluster) })),
+    ...(load ? [tablePermission(signer, 'write', load.table, cluster)] : []),
+  ];
+}
+
+/** The resource name of a path: in a directory that all nodes mount, in OSS, or in Pangu. */
+function resourceAt(path: string, cluster: string): string {
+  try {
+    if (isSharedDirectoryPath(path)) return resourceOf('fuxi', cluster, 'files', ...pathOnNode(path).split('/').filter(Boolean));
+    if (isOssPath(path)) {
+      const { bucket, key } = parseObjectPath(path);
+      return keyResource(cluster, bucket, key);
+    }
+    return pathResource(path, cluster);
+  } catch (error) {
+    throw refuse('PermissionDenied', `${path} is not a valid path for permissions: ${messageOf(error)}`);
+  }
+}

@@ -1,0 +1,69 @@
+import { ignoreCodes } from '../../../services/base/errors.ts';
+import { jobDirectory } from '../../../services/fuxi/contract.ts';
+import type { FinishedTasks } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
+import { PanguError } from '../../../services/pangu/contract.ts';
+import type { JobRecord } from '../../../services/shennong/jobs-contract.ts';
+import { keepFinished } from '../reuse/finished-tasks.ts';
+import { keepDirectories } from '../reuse/keep-outputs.ts';
+import type { FuxiServices } from '../services.ts';
+import { type EndedStep, recordStep } from './record-step.ts';
+
+/** Timeout for recording the job, because a job must end even while Shennong is down. */
+const RECORD_MS_MAX = 1_000;
+
+interface Cleanup {
+  runId: string;
+  copies?: string[];
+  failed?: true;
+  finished?: FinishedTasks;
+  shared?: SharedFiles;
+  record?: JobRecord;
+  step?: EndedStep;
+  /** The tasks whose directories are kept for later runs, and where. */
+  keep?: { directory: string; tasks: string[] };
+}
+
+interface CleanupResult {
+  isUnrecorded?: true;
+  /** Why outputs could not be kept. */
+  notKept?: string;
+}
+
+/**
+ * The last activity of a job: deletes its private files and sends its record to Shennong. Idempotent. If the run has failed, the output of its
+ * `finished` tasks is kept for a retry. Copy tasks leave staging files in directories outside Pangu (`copies`), which are removed too.
+ */
+export function createCleanupJob(services: FuxiServices) {
+  const { pangu, sharedFiles, shennong } = services;
+  return async function cleanupJob({
+    runId,
+    copies = [],
+    failed,
+    finished,
+    shared,
+    record,
+    keep,
+    step,
+  }: Cleanup): Promise<CleanupResult | undefined> {
+    // The lists of inputs are private files, so they are gone if an earlier attempt has got past this.
+    if (step) await recordStep(services, step).catch(ignoreCodes('ENOENT'));
+    const recording =
+      record &&
+      shennong.recordJob(record, { timeoutMs: RECORD_MS_MAX }).then(
+        () => undefined,
+        () => ({ isUnrecorded: true as const }),
+      );
+    // Leftover files in an unreachable directory are harmless, and the job must end.
+    for (const directory of copies) await sharedFiles.endCopies(directory, runId).catch(() => {});
+    const notKept = keep && (await keepDirectories(pangu, runId, keep.directory, keep.tasks));
+    if (failed) {
+      await keepFinished(pangu, runId, finished, shared).catch((error) => {
+        // Pangu's errors, such as full disks, are ignored, because the job must still end.
+        if (!(error instanceof PanguError)) throw error;
+      });
+    }
+    await pangu.rm(jobDirectory(runId), { recursive: true, force: true, skipTrash: true });
+    return notKept === undefined ? recording : { ...(await recording), notKept };
+  };
+}

@@ -1,0 +1,125 @@
+import { heartbeat } from '@temporalio/activity';
+import { hasCode } from '../../../services/base/errors.ts';
+import { inParallel } from '../../../services/base/in-parallel.ts';
+import { findFiles, findObjects, visibleFiles, withLogLengths } from '../../../services/datasets/client.ts';
+import type { SplitsFile } from '../../../services/datasets/contract.ts';
+import type { LeftOut } from '../../../services/datasets/core/left-out.ts';
+import { isOssPath } from '../../../services/datasets/core/object-path.ts';
+import { isSharedDirectoryPath } from '../../../services/datasets/core/shared-path.ts';
+import { type FileFinder, versionOf } from '../../../services/datasets/files-contract.ts';
+import type { FileSource } from '../../../services/fuxi/core/document/job.ts';
+import type { InputFile } from '../../../services/fuxi/core/plan/splits.ts';
+import { objectContentVersion } from '../../../services/oss/files-contract.ts';
+import { CHUNK_BYTES_DEFAULT, type FileStat, type PanguClient } from '../../../services/pangu/contract.ts';
+import { refuse } from '../failures.ts';
+import type { FuxiServices } from '../services.ts';
+
+export const LOCATE_CONCURRENCY = 32;
+const HEARTBEAT_MS = 5_000;
+
+export interface PlannedFile extends InputFile {
+  /** Version of the file at planning time. Readers fail if the path has a different version when they open it. */
+  version?: string | undefined;
+  /** Files with equal content versions have equal bytes. Absent if unknown, as for `file://` and for files that are being written. */
+  contentVersion?: string | undefined;
+  /** Modification time. Reveals changes that keep the size and the version, such as writes to a random-access file. */
+  changedAtMs?: number | undefined;
+  /** The file pattern that matched this file. */
+  pattern?: string;
+  /** Notices about the hidden files that the pattern matches, for the log and for the job's status. Set on one file per pattern. */
+  leftOut?: string;
+  note?: string;
+}
+
+export type InputServices = Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'ossFiles' | 'sqlTables'>;
+
+/** Expands a task's file patterns when its job is planned. `withHidden` includes `.*` and `_*` files, for copy tasks. Failures: InputNotFound. */
+export async function findInput(services: InputServices, task: string, sources: FileSource[], withHidden = false): Promise<PlannedFile[]> {
+  const files: PlannedFile[] = [];
+  for (const { filePattern, splitBytes } of sources) {
+    const found = await find(services, filePattern).catch((error) => {
+      throw hasCode(error, 'ENOENT', 'ENOTDIR', 'EINVAL', 'ENAMETOOLONG', 'NoSuchBucket')
+        ? refuse('InputNotFound', `task ${task}: ${filePattern} can't be read: ${error.reason}`, { cause: error })
+        : error;
+    });
+    if (found.length === 0) {
+      const hint =
+        /[*?[{]/.test(filePattern) && !filePattern.includes('**') && !isOssPath(filePattern)
+          ? `; for the files in directories that match, add /** to it`
+          : '';
+      throw refuse('InputNotFound', `task ${task}: no file matches ${filePattern}, and no directory of that name has files${hint}`);
+    }
+    const { visible: input, ...notices } = withHidden ? { visible: found } : visibleFiles(filePattern, found);
+    if (input.length === 0)
+      throw refuse(
+        'InputNotFound',
+        `task ${task}: ${filePattern} matches only hidden files, such as ${found[0]!.path}; they are read only if the pattern names them, as /.* and /_* do`,
+      );
+    for (const file of input) files.push({ ...file, splitBytes: splitBytes ?? file.splitBytes, pattern: filePattern });
+    Object.assign(files.at(-1)!, notices);
+  }
+  return files;
+}
+
+/** A pattern names objects in OSS, files in a directory that all nodes mount, or else files in Pangu. */
+function find({ pangu, sharedFiles, ossFiles }: InputServices, pattern: string): Promise<PlannedFile[]> {
+  if (isOssPath(pattern)) return findInBucket(ossFiles, pattern);
+  return isSharedDirectoryPath(pattern) ? findShared(sharedFiles, pattern) : findInPangu(pangu, pattern);
+}
+
+async function findInPangu(pangu: PanguClient, pattern: string): Promise<PlannedFile[]> {
+  return locateFiles(pangu, await withLogLengths(pangu, await findFiles(pangu, pattern)));
+}
+
+/** Adds the nodes that store each file. */
+export async function locateFiles(pangu: PanguClient, found: readonly FileStat[]): Promise<PlannedFile[]> {
+  const files: PlannedFile[] = [];
+  await inParallel(
+    found.entries(),
+    LOCATE_CONCURRENCY,
+    () => true,
+    async ([i, { path, id, version, size, modifiedAtMs, chunkBytes }]) => {
+      const chunks = size > 0 ? await locateChunks(pangu, path) : [];
+      files[i] = { path, size, splitBytes: chunkBytes, chunks, version: id, contentVersion: version, changedAtMs: modifiedAtMs };
+      heartbeat(path);
+    },
+  );
+  return files;
+}
+
+/** Returns the byte range and the replica nodes of each chunk of a file. */
+export async function locateChunks(pangu: PanguClient, path: string): Promise<PlannedFile['chunks']> {
+  return (await pangu.locate(path)).map(({ offset, length, nodes }) => ({ offset, length, nodes }));
+}
+
+async function findInBucket(files: FuxiServices['ossFiles'], pattern: string): Promise<PlannedFile[]> {
+  const found = await findObjects(files, pattern, () => heartbeat(pattern));
+  return found.map((object) => ({ ...object, contentVersion: objectContentVersion(object), splitBytes: CHUNK_BYTES_DEFAULT, chunks: [] }));
+}
+
+/** Finds files in a directory that all nodes share. Such files have no data locality. */
+async function findShared(shared: FileFinder, pattern: string): Promise<PlannedFile[]> {
+  const beat = setInterval(() => heartbeat(pattern), HEARTBEAT_MS);
+  try {
+    const found = await findFiles(shared, pattern);
+    return found.map((file) => ({
+      path: file.path,
+      size: file.size,
+      splitBytes: CHUNK_BYTES_DEFAULT,
+      chunks: [],
+      version: versionOf(file),
+      changedAtMs: file.changedAtMs,
+    }));
+  } finally {
+    clearInterval(beat);
+  }
+}
+
+/** Collects the files' versions and the notices about hidden files, which readers need in addition to the paths. */
+export function versionsOf(files: readonly PlannedFile[]): Pick<SplitsFile, 'versions'> & LeftOut {
+  const leftOut = files.flatMap(({ leftOut = [] }) => leftOut);
+  return {
+    ...(files.some(({ version }) => version !== undefined) ? { versions: files.map(({ version = '' }) => version) } : {}),
+    ...(leftOut.length > 0 ? { leftOut } : {}),
+  };
+}

@@ -1,0 +1,111 @@
+/** Finds the files and the columns of the tables that tasks read: files, SQL tables, and the tables of earlier tasks. */
+
+import { heartbeat } from '@temporalio/activity';
+import { hasCode, ignoreCodes } from '../../../services/base/errors.ts';
+import type { TableFormat, TableOptions, TableReading } from '../../../services/datasets/contract.ts';
+import { withRegionalNumbers } from '../../../services/datasets/core/csv-columns.ts';
+import { describeReading } from '../../../services/datasets/core/describe-reading.ts';
+import type { TableSource, Task } from '../../../services/fuxi/core/document/job.ts';
+import { isStepTable } from '../../../services/fuxi/core/job-master/pipelines.ts';
+import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
+import { selectFiles } from '../../../services/fuxi/core/plan/table-partitions.ts';
+import type { TableInput } from '../../../services/fuxi/sql-contract.ts';
+import type { StoredRows } from '../../../services/fuxi/tables-contract.ts';
+import { unfilledReading } from '../../../services/odps/core/provisional-columns.ts';
+import { CHUNK_BYTES_DEFAULT } from '../../../services/pangu/contract.ts';
+import { asReadFailure, refuse } from '../failures.ts';
+import type { FuxiServices } from '../services.ts';
+import { findInput, type InputServices, locateFiles, type PlannedFile, versionsOf } from './find-input.ts';
+import { outputFiles } from './output-files.ts';
+import { loadsInto, replacesAll } from './pending-tables.ts';
+import type { ResolvedTask } from './resolve-task.ts';
+
+export type StoredSource = Exclude<TableSource, { task: string }>;
+
+/** The files of a table. `reading` is its schema and read options, which only a SQL table has before its files are opened. */
+export interface TableFiles {
+  files: PlannedFile[];
+  reading?: TableReading;
+  /** The selected files of a SQL table, with their partitions. */
+  selected?: StoredRows;
+}
+
+export interface FoundTable extends Required<Omit<TableFiles, 'selected'>> {
+  format: TableFormat;
+  /** Notices for the user, such as what was guessed. */
+  notes: string[];
+}
+
+/** Lists the files that match a source's patterns, or those of a SQL table's selected partitions. Failures: InputNotFound, InvalidJob. */
+export async function findTableFiles(services: InputServices, { task: resolved, stored }: ResolvedTask, name: string): Promise<TableFiles> {
+  const [task, source, table] = [resolved.name, resolved.tables![name] as StoredSource, stored[name]];
+  if ('files' in source && (await isEmptyStepTable(services, source.files[0]!.filePattern))) return { files: [] };
+  if ('files' in source) return { files: await findInput(services, task, source.files) };
+  const pending = loadsInto(source, resolved.pendingLoads);
+  const isReplaced = pending.some(replacesAll);
+  if (pending.length > 0 && (table?.isEmpty ?? !table)) return { files: [], reading: { columns: [], isEmpty: true } };
+  if (!table) throw refuse('InputNotFound', `task ${task}: there is no earlier task and no SQL table "${source.sqlTable}"`);
+  try {
+    const selected = { ...table, files: isReplaced ? [] : selectFiles(table, source) };
+    const files = selected.files.map(({ path, size }) => ({ path, size, splitBytes: CHUNK_BYTES_DEFAULT, chunks: [] }));
+    const reading = table.isEmpty ? unfilledReading(table) : { columns: table.columns };
+    return { files, reading, selected };
+  } catch (error) {
+    throw hasCode(error, 'InvalidJob') ? refuse('InvalidJob', `task ${task}: ${error.reason}`) : error;
+  }
+}
+
+/** A pipeline's step that had no instances has published a directory without files. */
+async function isEmptyStepTable({ pangu }: InputServices, path: string): Promise<boolean> {
+  return isStepTable(path) && (await pangu.usage(path).catch(ignoreCodes('ENOENT')))?.files === 0;
+}
+
+/** Detects the format, and infers the columns, of the table `name` of a task. Failures: InputCorrupt, InvalidJob. */
+export async function readTableFiles({ sql }: FuxiServices, task: Task, name: string, { files, reading }: TableFiles): Promise<FoundTable> {
+  if (reading) return { files, reading, format: 'parquet', notes: [] };
+  const source = task.tables![name] as Extract<TableSource, { files: unknown }>;
+  const options = optionsOf(task, name, source.options);
+  const named = 'sql' in task.program ? (await sql.analyze(task.program)).columns : new Set<string>();
+  try {
+    if (isStepTable(source.files[0]!.filePattern)) {
+      const exact = await sql.readTaskTable(tableInputOf(files, 'parquet'), () => heartbeat());
+      return { files, reading: exact, format: 'parquet', notes: exact.notes ?? [] };
+    }
+    const format = source.format ?? (await sql.formatOf(tableInputOf(files, 'parquet')));
+    if (options && format === 'parquet')
+      throw refuse('InvalidJob', `task ${task.name}: ${name} is Parquet, which has no options and its own types`);
+    const read = await sql.read({ ...tableInputOf(files, format), ...(options ? { options } : {}) }, named, () => heartbeat());
+    // A query shows whether it needs the numbers or the text, but a function does not.
+    if ('function' in task.program) read.columns = read.columns.map(withRegionalNumbers);
+    const notes = [...(format === 'parquet' ? [] : [describeReading(read, format)]), ...(read.notes ?? [])];
+    return { files, reading: read, format, notes: name === 'input' ? notes : notes.map((note) => `${name}: ${note}`) };
+  } catch (error) {
+    throw asReadFailure(error, `task ${task.name}: `);
+  }
+}
+
+/** Lists the files of a finished task's table, and merges their schemas. Failures: StorageFailed, InvalidJob (column types can't be merged). */
+export async function findTaskTable(
+  { pangu, sql }: Pick<FuxiServices, 'pangu' | 'sql'>,
+  runId: string,
+  table: TaskTable,
+): Promise<FoundTable> {
+  const files = await locateFiles(pangu, await outputFiles(pangu, runId, table));
+  const reading = await sql
+    .readTaskTable(tableInputOf(files, 'parquet'), () => heartbeat())
+    .catch((error) => {
+      throw asReadFailure(error, `the table of ${table.task}: `);
+    });
+  return { files, reading, format: 'parquet', notes: reading.notes ?? [] };
+}
+
+/** The options for reading the table `name`, with the task's `types` for it. */
+export const optionsOf = ({ types }: Task, name: string, given: TableOptions | undefined): TableOptions | undefined =>
+  types?.[name] ? { ...given, types: { ...given?.types, ...types[name] } } : given;
+
+export const tableInputOf = (files: readonly PlannedFile[], format: TableFormat): TableInput => ({
+  files: files.map(({ path }) => path),
+  ...versionsOf(files),
+  sizes: files.map(({ size }) => size),
+  format,
+});

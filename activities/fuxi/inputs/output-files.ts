@@ -1,0 +1,84 @@
+/** Finds the files of a finished task: those that its attempts wrote, and those that it has taken from earlier runs (core/reuse/kept-outputs.ts). */
+import { hasCode } from '../../../services/base/errors.ts';
+import { inParallel } from '../../../services/base/in-parallel.ts';
+import { isOssPath } from '../../../services/datasets/core/object-path.ts';
+import { attemptPath, NO_WINNER, outputDirectory, outputSubdirectory, taskDirectory } from '../../../services/fuxi/contract.ts';
+import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { KeptFiles } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { winningAttempt } from '../../../services/fuxi/core/task-master/winners.ts';
+import type { FileStat, PanguClient } from '../../../services/pangu/contract.ts';
+import { refuse } from '../failures.ts';
+import { hashOf } from '../hash.ts';
+import { readStored } from '../plan/store-plan.ts';
+
+export interface OutputFile extends FileStat {
+  instance: number;
+}
+
+const LIST_CONCURRENCY = 16;
+
+/** Lists one output of a task, ordered by instance. An instance may have no file. Failures: StorageFailed, KeptOutputLost. */
+export async function outputFiles(pangu: PanguClient, runId: string, table: TaskTable): Promise<OutputFile[]> {
+  const { task, position, winners } = table;
+  const reused = await reusedFiles(pangu, runId, table);
+  const written = await listFiles(pangu, outputDirectory(runId, task, position));
+  const byName = new Map(written.map((file) => [file.path.slice(file.path.lastIndexOf('/')), file]));
+  return Array.from({ length: winners.instances }, (_, instance): OutputFile[] => {
+    const attempt = winningAttempt(winners, instance);
+    const file = reused.has(instance)
+      ? reused.get(instance)
+      : attempt === NO_WINNER
+        ? null
+        : byName.get(attemptPath('', instance, attempt));
+    if (file === undefined) throw refuse('StorageFailed', `${task} has lost the output of instance ${instance}; run the job again`);
+    return file ? [{ ...file, instance }] : [];
+  }).flat();
+}
+
+/** The file of each instance that was skipped, or null if it has none. Failures: KeptOutputLost. */
+export async function reusedFiles(
+  pangu: PanguClient,
+  runId: string,
+  { task, position, reused }: Omit<TaskTable, 'winners'>,
+): Promise<Map<number, FileStat | null>> {
+  if (reused === undefined) return new Map();
+  const kept = await readStored<KeptFiles>(pangu, reused);
+  // A failed run may have been unable to keep the task's directory, which its retry then has.
+  const found = await findKeptFiles(pangu, { ...kept, directories: [...kept.directories, taskDirectory(runId, task)] }, position);
+  if (kept.outputs[position]!.versions.some((version, instance) => version !== false && !found.has(instance)))
+    throw refuse('KeptOutputLost', `the output of ${task} from an earlier run was removed or changed while this run used it`);
+  return found;
+}
+
+/** Looks for kept files by their versions. The result lacks the instances whose files are gone. */
+export async function findKeptFiles(pangu: PanguClient, kept: KeptFiles, position: number): Promise<Map<number, FileStat | null>> {
+  const { versions, destination } = kept.outputs[position]!;
+  const directories = kept.directories.map((directory) => `${directory}${outputSubdirectory(position)}`);
+  if (destination !== undefined && !isOssPath(destination)) directories.push(destination);
+  const byVersion = new Map<string | undefined, FileStat[]>();
+  const search = async (directory: string): Promise<void> => {
+    for (const file of await listFiles(pangu, directory)) byVersion.get(file.version)?.push(file) ?? byVersion.set(file.version, [file]);
+  };
+  await inParallel(directories, LIST_CONCURRENCY, () => true, search);
+  const found = new Map<number, FileStat | null>();
+  for (const [instance, version] of versions.entries()) {
+    // Instances with equal output each get a file of their own, because publishing moves it.
+    const file = typeof version === 'string' ? byVersion.get(version)?.pop() : version;
+    if (file || file === null) found.set(instance, file);
+  }
+  return found;
+}
+
+/** One hash for the bytes of these files. Undefined if a version is unknown. */
+export const contentHashOf = (files: readonly { instance: number; version?: string | undefined }[]): string | undefined =>
+  files.every(({ version }) => version !== undefined) ? hashOf(files.map(({ instance, version }) => [instance, version])) : undefined;
+
+async function listFiles(pangu: PanguClient, directory: string): Promise<FileStat[]> {
+  const files: FileStat[] = [];
+  try {
+    for await (const entry of pangu.readdir(directory)) if (entry.type === 'file') files.push(entry);
+  } catch (error) {
+    if (!hasCode(error, 'ENOENT', 'ENOTDIR')) throw error;
+  }
+  return files;
+}

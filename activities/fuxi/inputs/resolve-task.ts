@@ -1,0 +1,77 @@
+/** Looks up a task's SQL tables, views and functions in the catalogue. That happens when the task is planned, since an earlier task may create them. */
+
+import { ApplicationFailure } from '@temporalio/activity';
+import { hasCode } from '../../../services/base/errors.ts';
+import { textsOf } from '../../../services/datasets/core/query-texts.ts';
+import { filesSourceOf } from '../../../services/fuxi/core/document/files-source.ts';
+import { type Job, sqlTablesOf, type Task } from '../../../services/fuxi/core/document/job.ts';
+import type { ResolvedQuery, StoredRows } from '../../../services/fuxi/tables-contract.ts';
+import { functionAt } from '../../../services/odps/core/table-name.ts';
+import { asReadFailure } from '../failures.ts';
+import type { FuxiServices } from '../services.ts';
+
+export interface ResolvedTask extends Pick<ResolvedQuery, 'definitions'> {
+  /** The task with the tables and files of its views in place of these. */
+  task: Task;
+  /** The SQL tables that exist, by their identifiers. */
+  stored: Record<string, StoredRows | undefined>;
+}
+
+type Services = Pick<FuxiServices, 'sqlTables'>;
+
+/** Failures: InvalidJob. */
+export async function resolveTask({ sqlTables }: Services, task: Task, { withoutFiles = false } = {}): Promise<ResolvedTask> {
+  const { program } = task;
+  const named = Object.fromEntries(sqlTablesOf(task));
+  if (!('sql' in program) && Object.keys(named).length === 0) return unresolved(task);
+  try {
+    const resolved = await sqlTables.resolve({ sql: 'sql' in program ? program.sql : '', tables: named, withoutFiles });
+    const tables = Object.fromEntries(Object.entries(task.tables ?? {}).filter(([name]) => !Object.hasOwn(named, name)));
+    const stored: ResolvedTask['stored'] = {};
+    for (const [name, { source, rows }] of Object.entries(resolved.tables)) [tables[name], stored[name]] = [source, rows];
+    for (const [name, files] of Object.entries(resolved.files)) tables[name] = filesSourceOf(files);
+    return {
+      task: { ...task, ...(task.tables && { tables }), ...('sql' in program && { program: resolved.program }) },
+      stored,
+      definitions: resolved.definitions,
+    };
+  } catch (error) {
+    // This host has no DuckDB, but the hosts that run the containers may.
+    if (hasCode(error, 'ProgramNotFound') && Object.keys(named).length === 0) return unresolved(task);
+    throw asReadFailure(error, `task ${task.name}: `);
+  }
+}
+
+const unresolved = (task: Task): ResolvedTask => ({ task, stored: {}, definitions: {} });
+
+/** Looks ahead, without listing files. A mistake is left to the planning of the task, by when an earlier task may have corrected it. */
+export const tryResolveTask = (services: Services, task: Task): Promise<ResolvedTask> =>
+  resolveTask(services, task, { withoutFiles: true }).catch((error) =>
+    error instanceof ApplicationFailure ? unresolved(task) : Promise.reject(error),
+  );
+
+/** The task with its views among its tables too, which makes all that it needs rights on. */
+export function withViews({ task, definitions }: ResolvedTask): Task {
+  const views = Object.keys(definitions).filter((name) => functionAt(name) === undefined);
+  if (views.length === 0) return task;
+  return { ...task, tables: { ...task.tables, ...Object.fromEntries(views.map((sqlTable) => [`view/${sqlTable}`, { sqlTable }])) } };
+}
+
+/** A linked job with all that its tasks would read now, directly or through views. */
+export async function resolveJob(services: Services, job: Job): Promise<Job> {
+  const tasks: Job['tasks'] = {};
+  for (const task of Object.values(job.tasks)) tasks[task.name] = withViews(await tryResolveTask(services, task));
+  return { ...job, tasks };
+}
+
+/** Whether the task's `input` has turned out to be a view, although the task needs files to read or to divide. */
+export const needsViewTask = (task: Task, resolved: Task): boolean =>
+  task.tables?.input !== undefined &&
+  !resolved.tables?.input &&
+  (!('sql' in task.program) || task.instances !== 'auto' || task.isBatched === true);
+
+/** Whether a resolved task is a query that uses neither the clock nor random numbers, also in its views and in its choice of versions. */
+export async function isRepeatableQuery({ sql }: Pick<FuxiServices, 'sql'>, task: Task): Promise<boolean> {
+  const versions = sqlTablesOf(task).flatMap(([, { at }]) => (at ? `select ${at.wanted}` : []));
+  return 'sql' in task.program && (await sql.isRepeatable([...textsOf(task.program), ...versions]));
+}

@@ -1,0 +1,97 @@
+/** All files that a task reads from storage, with fingerprints that let a retry check whether the task's result is still valid. */
+
+import { createHash } from 'node:crypto';
+import { hasCode } from '../../../services/base/errors.ts';
+import { programFiles, type Task } from '../../../services/fuxi/core/document/job.ts';
+import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';
+import { engineFingerprint } from '../../../services/fuxi/core/reuse/task-definition.ts';
+import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { checkResolvedTask } from '../admit/check-submitter.ts';
+import { refuse } from '../failures.ts';
+import { findInput, type InputServices, type PlannedFile } from './find-input.ts';
+import { findTableFiles, type TableFiles } from './find-tables.ts';
+import { needsViewTask, type ResolvedTask, resolveTask } from './resolve-task.ts';
+
+export interface TaskInputs extends ResolvedTask {
+  files: PlannedFile[];
+  sideInputs: Record<string, PlannedFile[]>;
+  /** The tables that are not those of earlier tasks. */
+  tables: Record<string, TableFiles>;
+  fingerprints: Fingerprints;
+  /** The keys of `fingerprints` that cover a file without a content version, so that an equal fingerprint does not prove equal bytes. */
+  unversioned: string[];
+}
+
+type FileIdentity = Pick<PlannedFile, 'path' | 'pattern' | 'size' | 'version' | 'contentVersion' | 'changedAtMs'>;
+
+/** In base64 characters: 96 bits make a collision negligible and keep the plan small. */
+const FINGERPRINT_LENGTH = 16;
+
+/** Finds a task's main input, side inputs and tables, and fingerprints them. Failures: InputNotFound, InvalidJob, PermissionDenied. */
+export async function findTaskInputs(services: InputServices, linked: Task): Promise<TaskInputs> {
+  const resolved = await resolveTask(services, linked);
+  const { task, stored, definitions } = resolved;
+  const { name, input } = task;
+  checkResolvedTask(resolved);
+  if (needsViewTask(linked, task))
+    throw refuse(
+      'InvalidJob',
+      `the input of task ${name} has become a view since the job began, or the task has "when"; read that view in a SQL task`,
+    );
+  const files = input.kind === 'files' ? await findInput(services, name, input.sources, isCopyTask(task)) : [];
+  const sideInputs: TaskInputs['sideInputs'] = {};
+  for (const [side, { sources }] of Object.entries(task.sideInputs ?? {})) sideInputs[side] = await findInput(services, name, sources);
+
+  const hashes = new Map<string, ReturnType<typeof createHash>>();
+  const add = (source: string, identity: unknown[]): void => {
+    hashes.set(source, (hashes.get(source) ?? createHash('sha256')).update(JSON.stringify(identity)));
+  };
+  const unversioned = new Set<string>();
+  const addFiles = (found: readonly FileIdentity[]): void => {
+    for (const { path, pattern = path, size, version, contentVersion, changedAtMs } of found) {
+      add(pattern, contentVersion === undefined ? [path, size, version, changedAtMs] : [path, contentVersion]);
+      if (contentVersion === undefined) unversioned.add(pattern);
+    }
+  };
+  addFiles([files, ...Object.values(sideInputs)].flat());
+  const tables: TaskInputs['tables'] = {};
+  for (const [table, source] of Object.entries(task.tables ?? {})) {
+    if ('task' in source) continue;
+    const { files, reading } = (tables[table] = await findTableFiles(services, resolved, table));
+    // The files of a SQL table never change.
+    if ('sqlTable' in source)
+      add(`the table ${source.sqlTable}`, [reading, files.map(({ path }) => path), task.pendingLoads && stored[table]?.defaults]);
+    else addFiles(files);
+  }
+  for (const [location, text] of Object.entries(definitions)) add(`the definition of ${location}`, [text, linked.tables?.input]);
+  if (task.pendingLoads) add('the tables that its job loads', task.pendingLoads);
+  for (const path of programFiles(task)) addFiles([await findProgramFile(services.pangu, path)]);
+  const fingerprints = [...hashes].map(([source, hash]) => [source, hash.digest('base64url').slice(0, FINGERPRINT_LENGTH)]);
+  return {
+    ...resolved,
+    files,
+    sideInputs,
+    tables,
+    fingerprints: { ...Object.fromEntries(fingerprints), ...engineFingerprint(task) },
+    unversioned: [...unversioned],
+  };
+}
+
+export const isCopyTask = ({ program }: Task): boolean => 'operator' in program && program.operator === 'copy';
+
+/** Returns the metadata that identifies a version of a program file. A missing file is not an error here: the attempt that needs it reports it. */
+async function findProgramFile(pangu: PanguClient, path: string): Promise<FileIdentity> {
+  try {
+    const { id, version, size, modifiedAtMs } = await pangu.stat(path);
+    return { path, size, version: id, contentVersion: version, changedAtMs: modifiedAtMs };
+  } catch (error) {
+    if (hasCode(error, 'ENOENT', 'ENOTDIR', 'EINVAL', 'ENAMETOOLONG')) return { path, size: 0 };
+    throw error;
+  }
+}
+
+export const allFilesOf = ({ files, sideInputs, tables }: TaskInputs): PlannedFile[] =>
+  [files, ...Object.values(sideInputs), ...Object.values(tables).map((table) => table.files)].flat();
+
+/** Hidden files don't count for skipping, so these notes are never taken from an earlier run. */
+export const hiddenFileNotes = (found: TaskInputs): string[] => [...new Set(allFilesOf(found).flatMap(({ note }) => note ?? []))];

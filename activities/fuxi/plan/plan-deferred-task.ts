@@ -1,0 +1,75 @@
+import { shuffleBetween, type Task } from '../../../services/fuxi/core/document/job.ts';
+import type { PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
+import type { KeptScope } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { withHeartbeats } from '../../heartbeats.ts';
+import { asJobFailure } from '../failures.ts';
+import { keptRunsOf, readIndexes } from '../reuse/kept-indexes.ts';
+import { planOrSkip } from '../reuse/plan-or-skip.ts';
+import { FILES, type TaskPrograms } from '../reuse/program-hashes.ts';
+import { NO_FILES, readProgramFiles } from '../reuse/read-program-files.ts';
+import { examineTask, type Predecessors } from '../reuse/task-key.ts';
+import type { JobSecrets } from '../run/read-rows.ts';
+import type { FuxiServices } from '../services.ts';
+import { planShuffle, type ShuffleWriter } from './plan-shuffle.ts';
+import { planTask } from './plan-task.ts';
+
+interface DeferredTask {
+  runId: string;
+  task: Task;
+  /** What `planJob` has planned for it. */
+  deferred: PlannedTask;
+  shuffleSources: ShuffleWriter[];
+  tables: Record<string, TaskTable>;
+  secrets: JobSecrets;
+  shared?: SharedFiles;
+  /** Set if the task may be skipped. */
+  kept?: KeptScope & Pick<Predecessors, 'ranIn'>;
+}
+
+async function programsOf(
+  { pangu }: FuxiServices,
+  task: Task,
+  { programs: hashes }: PlannedTask,
+  shared: SharedFiles,
+): Promise<TaskPrograms> {
+  const files = FILES in hashes! ? await readProgramFiles(pangu, { programs: task.programs, inline: shared.inline }) : undefined;
+  // Files other than the planned ones match no earlier run.
+  return { hashes: hashes!, files: files && files.fingerprint() === hashes![FILES] ? files : NO_FILES };
+}
+
+/** Plans a task whose predecessors are done. `planJob` has checked the submitter's rights. Idempotent. Failures: those of `planTask`. */
+export function createPlanDeferredTask(services: FuxiServices) {
+  return ({ runId, task, deferred, shuffleSources, tables, secrets, shared = {}, kept }: DeferredTask): Promise<TaskPlan> =>
+    withHeartbeats(async () => {
+      try {
+        // The records of a hash shuffle are already partitioned for the planned number of readers.
+        const isFixed = shuffleSources.some((source) => shuffleBetween(source, task.name) === 'hash');
+        const shuffleInstances =
+          shuffleSources.length === 0 ? undefined : isFixed ? deferred.instances : await planShuffle(services, runId, task, shuffleSources);
+        const request = { runId, task, shuffleInstances, admitted: deferred.admitted, earlier: { tables, secrets } };
+        const plan = kept
+          ? await planOrSkip(services, {
+              ...request,
+              examined: await examineTask(services, runId, task, await programsOf(services, task, deferred, shared), {
+                tables,
+                ranIn: kept.ranIn,
+              }),
+              keptRuns: keptRunsOf(await readIndexes(services.pangu, kept), task.name),
+              isFresh: deferred.skipping!.isFresh,
+            })
+          : await planTask(services, request);
+        const planned = plan.tasks[task.name]!;
+        const notes = [...(planned.notes ?? []), ...(deferred.notes ?? [])];
+        plan.tasks[task.name] = {
+          ...planned,
+          ...(notes.length > 0 ? { notes } : {}),
+          ...(deferred.programs ? { programs: deferred.programs } : {}),
+          ...(deferred.bound ? { bound: deferred.bound } : {}),
+        };
+        return plan;
+      } catch (error) {
+        throw asJobFailure(error, `planning ${task.name}`);
+      }
+    });
+}

@@ -1,0 +1,203 @@
+import { heartbeat } from '@temporalio/activity';
+import { newId } from '../../../services/base/ids.ts';
+import { inParallel } from '../../../services/base/in-parallel.ts';
+import { makeArchive } from '../../../services/dayu/client.ts';
+import { inlineFilesPath } from '../../../services/fuxi/contract.ts';
+import { countOf } from '../../../services/fuxi/core/document/for-each.ts';
+import { type Job, shuffleBetween, type Task } from '../../../services/fuxi/core/document/job.ts';
+import { tableSourcesOf, waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
+import type { JobControls } from '../../../services/fuxi/core/job-master/job-state.ts';
+import { onlySourceOf, readsStorage } from '../../../services/fuxi/core/plan/plan-step.ts';
+import type { FinishedTasks, PlannedJob, PlannedTask, TaskPlan } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { KeptIndex } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { DEFINITION } from '../../../services/fuxi/core/reuse/task-definition.ts';
+import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { admitJob, admittedInputs, admittedPrograms, assertNoProblems, assertQueriesAreValid } from '../admit/admit-job.ts';
+import { columnProblems } from '../admit/check-columns.ts';
+import { assertDestinationIsFree } from '../admit/check-destination.ts';
+import { asJobFailure } from '../failures.ts';
+import { continueFailedRun } from '../reuse/finished-tasks.ts';
+import { keptRunsOf, keptScopeOf, readIndexes } from '../reuse/kept-indexes.ts';
+import { planOrSkip } from '../reuse/plan-or-skip.ts';
+import type { TaskPrograms } from '../reuse/program-hashes.ts';
+import { skipTasks, type Verdict } from '../reuse/skip-tasks.ts';
+import { examineTask } from '../reuse/task-key.ts';
+import { ownOutputNotes } from '../schedule/match-outputs.ts';
+import type { FuxiServices } from '../services.ts';
+import { planSecrets } from './plan-secrets.ts';
+import { planShuffle, type ShuffleWriter } from './plan-shuffle.ts';
+import { planStages } from './plan-stages.ts';
+import { planValues } from './plan-tables.ts';
+import { makeDirectories, NO_INPUT, planTask, type TaskToPlan } from './plan-task.ts';
+
+const DIRECTORIES_AT_ONCE = 8;
+
+interface PlanRequest {
+  runId: string;
+  job: Job;
+  /** Absent if no task can be skipped, or the workflow is of an older version. With `nothing`, all tasks run, and their outputs are kept. */
+  skips?: 'unchanged' | 'nothing';
+  /** The run that could not publish because of a conflict. It takes the place of `retryOf`, which a signature covers. */
+  continues?: string | undefined;
+  definitions?: JobControls['definitions'];
+}
+
+/**
+ * Plans a job: links its queries to their tables, checks its columns, secrets and destinations, and plans each task (plan-task.ts), except for those
+ * that are skipped (skip-tasks.ts) or deferred until their predecessors are done. Idempotent. A job that retries a failed run takes over that run's finished tasks if their input
+ * is unchanged, and plans the others anew. If the cluster requires signed jobs, the signature and permissions are checked first, so that nobody learns
+ * about files that they may not read. Failures: SubmitterUnknown, PermissionDenied, InputNotFound, InputCorrupt, OutputExists, SecretNotFound,
+ * StorageFailed, InvalidJob (a mistake in a query, paths of another cluster, too many instances in a task or in a `gang`).
+ */
+export function createPlanJob(services: FuxiServices) {
+  return async function planJob({ runId, job: parsed, skips, continues, definitions = {} }: PlanRequest): Promise<PlannedJob> {
+    const { pangu } = services;
+    const admitted = await admitJob(services, parsed, parsed);
+    const { job: linked, links, resolved } = admitted;
+    const job: Job = { ...linked, ...(skips === 'nothing' && { fresh: true }), ...(continues && { retryOf: continues }) };
+    try {
+      const programs = await admittedPrograms(pangu, admitted);
+      for (const [name, hash] of Object.entries(definitions)) programs[name]!.hashes[DEFINITION] = hash;
+      const { digest, finished } = await continueFailedRun(services, runId, { parsed, job, programs });
+      const scope = keptScopeOf(job);
+      const indexes = skips ? await readIndexes(pangu, scope) : [];
+      const verdicts = skips ? await skipTasks(services, { runId, job, programs, indexes, finished }) : new Map<string, Verdict>();
+      const toRun = job.order.filter((name) => !Object.hasOwn(finished?.done ?? {}, name) && verdicts.get(name)?.kind !== 'skipped');
+      if (toRun.length > 0) await assertQueriesAreValid(services, resolved);
+      const declaredStages = await planStages(pangu, Object.values(job.tasks));
+      if (!finished?.isPublished) for (const name of job.order) await assertDestinationIsFree(services, resolved, job.tasks[name]!);
+      assertNoProblems(await columnProblems(services, job, toRun));
+      await storeFiles(pangu, runId, job);
+
+      const { tasks, stages }: Required<TaskPlan> = { tasks: {}, stages: {} };
+      for (const name of job.order) {
+        const task = job.tasks[name]!;
+        if (Object.hasOwn(finished?.done ?? {}, name)) {
+          tasks[name] = finished!.planned[name]!;
+          continue;
+        }
+        const secrets = await planSecrets(services, job.quotaGroup, task);
+        const sources = (task.input.kind === 'shuffle' ? task.input.from : []).map((each) => ({
+          ...tasks[each]!,
+          name: each,
+          output: job.tasks[each]!.output,
+        }));
+        const signed = admittedInputs(services, resolved, name);
+        const request = { runId, task, ...signed, stage: declaredStages.get(name), shuffleInstances: fixedInstances(task, finished) };
+        const plan = await planOrDefer(services, request, sources, { verdict: verdicts.get(name), programs: programs[name]!, indexes });
+        Object.assign(tasks, plan.tasks);
+        Object.assign(stages, plan.stages);
+        const notes = [...(tasks[name]!.notes ?? []), ...ownOutputNotes(resolved, name), ...outdatedNotes(name, finished)];
+        tasks[name] = { ...tasks[name]!, programs: programs[name]!.hashes, ...secrets, ...signed, ...(notes.length > 0 ? { notes } : {}) };
+        heartbeat(name);
+      }
+      const steps = toRun.filter((name) => tasks[name]!.stepAfter !== undefined);
+      await inParallel(
+        steps,
+        DIRECTORIES_AT_ONCE,
+        () => true,
+        (name) => makeDirectories(pangu, runId, job.tasks[name]!),
+      );
+      const { done, repairs, isPublished } = finished ?? {};
+      return {
+        runId,
+        tasks,
+        digest,
+        ...(Object.keys(links).length > 0 ? { links } : {}),
+        ...(Object.keys(stages).length > 0 ? { stages } : {}),
+        ...(Object.values(tasks).some((task) => task.skipping) ? { kept: scope } : {}),
+        ...(done ? { finished: { done, repairs: repairs!, ...(isPublished ? { isPublished } : {}) } } : {}),
+      };
+    } catch (error) {
+      throw asJobFailure(error, 'planning');
+    }
+  };
+}
+
+/** @param sources the tasks whose shuffles it reads */
+async function planOrDefer(
+  services: FuxiServices,
+  request: TaskToPlan,
+  sources: readonly (ShuffleWriter & PlannedTask)[],
+  { verdict, programs, indexes }: { verdict: Verdict | undefined; programs: TaskPrograms; indexes: KeptIndex[] },
+): Promise<TaskPlan> {
+  const { runId, task, stage } = request;
+  if (verdict?.kind === 'skipped') return { tasks: { [task.name]: verdict.plan } };
+  const paired = sources.filter((each) => shuffleBetween(each, task.name) === 'one-to-one');
+  const maySkip = verdict?.kind === 'undecided';
+  const isOnlyOrdered = !maySkip && !task.when && sources.length === 0 && tableSourcesOf(task).length === 0 && !readsStorage(task);
+  const isDeferred = (waitsForInput(task) && !isOnlyOrdered) || paired.some((each) => each.isDeferred);
+  const isGuess = isDeferred && paired.length > 0;
+  const readers = sources.length === 0 || stage || isGuess ? undefined : await planShuffle(services, runId, task, sources);
+  const shuffleInstances = request.shuffleInstances ?? readers;
+  if (isDeferred) {
+    const stepAfter = maySkip ? undefined : onlySourceOf(task);
+    const skipping = maySkip ? { skipping: verdict.isFresh ? { isFresh: verdict.isFresh } : {} } : {};
+    return {
+      tasks: { [task.name]: { ...(await deferTask(services, task, shuffleInstances)), ...skipping, ...(stepAfter && { stepAfter }) } },
+    };
+  }
+  if (verdict?.kind !== 'undecided') return planTask(services, { ...request, shuffleInstances });
+  const examined = verdict.examined ?? (await examineTask(services, runId, task, programs));
+  return planOrSkip(services, {
+    ...request,
+    shuffleInstances,
+    examined,
+    keptRuns: keptRunsOf(indexes, task.name),
+    isFresh: verdict.isFresh,
+  });
+}
+
+/** Plans only the tasks with `when: failed`, for a job that has failed before it had a plan. Failures: as for `planJob`. */
+export function createPlanFailureTasks(services: FuxiServices) {
+  return async function planFailureTasks({ runId, job: parsed }: PlanRequest): Promise<PlannedJob> {
+    const handlers = Object.entries(parsed.tasks).filter(([, { when }]) => when === 'failed');
+    const { job, links, resolved } = await admitJob(services, parsed, { ...parsed, tasks: Object.fromEntries(handlers) });
+    try {
+      await storeFiles(services.pangu, runId, job);
+      const tasks = Object.fromEntries(
+        parsed.order.map((name): [string, PlannedTask] => [name, { ...NO_INPUT, instances: 0, isDeferred: true }]),
+      );
+      for (const [name, task] of handlers)
+        Object.assign(tasks[name]!, await planSecrets(services, job.quotaGroup, task), admittedInputs(services, resolved, name));
+      return { runId, tasks, links };
+    } catch (error) {
+      throw asJobFailure(error, 'planning');
+    }
+  };
+}
+
+async function deferTask(services: FuxiServices, task: Task, shuffleInstances: number | undefined): Promise<PlannedTask> {
+  const { forEach, instances, when } = task;
+  const isListed = forEach && !('task' in forEach);
+  // Wrong values are reported now.
+  if (isListed) await planValues(services, task);
+  const guess = when === 'failed' ? 0 : isListed ? countOf(forEach) : instances === 'auto' ? 1 : instances;
+  return { ...NO_INPUT, instances: shuffleInstances ?? guess, isDeferred: true };
+}
+
+/** Packs the document's `files` for the nodes. A file that begins with `#!` is executable. */
+async function storeFiles(pangu: PanguClient, runId: string, { files }: Job): Promise<void> {
+  if (!files) return;
+  const texts = Object.entries(files);
+  const entries = texts.map(([path, text]) => ({
+    path,
+    kind: 'file' as const,
+    bytes: Buffer.byteLength(text),
+    executable: text.startsWith('#!'),
+  }));
+  const { archive } = await makeArchive('', entries, Object.fromEntries(texts.map(([path, text]) => [path, Buffer.from(text)])));
+  const temporary = `${inlineFilesPath(runId)}.${newId()}`;
+  await pangu.writeFile(temporary, archive, { parents: true });
+  await pangu.rename(temporary, inlineFilesPath(runId));
+}
+
+function outdatedNotes(name: string, { outdated = {} }: Pick<FinishedTasks, 'outdated'> = {}): string[] {
+  return Object.hasOwn(outdated, name) ? [`its result from the failed run is not reused, because ${outdated[name]}`] : [];
+}
+
+/** The instance count of a task that reads from a finished task, whose output is already partitioned for that many readers. */
+function fixedInstances(task: Task, finished: FinishedTasks | undefined): number | undefined {
+  const readsFinished = task.input.kind === 'shuffle' && task.input.from.some((name) => finished && Object.hasOwn(finished.done, name));
+  return readsFinished ? finished!.planned[task.name]!.instances : undefined;
+}

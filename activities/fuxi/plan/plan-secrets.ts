@@ -1,0 +1,23 @@
+import { hasCode } from '../../../services/base/errors.ts';
+import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
+import { unknownSecrets } from '../../../services/secrets/core/read-errors.ts';
+import { refuse } from '../failures.ts';
+import type { FuxiServices } from '../services.ts';
+
+/** Part of planning a job: checks that a task's secrets exist, and makes the credentials of its `bind`. Failures: SecretNotFound. */
+export async function planSecrets({ secrets }: FuxiServices, group: string, task: Task): Promise<Pick<PlannedTask, 'bound'>> {
+  try {
+    const missing = task.secrets ? await secrets.missing(group, Object.values(task.secrets)) : [];
+    if (missing.length > 0) throw unknownSecrets(group, missing);
+    return task.bind ? { bound: await secrets.bind(group, task.bind) } : {};
+  } catch (error) {
+    throw asSecretFailure(error, `task ${task.name}`);
+  }
+}
+
+/** Other errors, such as an unreachable store, are returned unchanged, so Temporal retries. */
+const asSecretFailure = (error: unknown, who: string): unknown =>
+  hasCode(error, 'UnknownSecret', 'UnreadableSecret', 'UnknownResource', 'CannotBind')
+    ? refuse('SecretNotFound', `${who}: ${error.reason}`, { cause: error })
+    : error;

@@ -1,0 +1,200 @@
+/**
+ * Plans one task: creates its private directories, finds its input and cuts it into splits. A file that can't be split is marked `whole`, and a large
+ * SQL task is divided into stages (`cutTask`). Failures: InputNotFound, InputCorrupt, InvalidJob.
+ */
+
+import { isDeepStrictEqual } from 'node:util';
+import type { InputFormat, SplitsFile, TableReading } from '../../../services/datasets/contract.ts';
+import { compressionOf } from '../../../services/datasets/core/compression.ts';
+import { formatTraits } from '../../../services/datasets/core/formats.ts';
+import { outputDirectory, outputsOf, type SideInputs, taskDirectory } from '../../../services/fuxi/contract.ts';
+import { refusedColumn } from '../../../services/fuxi/core/columns/column-support.ts';
+import type { OneDestination, Task } from '../../../services/fuxi/core/document/job.ts';
+import type { InstanceInputs, PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
+import { INSTANCES_IN_JOB_MAX, INSTANCES_MAX } from '../../../services/fuxi/core/plan/shards.ts';
+import { estimateSplitCounts, planSplits, RANGES_MAX } from '../../../services/fuxi/core/plan/splits.ts';
+import { skipsByInstance } from '../../../services/fuxi/core/reuse/skipping.ts';
+import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { checkAdmitted } from '../admit/check-submitter.ts';
+import { refuse } from '../failures.ts';
+import { type PlannedFile, versionsOf } from '../inputs/find-input.ts';
+import { type FoundTable, findTaskTable, optionsOf, readTableFiles } from '../inputs/find-tables.ts';
+import { storeInputVersions } from '../inputs/input-versions.ts';
+import { withPendingLoads } from '../inputs/pending-tables.ts';
+import { findTaskInputs, hiddenFileNotes, type TaskInputs } from '../inputs/task-inputs.ts';
+import type { JobSecrets } from '../run/read-rows.ts';
+import type { FuxiServices } from '../services.ts';
+import { cutTask } from './cut-task.ts';
+import { planCopy } from './plan-copy.ts';
+import { inferTableSchema, planQuery } from './plan-query.ts';
+import { planStages } from './plan-stages.ts';
+import { planRowRanges, planValues, planValueTypes, wholeSplits } from './plan-tables.ts';
+import { storeIfLarge, storeInputsIfLarge } from './store-plan.ts';
+
+export interface TaskToPlan {
+  runId: string;
+  task: Task;
+  /** The number of instances, if the task reads a shuffle. */
+  shuffleInstances?: number | undefined;
+  /** The plan of a task that the document itself declares as a stage of a query. */
+  stage?: PlannedTask | undefined;
+  admitted?: PlannedTask['admitted'] | undefined;
+  /** Its inputs, if the caller has found them already. */
+  found?: TaskInputs;
+  /** The tables of the earlier tasks that this one reads, and the job's secrets. */
+  earlier?: { tables: Record<string, TaskTable>; secrets: JobSecrets };
+}
+
+export const NO_INPUT = { bytes: [], preferred: [], nodes: [], inputBytes: 0, inputFiles: 0 };
+
+export async function planTask(services: FuxiServices, request: TaskToPlan): Promise<TaskPlan> {
+  const { pangu } = services;
+  const { runId, stage, earlier } = request;
+  const { name, forEach } = request.task;
+  const directory = taskDirectory(runId, name);
+  await makeDirectories(pangu, runId, request.task);
+  const found = request.found ?? (await findTaskInputs(services, request.task));
+  checkAdmitted(found, request.admitted);
+  const {
+    task,
+    tables: { input, ...tables },
+  } = await openTables(services, request, found);
+  const { sideInputs, notes: sideNotes } = await planSideInputs(services, directory, task, found.sideInputs, tables);
+  const source = forEach && 'task' in forEach ? await findTaskTable(services, runId, earlier!.tables[forEach.task]!) : undefined;
+  const values = forEach && (await planValues(services, task, source && { table: source, secrets: earlier!.secrets }));
+  const planned: PlannedTask = {
+    ...(stage
+      ? { ...stage, ...(await storeInputsIfLarge(pangu, directory, stage)) }
+      : await planInput(services, { ...request, task }, found.files, input)),
+    ...(values ? { instances: values.length, instanceValues: await storeIfLarge(pangu, `${directory}/values`, values) } : {}),
+    ...(source ? planValueTypes(task, source) : {}),
+    ...(sideInputs ? { sideInputs } : {}),
+    ...('sql' in task.program && !isDeepStrictEqual(task.program, request.task.program) && { query: task.program }),
+  };
+  if (task.gang && planned.instances > INSTANCES_IN_JOB_MAX)
+    throw refuse(
+      'InvalidJob',
+      `task ${name} is a gang of ${planned.instances} instances; at most ${INSTANCES_IN_JOB_MAX} can start at once`,
+    );
+
+  const { stages, notes: cutNotes } = await cutTask(services, runId, task, planned);
+  for (const each of stages ?? []) await makeDirectories(pangu, runId, each);
+  const tasks = stages ? Object.fromEntries(await planStages(pangu, stages)) : { [name]: planned };
+  const notes = [...(planned.notes ?? []), ...sideNotes, ...cutNotes, ...hiddenFileNotes(found)];
+  const inputs = await storeInputVersions(pangu, runId, found);
+  tasks[name] = { ...tasks[name]!, ...(notes.length > 0 ? { notes } : {}), fingerprints: found.fingerprints, inputs };
+  return { tasks, ...(stages ? { stages: { [name]: stages } } : {}) };
+}
+
+export async function makeDirectories(pangu: PanguClient, runId: string, { name, output }: Task): Promise<void> {
+  for (const outputIndex of outputsOf<OneDestination>(output).keys())
+    await pangu.mkdir(outputDirectory(runId, name, outputIndex), { recursive: true });
+}
+
+async function openTables(
+  services: FuxiServices,
+  { runId, earlier }: TaskToPlan,
+  found: TaskInputs,
+): Promise<{ task: Task; tables: Record<string, FoundTable> }> {
+  const { task } = found;
+  const tableOf = (source: string): Promise<FoundTable> => findTaskTable(services, runId, earlier!.tables[source]!);
+  const tables: Record<string, FoundTable> = {};
+  for (const [name, source] of Object.entries(task.tables ?? {})) {
+    const table = (tables[name] =
+      'task' in source ? await tableOf(source.task) : await readTableFiles(services, task, name, found.tables[name]!));
+    const problem = refusedColumn(table.reading.columns, task.program);
+    if (problem) throw refuse('InvalidJob', `the input of task ${task.name}: ${problem}`);
+  }
+  return withPendingLoads(services, task, tables, tableOf);
+}
+
+/** Plans the main input: the files of pipes, or the table `input`. */
+async function planInput(
+  services: FuxiServices,
+  request: TaskToPlan,
+  piped: PlannedFile[],
+  table: FoundTable | undefined,
+): Promise<PlannedTask> {
+  const { runId, task, shuffleInstances } = request;
+  const instances = shuffleInstances ?? (task.instances === 'auto' ? 1 : task.instances);
+  const format = table ? { kind: table.format } : task.input.kind === 'files' ? task.input.format : undefined;
+  if (!format) return { ...NO_INPUT, instances };
+
+  const files = table?.files ?? piped;
+  const query = await planQuery(services, task, files, table);
+  const isWhole = task.forEach !== undefined || (table !== undefined && !task.isBatched && !('sql' in task.program));
+  const countsRows = !isWhole && task.isBatched && format.kind === 'parquet';
+  const { splits, ...inputs } = isWhole
+    ? { splits: wholeSplits(files, query.table, format), bytes: [], preferred: [], nodes: [] }
+    : countsRows
+      ? await planRowRanges(services, task, table!)
+      : await splitFiles(services, request, files, format, query);
+  if (splits.instances.length > INSTANCES_MAX) throw limitExceeded(task, `${splits.instances.length} instances`, INSTANCES_MAX);
+  const directory = taskDirectory(runId, task.name);
+  const isRepeated = isWhole && instances > 1 && !task.gang;
+  const notes = [...query.notes, ...(isRepeated ? ['each instance gets the whole input; to divide it, set "batches"'] : [])];
+  return {
+    ...(await storeInputsIfLarge(services.pangu, directory, inputs)),
+    instances: isWhole ? instances : splits.instances.length,
+    splits: await storeIfLarge(services.pangu, `${directory}/splits`, splits),
+    ...(table || isWhole ? { table: { format, ...(isWhole ? { isWhole } : {}), ...(countsRows ? { countsRows } : {}) } } : {}),
+    inputBytes: files.reduce((sum, file) => sum + file.size, 0),
+    inputFiles: files.length,
+    ...(notes.length > 0 ? { notes } : {}),
+  };
+}
+
+async function splitFiles(
+  services: FuxiServices,
+  { runId, task }: TaskToPlan,
+  found: PlannedFile[],
+  format: InputFormat,
+  { instances, table }: { instances: number | 'auto'; table?: TableReading | undefined },
+): Promise<{ splits: SplitsFile } & InstanceInputs> {
+  const { text: decompress, cut } = formatTraits(format);
+  const uncut = new Set(table?.uncut);
+  const files = found.map((file, i) =>
+    cut === 'never' || uncut.has(i) || (decompress && compressionOf(file.path))
+      ? { ...file, whole: true, record: format.kind === 'file' }
+      : file,
+  );
+  if (format.kind === 'fixed') {
+    const misaligned = files.find((file) => file.size % format.bytes !== 0);
+    if (misaligned)
+      throw refuse('InputCorrupt', `${misaligned.path} has ${misaligned.size} bytes, not a multiple of the record length ${format.bytes}`);
+  }
+  const { instancesMin, rangesMax } = estimateSplitCounts(files, instances);
+  if (instancesMin > INSTANCES_MAX) throw limitExceeded(task, `${instancesMin} instances`, INSTANCES_MAX);
+  if (rangesMax > RANGES_MAX) throw limitExceeded(task, `${rangesMax} splits`, RANGES_MAX);
+  const { splits, ...inputs } = planSplits(files, instances, skipsByInstance(task));
+  const { program } = task;
+  const copy = 'operator' in program && program.operator === 'copy' ? await planCopy(services, runId, task.name, program.to, files) : {};
+  return { splits: { ...splits, ...versionsOf(files), ...copy, decompress, ...(table ? { table } : {}) }, ...inputs };
+}
+
+/** Plans the side inputs of pipes, and the other tables of a query. */
+async function planSideInputs(
+  services: FuxiServices,
+  directory: string,
+  task: Task,
+  piped: TaskInputs['sideInputs'],
+  tables: Record<string, FoundTable>,
+): Promise<{ sideInputs?: SideInputs; notes: string[] }> {
+  const planned: SideInputs = {};
+  const notes = Object.values(tables).flatMap((table) => table.notes);
+  const add = async (name: string, files: PlannedFile[], format: InputFormat, reading: TableReading | undefined): Promise<void> => {
+    const splits = wholeSplits(files, reading, format);
+    planned[name] = { kind: 'files', format, splits: await storeIfLarge(services.pangu, `${directory}/splits`, splits) };
+  };
+  for (const [name, { format, table: options }] of Object.entries(task.sideInputs ?? {})) {
+    const reading = await inferTableSchema(services, task, piped[name]!, format, optionsOf(task, name, options));
+    await add(name, piped[name]!, format, reading);
+    notes.push(...(reading?.notes ?? []).map((note) => `${name}: ${note}`));
+  }
+  for (const [name, { files, format, reading }] of Object.entries(tables)) await add(name, files, { kind: format }, reading);
+  return Object.keys(planned).length > 0 ? { sideInputs: planned, notes } : { notes };
+}
+
+function limitExceeded(task: Task, what: string, max: number): Error {
+  return refuse('InvalidJob', `task ${task.name} would have ${what}; at most ${max} are allowed: set "splitBytes" or "instances"`);
+}

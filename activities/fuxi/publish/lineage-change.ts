@@ -1,0 +1,143 @@
+/** Builds the part of a publication that records its lineage. */
+
+import { BUILDS_DIRECTORY } from '../../../services/ace/contract.ts';
+import { findFiles } from '../../../services/datasets/client.ts';
+import type { TaskOrigin } from '../../../services/fuxi/core/job-master/task-origins.ts';
+import type { Fingerprints, TaskPublication } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
+import type { InputVersions } from '../../../services/fuxi/inputs-contract.ts';
+import { QUERIES_DIRECTORY } from '../../../services/fuxi/query-contract.ts';
+import type { TableDestination } from '../../../services/fuxi/tables-contract.ts';
+import { hashFileList, packFileList } from '../../../services/lineage/client.ts';
+import type { Run } from '../../../services/lineage/contract.ts';
+import { isWithin, plainPath } from '../../../services/lineage/core/locations.ts';
+import {
+  distinctReads,
+  type LineageChange,
+  type PublishedOutput,
+  type ReadInput,
+  type StepFailure,
+} from '../../../services/lineage/publish-contract.ts';
+import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { readStored } from '../plan/store-plan.ts';
+import { withUsedFiles } from '../reuse/program-hashes.ts';
+import type { ComparedLoad } from './compare-loads.ts';
+
+export interface JobLineage {
+  run: Run;
+  startedAtMs?: number;
+  /** Those of the job's tasks that run before it publishes. */
+  tasks: Record<string, TaskOrigin>;
+  shared?: SharedFiles;
+  /** The loads into SQL tables. Without the `unchanged` ones, they are in the same order as the publication's tables. */
+  loads: ComparedLoad[];
+  /** The step tables that the job's pipeline has read. They count as inputs of all tasks, and don't change while its run is open. */
+  valuesFrom?: string[];
+}
+
+export type ComparedPublication = TaskPublication & Pick<PublishedOutput, 'keptVersion'>;
+
+/** Enough for about 500,000 input files, and a quarter of what one call can carry. Further inputs are recorded by their hash alone. */
+const FILE_LISTS_LENGTH_MAX = 16 << 20;
+/** SQL statements and the builds of apps run as jobs, whose outputs are temporary. */
+const UNRECORDED_DIRECTORIES = [QUERIES_DIRECTORY, BUILDS_DIRECTORY];
+
+type Written = Omit<PublishedOutput, 'programs' | 'inputs' | 'untracked'>;
+
+/** @param destinations of the loaded tables. @returns undefined if there is nothing to record */
+export async function lineageChange(
+  pangu: PanguClient,
+  { run, startedAtMs, tasks, shared, loads, valuesFrom = [] }: JobLineage,
+  publications: readonly ComparedPublication[],
+  destinations: readonly (TableDestination | undefined)[],
+): Promise<LineageChange | undefined> {
+  const written = [...writtenFiles(publications), ...writtenTables(loads, destinations)];
+  if (written.length === 0) return undefined;
+  const { inputs, fileLists } = await readInputs(pangu, tasks, valuesFrom);
+  const programs = new Map<string, Fingerprints>();
+  for (const [name, { programs: hashes, used }] of Object.entries(tasks))
+    if (hashes) programs.set(name, await withUsedFiles(pangu, shared, hashes, used));
+  const outputs = written.map((output): PublishedOutput => {
+    const taskAndAncestors = new Set([output.task]);
+    for (const name of taskAndAncestors) for (const earlier of tasks[name]!.predecessors) taskAndAncestors.add(earlier);
+    const names = [...taskAndAncestors];
+    return {
+      ...output,
+      programs: Object.fromEntries([...programs].filter(([name]) => taskAndAncestors.has(name))),
+      inputs: distinctReads(names.flatMap((name) => inputs.get(name)!)).filter(({ isOnlyChecked }) => !isOnlyChecked),
+      untracked: names.flatMap((name) => (tasks[name]!.untracked ? [`task ${name}: ${tasks[name]!.untracked}`] : [])),
+    };
+  });
+  return { ...sanitizeForPostgres({ run, startedAtMs, outputs, reads: distinctReads([...inputs.values()].flat()) }), fileLists };
+}
+
+/** The change for a step of a pipeline that publishes nothing. */
+export async function readsChange(
+  pangu: PanguClient,
+  { run, startedAtMs, tasks }: Omit<JobLineage, 'loads'>,
+  failure: StepFailure | undefined,
+): Promise<LineageChange> {
+  const { inputs, fileLists } = await readInputs(pangu, tasks, []);
+  return {
+    ...sanitizeForPostgres({ run, startedAtMs, outputs: [], reads: distinctReads([...inputs.values()].flat()), failure }),
+    fileLists,
+  };
+}
+
+/** Postgres can store neither NUL nor unpaired surrogates, which parameters may have. */
+const sanitizeForPostgres = <Value>(value: Value): Value =>
+  JSON.parse(JSON.stringify(value), (_, each) => (typeof each === 'string' ? String(Buffer.from(each.replaceAll('\0', ''))) : each));
+
+const writtenFiles = (publications: readonly ComparedPublication[]): Written[] =>
+  publications
+    .map(({ task, directory, winners, ending = '', keptVersion }) => ({
+      keptVersion,
+      task,
+      output: { location: plainPath(directory) },
+      names: { parts: winners.instances, ending },
+    }))
+    .filter(({ output }) => !UNRECORDED_DIRECTORIES.some((directory) => isWithin(output.location, directory)));
+
+function writtenTables(loads: readonly ComparedLoad[], destinations: readonly (TableDestination | undefined)[]): Written[] {
+  const remaining = [...destinations];
+  return loads.flatMap(({ task, content, unchanged }): Written[] => {
+    if (unchanged) return [{ task, content, output: unchanged.output, keptVersion: unchanged.version }];
+    const destination = remaining.shift();
+    return destination ? [{ task, content, output: { location: destination.table, partition: destination.partition } }] : [];
+  });
+}
+
+async function readInputs(
+  pangu: PanguClient,
+  tasks: JobLineage['tasks'],
+  valuesFrom: readonly string[],
+): Promise<{ inputs: Map<string, ReadInput[]> } & Pick<LineageChange, 'fileLists'>> {
+  const fileLists: LineageChange['fileLists'] = {};
+  let length = 0;
+  const summarize = ({ source, files, ...more }: InputVersions): ReadInput => {
+    const version = hashFileList(files);
+    const packed = Object.hasOwn(fileLists, version) ? undefined : packFileList(files);
+    if (packed !== undefined && length + packed.length <= FILE_LISTS_LENGTH_MAX) {
+      fileLists[version] = packed;
+      length += packed.length;
+    }
+    const unversioned = files.find(([, each]) => each === null)?.[0];
+    // The first entry of a table is for its columns.
+    return {
+      source,
+      ...more,
+      files: Math.max(0, files.length - ('sqlTable' in source ? 1 : 0)),
+      version,
+      ...(unversioned && { unversioned }),
+    };
+  };
+  const shared: ReadInput[] = [];
+  for (const pattern of valuesFrom) {
+    const files = await findFiles(pangu, pattern);
+    shared.push(summarize({ source: { pattern }, files: files.map(({ path, version }) => [path, version ?? null]) }));
+  }
+  const inputs = new Map<string, ReadInput[]>();
+  for (const [name, task] of Object.entries(tasks))
+    inputs.set(name, (await readStored<InputVersions[]>(pangu, task.inputs ?? [])).map(summarize).concat(shared));
+  return { inputs, fileLists };
+}

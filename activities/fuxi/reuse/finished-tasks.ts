@@ -1,0 +1,140 @@
+/**
+ * When a job fails, its finished tasks are kept for a retry: their directories, and a file that describes them. They move from the private directory of the failed
+ * run to `/.fuxi/failed`, and from there to the private directory of the retry. Each move is atomic, so only one run can have them.
+ */
+import { createHash, type Hash } from 'node:crypto';
+import { hasCode, ignoreCodes } from '../../../services/base/errors.ts';
+import { FAILED_JOBS_DIRECTORY, failedJobDirectory, jobDirectory, taskDirectory } from '../../../services/fuxi/contract.ts';
+import type { Job } from '../../../services/fuxi/core/document/job.ts';
+import type { Fingerprints, FinishedTasks } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
+import { VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { outdatedTasks } from '../../../services/fuxi/core/reuse/outdated-tasks.ts';
+import { isFresh } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { isManifest } from '../../../services/fuxi/project-contract.ts';
+import type { PanguClient } from '../../../services/pangu/contract.ts';
+import type { InputServices } from '../inputs/find-input.ts';
+import { findTaskInputs } from '../inputs/task-inputs.ts';
+import { type TaskPrograms, withUsedFiles } from './program-hashes.ts';
+import { compareRecorded } from './recorded-programs.ts';
+
+/** File that describes the finished tasks. Its name is not a valid task name, so it can't collide with a task directory. */
+const DESCRIPTION = 'finished.json';
+
+/**
+ * Keeps the finished tasks of a failed run and removes its other files. Does nothing if there are none, or if this was already done. `finished` is
+ * absent if the run failed before its tasks began. If such a run is itself a retry, the tasks that it took over are kept.
+ */
+export async function keepFinished(pangu: PanguClient, runId: string, finished?: FinishedTasks, shared?: SharedFiles): Promise<void> {
+  const directory = jobDirectory(runId);
+  try {
+    if (finished) {
+      const planned = { ...finished.planned };
+      for (const [name, { used }] of Object.entries(finished.done)) {
+        const task = (planned[name] = structuredClone(planned[name]!));
+        if (task.programs) task.programs = await withUsedFiles(pangu, shared, task.programs, used);
+        if (task.skipping?.key) task.skipping.key.versions = await withUsedFiles(pangu, shared, task.skipping.key.versions, used);
+      }
+      for await (const { path } of pangu.readdir(directory)) {
+        const name = path.slice(path.lastIndexOf('/') + 1);
+        if (!Object.hasOwn(finished.done, name) && name !== VERSION_LISTS_DIRECTORY)
+          await pangu.rm(path, { recursive: true, force: true, skipTrash: true });
+      }
+      await pangu.writeFile(`${directory}/${DESCRIPTION}`, JSON.stringify({ ...finished, planned }));
+    }
+    await pangu.stat(`${directory}/${DESCRIPTION}`);
+    // The retention period of the directory starts at the failure.
+    await pangu.utimes(directory, { modifiedAtMs: Date.now() });
+    await pangu.mkdir(FAILED_JOBS_DIRECTORY, { recursive: true });
+    await pangu.rename(directory, failedJobDirectory(runId));
+  } catch (error) {
+    if (!hasCode(error, 'ENOENT')) throw error;
+  }
+}
+
+interface Retry {
+  parsed: Job;
+  /** The linked job, and the hashes of its tasks' programs. */
+  job: Job;
+  programs: Record<string, TaskPrograms>;
+}
+
+/** Returns the job's digest, and if it retries a failed run, the finished tasks of that run that are still valid. Idempotent. */
+export async function continueFailedRun(
+  services: InputServices,
+  runId: string,
+  { parsed, job, programs }: Retry,
+): Promise<{ digest: string; finished?: FinishedTasks | undefined }> {
+  const digestOf = (...parts: unknown[]): string =>
+    parts.reduce<Hash>((hash, part) => hash.update(JSON.stringify(part) ?? ''), createHash('sha256')).digest('base64url');
+  // Programs are compared task by task. The digests of older versions cover them.
+  const added = job.order.filter((name) => !Object.hasOwn(parsed.tasks, name));
+  const digest = digestOf(
+    Object.values(parsed.tasks).map(({ programs: _, package: __, image: ___, ...task }) => task),
+    ...added,
+  );
+  if (job.retryOf === undefined) return { digest };
+  const taken = await takeOverFinished(services.pangu, { runId, from: job.retryOf, digests: [digest, digestOf(parsed.tasks, job.files)] });
+  if (!taken?.isPublished) return { digest, finished: taken && (await dropOutdated(services, runId, job, taken, programs)) };
+  // What is published stays, unless the user has asked for some of it again.
+  const isAskedFor = Array.isArray(job.fresh) && job.order.some((name) => !job.tasks[name]!.when && isFresh(job, name));
+  if (!isAskedFor) return { digest, finished: taken };
+  await services.pangu.rm(jobDirectory(runId), { recursive: true, force: true, skipTrash: true });
+  return { digest };
+}
+
+/**
+ * Moves the finished tasks of the failed run `from` to its retry `runId`, and returns their description with the new paths. Idempotent. Returns
+ * undefined if none were kept, or if their digest (the hash of the job's task definitions) is none of `digests`.
+ */
+export async function takeOverFinished(
+  pangu: PanguClient,
+  { runId, from, digests }: { runId: string; from: string; digests: string[] },
+): Promise<FinishedTasks | undefined> {
+  const kept = await readDescription(pangu, failedJobDirectory(from));
+  if (kept && digests.includes(kept.digest)) {
+    await pangu.rename(failedJobDirectory(from), jobDirectory(runId)).catch(ignoreCodes('ENOENT')); // a concurrent call may have moved it
+  }
+  const taken = await readDescription(pangu, jobDirectory(runId));
+  return taken && JSON.parse(JSON.stringify(taken).replaceAll(jobDirectory(taken.runId), jobDirectory(runId)));
+}
+
+/** Discards the taken-over tasks of run `runId` whose input or program has changed, and all downstream ones. Idempotent. On InputNotFound nothing is discarded. */
+async function dropOutdated(
+  services: InputServices,
+  runId: string,
+  job: Job,
+  finished: FinishedTasks,
+  programs: Retry['programs'],
+): Promise<FinishedTasks> {
+  const present = new Map<string, Fingerprints>();
+  for (const name of Object.keys(finished.done)) present.set(name, (await findTaskInputs(services, job.tasks[name]!)).fingerprints);
+  const outdated = outdatedTasks(job, finished, present, (name) => {
+    // A plan of an older version has no hashes, and is taken over only with the same programs.
+    const recorded = finished.planned[name]!.programs;
+    if (!recorded || !programs[name]) return [];
+    const { changed, unrecorded } = compareRecorded(recorded, programs[name]);
+    return isManifest(job.tasks[name]!.programs) ? [...changed, ...unrecorded] : changed;
+  });
+  if (outdated.size === 0) return finished;
+  const valid: FinishedTasks = {
+    ...finished,
+    runId,
+    done: Object.fromEntries(Object.entries(finished.done).filter(([name]) => !outdated.has(name))),
+    outdated: { ...finished.outdated, ...Object.fromEntries(outdated) },
+  };
+  // The description is written last, so that a retry after a crash finds the same tasks outdated and finishes removing them.
+  for (const name of outdated.keys())
+    await services.pangu.rm(taskDirectory(runId, name), { recursive: true, force: true, skipTrash: true });
+  await services.pangu.writeFile(`${jobDirectory(runId)}/${DESCRIPTION}`, JSON.stringify(valid));
+  return valid;
+}
+
+async function readDescription(pangu: PanguClient, directory: string): Promise<FinishedTasks | undefined> {
+  try {
+    return JSON.parse((await pangu.readFile(`${directory}/${DESCRIPTION}`)).toString());
+  } catch (error) {
+    if (hasCode(error, 'ENOENT')) return undefined;
+    throw error;
+  }
+}

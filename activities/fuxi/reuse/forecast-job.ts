@@ -1,0 +1,68 @@
+import { jobDirectory } from '../../../services/fuxi/contract.ts';
+import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
+import { waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
+import { describeChanges, FRESH_RUN, hasShuffle, skipsByInstance } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { FORECAST_SIGNED_ID, type JobForecast, type TaskForecast } from '../../../services/fuxi/forecast-contract.ts';
+import { admitJob, admittedPrograms } from '../admit/admit-job.ts';
+import { asJobFailure } from '../failures.ts';
+import type { FuxiServices } from '../services.ts';
+import { keptRunsOf, keptScopeOf, readIndexes } from './kept-indexes.ts';
+import { planOrSkip, whyRuns } from './plan-or-skip.ts';
+import { changesSince } from './program-hashes.ts';
+import { type SkipRequest, skipTasks, type Verdict } from './skip-tasks.ts';
+import { examineTask } from './task-key.ts';
+
+/** The activity that tells which tasks `planJob` would skip. It changes nothing. Failures: those of `planJob`. */
+export function createForecastJob(services: FuxiServices) {
+  return async function forecastJob({ runId, job: parsed }: { runId: string; job: Job }): Promise<JobForecast> {
+    const { pangu } = services;
+    const admitted = await admitJob(services, parsed, parsed, FORECAST_SIGNED_ID);
+    const { job } = admitted;
+    try {
+      const request = {
+        runId,
+        job,
+        programs: await admittedPrograms(pangu, admitted),
+        indexes: await readIndexes(pangu, keptScopeOf(job)),
+      };
+      const forecast: JobForecast = {};
+      for (const [name, verdict] of await skipTasks(services, request))
+        forecast[name] = await forecastTask(services, request, job.tasks[name]!, verdict);
+      return forecast;
+    } catch (error) {
+      throw asJobFailure(error, 'planning');
+    } finally {
+      await pangu.rm(jobDirectory(runId), { recursive: true, force: true, skipTrash: true });
+    }
+  };
+}
+
+async function forecastTask(services: FuxiServices, request: SkipRequest, task: Task, verdict: Verdict): Promise<TaskForecast> {
+  const { runId, programs, indexes } = request;
+  const runs = (because: string): TaskForecast => ({ outcome: 'runs', because });
+  if (verdict.kind === 'skipped') return { outcome: 'skipped', because: verdict.plan.skipping!.because! };
+  if (verdict.kind === 'never') return runs(`never skipped: ${verdict.because}`);
+  const { isFresh, examined, waitsFor = [] } = verdict;
+  const keptRuns = keptRunsOf(indexes, task.name);
+  if (isFresh) return runs(FRESH_RUN);
+  if (keptRuns.length === 0) return runs('runs: no earlier output is kept');
+  if (examined) {
+    const skippable = { runId, task, examined, keptRuns, isFresh };
+    if (!skipsByInstance(task) || waitsForInput(task)) return runs(whyRuns(skippable)!);
+    // Only its plan tells how many of its instances are skipped.
+    return runs((await planOrSkip(services, skippable)).tasks[task.name]!.skipping!.because!);
+  }
+  // A task in `needs` may still create the files that this one reads.
+  const own = programs[task.name]!;
+  const known = task.needs ? own.hashes : (await examineTask(services, runId, task, own)).versions;
+  const changes = keptRuns.map(({ key }) => {
+    const comparable = Object.entries(key.versions).filter(([name]) => Object.hasOwn(known, name));
+    return changesSince(Object.fromEntries(comparable), { ...own, hashes: known });
+  });
+  if (changes.every((names) => names.length > 0)) return runs(`runs again: ${describeChanges(changes[0]!)}`);
+  if (hasShuffle(task)) return runs(`runs again: it has a shuffle, and comes after ${waitsFor.join(', ')}`);
+  const conditions = waitsFor.map((name) =>
+    task.needs?.includes(name) ? `${name} is skipped` : task.afterChecks?.includes(name) ? `${name} pass` : `${name} gives the same output`,
+  );
+  return { outcome: 'depends', because: `skipped if ${conditions.join(', and ')}` };
+}

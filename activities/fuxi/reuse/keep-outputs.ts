@@ -1,0 +1,129 @@
+/** Keeps the output of a run's finished tasks for later runs (core/reuse/kept-outputs.ts), in two steps: before publishing, and in the clean-up. */
+import { activityInfo } from '@temporalio/activity';
+import { ignoreCodes } from '../../../services/base/errors.ts';
+import { inParallel } from '../../../services/base/in-parallel.ts';
+import { jobDirectory, taskDirectory } from '../../../services/fuxi/contract.ts';
+import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
+import {
+  type IndexedOutputs,
+  isSkipped,
+  type KeptFiles,
+  type KeptScope,
+  type KeptTask,
+  keptTaskDirectory,
+  type TaskToKeep,
+  VERSION_LISTS_DIRECTORY,
+} from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { type PanguClient, PanguError } from '../../../services/pangu/contract.ts';
+import { withHeartbeats } from '../../heartbeats.ts';
+import { asJobFailure } from '../failures.ts';
+import { outputFiles } from '../inputs/output-files.ts';
+import { readStored, storeIfLarge } from '../plan/store-plan.ts';
+import type { FuxiServices } from '../services.ts';
+import { updateIndexes } from './kept-indexes.ts';
+import { withUsedFiles } from './program-hashes.ts';
+
+const CONCURRENCY = 8;
+
+/**
+ * The activity that lists the versions of the tasks' files in the job's indexes. It runs before publishing, because afterwards another job could have
+ * replaced the files. Idempotent. Failures: StorageFailed, KeptOutputLost.
+ */
+export function createIndexOutputs({ pangu }: Pick<FuxiServices, 'pangu'>) {
+  return ({
+    runId,
+    scope,
+    tasks,
+    shared,
+  }: {
+    runId: string;
+    scope: KeptScope;
+    tasks: TaskToKeep[];
+    shared?: SharedFiles;
+  }): Promise<IndexedOutputs> =>
+    withHeartbeats(async () => {
+      const entries: Record<string, KeptTask> = {};
+      const files: IndexedOutputs['files'] = {};
+      const describe = async (task: TaskToKeep): Promise<void> => {
+        const entry = await entryOf(pangu, runId, scope, task, shared);
+        if (!entry) return;
+        entries[task.task] = entry;
+        if (!isSkipped(task))
+          files[task.task] = await storeIfLarge(pangu, `${jobDirectory(runId)}/${VERSION_LISTS_DIRECTORY}/${task.task}`, entry.files);
+      };
+      await inParallel(tasks, CONCURRENCY, () => true, describe).catch((error) => Promise.reject(asJobFailure(error, 'listing outputs')));
+      try {
+        await updateIndexes(pangu, scope, entries);
+        const used = Object.values(entries).flatMap((entry) => entry.files.directories);
+        await inParallel(
+          used,
+          CONCURRENCY,
+          () => true,
+          (directory) => markUsed(pangu, directory),
+        );
+        return { files };
+      } catch (error) {
+        if (!(error instanceof PanguError)) throw error;
+        return { files: {}, problem: error.reason };
+      }
+    });
+}
+
+/** Builds a task's index entry. Undefined if a file has no version, as when a node of an earlier release wrote it. */
+async function entryOf(
+  pangu: PanguClient,
+  runId: string,
+  scope: KeptScope,
+  finished: TaskToKeep,
+  shared?: SharedFiles,
+): Promise<KeptTask | undefined> {
+  const { task, key, reuse, winners, outputs, used, ...facts } = finished;
+  const instances = key.instances && (await readStored<string[]>(pangu, key.instances));
+  const entry = {
+    ...facts,
+    key: { versions: await withUsedFiles(pangu, shared, key.versions, used), ...(instances ? { instances } : {}) },
+  };
+  const earlier = reuse && (await readStored<KeptFiles>(pangu, reuse.files));
+  if (isSkipped(finished)) return { ...entry, madeBy: reuse!.madeBy, files: earlier! };
+
+  const files: KeptFiles = { directories: [], outputs: [] };
+  const directories = new Set([keptTaskDirectory(scope.directory, runId, task)]);
+  for (const [position, output] of outputs.entries()) {
+    const versions: (string | null)[] = Array(winners.instances).fill(null);
+    for (const { instance, version, path } of output
+      ? await outputFiles(pangu, runId, { task, position, winners, reused: reuse?.files })
+      : []) {
+      if (version === undefined) return undefined;
+      versions[instance] = version;
+      const directory = earlier?.directories.find((each) => path.includes(`${each}/`));
+      if (directory !== undefined) directories.add(directory);
+    }
+    files.outputs.push(output && { ...output, versions });
+  }
+  const { workflowId } = activityInfo().workflowExecution!;
+  return { ...entry, madeBy: { workflowId, runId }, files: { ...files, directories: [...directories] } };
+}
+
+/** Kept directories expire by their modification time. */
+const markUsed = (pangu: PanguClient, directory: string): Promise<void> =>
+  pangu.utimes(directory, { modifiedAtMs: Date.now() }).catch(ignoreCodes('ENOENT'));
+
+/** Moves the private directories of these tasks to the job's kept directory. Idempotent. @returns why one of them could not be moved */
+export async function keepDirectories(
+  pangu: PanguClient,
+  runId: string,
+  directory: string,
+  tasks: readonly string[],
+): Promise<string | undefined> {
+  let problem: string | undefined;
+  for (const task of tasks) {
+    try {
+      await markUsed(pangu, taskDirectory(runId, task));
+      await pangu.rename(taskDirectory(runId, task), keptTaskDirectory(directory, runId, task)).catch(ignoreCodes('ENOENT'));
+    } catch (error) {
+      if (!(error instanceof PanguError)) throw error;
+      problem = error.reason;
+    }
+  }
+  return problem;
+}

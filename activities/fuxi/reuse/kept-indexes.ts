@@ -1,0 +1,47 @@
+/** Reads and writes the indexes of a job's kept outputs (core/reuse/kept-outputs.ts). */
+import { hasCode } from '../../../services/base/errors.ts';
+import type { Job } from '../../../services/fuxi/core/document/job.ts';
+import { type KeptIndex, type KeptScope, type KeptTask, keptDirectoryOf } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { hashOf } from '../hash.ts';
+
+/**
+ * A run looks at the last run for its hour, for its day, and for any date, in this order. So a backfill finds its own day, and a task that does not depend
+ * on the date finds yesterday's output. Runs with equal parameters come first.
+ * Users have separate indexes, because they may have different rights.
+ */
+export function keptScopeOf(job: Job): KeptScope {
+  const { user, date, parameters = {} } = job;
+  const directory = keptDirectoryOf(job);
+  const periods = date === undefined ? [] : [date.slice(0, 13), date.slice(0, 10)];
+  const scopes = [...[parameters, {}].flatMap((values) => periods.map((period) => [period, values])), []];
+  return { directory, indexes: [...new Set(scopes.map((scope) => `${directory}/${hashOf([user, scope])}.json`))] };
+}
+
+export const readIndexes = (pangu: PanguClient, { indexes }: KeptScope): Promise<KeptIndex[]> =>
+  Promise.all(indexes.map((path) => readIndex(pangu, path)));
+
+/** An index that can't be read is empty, which only makes tasks run. */
+async function readIndex(pangu: PanguClient, path: string): Promise<KeptIndex> {
+  try {
+    return JSON.parse((await pangu.readFile(path)).toString());
+  } catch (error) {
+    if (error instanceof SyntaxError || hasCode(error, 'ENOENT', 'ENOTDIR', 'ENAMETOOLONG', 'EIO')) return {};
+    throw error;
+  }
+}
+
+export const keptRunsOf = (indexes: readonly KeptIndex[], task: string): KeptTask[] =>
+  indexes.flatMap((index) => (Object.hasOwn(index, task) ? [index[task]!] : []));
+
+/** Replaces the entries of these tasks. If two runs do so at once, the entries of one are lost, which only makes tasks run. */
+export async function updateIndexes(pangu: PanguClient, { indexes }: KeptScope, tasks: KeptIndex): Promise<void> {
+  const update = async (path: string): Promise<unknown> => {
+    const index = await readIndex(pangu, path);
+    const text = JSON.stringify({ ...index, ...tasks });
+    return text === JSON.stringify(index)
+      ? pangu.utimes(path, { modifiedAtMs: Date.now() })
+      : pangu.writeFile(path, text, { parents: true });
+  };
+  await Promise.all(indexes.map(update));
+}

@@ -1,0 +1,95 @@
+/** Plans a task that may be skipped, once its predecessors are done. It takes all of its output from an earlier run, that of some instances, or none. */
+
+import { quantity } from '../../../services/base/units.ts';
+import { jobDirectory } from '../../../services/fuxi/contract.ts';
+import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import type { PlannedTask, TaskPlan } from '../../../services/fuxi/core/plan/planned-job.ts';
+import { type KeptTask, type Skipping, VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { FRESH_RUN, hasShuffle, skipsByInstance, whyRunsAgain } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { storeInputVersions } from '../inputs/input-versions.ts';
+import { isRepeatableQuery } from '../inputs/resolve-task.ts';
+import { hiddenFileNotes } from '../inputs/task-inputs.ts';
+import { NO_INPUT, planTask, type TaskToPlan } from '../plan/plan-task.ts';
+import { storeIfLarge } from '../plan/store-plan.ts';
+import type { FuxiServices } from '../services.ts';
+import { findUnchanged, reuseAll, reuseInstances } from './find-reusable.ts';
+import { changesOf, type ExaminedTask, instanceKeys } from './task-key.ts';
+
+export interface SkippableTask extends TaskToPlan {
+  examined: ExaminedTask;
+  /** The task's kept outputs from earlier runs, the best match of date and parameters first. */
+  keptRuns: KeptTask[];
+  /** The user has forced the task to run, even if it is unchanged. */
+  isFresh: true | undefined;
+}
+
+const keysPath = (runId: string, { name }: Task): string => `${jobDirectory(runId)}/${VERSION_LISTS_DIRECTORY}/${name}.keys`;
+
+/** Failures: those of `planTask`. */
+export async function planOrSkip(services: FuxiServices, request: SkippableTask): Promise<TaskPlan> {
+  const { runId, task, examined, keptRuns, isFresh } = request;
+  const { found } = examined;
+  // An earlier task may have changed a view since the job was planned.
+  if (task.cache === undefined && Object.keys(found.definitions).length > 0 && !(await isRepeatableQuery(services, found.task)))
+    return planTask(services, { ...request, found });
+  const mayReuse = !isFresh && examined.unversioned.length === 0 && !hasShuffle(task);
+  const kept = mayReuse ? await findUnchanged(services, keptRuns, examined) : undefined;
+  if (kept) return { tasks: { [task.name]: await planSkipped(services, runId, task, examined, kept) } };
+
+  const plan = await planTask(services, { ...request, found });
+  const planned = plan.tasks[task.name]!;
+  const because = whyRuns(request);
+  const hidden = hiddenFileNotes(found);
+  const notes = planned.notes?.filter((note) => !hidden.includes(note));
+  const skipping: Skipping = { ...(because && { because }), ...(notes && { notes }) };
+  plan.tasks[task.name] = { ...planned, skipping };
+  if (examined.unversioned.length > 0) return plan;
+
+  skipping.key = { versions: examined.versions };
+  const keys = skipsByInstance(task) && !plan.stages ? await instanceKeys(services.pangu, found.task, planned, examined) : undefined;
+  if (!keys) return plan;
+  skipping.key.instances = await storeIfLarge(services.pangu, keysPath(runId, task), keys);
+  const reuse = mayReuse ? await reuseInstances(services.pangu, runId, task.name, keptRuns, keys, examined.programs) : undefined;
+  if (reuse) {
+    skipping.reuse = reuse;
+    // A file or a value may only have been removed.
+    const reason = reuse.toRun.length > 0 ? `${because}; ` : '';
+    skipping.because = `${reason}${reuse.counts.instances} of ${quantity(keys.length, 'instance')} skipped: unchanged since ${reuse.madeBy.workflowId}`;
+  }
+  return plan;
+}
+
+/** Explains to the user why the task is not skipped. Undefined if it has never run. */
+export function whyRuns({
+  task,
+  examined,
+  keptRuns,
+  isFresh,
+}: Pick<SkippableTask, 'task' | 'examined' | 'keptRuns' | 'isFresh'>): string | undefined {
+  if (isFresh) return FRESH_RUN;
+  if (examined.unversioned.length > 0) return `runs: it is not known whether ${examined.unversioned.join(', ')} changed`;
+  const reason = whyRunsAgain(keptRuns, (kept) => changesOf(examined, kept), hasShuffle(task));
+  return reason && `runs again: ${reason}`;
+}
+
+export async function planSkipped(
+  { pangu }: FuxiServices,
+  runId: string,
+  task: Task,
+  { found, versions, programs }: ExaminedTask,
+  kept: KeptTask,
+): Promise<PlannedTask> {
+  const { instances: keys } = kept.key;
+  const key = { versions, ...(keys ? { instances: await storeIfLarge(pangu, keysPath(runId, task), keys) } : {}) };
+  const notes = kept.notes ? { notes: kept.notes } : {};
+  const shown = [...(kept.notes ?? []), ...hiddenFileNotes(found)];
+  const reuse = await reuseAll(pangu, runId, task.name, kept, programs);
+  return {
+    ...NO_INPUT,
+    instances: kept.counts.instances,
+    fingerprints: found.fingerprints,
+    inputs: await storeInputVersions(pangu, runId, found),
+    skipping: { key, reuse, because: `skipped: unchanged since ${kept.madeBy.workflowId}`, ...notes },
+    ...(shown.length > 0 && { notes: shown }),
+  };
+}

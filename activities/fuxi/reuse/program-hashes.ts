@@ -1,0 +1,94 @@
+/**
+ * Hashes everything of a task that is not its input: its definition, its libraries and its program files. Skipping, retries and lineage compare these.
+ * A plan has the hashes with all files. What is recorded afterwards has them with the files that the task has read.
+ */
+import type { Program, UsedFiles } from '../../../services/fuxi/contract.ts';
+import { type Job, needsFiles, type Task } from '../../../services/fuxi/core/document/job.ts';
+import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
+import { changedNames } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { definitionOf, HOUR } from '../../../services/fuxi/core/reuse/task-definition.ts';
+import { SOURCE_FILE } from '../../../services/fuxi/core/reuse/used-files.ts';
+import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { hashOf } from '../hash.ts';
+import type { ProgramFiles } from './program-files.ts';
+import { inlineFiles, joinFiles, NO_FILES, readProgramFiles, versionOf } from './read-program-files.ts';
+
+/** The name of the fingerprint of a task's files. */
+export const FILES = 'its files';
+/** The names of hashes that stand for files which are not listed. */
+const BUNDLES = ['its package', 'its image', 'its module', 'its programs'];
+
+export interface TaskPrograms {
+  /** By display name, such as `its query`, for messages like "… changed". */
+  hashes: Fingerprints;
+  files: ProgramFiles;
+}
+
+/** The programs of all tasks of a job, by task. `job` must be linked to its tables. */
+export async function jobPrograms(pangu: PanguClient, job: Job): Promise<Record<string, TaskPrograms>> {
+  const tasks = Object.values(job.tasks);
+  const inline = inlineFiles(job.files);
+  const sent = await readProgramFiles(pangu, { programs: tasks.find((task) => task.programs && needsFiles(task))?.programs });
+  const shared = joinFiles(sent ?? NO_FILES, inline);
+  const programs: Record<string, TaskPrograms> = {};
+  for (const task of tasks) {
+    const files = !needsFiles(task) ? NO_FILES : task.programs === undefined ? inline : shared;
+    programs[task.name] = { files, hashes: await hashesOf(pangu, task, files, sent || !needsFiles(task) ? undefined : task.programs) };
+  }
+  return programs;
+}
+
+/** @param archive the files that were sent with the job, if they can't be listed */
+async function hashesOf(pangu: PanguClient, task: Task, files: ProgramFiles, archive: string | undefined): Promise<Fingerprints> {
+  const { program, image } = task;
+  const module = 'module' in program && program.module.startsWith('pangu://') ? program.module.split('#')[0] : undefined;
+  const hashes: Fingerprints = {};
+  for (const [i, path] of [task.package, image, module, archive].entries())
+    if (path !== undefined) hashes[BUNDLES[i]!] = await versionOf(pangu, path);
+  const readsHour = Object.keys(hashes).length > 0 || 'command' in program || files.all.length === 0;
+  for (const [name, part] of Object.entries(definitionOf(task, readsHour))) hashes[name] = hashOf(part);
+  return files.all.length > 0 ? { ...hashes, [FILES]: files.fingerprint() } : hashes;
+}
+
+/** The hashes that are compared as they are. Whether the others matter depends on what the task has read. */
+export const withoutFiles = ({ [FILES]: _files, [HOUR]: _hour, ...others }: Fingerprints): Fingerprints => others;
+
+/** The files that an earlier run of the task has read, and its hour, as far as they have changed. */
+export function changedFiles(earlier: Fingerprints, { hashes, files }: TaskPrograms): string[] {
+  const [before, now] = [earlier[FILES], hashes[FILES]];
+  const changed = before === now ? [] : before === undefined || now === undefined ? [FILES] : files.changedSince(before);
+  return earlier[HOUR] !== hashes[HOUR] && files.mayReadHour(before) ? [...changed, HOUR] : changed;
+}
+
+/** The names of all that has changed since the task had the hashes `earlier`. */
+export const changesSince = (earlier: Fingerprints, present: TaskPrograms): string[] => [
+  ...changedNames(withoutFiles(earlier), withoutFiles(present.hashes)),
+  ...changedFiles(earlier, present),
+];
+
+/** Narrows the hashes of a task that has run to the files that it has read. */
+export async function withUsedFiles(
+  pangu: PanguClient,
+  shared: SharedFiles | undefined,
+  hashes: Fingerprints,
+  used: UsedFiles | undefined,
+): Promise<Fingerprints> {
+  const files = shared && used && hashes[FILES] !== undefined ? await readProgramFiles(pangu, shared) : undefined;
+  // An archive of the user may have been replaced since the task was planned.
+  return files && files.changedSince(hashes[FILES]!).length === 0 ? { ...hashes, [FILES]: files.fingerprint(used) } : hashes;
+}
+
+/** The scripts of a task that its hashes do not cover, because they are on the nodes. */
+export const unhashedScripts = ({ program }: Task, { hashes, files }: TaskPrograms): string[] =>
+  BUNDLES.some((name) => name in hashes)
+    ? []
+    : entryScripts(program).filter((script) => !files.all.some(({ path }) => path.endsWith(script)));
+
+/** The scripts that a `run` names itself, such as `map.py` or `./count`. */
+function entryScripts(program: Program): string[] {
+  const entry = 'function' in program ? program.function : 'module' in program ? program.module : '';
+  return ('command' in program ? program.command.join(' ').split(/[\s"';|&()<>=]+/) : [entry.replace(/#[^#]*$/, '')])
+    .filter((word, i) => SOURCE_FILE.test(word) || (i === 0 && word.startsWith('./')))
+    .map((word) => word.replace(/^\.\//, ''));
+}

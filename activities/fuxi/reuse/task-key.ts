@@ -1,0 +1,112 @@
+/** Computes what identifies a task's work (`TaskKey`): the hashes of its programs, and the versions of all that it reads. */
+import { readSplits } from '../../../services/datasets/client.ts';
+import type { InstanceValues } from '../../../services/fuxi/contract.ts';
+import { type FilesInput, programFiles, type TableSource, type Task } from '../../../services/fuxi/core/document/job.ts';
+import { tableSourcesOf } from '../../../services/fuxi/core/document/task-graph.ts';
+import type { Fingerprints, PlannedTask, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { KeptTask } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { EACH_VALUES } from '../../../services/fuxi/core/reuse/task-definition.ts';
+import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { hashOf } from '../hash.ts';
+import type { InputServices } from '../inputs/find-input.ts';
+import { contentHashOf, type OutputFile, outputFiles } from '../inputs/output-files.ts';
+import { findTaskInputs, type TaskInputs } from '../inputs/task-inputs.ts';
+import { readStored } from '../plan/store-plan.ts';
+import { changesSince, type TaskPrograms, unhashedScripts, withoutFiles } from './program-hashes.ts';
+
+/** What a task needs to know of its finished predecessors. */
+export interface Predecessors {
+  tables: Record<string, TaskTable>;
+  /** For each task in `needs`: the id of the run in which it last ran. Its effects are unknown, so each such run counts as a change. */
+  ranIn: Record<string, string>;
+}
+
+export interface ExaminedTask {
+  found: TaskInputs;
+  /** The files of the earlier tasks' tables. */
+  sources: Record<string, OutputFile[]>;
+  versions: Fingerprints;
+  programs: TaskPrograms;
+  /** Inputs that may have changed although their version has not. */
+  unversioned: string[];
+}
+
+const outputName = (task: string): string => `the output of ${task}`;
+
+/**
+ * Finds a task's inputs and their versions. Without `predecessors`, inputs from other tasks are left out.
+ * Failures: InputNotFound, StorageFailed, KeptOutputLost.
+ */
+export async function examineTask(
+  services: InputServices,
+  runId: string,
+  task: Task,
+  programs: TaskPrograms,
+  predecessors?: Predecessors,
+): Promise<ExaminedTask> {
+  const found = await findTaskInputs(services, task);
+  // Leave out program files, because `programs` has more precise hashes of them.
+  const isData = (name: string): boolean => !programFiles(task).includes(name);
+  const versions = { ...programs.hashes, ...Object.fromEntries(Object.entries(found.fingerprints).filter(([name]) => isData(name))) };
+  const unversioned = [...found.unversioned.filter(isData), ...unhashedScripts(task, programs)];
+  const sources: ExaminedTask['sources'] = {};
+  if (!predecessors) return { found, sources, versions, programs, unversioned };
+  const { tables, ranIn } = predecessors;
+  for (const source of new Set(tableSourcesOf(task))) {
+    const content = contentHashOf((sources[source] = await outputFiles(services.pangu, runId, tables[source]!)));
+    if (content === undefined) unversioned.push(outputName(source));
+    else versions[outputName(source)] = content;
+  }
+  for (const needed of task.needs ?? []) versions[`the last run of ${needed}`] = ranIn[needed]!;
+  return { found, sources, versions, programs, unversioned };
+}
+
+/** The names of the programs and inputs that have changed since an earlier run of the task. */
+export const changesOf = ({ versions, programs }: Pick<ExaminedTask, 'versions' | 'programs'>, { key }: KeptTask): string[] =>
+  changesSince(key.versions, { ...programs, hashes: versions });
+
+/**
+ * A hash for each instance: of its own part of the input or its own values, and of all that the instances share, except for the task's files.
+ * Undefined if they share everything.
+ */
+export async function instanceKeys(
+  pangu: PanguClient,
+  task: Task,
+  planned: PlannedTask,
+  { found, sources, ...examined }: ExaminedTask,
+): Promise<string[] | undefined> {
+  const versions = withoutFiles(examined.versions);
+  const { input, sideInputs = {}, tables: { input: inputTable, ...tables } = {}, forEach } = task;
+  const mainNames = namesOf([...(input.kind === 'files' ? [input] : []), ...(inputTable ? [inputTable] : [])]);
+  const sideNames = namesOf([...Object.values(sideInputs), ...Object.values(tables)]);
+  const hashSharedInputs = (own: string[], shared: string[]): string =>
+    hashOf(Object.entries(versions).filter(([name]) => !own.includes(name) || shared.includes(name)));
+  if (forEach) {
+    const shared = hashSharedInputs('task' in forEach ? [outputName(forEach.task)] : [EACH_VALUES], [...mainNames, ...sideNames]);
+    const values = await readStored<InstanceValues[]>(pangu, planned.instanceValues!);
+    return values.map((each) => hashOf([shared, planned.valueTypes, each]));
+  }
+  if (planned.splits === undefined || planned.table?.isWhole) return undefined;
+
+  const { files, instances, table } = await readSplits(pangu, planned.splits);
+  // The columns are inferred from all files, so one file can change how the others are read.
+  const shared = hashOf([hashSharedInputs(mainNames, sideNames), planned.table, table?.columns, table?.encoding]);
+  // The path of an earlier task's file differs from run to run, and no program sees it.
+  const identities = new Map<string, unknown>([
+    ...[...found.files, ...(found.tables.input?.files ?? [])].map(({ path, contentVersion }) => [path, [path, contentVersion]] as const),
+    ...Object.values(sources).flatMap((each) => each.map(({ path, version }) => [path, version] as const)),
+  ]);
+  const fileOf = (index: number): unknown => [
+    identities.get(files[index]!) ?? hashOf(versions),
+    table?.forms?.[table.formOf?.[index] ?? 0],
+  ];
+  return instances.map((ranges) => hashOf([shared, ranges.map(([file, ...range]) => [fileOf(file), range])]));
+}
+
+/** The names that these inputs have in `versions`. */
+const namesOf = (inputs: readonly (FilesInput | TableSource)[]): string[] =>
+  inputs.flatMap((each) => {
+    if ('task' in each) return [outputName(each.task)];
+    if ('sqlTable' in each) return [`the table ${each.sqlTable}`];
+    return ('sources' in each ? each.sources : each.files).map(({ filePattern }) => filePattern);
+  });

@@ -1,0 +1,46 @@
+import { ApplicationFailure, activityInfo } from '@temporalio/activity';
+import { hasCode } from '../../../services/base/errors.ts';
+import { findFiles, findObjects, hiddenFileTest } from '../../../services/datasets/client.ts';
+import { isOssPath } from '../../../services/datasets/core/object-path.ts';
+import { isSharedDirectoryPath } from '../../../services/datasets/core/shared-path.ts';
+import type { FileFinder } from '../../../services/datasets/files-contract.ts';
+import type { EarlierRun } from '../../../services/fuxi/contract.ts';
+import type { Job } from '../../../services/fuxi/core/document/job.ts';
+import { describeAwaitedJob } from '../../../services/fuxi/core/document/run-fields.ts';
+import { checkCaller, checkSubmitter } from '../admit/check-submitter.ts';
+import { refuse } from '../failures.ts';
+import type { FuxiServices } from '../services.ts';
+
+/**
+ * Creates the activity that checks once for a job's dependencies (`after`): successful earlier jobs, and files. If one is missing, it fails with the
+ * type Waiting and Temporal retries it, so a wait of any length adds nothing to the workflow history. It returns the earlier jobs' runs. `submitters`
+ * is set if the cluster requires signed jobs. Other failures: SubmitterUnknown, PermissionDenied, InvalidJob.
+ */
+export function createCheckAfter(services: FuxiServices) {
+  return async function checkAfter(job: Job): Promise<EarlierRun[]> {
+    const { jobs, files } = job.after!;
+    if (services.submitters) await checkSubmitter(services.submitters, job, activityInfo().workflowExecution!.workflowId, Date.now());
+    checkCaller(job);
+    const answers = await Promise.all(jobs.map((earlier) => services.shennong.succeededJob({ ...earlier, ownGroup: job.quotaGroup })));
+    const found = await Promise.all(files.map((pattern) => hasMatchingFile(services, pattern)));
+    const unmet = answers.flatMap(({ run, why }, i) => (run ? [] : `${describeAwaitedJob(jobs[i]!)}${why ? `, but ${why}` : ''}`));
+    const missing = [...unmet, ...files.filter((_, i) => !found[i])];
+    if (missing.length > 0) throw ApplicationFailure.create({ type: 'Waiting', message: missing.join(', '), category: 'BENIGN' });
+    return answers.map(({ run }) => run!);
+  };
+}
+
+/** Looks in OSS, in a directory that all nodes mount, or else in Pangu. Hidden files do not count. */
+async function hasMatchingFile({ pangu, sharedFiles, ossFiles }: FuxiServices, pattern: string): Promise<boolean> {
+  try {
+    const isHidden = hiddenFileTest(pattern);
+    const files: FileFinder = isSharedDirectoryPath(pattern) ? sharedFiles : pangu;
+    const found = await (isOssPath(pattern) ? findObjects(ossFiles, pattern) : findFiles(files, pattern));
+    return found.some(({ path }) => !isHidden(path));
+  } catch (error) {
+    if (hasCode(error, 'ENOENT', 'ENOTDIR', 'NoSuchBucket')) return false;
+    throw hasCode(error, 'EINVAL', 'ENAMETOOLONG')
+      ? refuse('InvalidJob', `after: ${pattern} can't be read: ${error.reason}`, { cause: error })
+      : error;
+  }
+}

@@ -1,0 +1,137 @@
+/**
+ * Compares the inputs that a job watches with their versions before its last runs. Those are stored in Pangu, so a restore brings them back together
+ * with the data.
+ */
+import { hasCode, ignoreCodes } from '../../../services/base/errors.ts';
+import { describeProblems } from '../../../services/base/problems.ts';
+import { findFiles, findObjects, hiddenFileTest, withLogLengths } from '../../../services/datasets/client.ts';
+import { isOssPath } from '../../../services/datasets/core/object-path.ts';
+import { isSharedDirectoryPath } from '../../../services/datasets/core/shared-path.ts';
+import { versionOf } from '../../../services/datasets/files-contract.ts';
+import type { DeclaredInput } from '../../../services/fuxi/core/document/declared-data.ts';
+import { parseJob } from '../../../services/fuxi/core/document/document.ts';
+import type { Job } from '../../../services/fuxi/core/document/job.ts';
+import { selectFiles } from '../../../services/fuxi/core/plan/table-partitions.ts';
+import type { JsonObject } from '../../../services/fuxi/core/schedule/job-dates.ts';
+import { watchedDays, watchedInputs } from '../../../services/fuxi/core/schedule/watched-inputs.ts';
+import { type InputChange, WATCHED_DIRECTORY } from '../../../services/fuxi/trigger-contract.ts';
+import { withHeartbeats } from '../../heartbeats.ts';
+import { refuse } from '../failures.ts';
+import { hashOf } from '../hash.ts';
+import type { InputServices } from '../inputs/find-input.ts';
+import type { FuxiServices } from '../services.ts';
+
+export type WatchServices = InputServices & Pick<FuxiServices, 'sql' | 'submitters'>;
+
+const versionsPath = (name: string): string => `${WATCHED_DIRECTORY}/${hashOf(name)}.json`;
+
+export function createTriggerActivities(services: FuxiServices) {
+  return {
+    async findInputChange(document: JsonObject): Promise<InputChange | undefined> {
+      return withHeartbeats(async () => findChange(services, document, await watchedJobs(services, document)));
+    },
+    async storeWatchedVersions(name: string, versions: InputChange['versions']): Promise<void> {
+      const path = versionsPath(name);
+      await services.pangu.writeFile(`${path}.new`, JSON.stringify(versions), { parents: true });
+      await services.pangu.rename(`${path}.new`, path);
+    },
+  };
+}
+
+/** The job for each of the watched days, the oldest first. Failures: InvalidJob, SubmitterUnknown. */
+export async function watchedJobs({ sql, submitters }: WatchServices, document: JsonObject): Promise<Job[]> {
+  if (submitters) throw refuse('SubmitterUnknown', 'this cluster requires signed jobs, and a schedule has no key to sign them');
+  const checked = parseJob(document);
+  if (!checked.ok) throw refuse('InvalidJob', describeProblems(checked.problems));
+  const jobs: Job[] = [];
+  for (const date of watchedDays(document, Date.now())) {
+    const parsed = parseJob({ ...document, date });
+    const linked = parsed.ok ? await sql.link(parsed.job) : parsed;
+    if (!linked.ok) throw refuse('InvalidJob', describeProblems(linked.problems));
+    jobs.push(linked.job);
+  }
+  return jobs;
+}
+
+/** Finds the oldest day whose inputs all exist, and have changed. Failures: InvalidJob. */
+export async function findChange(services: InputServices, document: JsonObject, jobs: readonly Job[]): Promise<InputChange | undefined> {
+  const stored = await services.pangu.readFile(versionsPath(document.name as string)).catch(ignoreCodes('ENOENT'));
+  const before: InputChange['versions'] = stored ? JSON.parse(stored.toString()) : {};
+  // Among days with the same inputs, only the latest runs.
+  const days = new Map(jobs.map((job) => [hashOf(watchedInputs(document, job)), job]));
+  const kept = Object.fromEntries(Object.entries(before).filter(([key]) => days.has(key)));
+  const listings = new Map<string, Promise<Listing>>();
+  const list = (input: DeclaredInput): Promise<Listing> => {
+    const key = JSON.stringify(input);
+    if (!listings.has(key)) listings.set(key, listVersions(services, input));
+    return listings.get(key)!;
+  };
+  for (const [key, job] of days) {
+    const inputs = await Promise.all(watchedInputs(document, job).map(list));
+    const version = hashOf(inputs.map(({ files }) => files));
+    if (version === before[key]) continue;
+    // A run that waited for its `after.files` would hold up the other days.
+    const awaited = await Promise.all((job.after?.files ?? []).map((filePattern) => list({ filePattern })));
+    // A day's first run waits for its rows. Afterwards, losing the last of them is a change too.
+    if ([...inputs, ...awaited].every(({ hasData, isReadable }) => hasData || (isReadable && before[key] !== undefined)))
+      return { date: job.date!.slice(0, 10), versions: { ...kept, [key]: version } };
+  }
+  return undefined;
+}
+
+interface Listing {
+  /** The name and version of each file. */
+  files: string[];
+  hasData: boolean;
+  /** A job can read a partition without rows, but not a pattern without files. */
+  isReadable: boolean;
+}
+
+const listingOf = (files: string[], isReadable = files.length > 0): Listing => ({
+  files: files.sort(),
+  hasData: files.length > 0,
+  isReadable,
+});
+
+async function listVersions(services: InputServices, input: DeclaredInput): Promise<Listing> {
+  try {
+    if ('filePattern' in input) {
+      const isHidden = hiddenFileTest(input.filePattern);
+      const files = (await listFiles(services, input.filePattern)).filter(({ path }) => !isHidden(path));
+      return listingOf(files.map(({ path, version }) => `${path} ${version}`));
+    }
+    const { tables, files, definitions } = await services.sqlTables.resolve({ sql: '', tables: { input } });
+    const parts = Object.values(tables).map(({ source, rows }) => {
+      const paths = rows ? selectFiles(rows, source).map(({ path }) => path) : [];
+      // A table without rows has arrived, but a partition without rows has not.
+      return listingOf(rows?.partitionedBy.length === 0 ? ['', ...paths] : paths, rows !== undefined);
+    });
+    for (const { path } of Object.values(files)) parts.push(await listVersions(services, { filePattern: path }));
+    return {
+      files: [...parts.flatMap((part) => part.files), ...Object.values(definitions)],
+      hasData: parts.every((part) => part.hasData),
+      isReadable: parts.every((part) => part.isReadable),
+    };
+  } catch (error) {
+    if (hasCode(error, 'ENOENT', 'ENOTDIR', 'NoSuchBucket')) return listingOf([]);
+    throw hasCode(error, 'EINVAL', 'ENAMETOOLONG', 'InvalidJob') ? refuse('InvalidJob', `an input can't be read: ${error.reason}`) : error;
+  }
+}
+
+async function listFiles({ pangu, ossFiles, sharedFiles }: InputServices, pattern: string): Promise<{ path: string; version: string }[]> {
+  if (isOssPath(pattern)) return findObjects(ossFiles, pattern);
+  if (isSharedDirectoryPath(pattern)) return (await findFiles(sharedFiles, pattern)).map((file) => ({ ...file, version: versionOf(file) }));
+  const files = await withLogLengths(pangu, await findFiles(pangu, pattern));
+  // A file counts once it is closed, and a log when it grows. The id reveals a file that was replaced and put back while a run read it.
+  return files.flatMap(({ path, id, version, kind, size }) =>
+    version || kind === 'log' ? { path, version: `${id} ${version ?? size}` } : [],
+  );
+}
+
+/** The tables and files behind the views among these inputs. */
+export async function inputsOfViews({ sqlTables }: InputServices, inputs: readonly DeclaredInput[]): Promise<DeclaredInput[]> {
+  const named = inputs.flatMap((input, i) => ('sqlTable' in input ? [[`input ${i}`, input] as const] : []));
+  if (named.length === 0) return [];
+  const { tables, files } = await sqlTables.resolve({ sql: '', tables: Object.fromEntries(named), withoutFiles: true });
+  return [...Object.values(tables).map(({ source }) => source), ...Object.values(files).map(({ path }) => ({ filePattern: path }))];
+}

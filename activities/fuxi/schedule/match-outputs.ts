@@ -1,0 +1,86 @@
+/** Matches the inputs of jobs with the outputs of others, by their names alone. An output need not exist yet. In doubt, they match. */
+
+import { tryOr } from '../../../services/base/errors.ts';
+import { isOssPath } from '../../../services/datasets/core/object-path.ts';
+import {
+  type DeclaredInput,
+  type DeclaredOutput,
+  declaredInputs,
+  declaredOutputs,
+} from '../../../services/fuxi/core/document/declared-data.ts';
+import type { Job, SqlTableSource, Task } from '../../../services/fuxi/core/document/job.ts';
+import { ancestorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
+import { selectFiles } from '../../../services/fuxi/core/plan/table-partitions.ts';
+import type { Output } from '../../../services/lineage/contract.ts';
+import { outputName, plainPath, prefixBelow } from '../../../services/lineage/core/locations.ts';
+import { jobTableName } from '../../../services/odps/core/table-name.ts';
+import { globMatcher } from '../../../services/pangu/core/glob-match.ts';
+import { loadsInto, pendingLoadsOf } from '../inputs/pending-tables.ts';
+
+const WILDCARD = /[*?[{\\]/;
+
+export const outputOf = (declared: DeclaredOutput): Output =>
+  'directory' in declared
+    ? { location: plainPath(declared.directory) }
+    : { location: jobTableName(declared.table), ...(declared.partition ? { partition: declared.partition } : {}) };
+
+/** The same text for each way to write a value: `07` and `7`, or `2026-01-31T02:00` and `2026-01-31 02:00:00`. */
+const normalizeValue = (value: string): string =>
+  value
+    .replace(/^0+(?=\d+$)/, '')
+    .replace(/^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:00)?$/, '$1 $2')
+    .replace(/ 00:00$/, '');
+
+const partitionKeys = (partition: Record<string, string> = {}): string[] =>
+  Object.entries(partition).map(([column, value]) => `${column.toLowerCase()}=${normalizeValue(value)}`);
+
+export const outputKey = ({ location, partition }: Output): string => [location, ...partitionKeys(partition).sort()].join('\0');
+
+export const mayRead = (input: DeclaredInput, output: Output): boolean =>
+  'filePattern' in input ? matchesBelow(plainPath(input.filePattern), output.location) : selectsPartition(input, output);
+
+/** Whether the pattern can match a file of the directory. */
+function matchesBelow(pattern: string, directory: string): boolean {
+  const wildcardAt = pattern.search(WILDCARD);
+  const [fixed, prefix] = [wildcardAt < 0 ? prefixBelow(pattern) : pattern.slice(0, wildcardAt), `${directory}/`];
+  if (fixed.startsWith(prefix)) return true;
+  if (!prefix.startsWith(fixed)) return false;
+  if (wildcardAt < 0 || /\{[^}]*\//.test(pattern)) return true;
+  const segments = pattern.split('/');
+  for (const [i, name] of directory.split('/').entries()) {
+    const segment = segments[i]!;
+    // In the key of an object, `*` matches slashes too.
+    if (segment.includes(isOssPath(pattern) ? '*' : '**')) return true;
+    if (i === segments.length - 1 || (segment !== name && !tryOr(() => globMatcher(segment)(name), true))) return false;
+  }
+  return true;
+}
+
+function selectsPartition(source: SqlTableSource, { location, partition = {} }: Output): boolean {
+  if (jobTableName(source.sqlTable) !== location) return false;
+  const columns = Object.entries(partition).map(([name, value]) => ({ name, type: typeOf(value) }));
+  const files = [{ path: '', size: 0, partition: Object.values(partition) }];
+  return tryOr(() => selectFiles({ columns, files, partitionedBy: Object.keys(partition) }, source).length > 0, true);
+}
+
+/** The table may not exist yet, so the value has to tell the type of its column. */
+const typeOf = (value: string): string =>
+  /^-?\d+$/.test(value) ? 'BIGINT' : /^\d{4}-\d\d-\d\d($|[T ]\d\d:)/.test(value) ? 'TIMESTAMP' : 'VARCHAR';
+
+/** The inputs of a resolved task that can change. Checks see the job's own tables as they will be, so those don't count. */
+export const changingInputs = (job: Job, task: Task): DeclaredInput[] =>
+  declaredInputs({ ...job, tasks: { task } }).filter(
+    (input) => 'filePattern' in input || (!input.at && loadsInto(input, pendingLoadsOf(job, task)).length === 0),
+  );
+
+/** Warns of a task that reads what its job is about to replace. @param job resolved */
+export function ownOutputNotes(job: Job, name: string): string[] {
+  const inputs = job.tasks[name] ? changingInputs(job, job.tasks[name]) : [];
+  return declaredOutputs(job).flatMap((declared) => {
+    const output = outputOf(declared);
+    if (!inputs.some((input) => mayRead(input, output))) return [];
+    const comesBefore = declared.task === name || ancestorsOf(job.tasks, declared.task).has(name);
+    const advice = comesBefore ? '' : `; for the new rows, read the task ${declared.task}`;
+    return `it reads ${outputName(output)} as it was before this job, which replaces it only at its end${advice}`;
+  });
+}

@@ -1,0 +1,150 @@
+/** Builds a `Job` from a job document that fits the schema: creates its tasks, connects them by its pipes, and orders them. */
+
+import type { Problem, ReportProblem } from '../../../base/problems.ts';
+import { parseMs } from '../../../base/units.ts';
+import { type Program, SANDBOX_NODE_LABEL } from '../../contract.ts';
+import { INSTANCES_IN_JOB_MAX } from '../plan/shards.ts';
+import { connectPipes, refuseClashingOutputs } from './connect-pipes.ts';
+import { completeCopy, parseCopy } from './copy-task.ts';
+import type { TaskSpec, UsableDocument } from './document-schema.ts';
+import type { Job, ParsedJob, Task } from './job.ts';
+import { splitPartitions } from './partition-task.ts';
+import { expandShortForms } from './short-forms.ts';
+import { parseSort, splitSort } from './sort-task.ts';
+import { checkStage, parseStage } from './stage-task.ts';
+import { orderTasks } from './task-graph.ts';
+import { taskOptionsOf } from './task-options.ts';
+
+export const TASKS_MAX = 100;
+
+/** The parsed job is passed to the planner, and a payload has at most 2 MiB. */
+const INLINE_MIB_MAX = 1;
+
+const MEMORY_MIB_DEFAULT = 256;
+/** Python with Arrow and pandas takes 150 MiB before it has read a row. */
+const FUNCTION_MEMORY_MIB_DEFAULT = 512;
+const BATCH_ROWS_DEFAULT = 65_536;
+
+export function buildJob(document: UsableDocument): ParsedJob {
+  const problems: Problem[] = [];
+  const refuse = (path: string, message: string): void => void problems.push({ path, message });
+  const tasks = tasksOf(document, refuse);
+  connectPipes(document, tasks, refuse);
+  expandShortForms(document, tasks, refuse);
+  expandTasks(document, tasks, refuse);
+  refuseClashingOutputs(document, tasks, refuse);
+  const order = orderTasks(tasks, refuse);
+  if (JSON.stringify([document.files, Object.values(tasks).map(({ forEach }) => forEach)]).length > INLINE_MIB_MAX * 2 ** 20)
+    refuse(
+      'tasks',
+      `"files" and the values of "forEach" have more than ${INLINE_MIB_MAX} MiB; let an earlier task give the values as rows`,
+    );
+  if (document.project !== undefined && document.programs === undefined)
+    refuse('project', 'is sent by "feitian job submit"; other clients put their programs into "files" or a "package"');
+  const { fresh = false } = document;
+  for (const name of Array.isArray(fresh) ? fresh : [])
+    if (!Object.hasOwn(document.tasks, name))
+      refuse('fresh', `there is no task "${name}"; the tasks are ${Object.keys(document.tasks).join(', ')}`);
+  if (problems.length > 0) return { ok: false, problems };
+
+  const { name, user, quotaGroup, priority, timeout, retryOf, files, submitter, pipeline, partOf, valuesFrom } = document;
+  const limits = timeout === undefined ? {} : { timeoutMs: parseMs(timeout)! };
+  const retry = retryOf === undefined ? {} : { retryOf };
+  const job: Job = {
+    name,
+    user,
+    quotaGroup,
+    priority,
+    ...limits,
+    ...retry,
+    ...(fresh ? { fresh } : {}),
+    ...(files ? { files } : {}),
+    ...(pipeline ? { pipeline } : {}),
+    ...(partOf ? { partOf } : {}),
+    ...(valuesFrom ? { valuesFrom } : {}),
+    tasks,
+    order,
+  };
+  return { ok: true, job: submitter ? { ...job, submitter } : job };
+}
+
+/** The document's tasks, still without inputs and outputs. */
+function tasksOf(document: UsableDocument, refuse: ReportProblem): Record<string, Task> {
+  const tasks: Record<string, Task> = {};
+  const names = Object.keys(document.tasks);
+  if (document.pipeline && names.length > 0) refuse('tasks', 'must be empty in a job with a "pipeline", whose workflow starts the tasks');
+  if (!document.pipeline && names.length === 0) refuse('tasks', 'must hold at least one task');
+  if (names.length > TASKS_MAX) refuse('tasks', `holds ${names.length} tasks; at most ${TASKS_MAX} are allowed`);
+  for (const [name, spec] of Object.entries(document.tasks)) {
+    if (spec.gang && spec.instances !== 'auto' && spec.instances > INSTANCES_IN_JOB_MAX)
+      refuse(`tasks.${name}.instances`, `is ${spec.instances}; at most ${INSTANCES_IN_JOB_MAX} instances of a "gang" can start at once`);
+    refuseIsolation(spec, `tasks.${name}`, refuse);
+    const program = programOf(spec, `tasks.${name}.run`, refuse);
+    const options = taskOptionsOf(document, spec, program, `tasks.${name}`, refuse);
+    const { cpu, memoryMiB = 'function' in program ? FUNCTION_MEMORY_MIB_DEFAULT : MEMORY_MIB_DEFAULT, virtual } = spec.resources;
+    if (memoryMiB > (options.memoryMiBMax ?? memoryMiB))
+      refuse(`tasks.${name}.retry.memoryMiBMax`, `must be at least the task's ${memoryMiB}`);
+    // The instances of `forEach` differ in their work, so a slow one is no straggler.
+    const { enabled = !options.forEach, slowdown, afterFraction } = spec.backup;
+    tasks[name] = {
+      name,
+      program,
+      ...(spec.package === undefined ? {} : { package: spec.package }),
+      ...(spec.package !== undefined || document.programs === undefined ? {} : { programs: document.programs }),
+      ...(spec.image === undefined ? {} : { image: spec.image }),
+      ...(spec.network ? {} : { network: false }),
+      instances: spec.instances,
+      resources: { cpu, memoryMiB, virtual },
+      ...labelsOf(spec),
+      ...(spec.gang ? { gang: true } : {}),
+      maxAttempts: spec.retry.maxAttempts,
+      backup: { enabled, slowdown, afterFraction },
+      input: { kind: 'none' },
+      output: { kind: 'none' },
+      ...options,
+    };
+  }
+  return tasks;
+}
+
+/** Completes the tasks whose programs depend on their inputs and outputs. A sort, or a task with partitioned output, becomes several tasks. */
+function expandTasks(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
+  for (const task of Object.values(tasks)) {
+    const { program } = task;
+    const isOperator = 'operator' in program;
+    if (isOperator && program.operator === 'copy') tasks[task.name] = completeCopy(task, program, refuse);
+    else if (isOperator && program.operator === 'sort') for (const part of splitSort(task, program, refuse)) tasks[part.name] = part;
+    else if (isOperator && program.operator === 'query') checkStage(task, document.tasks, refuse);
+    else for (const part of splitPartitions(task)) tasks[part.name] = part;
+  }
+}
+
+/** Adds the sandbox node label if the task uses an image or disables the network. */
+function labelsOf({ labels, image, network }: TaskSpec): { labels?: Record<string, string> } {
+  if (image === undefined && network) return labels ? { labels } : {};
+  return { labels: { ...labels, ...SANDBOX_NODE_LABEL } };
+}
+
+/** Modules, SQL and operators run in Feitian's own process, which needs its files and access to Pangu. A function needs the node's libraries. */
+function refuseIsolation({ run, image, network }: TaskSpec, at: string, refuse: ReportProblem): void {
+  if (run.command !== undefined) return;
+  if (image !== undefined) refuse(`${at}.image`, 'only a "command" can run in an image');
+  if (!network && (run.python ?? run.typescript) === undefined)
+    refuse(`${at}.network`, 'only a "command" or a function can run without the network');
+}
+
+function programOf({ run, batches }: TaskSpec, at: string, refuse: ReportProblem): Program {
+  const { python, typescript, command, stdin, stdout, module, sql, operator, options } = run;
+  if (command === undefined && (stdin ?? stdout)) refuse(`${at}.${stdin ? 'stdin' : 'stdout'}`, 'is for a "command"');
+  const batchRows = batches ? { batchRows: batches === true ? BATCH_ROWS_DEFAULT : batches } : {};
+  if (python !== undefined) return { function: python, language: 'python', ...batchRows };
+  if (typescript !== undefined) return { function: typescript, language: 'typescript', ...batchRows };
+  if (module !== undefined) return { module };
+  if (sql !== undefined) return { sql };
+  if (operator === undefined) return { command: command ?? [], ...(stdin ? { stdin } : {}), ...(stdout ? { stdout } : {}) };
+  if (operator === 'sort') return parseSort(options, `${at}.options`, refuse);
+  if (operator === 'copy') return parseCopy(options, `${at}.options`, refuse);
+  if (operator === 'query') return parseStage(options, `${at}.options`, refuse);
+  refuse(`${at}.operator`, `there is no operator "${operator}", only "sort" and "copy"`);
+  return { command: [] };
+}

@@ -1,0 +1,243 @@
+/**
+ * Turns the pipes of a job document into the inputs and outputs of its tasks, and reports pipes that can't work. Each end of a pipe is a file pattern
+ * or an access point: `<task>:input`, `<task>:output`, or `<task>:<name>` for a side input, which each instance reads in full. Besides Pangu, a
+ * pattern can name OSS or a directory that all nodes mount (`file://`).
+ */
+
+import type { ReportProblem } from '../../../base/problems.ts';
+import { type InputFormat, TABLE_FORMATS, type TableFormat } from '../../../datasets/contract.ts';
+import { isOssPath } from '../../../datasets/core/object-path.ts';
+import { isSharedDirectoryPath } from '../../../datasets/core/shared-path.ts';
+import { outputsOf, type Program, type Shuffle } from '../../contract.ts';
+import type { TableDestination } from '../../tables-contract.ts';
+import { withoutCluster } from '../plan/holds-input.ts';
+import { INPUT_ACCESS_POINT, type Pipe, TABLE_NAMES, type TaskSpec, type UsableDocument } from './document-schema.ts';
+import {
+  type FileSource,
+  type FilesDestination,
+  type FilesInput,
+  type OneDestination,
+  outputTo,
+  publishedOutput,
+  readsTables,
+  shuffleBetween,
+  type Task,
+  writesTable,
+} from './job.ts';
+import { tableProblem } from './table-problem.ts';
+
+export function connectPipes(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
+  const names = Object.keys(document.tasks);
+  const taskAt = (accessPoint: string, side: 'input' | 'output', path: string): Task | undefined => {
+    const [, name, port] = INPUT_ACCESS_POINT.exec(accessPoint)!;
+    const fits = (port === 'output') === (side === 'output');
+    if (!fits) refuse(path, `must be "<task>:${side}", not "${accessPoint}"`);
+    // The empty task name stands in for an invalid `tasks` field, which is already reported.
+    else if (!Object.hasOwn(document.tasks, name!) && !names.includes(''))
+      refuse(path, `there is no task "${name}"; the tasks are ${names.join(', ')}`);
+    return fits && Object.hasOwn(tasks, name!) ? tasks[name!] : undefined;
+  };
+
+  for (const [i, pipe] of document.pipes.entries()) {
+    const at = `pipes[${i}]`;
+    if (!pipe) continue;
+    const { source, destination } = pipe;
+    if ('filePattern' in source && 'filePattern' in destination) {
+      refuse(at, 'connects files to files; put a task between them, such as one with "operator": "copy"');
+      continue;
+    }
+    const isBetweenTasks = 'accessPoint' in source && 'accessPoint' in destination;
+    if (!isBetweenTasks && pipe.shuffle) refuse(`${at}.shuffle`, 'only a pipe between two tasks can shuffle');
+
+    const from = 'accessPoint' in source ? taskAt(source.accessPoint, 'output', `${at}.source.accessPoint`) : undefined;
+    const to = 'accessPoint' in destination ? taskAt(destination.accessPoint, 'input', `${at}.destination.accessPoint`) : undefined;
+    if (from && to && 'accessPoint' in destination && !pipe.shuffle && writesTable(from.program) && readsTables(to.program)) {
+      addTable(to, destination.accessPoint.slice(to.name.length + 1), from.name, `${at}.destination.accessPoint`, refuse);
+      continue;
+    }
+    if (isBetweenTasks && !pipe.shuffle) refuse(`${at}.shuffle`, 'a pipe between tasks needs "shuffle", such as "hash"');
+    else if (pipe.shuffle && ((from && givesOnlyTables(from.program)) || (to && takesOnlyTables(to.program))))
+      refuse(`${at}.shuffle`, 'is for key-value records, and not for the table of a function or command; leave it out');
+    if (to && 'accessPoint' in destination && !destination.accessPoint.endsWith(':input')) {
+      if ('filePattern' in source) addSideInput(to, destination.accessPoint, source, at, refuse);
+      else refuse(`${at}.destination.accessPoint`, `must be "${to.name}:input"; only files can go to a side input`);
+      continue;
+    }
+    if (from) {
+      if ('filePattern' in destination) addOutput(from, fileOutput(from, destination, `${at}.destination`, refuse), at, refuse);
+      else if (to) {
+        const by = pipe.shuffle && pipe.shuffle !== 'hash' ? { by: pipe.shuffle } : {};
+        addOutput(from, { kind: 'shuffle', to: to.name, ...by }, at, refuse);
+      }
+    }
+    if (to && 'filePattern' in source) addFiles(to, source, at, refuse);
+    if (to && from && 'accessPoint' in destination) {
+      if (to.tables?.input && 'sql' in to.program) refuse(`${at}.destination.accessPoint`, `${to.name}:input already reads a table`);
+      else if (to.input.kind === 'files')
+        refuse(`${at}.destination.accessPoint`, `${to.name}:input already reads files; it can't read a shuffle too`);
+      else {
+        const others = to.input.kind === 'shuffle' ? to.input.from : [];
+        const problem = whyNotTogether([...others.map((name) => shuffleBetween(tasks[name]!, to.name)), pipe.shuffle ?? 'hash']);
+        if (problem) refuse(`${at}.shuffle`, `${to.name}:input ${problem}`);
+        to.input = { kind: 'shuffle', from: [...new Set([...others, from.name])] };
+      }
+    }
+  }
+
+  for (const [i, pipe] of document.pipes.entries()) {
+    const [, name, port] = (pipe && 'accessPoint' in pipe.destination && INPUT_ACCESS_POINT.exec(pipe.destination.accessPoint)) || [];
+    const task = name !== undefined && Object.hasOwn(tasks, name) ? tasks[name]! : undefined;
+    if (task?.sideInputs && Object.hasOwn(task.sideInputs, port!) && needsInput(task, document.tasks[name!]!))
+      refuse(`pipes[${i}].destination.accessPoint`, `makes "${port}" a side input of ${name}, which also needs a pipe to "${name}:input"`);
+  }
+}
+
+/** A side input without a main input is probably a misspelt `input`. A function may have only side inputs, such as a model's weights. */
+const needsInput = ({ input, tables, program }: Task, spec: TaskSpec): boolean =>
+  input.kind === 'none' && !tables?.input && spec.input === undefined && !('function' in program);
+
+const takesOnlyTables = (program: Program): boolean => readsTables(program) && !('sql' in program);
+const givesOnlyTables = (program: Program): boolean => writesTable(program) && !('sql' in program);
+
+/** Gives `task` the table of the task `source`. */
+function addTable(task: Task, name: string, source: string, at: string, refuse: ReportProblem): void {
+  if (name !== 'input' && !('sql' in task.program)) return refuse(at, `must be "${task.name}:input"; only SQL reads several tables`);
+  if (Object.hasOwn({ ...task.tables, ...task.sideInputs }, name) || (name === 'input' && task.input.kind !== 'none'))
+    return refuse(at, `${task.name}:${name} already has a pipe, and takes only one table`);
+  task.tables = { ...task.tables, [name]: { task: source } };
+}
+
+export function addOutput(task: Task, added: OneDestination, at: string, refuse: ReportProblem): void {
+  const outputs = outputsOf<OneDestination>(task.output);
+  if (added.kind === 'shuffle' && outputTo(task, added.to)) return refuse(at, `${task.name} already has a pipe to ${added.to}`);
+  if (added.kind === 'files' && publishedOutput(task))
+    return refuse(`${at}.destination.filePattern`, `the output of ${task.name} already goes to a directory, and it can go to only one`);
+  const all = added.kind === 'files' ? [added, ...outputs] : [...outputs, added];
+  task.output = all.length === 1 ? added : { kind: 'several', outputs: all };
+}
+
+/** Explains why these shuffles can't feed one input. Their records are merged by key, so they must be partitioned alike or broadcast. */
+function whyNotTogether(shuffles: Shuffle[]): string | undefined {
+  if (shuffles.length > 1 && shuffles.includes('one-to-one')) return 'reads "one-to-one", so it can have only one pipe';
+  if (shuffles.includes('hash') && shuffles.includes('range')) return 'can\'t read both "hash" and "range"';
+  return undefined;
+}
+
+type PipeSource = Extract<Pipe['source'], { filePattern: string }>;
+type PipeDestination = Extract<Pipe['destination'], { filePattern: string }>;
+
+export function addFiles(task: Task, source: PipeSource, at: string, refuse: ReportProblem): void {
+  if (takesOnlyTables(task.program) || task.tables?.input) return addTableFiles(task, source, at, refuse);
+  if (task.input.kind === 'shuffle') return refuse(at, `${task.name}:input already reads a shuffle; it can't read files too`);
+  task.input = withFiles(task, 'input', task.input.kind === 'files' ? task.input : undefined, source, at, refuse);
+}
+
+function addTableFiles(task: Task, { format, table: options, ...source }: PipeSource, at: string, refuse: ReportProblem): void {
+  if (typeof format !== 'string' || !isTable(format))
+    return refuse(`${at}.source.format`, `must be one of ${TABLE_NAMES.join(', ')}, because ${task.name} reads a table`);
+  const earlier = task.tables?.input ?? { files: [], format, options };
+  if (!('files' in earlier) || JSON.stringify([earlier.format, earlier.options]) !== JSON.stringify([format, options]))
+    return refuse(at, `${task.name}:input already reads another table; all files of an input must have the same format and options`);
+  const problem = tableProblem({ kind: format }, options, 'none');
+  if (problem) refuse(`${at}.source.table`, problem);
+  task.tables = { ...task.tables, input: { files: [...earlier.files, source], format, ...(options ? { options } : {}) } };
+}
+
+function addSideInput(task: Task, accessPoint: string, source: PipeSource, at: string, refuse: ReportProblem): void {
+  const name = accessPoint.slice(task.name.length + 1);
+  if ('operator' in task.program)
+    return refuse(`${at}.destination.accessPoint`, `must be "${task.name}:input"; "${task.program.operator}" has no side inputs`);
+  if (Object.hasOwn(task.tables ?? {}, name)) return refuse(at, `${task.name}:${name} already reads a table`);
+  task.sideInputs = { ...task.sideInputs, [name]: withFiles(task, name, task.sideInputs?.[name], source, at, refuse) };
+}
+
+function withFiles(
+  task: Task,
+  name: string,
+  input: FilesInput | undefined,
+  source: PipeSource,
+  at: string,
+  refuse: ReportProblem,
+): FilesInput {
+  const format: InputFormat =
+    typeof source.format === 'string' ? { kind: source.format } : { kind: 'fixed', bytes: source.format.fixedBytes };
+  if (isOssPath(source.filePattern) && isCopy(task.program))
+    refuse(`${at}.source.filePattern`, '"copy" does not read objects; any S3 client does');
+  const formatProblem = whyUnreadable(task.program, format);
+  if (formatProblem) refuse(`${at}.source.format`, formatProblem);
+  const { table } = source;
+  const mismatch = tableProblem(format, table, input ? input.table : 'none');
+  if (mismatch) refuse(`${at}.source.table`, mismatch);
+  const added: FileSource = { filePattern: source.filePattern, ...(source.splitBytes ? { splitBytes: source.splitBytes } : {}) };
+  if (input && JSON.stringify(input.format) !== JSON.stringify(format))
+    refuse(`${at}.source.format`, `${task.name}:${name} already has another format; all files of an input must have the same`);
+  return { kind: 'files', sources: [...(input?.sources ?? []), added], format, ...(table ? { table } : {}) };
+}
+
+function whyUnreadable(program: Program, { kind }: InputFormat): string | undefined {
+  if ('sql' in program) return kind === 'fixed' || kind === 'file' ? `SQL reads "lines", ${TABLE_NAMES.join(', ')}` : undefined;
+  if (isCopy(program)) return kind === 'lines' || kind === 'file' ? undefined : '"copy" copies files as they are; leave out "format"';
+  if ('operator' in program && kind === 'file') return '"sort" reads "lines" or { "fixedBytes": n }';
+  return isTable(kind)
+    ? `only SQL, functions and commands with "stdin" read "${kind}"; other programs get the text with "lines"`
+    : undefined;
+}
+
+const isCopy = (program: Program): boolean => 'operator' in program && program.operator === 'copy';
+const isStage = (program: Program): boolean => 'operator' in program && program.operator === 'query';
+const isTable = (kind: string): kind is TableFormat => (TABLE_FORMATS as readonly string[]).includes(kind);
+
+export function fileOutput(
+  { program }: Task,
+  { filePattern, overwrite, format, partitions }: PipeDestination,
+  at: string,
+  refuse: ReportProblem,
+): FilesDestination {
+  const path = `${at}.filePattern`;
+  if (format && !writesTable(program) && !isStage(program))
+    refuse(`${at}.format`, `only SQL, functions and commands with "stdout" write "${format}"; other programs write their own bytes`);
+  if (!format && givesOnlyTables(program)) refuse(`${at}.format`, `is missing; it must be one of ${TABLE_NAMES.join(', ')}`);
+  if (partitions && format) refuse(`${at}.partitions`, 'are files with a key and a value in each line; leave out "format"');
+  if (partitions && 'operator' in program)
+    refuse(`${at}.partitions`, `can't divide the output of "${program.operator}", which has no keys; leave it out`);
+  if (isSharedDirectoryPath(filePattern) && !isCopy(program))
+    refuse(
+      path,
+      'only the operator "copy" writes to file://, where output can\'t appear all at once; write to pangu://, and copy it with another job',
+    );
+  if (isOssPath(filePattern) && isCopy(program)) refuse(path, '"copy" does not write objects; any S3 client does');
+  const directory = filePattern.replace(/\/+$/, '');
+  const segments = directory.split('/').slice(directory.includes('://') ? 3 : 1);
+  if (segments.length === 0) refuse(path, 'must name a directory below the root');
+  if (segments[0] === '.fuxi') refuse(path, '/.fuxi is reserved for private files of jobs');
+  if (/[*?[\]{}]/.test(directory)) refuse(path, 'must be one directory, without wildcards');
+  if (segments.some((segment) => segment === '.' || segment === '..' || segment === '')) refuse(path, 'has an empty segment, "." or ".."');
+  return { kind: 'files', directory, overwrite, ...(format ? { format } : {}), ...(partitions ? { partitions } : {}) };
+}
+
+export function refuseClashingOutputs(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
+  const piped = document.pipes.flatMap((pipe, i) =>
+    pipe && 'filePattern' in pipe.destination ? [{ path: pipe.destination.filePattern, at: `pipes[${i}].destination.filePattern` }] : [],
+  );
+  const short = Object.entries(document.tasks).flatMap(([name, { output }]) => {
+    const path = typeof output === 'string' ? output : output?.path;
+    return path === undefined ? [] : [{ path, at: `tasks.${name}.output` }];
+  });
+  const seen: { directory: string; at: string }[] = [];
+  for (const { path, at } of [...piped, ...short]) {
+    const directory = `${withoutCluster(path).replace(/\/+$/, '')}/`;
+    const other = seen.find((earlier) => directory.startsWith(earlier.directory) || earlier.directory.startsWith(directory));
+    if (other) refuse(at, `overlaps with the destination of ${other.at}`);
+    seen.push({ directory, at });
+  }
+  const loading = Object.values(tasks).filter(({ load }) => load);
+  for (const [i, { name, load }] of loading.entries()) {
+    const other = loading.slice(0, i).find((earlier) => loadsOverlap(earlier.load!, load!));
+    if (other) refuse(`tasks.${name}.output`, `overlaps with the destination of tasks.${other.name}.output`);
+  }
+}
+
+function loadsOverlap(a: TableDestination, b: TableDestination): boolean {
+  const differs = Object.entries(a.partition ?? {}).some(([column, value]) => (b.partition?.[column] ?? value) !== value);
+  return a.table === b.table && !differs;
+}

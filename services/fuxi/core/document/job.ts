@@ -1,0 +1,197 @@
+/** The types of a parsed job: defaults are filled in, and the document's pipes have become the inputs and outputs of its tasks. */
+import type { Problem } from '../../../base/problems.ts';
+import type { InputFormat, TableFormat } from '../../../datasets/contract.ts';
+import {
+  type Binding,
+  type LibraryRequest,
+  outputsOf,
+  type Program,
+  type Resources,
+  type Shuffle,
+  type TableOptions,
+} from '../../contract.ts';
+import type { ColumnCondition, TableDestination } from '../../tables-contract.ts';
+import type { TaskPublication } from '../plan/planned-job.ts';
+import type { ForEach } from './for-each.ts';
+import type { JobPrerequisites } from './run-fields.ts';
+import type { SubmitterStatement } from './submission.ts';
+
+export interface FileSource {
+  filePattern: string;
+  /** Length of a split. @default the file's chunk length */
+  splitBytes?: number;
+}
+
+export interface FilesInput {
+  kind: 'files';
+  sources: FileSource[];
+  format: InputFormat;
+  /** The document's options for reading the files as a table. */
+  table?: TableOptions;
+}
+
+export interface SqlTableSource {
+  sqlTable: string;
+  /** The task gets only the rows with these values of partition columns. */
+  partition?: Record<string, string>;
+  /** For each reference to the table in the task's query, the conditions that its rows must meet. @default the query can read all rows */
+  filters?: ColumnCondition[][];
+  /** The clause that chooses a past version. `wanted` is a SQL expression. */
+  at?: { unit: 'VERSION' | 'TIMESTAMP'; wanted: string };
+}
+
+/** Where a table comes from. The format of files is detected if it is not given. */
+export type TableSource = { task: string } | SqlTableSource | { files: FileSource[]; format?: TableFormat; options?: TableOptions };
+
+export type TaskSource = { kind: 'none' } | FilesInput | { kind: 'shuffle'; from: string[] };
+
+export type TaskDestination = { kind: 'none' } | OneDestination | { kind: 'several'; outputs: OneDestination[] };
+
+export type OneDestination =
+  /** `by`: the kind of shuffle; absent for `hash`. `asIs`: the program's `combine` function is not applied to the records. */
+  | { kind: 'shuffle'; to: string; by?: Shuffle; asIs?: true }
+  | FilesDestination
+  /** The task's rows with their types, in the job's private directory: for later tasks, checks, the job's result, or a SQL table. */
+  | { kind: 'table' };
+
+export interface FilesDestination extends Pick<TaskPublication, 'directory' | 'overwrite' | 'ending'> {
+  kind: 'files';
+  format?: TableFormat;
+  /** A number of files, chosen by the hash of the key. Set only until `splitPartitions` has added a task that writes them. */
+  partitions?: number;
+}
+
+export interface Task {
+  name: string;
+  program: Program;
+  package?: string;
+  /** A `.tgz` or a manifest with the files that were uploaded with the job, for a task without `package`. */
+  programs?: string;
+  /** Its query opens none of the job's files. */
+  isSelfContained?: true;
+  /** A tar in Pangu with the root file system that its command runs in. */
+  image?: string;
+  /** Set to false if the command can't reach any network. */
+  network?: false;
+  /** The date and the parameters of the job, for the environment of its program. */
+  variables?: Record<string, string>;
+  instances: number | 'auto';
+  resources: Resources;
+  labels?: Record<string, string>;
+  /** All instances start at once. */
+  gang?: true;
+  maxAttempts: number;
+  backup: { enabled: boolean; slowdown: number; afterFraction: number; wasDefault?: true };
+  input: TaskSource;
+  /** Files that each instance reads in full, by name. */
+  sideInputs?: Record<string, FilesInput>;
+  output: TaskDestination;
+  /** The tables that the task reads, by the names that its program uses. `input` is its main input. */
+  tables?: Record<string, TableSource>;
+  /** Column types that are not inferred, by the name of a table of CSV or JSON files. */
+  types?: Record<string, Record<string, string>>;
+  /** The table `input` is divided among the instances. */
+  isBatched?: true;
+  /** The SQL table or partition that the task's rows replace. */
+  load?: TableDestination;
+  /** The task's rows become values of the job's result. */
+  isResult?: true;
+  /** Set for the task that runs the `checks` of this other task. */
+  checksOf?: string;
+  /** For checks: the job's loads into the tables that they read. Checks see these tables as they will be. */
+  pendingLoads?: ({ task: string } & TableDestination)[];
+  /** Tasks with checks that must pass before this one starts. */
+  afterChecks?: string[];
+  needs?: string[];
+  when?: 'published' | 'failed';
+  forEach?: ForEach;
+  atOnce?: number;
+  /** How many instances may fail: a number, or a share such as `5%`. */
+  mayFail?: number | string;
+  /** The time limit of one attempt. */
+  timeoutMs?: number;
+  retryDelayMs?: number;
+  /** The most memory that an attempt gets after earlier ones ran out of it. */
+  memoryMiBMax?: number;
+  env?: Record<string, string>;
+  /** The names of secrets, by environment variable. */
+  secrets?: Record<string, string>;
+  bind?: Binding;
+  libraries?: LibraryRequest;
+  /** Whether the task may be skipped if its program and inputs are unchanged. @default only if that is known to be safe */
+  cache?: boolean;
+}
+
+export interface Job {
+  name: string;
+  user: string;
+  quotaGroup: string;
+  priority: number;
+  /** The job fails if its tasks have not ended this long after its start. */
+  timeoutMs?: number;
+  /** The local time that the job runs for (job-dates.ts). */
+  date?: string;
+  parameters?: Record<string, string>;
+  after?: JobPrerequisites;
+  /** The job's deadline, and its time zone. */
+  due?: { at: string; timezone: string };
+  /** Run id of a failed run of the same job. The outputs of its finished tasks are reused. */
+  retryOf?: string;
+  /** No task is skipped, or none of these and of the tasks that come after them. */
+  fresh?: true | string[];
+  /** The texts of the document's `files`, by path. */
+  files?: Record<string, string>;
+  /** The user's workflow that the job runs as a child. Such a job has no tasks. */
+  pipeline?: { workflow: string; taskQueue: string; version?: string; codeVersion?: string };
+  /** The name of the pipeline that has started this job. */
+  partOf?: string;
+  /** The step tables whose rows that pipeline has read. Lineage records them as inputs; with `many`, freshness is unknown. */
+  valuesFrom?: string[] | 'many';
+  tasks: Record<string, Task>;
+  /** Task names in topological order: each comes after all tasks that it waits for. */
+  order: string[];
+  submitter?: SubmitterStatement;
+}
+
+export type ParsedJob = { ok: true; job: Job } | { ok: false; problems: Problem[] };
+
+export const readsTables = (program: Program): boolean => 'sql' in program || 'function' in program || 'stdin' in program;
+export const writesTable = (program: Program): boolean => 'sql' in program || 'function' in program || 'stdout' in program;
+
+/** Whether the task can read the files that came with its job. */
+export const needsFiles = ({ program, isSelfContained }: Task): boolean => !('operator' in program || isSelfContained);
+
+/** The position of a task's table among its outputs; -1 if it has none. */
+export const tablePositionOf = ({ output }: Task): number => outputsOf<OneDestination>(output).findIndex(({ kind }) => kind === 'table');
+
+export const sqlTablesOf = ({ tables = {} }: Task): [name: string, source: SqlTableSource][] =>
+  Object.entries(tables).flatMap(([name, source]) => ('sqlTable' in source ? [[name, source]] : []));
+
+/** The patterns of all files that a task reads. */
+export function fileSourcesOf({ input, sideInputs = {}, tables = {} }: Task): FileSource[] {
+  const piped = [input, ...Object.values(sideInputs)].flatMap((each) => (each.kind === 'files' ? each.sources : []));
+  return [...piped, ...Object.values(tables).flatMap((table) => ('files' in table ? table.files : []))];
+}
+
+/** The output of a task that goes to a directory, which is published when the job ends. Undefined if it has none. */
+export const publishedOutput = ({ output }: Task): FilesDestination | undefined =>
+  outputsOf<OneDestination>(output).find((one) => one.kind === 'files');
+
+/** The output of a task that another task reads, and its position among the outputs. */
+export function outputTo(
+  { output }: Pick<Task, 'output'>,
+  reader: string,
+): { output: OneDestination & { kind: 'shuffle' }; position: number } | undefined {
+  for (const [position, one] of outputsOf<OneDestination>(output).entries())
+    if (one.kind === 'shuffle' && one.to === reader) return { output: one, position };
+  return undefined;
+}
+
+/** How the records of one task reach another. */
+export const shuffleBetween = (task: Pick<Task, 'output'>, reader: string): Shuffle => outputTo(task, reader)?.output.by ?? 'hash';
+
+/** The files in Pangu that hold a task's code. The uploaded archive `programs` is left out, because its name is the hash of its content. */
+export function programFiles({ program, package: archive, image }: Task): string[] {
+  const module = 'module' in program && program.module.startsWith('pangu://') ? program.module.split('#')[0] : undefined;
+  return [archive, image, module].filter((path) => path !== undefined);
+}

@@ -1,0 +1,102 @@
+/**
+ * Completes a parsed job with the tables that its queries name. The planner finds these *links* with DuckDB's parser, and the workflow applies them
+ * here, so both get the same job. Linking also gives a task an output for its table if anything reads that table, and makes the readers of a task
+ * wait for its checks.
+ */
+
+import type { Problem, ReportProblem } from '../../../base/problems.ts';
+import { outputsOf } from '../../contract.ts';
+import { checksNameOf } from './checks.ts';
+import { helperQueryOf } from './helper-query.ts';
+import type { Job, OneDestination, ParsedJob, TableSource, Task } from './job.ts';
+import { ancestorsOf, orderTasks, predecessorsOf, tableSourcesOf } from './task-graph.ts';
+
+/** The tables that a query names. `sql` is set if the query had to be rewritten, so that each of them has a single identifier. */
+export interface QueryLinks extends Pick<Task, 'pendingLoads' | 'isSelfContained'> {
+  tables: Record<string, TableSource>;
+  sql?: string;
+  /** The task's `input` is a view, which it can't query itself. The task `<name>.input` does that. */
+  hasViewInput?: true;
+}
+
+/** Links by task name. A task has an entry only if its query names a table that its pipes don't provide, filters its input table, or needs none of the job's files. */
+export type JobLinks = Record<string, QueryLinks>;
+
+export function linkTables(job: Job, links: JobLinks = {}): ParsedJob {
+  const problems: Problem[] = [];
+  const refuse = (path: string, message: string): void => void problems.push({ path, message });
+  const tasks: Record<string, Task> = {};
+  for (const [name, task] of Object.entries(job.tasks))
+    tasks[name] = Object.hasOwn(links, name) ? withLinks(task, links[name]!) : { ...task };
+  for (const task of Object.values(tasks)) refuseUnused(task, refuse);
+  for (const [name, { hasViewInput }] of Object.entries(links)) if (hasViewInput) addViewTask(tasks, tasks[name]!);
+  orderTasks(tasks, refuse);
+  if (problems.length > 0) return { ok: false, problems };
+
+  const read = new Set(Object.values(tasks).flatMap(tableSourcesOf));
+  for (const task of Object.values(tasks)) if (read.has(task.name) || task.load || task.isResult || task.checksOf) addTableOutput(task);
+  for (const task of Object.values(tasks)) waitForChecks(tasks, task);
+  return { ok: true, job: { ...job, tasks, order: orderTasks(tasks, refuse) } };
+}
+
+const withLinks = (task: Task, { tables, sql, pendingLoads, isSelfContained }: QueryLinks): Task => ({
+  ...task,
+  ...(pendingLoads && { pendingLoads }),
+  ...(sql === undefined ? {} : { program: { sql } }),
+  ...(isSelfContained && { isSelfContained }),
+  ...(Object.keys(tables).length > 0 && { tables: { ...task.tables, ...tables } }),
+});
+
+function addViewTask(tasks: Record<string, Task>, task: Task): void {
+  const { needs, types } = task;
+  const name = `${task.name}.input`;
+  tasks[name] = {
+    ...helperQueryOf(task, name, 'from input'),
+    tables: { input: task.tables!.input! },
+    isSelfContained: true,
+    ...(needs && { needs }),
+    ...(types && { types }),
+  };
+  task.tables = { ...task.tables, input: { task: name } };
+}
+
+/** Refuses the fields that turn out to have no use, once all tables of a task are known. */
+function refuseUnused({ name, program, instances, input, sideInputs, tables = {}, types = {} }: Task, refuse: ReportProblem): void {
+  const hasOnlyWholeTables = 'sql' in program && input.kind === 'none' && !tables.input && Object.keys(tables).length > 0;
+  if (hasOnlyWholeTables && instances !== 'auto' && instances > 1)
+    refuse(
+      `tasks.${name}.instances`,
+      'would run the whole query that many times; leave it out, or name the table to divide as the "input"',
+    );
+  const piped = Object.entries({ input, ...sideInputs }).filter(([, each]) => each.kind === 'files');
+  const files = [...piped, ...Object.entries(tables).filter(([, source]) => 'files' in source)].map(([table]) => table);
+  const mayBeOfView = (table: string): boolean => table.includes('://') && Object.values(tables).some((source) => 'sqlTable' in source);
+  for (const table of Object.keys(types).filter((each) => !files.includes(each) && !mayBeOfView(each)))
+    refuse(
+      `tasks.${name}.types.${table}`,
+      `is no table of files that ${name} reads${files.length > 0 ? `; those are ${files.join(', ')}` : ''}`,
+    );
+}
+
+function addTableOutput(task: Task): void {
+  const outputs: OneDestination[] = [...outputsOf<OneDestination>(task.output), { kind: 'table' }];
+  task.output = outputs.length === 1 ? outputs[0]! : { kind: 'several', outputs };
+}
+
+/** Makes a task wait for the checks of its predecessors, unless those checks themselves depend on the task. */
+function waitForChecks(tasks: Record<string, Task>, task: Task): void {
+  if (task.when) return;
+  for (const checks of predecessorsOf(task).map(checksNameOf))
+    if (Object.hasOwn(tasks, checks) && checks !== task.name && !ancestorsOf(tasks, checks).has(task.name))
+      task.afterChecks = [...(task.afterChecks ?? []), checks];
+}
+
+/** The task that a name in the query of `reader` means. After publishing, and in a task's own query, such a name means a SQL table instead. */
+export function tasksNamed(job: Job, reader: Task, name: string): string[] {
+  if (reader.when) return [];
+  return Object.keys(job.tasks).filter((each) => each !== reader.name && !each.includes('.') && each.toLowerCase() === name);
+}
+
+/** Where the document has a task's query. */
+export const queryPathOf = ({ name, checksOf }: Task): string =>
+  checksOf === undefined ? `tasks.${name}.run.sql` : `tasks.${checksOf}.checks`;

@@ -1,0 +1,87 @@
+/**
+ * Expands the short forms of a task, `input`, `output` and `checks`, into the same inputs, outputs and tasks that pipes would give. The tables that
+ * a query names are added later, by link-tables.ts, because only DuckDB can parse a query.
+ */
+import type { ReportProblem } from '../../../base/problems.ts';
+import type { TableFormat } from '../../../datasets/contract.ts';
+import { mentionsDate } from '../schedule/job-dates.ts';
+import { checksTaskOf } from './checks.ts';
+import { addFiles, addOutput, fileOutput } from './connect-pipes.ts';
+import type { TaskSpec, UsableDocument } from './document-schema.ts';
+import { readsTables, type TableSource, type Task, writesTable } from './job.ts';
+import { ANY_PATH } from './task-fields.ts';
+
+const EXTENSIONS: Readonly<Record<TableFormat, string>> = { csv: '.csv', json: '.json', parquet: '.parquet' };
+const NO_DATE = 'has {date} or {hour}, but the job has no date; add a "timezone" or a "date" to it';
+const PARTITION_OF_PATH = 'is for a "table"; for files, put the value into the "path"';
+export const NO_TABLE_OUTPUT = 'gives no table; only "sql", "python", "typescript" and a "command" with "stdout" do';
+
+export function expandShortForms(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
+  for (const [name, spec] of Object.entries(document.tasks)) {
+    const [task, at] = [tasks[name]!, `tasks.${name}`];
+    if (spec.input !== undefined) addInput(task, spec.input, Object.keys(document.tasks), `${at}.input`, refuse);
+    if (spec.output !== undefined) addDestination(task, spec.output, `${at}.output`, refuse);
+    for (const field of ['checks', 'result'] as const)
+      if (spec[field] && !writesTable(task.program)) refuse(`${at}.${field}`, `needs rows, but ${name} ${NO_TABLE_OUTPUT}`);
+    if (spec.checks) {
+      const checks = checksTaskOf(task, spec.checks);
+      tasks[checks.name] = checks;
+    }
+  }
+}
+
+function addInput(task: Task, given: NonNullable<TaskSpec['input']>, names: string[], at: string, refuse: ReportProblem): void {
+  if (task.input.kind !== 'none' || task.tables?.input) return refuse(at, `a pipe already leads to ${task.name}:input; remove one of them`);
+  const setTable = (input: TableSource): void => {
+    if (readsTables(task.program)) task.tables = { ...task.tables, input };
+    else
+      refuse(
+        at,
+        `is a table, but ${task.name} reads none; give its command "stdin": "csv" or "json", or connect it by a pipe with a "shuffle"`,
+      );
+  };
+  if (typeof given === 'string' && names.includes(given)) return setTable({ task: given });
+  if (typeof given === 'string' && !ANY_PATH.test(given))
+    return refuse(at, `there is no task "${given}"; the tasks are ${names.join(', ')}. For a SQL table, write { "table": "${given}" }`);
+  const { path, table, partition, format, options } =
+    typeof given === 'string' ? ({ path: given } as Exclude<typeof given, string>) : given;
+  if (table !== undefined && (format || options)) return refuse(at, '"format" and "options" are for a "path"');
+  if (table !== undefined) return setTable({ sqlTable: table, ...partitionField(partition, at, refuse) });
+  if (partition) refuse(`${at}.partition`, PARTITION_OF_PATH);
+  if (readsTables(task.program) && format === undefined)
+    return setTable({ files: [{ filePattern: path! }], ...(options ? { options } : {}) });
+  const source = { filePattern: path!, format: format ?? 'lines', ...(options ? { table: options } : {}) };
+  addFiles(task, source, at, (_, message) => refuse(at, message));
+}
+
+function partitionField(
+  given: Record<string, string | number> = {},
+  at: string,
+  refuse: ReportProblem,
+): { partition?: Record<string, string> } {
+  if (mentionsDate(given)) refuse(`${at}.partition`, NO_DATE);
+  const values = Object.entries(given).map(([column, value]) => [column, String(value)]);
+  return values.length > 0 ? { partition: Object.fromEntries(values) } : {};
+}
+
+function addDestination(task: Task, given: NonNullable<TaskSpec['output']>, at: string, refuse: ReportProblem): void {
+  if (typeof given === 'string' && !ANY_PATH.test(given))
+    return refuse(at, `must be a path such as /out/${task.name}. For a SQL table, write { "table": "${given}" }`);
+  const { path, table, partition, overwrite, ...rest } =
+    typeof given === 'string' ? ({ path: given } as Exclude<typeof given, string>) : given;
+  if (table !== undefined) {
+    if (rest.format || overwrite !== undefined)
+      refuse(at, '"format" and "overwrite" are for a "path"; a table or its partition is always replaced');
+    if (!writesTable(task.program)) refuse(at, `is a table, but ${task.name} ${NO_TABLE_OUTPUT}`);
+    task.load = { table, ...partitionField(partition, at, refuse) };
+    return;
+  }
+  if (partition) refuse(`${at}.partition`, PARTITION_OF_PATH);
+  if (mentionsDate(path)) return refuse(at, NO_DATE);
+  const format = rest.format ?? (writesTable(task.program) ? 'parquet' : undefined);
+  const refuseHere: ReportProblem = (_, message) => refuse(at, message);
+  const output = fileOutput(task, { filePattern: path!, overwrite: false, ...(format ? { format } : {}) }, at, refuseHere);
+  // A copy replaces single files and not the directory, so it has no earlier parts.
+  const replaces = overwrite ?? ('operator' in task.program && task.program.operator === 'copy' ? false : 'parts');
+  addOutput(task, { ...output, overwrite: replaces, ...(format ? { ending: EXTENSIONS[format] } : {}) }, at, refuseHere);
+}

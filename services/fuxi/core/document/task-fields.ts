@@ -1,0 +1,106 @@
+/** The schemas of a task's short forms (`input`, `output`, `checks`, `forEach`) and of what it gives to its program (`env`, `secrets`, `files`). */
+import { z } from 'zod';
+import { TABLE_FORMATS, tableOptionsSchema } from '../../../datasets/contract.ts';
+import { type JsonValue, secretReference } from '../../contract.ts';
+
+export const mustBeOneOf = (names: readonly string[]): string => `must be "${names.slice(0, -1).join('", "')}" or "${names.at(-1)}"`;
+export const tableFormatSchema = z.enum(TABLE_FORMATS, { error: mustBeOneOf(TABLE_FORMATS) });
+
+/** A path in this cluster's Pangu, or a URL of Pangu, OSS or a shared directory. */
+export const ANY_PATH = /^(\/|pangu:\/\/[^/]+\/|file:\/\/\/.|oss:\/\/[^/]+\/)/;
+const pathSchema = z.string().regex(ANY_PATH, 'must be a path such as /sales/*.csv or oss://bucket/sales');
+const sqlTableSchema = z
+  .string()
+  .regex(/^([^\s./\\"]+\.)?[^\s./\\"]+$/, 'must be the name of a SQL table, such as "totals" or "sales.totals"')
+  .toLowerCase();
+const partitionSchema = z.record(z.string().min(1), z.union([z.string(), z.int()], { error: 'must be text or a whole number' }));
+
+const hasOneOf =
+  (...names: string[]) =>
+  (fields: object): boolean =>
+    names.filter((name) => name in fields).length === 1;
+
+export const inputSchema = z.union(
+  [
+    z.string().min(1),
+    z
+      .strictObject({
+        path: pathSchema.optional(),
+        table: sqlTableSchema.optional(),
+        partition: partitionSchema.optional(),
+        format: z.enum(['lines', 'file', ...TABLE_FORMATS], { error: mustBeOneOf(['lines', 'file', ...TABLE_FORMATS]) }).optional(),
+        options: tableOptionsSchema.optional(),
+      })
+      .refine(hasOneOf('path', 'table'), 'must have either a "path" or a "table"'),
+  ],
+  { error: 'must be the name of a task, a path, { "path", "format"? } or { "table", "partition"? }' },
+);
+
+export const outputSchema = z.union(
+  [
+    z.string(),
+    z
+      .strictObject({
+        path: pathSchema.optional(),
+        format: tableFormatSchema.optional(),
+        overwrite: z.boolean().optional(),
+        table: sqlTableSchema.optional(),
+        partition: partitionSchema.optional(),
+      })
+      .refine(hasOneOf('path', 'table'), 'must have either a "path" or a "table"'),
+  ],
+  { error: 'must be a path, { "path", "format"? } or { "table", "partition"? }' },
+);
+
+const columnsSchema = z.array(z.string().min(1)).min(1);
+const querySchema = z.string().regex(/\S/, 'must be a query');
+
+export const checksSchema = z
+  .strictObject({
+    unique: columnsSchema.optional(),
+    notNull: columnsSchema.optional(),
+    rowsMin: z.int().min(0).optional(),
+    rowsMax: z.int().min(0).optional(),
+    sql: z.union([querySchema, z.array(querySchema).min(1)], { error: 'must be a query, or a list of queries' }).optional(),
+  })
+  .refine((checks) => Object.keys(checks).length > 0, 'must have "unique", "notNull", "rowsMin", "rowsMax" or "sql"');
+export type Checks = z.output<typeof checksSchema>;
+
+/** YAML also has values such as `.inf`, which JSON would turn into null. Zod's own JSON schema is lazy, and so can't run in a workflow. */
+const isJson = (value: unknown): boolean =>
+  typeof value === 'object' ? Object.values(value ?? {}).every(isJson) : typeof value !== 'number' || Math.abs(value) <= Number.MAX_VALUE;
+const jsonSchema = z.custom<JsonValue>(isJson, 'must be a value of JSON');
+
+export const forEachSchema = z.union([z.string(), z.array(jsonSchema), z.record(z.string(), z.array(jsonSchema))], {
+  error: 'must be a list, lists by name such as { "rate": [1, 10] }, or the name of a task',
+});
+
+export const mayFailSchema = z.union([z.int().min(0), z.string().regex(/^(100|\d{1,2}(\.\d+)?)%$/, 'must be a share such as "5%"')], {
+  error: 'must be a number of instances, or a share such as "5%"',
+});
+
+const VARIABLE_RULE = 'a variable has letters, digits and "_", and does not begin with a digit or FEITIAN_';
+const variableSchema = z.string().regex(/^(?!FEITIAN_)[A-Za-z_]\w{0,127}$/, VARIABLE_RULE);
+const NO_NUL = /^[^\0]*$/;
+
+/** Values are text only, because YAML turns 007 into 7, and 1.10 into 1.1. */
+export const envSchema = z.record(variableSchema, z.string().max(32_768).regex(NO_NUL, 'must not have a NUL character'));
+
+export const secretsSchema = z.union([z.array(variableSchema), z.record(variableSchema, secretReference)], {
+  error: 'must be a list of names, or names by variable',
+});
+
+/** The document is in the workflow's history, where a payload has at most 2 MiB. */
+const FILES_BYTES_MAX = 512 * 1024;
+
+export const filesSchema = z
+  .record(
+    z
+      .string()
+      .regex(/^(?!(.*\/)?\.\.?(\/|$))[^/\\\0]+(\/[^/\\\0]+)*$/, 'a file has a relative path without "." and "..", such as lib/shop.py'),
+    z.string(),
+  )
+  .refine(
+    (files) => Object.values(files).reduce((sum, text) => sum + text.length, 0) <= FILES_BYTES_MAX,
+    `must have at most ${FILES_BYTES_MAX / 1024} KiB in all; put larger programs into a "package"`,
+  );

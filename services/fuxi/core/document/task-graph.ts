@@ -1,0 +1,76 @@
+/** The dependency graph of a job's tasks: predecessors, topological order, and validation. */
+import type { ReportProblem } from '../../../base/problems.ts';
+import { outputsOf } from '../../contract.ts';
+import { findCycle, topologicalOrder } from './dag.ts';
+import { type OneDestination, type Task, writesTable } from './job.ts';
+import { NO_TABLE_OUTPUT } from './short-forms.ts';
+
+type Tasks = Readonly<Record<string, Task>>;
+
+/** The tasks whose tables a task reads, as input or as the values of `forEach`. */
+export function tableSourcesOf({ tables = {}, pendingLoads = [], forEach }: Task): string[] {
+  return [...Object.values(tables), ...pendingLoads, ...(forEach ? [forEach] : [])].flatMap((source) =>
+    'task' in source ? [source.task] : [],
+  );
+}
+
+/** The tasks whose output a task reads. */
+export const sourcesOf = (task: Task): string[] => [...(task.input.kind === 'shuffle' ? task.input.from : []), ...tableSourcesOf(task)];
+
+/** The tasks that must be done before a task starts. */
+export const predecessorsOf = (task: Task): string[] => [
+  ...new Set([...sourcesOf(task), ...(task.needs ?? []), ...(task.afterChecks ?? [])]),
+];
+
+/** Whether the task's input may not exist before other tasks have run. */
+export const waitsForInput = (task: Task): boolean =>
+  tableSourcesOf(task).length > 0 || task.needs !== undefined || task.when !== undefined;
+
+export function ancestorsOf(tasks: Tasks, name: string): Set<string> {
+  const ancestors = new Set(predecessorsOf(tasks[name]!));
+  for (const ancestor of ancestors) for (const earlier of predecessorsOf(tasks[ancestor]!)) ancestors.add(earlier);
+  return ancestors;
+}
+
+/** Returns the names in topological order, and reports dependencies that can't be met. */
+export function orderTasks(tasks: Tasks, refuse: ReportProblem): string[] {
+  for (const task of Object.values(tasks)) refuseDependencies(tasks, task, refuse);
+  const names = Object.keys(tasks);
+  const edges = (name: string): string[] => predecessorsOf(tasks[name]!).filter((earlier) => Object.hasOwn(tasks, earlier));
+  const cycle = findCycle(names, edges);
+  const isOfPipes = cycle?.every((name) => tasks[name]!.input.kind === 'shuffle');
+  if (cycle) refuse(isOfPipes ? 'pipes' : 'tasks', `the tasks form a cycle: ${cycle.join(' → ')}`);
+  return topologicalOrder(names, edges);
+}
+
+function refuseDependencies(tasks: Tasks, task: Task, refuse: ReportProblem): void {
+  const at = `tasks.${task.checksOf ?? task.name}`;
+  const find = (name: string, path: string): Task | undefined => {
+    if (Object.hasOwn(tasks, name)) return tasks[name];
+    refuse(path, `there is no task "${name}"; the tasks are ${Object.keys(tasks).join(', ')}`);
+    return undefined;
+  };
+  for (const name of task.needs ?? []) {
+    const earlier = find(name, `${at}.needs`);
+    // Every ordinary task is done when the job has published.
+    if (earlier && earlier.when !== task.when && !(task.when === 'published' && earlier.when === undefined))
+      refuse(`${at}.needs`, `${task.name} and ${name} have different values of "when", so ${name} may never be done before it`);
+  }
+  for (const name of tableSourcesOf(task)) {
+    const source = find(name, at);
+    if (source && !writesTable(source.program)) refuse(at, `reads ${name}, which ${NO_TABLE_OUTPUT}`);
+  }
+  for (const name of sourcesOf(task))
+    if (task.when) refuse(`${at}.when`, `${task.name} can't read the task ${name} then; read the published path or table instead`);
+    else if (tasks[name]?.when) refuse(at, `reads ${name}, which has "when" and so runs later`);
+  const outputs = outputsOf<OneDestination>(task.output);
+  if (task.when && (task.load || outputs.some(({ kind }) => kind === 'files')))
+    refuse(`${at}.when`, `${task.name} runs too late to publish an output`);
+  if (task.mayFail !== undefined && outputs.some(({ kind }) => kind === 'shuffle'))
+    refuse(`${at}.mayFail`, "can't be combined with a shuffle, whose readers need every instance");
+  if (task.forEach && task.input.kind === 'shuffle') refuse(`${at}.forEach`, "can't be combined with a shuffle as the input");
+  if (task.input.kind === 'none' && !task.tables?.input) {
+    if (task.isBatched) refuse(`${at}.batches`, 'needs an "input"');
+    if ('stdin' in task.program) refuse(`${at}.run.stdin`, 'needs an "input"');
+  }
+}

@@ -1,0 +1,412 @@
+/**
+ * The state of a JobMaster, which the job's workflow updates: progress, each instance's winning attempt, and checks of users' requests. A shard is
+ * the part of a task that one TaskMaster runs. A repair reruns instances whose shuffle output was lost; a task's generation counts its repairs.
+ */
+import {
+  type Decision,
+  type EarlierRun,
+  FuxiError,
+  type JobPhase,
+  type JobPlan,
+  type JobProgress,
+  type JobResult,
+  NO_WINNER,
+  type TaskProgress,
+  type UsedFiles,
+  type Winners,
+} from '../../contract.ts';
+import type { TableDestination } from '../../tables-contract.ts';
+import { type Job, publishedOutput } from '../document/job.ts';
+import { describeAwaitedJob } from '../document/run-fields.ts';
+import { predecessorsOf } from '../document/task-graph.ts';
+import { holdsInput } from '../plan/holds-input.ts';
+import type { FinishedTasks, PlannedJob, TaskOutcome, TaskPublication } from '../plan/planned-job.ts';
+import { withStages } from '../plan/task-stages.ts';
+import type { Skipping, StoredFiles } from '../reuse/kept-outputs.ts';
+import { joinUsedFiles } from '../reuse/used-files.ts';
+import { noProgress, sumProgress } from '../task-master/progress.ts';
+import { describeFailures } from '../task-master/task-limits.ts';
+import { BusyTime } from './busy-time.ts';
+import { describeDestination, describeProgram } from './describe-job.ts';
+
+const DECISIONS_MAX = 500;
+
+export interface JobControls {
+  paused: boolean;
+  pausedTasks: string[];
+  priority: number;
+  /** A kept output was lost while an earlier run of this workflow used it. */
+  skipsNothing?: true;
+  /** What had changed each time that an earlier run could not publish. */
+  conflicts?: string[];
+  /** For each task whose types the job has corrected: the hash of its definition as the user wrote it. */
+  definitions?: Record<string, string> | undefined;
+}
+
+export class JobState {
+  phase: JobPhase = 'planning';
+  paused = false;
+  priority: number;
+  plan: JobPlan | undefined;
+  /** The runs of other jobs that this job waited for (`after` in its document). */
+  cameAfter: EarlierRun[] = [];
+  /** Notes for the user about how the job was started. */
+  startNotes: string[] = [];
+  /** Notes for the user about loads, and about the tasks that ran after the job had failed. */
+  endNotes: string[] = [];
+  isPublished = false;
+  skipsNothing = false;
+  conflicts: string[] = [];
+  definitions: JobControls['definitions'];
+  readonly decisions: Decision[] = [];
+  readonly busy = new BusyTime();
+  #notes: string[] = [];
+  #planned: PlannedJob | undefined;
+  readonly #pausedTasks = new Set<string>();
+  /** The job as its document defines it, without stages. */
+  #declaredJob: Job;
+  /** The job with its SQL tasks expanded into stages, once it is planned. */
+  #job: Job;
+  readonly #startedAtMs: number;
+  /** When planning began, after any wait for other jobs. */
+  #planningAtMs: number;
+  /** The latest progress of each TaskMaster, by task and shard. Shard -1 is a placeholder with the counts of the plan. */
+  readonly #reports = new Map<string, Map<number, TaskProgress>>();
+  readonly #winners = new Map<string, Winners>();
+  readonly #outcomes = new Map<string, Omit<TaskOutcome, 'winners'>>();
+  /** By task: the number of repairs so far (`last`), and the number of the repair that last reran each instance (`madeIn`). */
+  readonly #generations = new Map<string, { last: number; madeIn: Map<number, number> }>();
+  #plannedAtMs: number | undefined;
+  #publishingAtMs: number | undefined;
+  #publishedAtMs: number | undefined;
+  #finishedAtMs: number | undefined;
+  #failure: string | undefined;
+
+  constructor(job: Job, nowMs: number) {
+    this.#declaredJob = job;
+    this.#job = job;
+    this.#startedAtMs = nowMs;
+    this.#planningAtMs = nowMs;
+    this.priority = job.priority;
+  }
+
+  // ---- events that the workflow records ----
+
+  recordDependencies(runs: EarlierRun[], nowMs: number): void {
+    this.cameAfter = runs;
+    this.#planningAtMs = nowMs;
+  }
+
+  /** Call again whenever a deferred task has been planned. `linkedJob` has the tables that its queries name, and no stages. */
+  recordPlan(linkedJob: Job, planned: PlannedJob, nowMs: number): void {
+    this.#plannedAtMs ??= nowMs;
+    this.#declaredJob = linkedJob;
+    this.#job = withStages(linkedJob, planned.stages);
+    const tasks: JobPlan['tasks'] = {};
+    for (const name of this.#job.order) {
+      const task = this.#job.tasks[name]!;
+      const { instances, inputBytes, inputFiles } = planned.tasks[name]!;
+      const declared = linkedJob.tasks[name];
+      const after = [...new Set([...predecessorsOf(task), ...(declared ? predecessorsOf(declared) : [])])];
+      tasks[name] = { instances, after, inputBytes, inputFiles, program: describeProgram(task), resources: task.resources };
+      this.#reports.set(name, (this.#reports.get(name) ?? new Map()).set(-1, noProgress(instances, inputBytes)));
+    }
+    const tables = this.loads().map(({ task, destination }) => ({ task, table: describeDestination(destination) }));
+    const outputs = this.#outputs().map(({ task, directory, overwrite }) => ({ task, directory, overwrite: overwrite !== false }));
+    this.plan = { tasks, order: this.#job.order, outputs, ...(tables.length > 0 ? { tables } : {}) };
+    this.#planned = planned;
+    this.#notes = this.#job.order.flatMap((name) => {
+      const { skipping, notes = [] } = planned.tasks[name]!;
+      const because = Object.hasOwn(planned.finished?.done ?? {}, name) ? undefined : skipping?.because;
+      return [...(because === undefined ? [] : [because]), ...notes].map((note) => `${name}: ${note}`);
+    });
+  }
+
+  report(task: string, shard: number, progress: TaskProgress, decisions: Decision[], nowMs: number): void {
+    this.busy.set(task, shard, Math.min(progress.running, progress.containers), nowMs);
+    const reports = this.#reports.get(task) ?? new Map<number, TaskProgress>();
+    reports.set(shard, progress);
+    this.#reports.set(task, reports);
+    this.decisions.push(...decisions);
+    this.decisions.splice(0, Math.max(0, this.decisions.length - DECISIONS_MAX));
+  }
+
+  /** Records why a task runs or is skipped, and counts the instances that it takes from an earlier run as done. */
+  recordSkipping(task: string, { because, reuse }: Skipping, nowMs: number): void {
+    if (because !== undefined) this.note(task, reuse ? 'skip' : 'run-again', because, nowMs);
+    if (!reuse) return;
+    const { instances } = reuse.counts;
+    this.report(
+      task,
+      SKIPPED_SHARD,
+      { ...noProgress(0, 0), ...reuse.counts, done: instances, skipped: instances, finishedAtMs: nowMs },
+      [],
+      nowMs,
+    );
+  }
+
+  note(task: string, rule: string, because: string, nowMs: number): void {
+    this.decisions.push({ atMs: nowMs, task, rule, because });
+  }
+
+  finishTask(task: string, { winners, ...outcome }: TaskOutcome, nowMs: number): void {
+    this.#winners.set(task, winners);
+    this.#outcomes.set(task, outcome);
+    const isOrdinary = (name: string): boolean => this.#job.tasks[name]!.when === undefined;
+    if (isOrdinary(task) && this.#job.order.filter(isOrdinary).every((name) => this.#winners.has(name))) this.#publishingAtMs = nowMs;
+  }
+
+  /** Records that this run retries the failed run `from`, and takes over its finished tasks. */
+  recordRetryOf(from: string, done: FinishedTasks['done'], nowMs: number): void {
+    const names = Object.keys(done);
+    for (const [task, { progress, ...outcome }] of Object.entries(done)) {
+      this.report(task, 0, progress, [], nowMs);
+      this.finishTask(task, outcome, nowMs);
+    }
+    const because =
+      names.length > 0
+        ? `run ${from} has finished ${names.join(', ')}; the other tasks run`
+        : `nothing that run ${from} has finished is left; all tasks run`;
+    this.decisions.push({ atMs: nowMs, rule: 'retry-job', because });
+  }
+
+  isFinished(task: string): boolean {
+    return this.#winners.has(task);
+  }
+
+  /** The finished tasks that a retry can take over if this run fails. */
+  finishedTasks(): FinishedTasks['done'] {
+    // SQL stages are excluded, because a retry plans the query again and may get different stages.
+    const kept = [...this.#winners].filter(([task]) => this.#declaredJob.order.includes(task) && this.#job.tasks[task]!.when !== 'failed');
+    return Object.fromEntries(
+      kept.map(([task, winners]) => [task, { winners, ...this.#outcomes.get(task), progress: this.#taskProgress(task) }]),
+    );
+  }
+
+  markPublished(nowMs: number): void {
+    this.isPublished = true;
+    this.#publishedAtMs = nowMs;
+  }
+
+  markDone(nowMs: number): void {
+    this.#finishedAtMs = nowMs;
+  }
+
+  markFailed(message: string | undefined, nowMs: number): void {
+    this.#failure = message;
+    this.#finishedAtMs = nowMs;
+    // All attempts have ended, even if their TaskMaster could no longer report it.
+    for (const reports of this.#reports.values())
+      for (const [shard, report] of reports) reports.set(shard, { ...report, running: 0, containers: 0 });
+  }
+
+  /** Pauses or resumes the job, or only `task`. */
+  pause(paused: boolean, task?: string): void {
+    if (task === undefined) this.paused = paused;
+    else if (paused) this.#pausedTasks.add(task);
+    else this.#pausedTasks.delete(task);
+  }
+
+  /** The pauses and the priority, to restore after continue-as-new. */
+  saveControls(): JobControls {
+    return {
+      paused: this.paused,
+      pausedTasks: [...this.#pausedTasks],
+      priority: this.priority,
+      ...(this.skipsNothing ? { skipsNothing: true } : {}),
+      ...(this.conflicts.length > 0 && { conflicts: this.conflicts }),
+      ...(this.definitions && { definitions: this.definitions }),
+    };
+  }
+
+  restoreControls({ paused, pausedTasks, priority, skipsNothing, conflicts = [], definitions }: JobControls): void {
+    this.conflicts = conflicts;
+    this.definitions = definitions;
+    this.skipsNothing = skipsNothing === true;
+    this.paused = paused;
+    this.priority = priority;
+    for (const task of pausedTasks) this.#pausedTasks.add(task);
+  }
+
+  isPaused(task: string): boolean {
+    return this.paused || this.#pausedTasks.has(task);
+  }
+
+  // ---- winners and repairs ----
+
+  winners(task: string): Winners {
+    return this.#winners.get(task) ?? { instances: 0, first: 1, exceptions: {} };
+  }
+
+  /** The files that a task takes from earlier runs, if there are any. */
+  reusedBy(task: string): { reused?: StoredFiles } {
+    const reuse = this.#planned?.tasks[task]?.skipping?.reuse;
+    return reuse ? { reused: reuse.files } : {};
+  }
+
+  generation(task: string): number {
+    return this.#generations.get(task)?.last ?? 0;
+  }
+
+  /** A reader may report a lost output that a repair has replaced meanwhile. Returns the `instances` not repaired since the reader's `generation`. */
+  stillLost(task: string, instances: readonly number[], generation: number): number[] {
+    const { madeIn } = this.#generations.get(task) ?? { madeIn: new Map<number, number>() };
+    return instances.filter((instance) => (madeIn.get(instance) ?? 0) <= generation);
+  }
+
+  recordRepair(task: string, instances: readonly number[], winners: Winners, used?: UsedFiles): void {
+    const outcome = this.#outcomes.get(task);
+    if (outcome) outcome.used = joinUsedFiles([outcome.used, used]);
+    const generations = this.#generations.get(task) ?? { last: 0, madeIn: new Map<number, number>() };
+    generations.last++;
+    for (const instance of instances) generations.madeIn.set(instance, generations.last);
+    this.#generations.set(task, generations);
+    this.#winners.set(task, winners);
+  }
+
+  // ---- answers to queries ----
+
+  /** The tasks that can start now that `task` has finished, without waiting for the job to publish or fail. */
+  unblockedBy(task: string): string[] {
+    return this.#job.order.filter((other) => {
+      const after = predecessorsOf(this.#job.tasks[other]!);
+      const isSamePhase = this.#job.tasks[other]!.when === this.#job.tasks[task]!.when;
+      return isSamePhase && after.includes(task) && after.every((earlier) => this.#winners.has(earlier));
+    });
+  }
+
+  loads(): { task: string; destination: TableDestination }[] {
+    return Object.values(this.#declaredJob.tasks).flatMap(({ name, load }) => (load ? [{ task: name, destination: load }] : []));
+  }
+
+  publications(): TaskPublication[] {
+    return this.#outputs().map((output) => ({
+      ...output,
+      ...(output.overwrite && holdsInput(this.#declaredJob, output.directory) ? { useTrash: true } : {}),
+      winners: this.winners(output.task),
+      ...this.reusedBy(output.task),
+    }));
+  }
+
+  progress(): JobProgress {
+    const progress: JobProgress = {
+      name: this.#job.name,
+      phase: this.phase,
+      paused: this.paused,
+      tasks: Object.fromEntries(this.#job.order.map((name) => [name, this.#taskProgress(name)])),
+      outputs: this.#outputs().map((output) => output.directory),
+      startedAtMs: this.#startedAtMs,
+    };
+    const { date, after } = this.#job;
+    if (date !== undefined) progress.date = date;
+    if (after && this.phase === 'waiting') progress.waitsFor = [...after.jobs.map(describeAwaitedJob), ...after.files];
+    if (this.cameAfter.length > 0) progress.after = this.cameAfter;
+    if (this.plan?.tables) progress.tables = this.plan.tables.map(({ table }) => table);
+    if (this.isPublished && this.phase !== 'done') progress.isPublished = true;
+    const failures = [...this.#outcomes].flatMap(([task, { failed = [] }]) =>
+      describeFailures(failed, this.winners(task).instances).map((note) => `${task}: ${note}`),
+    );
+    const restarts = [...new Set(this.conflicts)].map((conflict) => `${conflict}, so the job has started again`);
+    const notes = [...this.startNotes, ...restarts, ...this.#notes, ...failures, ...this.endNotes];
+    if (notes.length > 0) progress.notes = notes;
+    if (this.#failure !== undefined) progress.failure = this.#failure;
+    if (this.#finishedAtMs !== undefined) progress.finishedAtMs = this.#finishedAtMs;
+    if (this.#plannedAtMs !== undefined) progress.planMs = this.#plannedAtMs - this.#planningAtMs;
+    if (this.#publishingAtMs !== undefined && this.#finishedAtMs !== undefined)
+      progress.publishMs = (this.#publishedAtMs ?? this.#finishedAtMs) - this.#publishingAtMs;
+    return progress;
+  }
+
+  result(): JobResult {
+    const { tasks } = this.progress();
+    const outputs = this.#outputs().map(({ task, directory }) => ({
+      directory,
+      files: tasks[task]!.instances - Object.values(this.winners(task).exceptions).filter((attempt) => attempt === NO_WINNER).length,
+      bytes: tasks[task]!.bytesOut,
+      records: tasks[task]!.recordsOut,
+    }));
+    const tables = this.loads().map(({ task, destination }) => ({ ...destination, rows: tasks[task]!.recordsOut }));
+    const byTask = <Key extends 'values' | 'failed'>(key: Key) => {
+      const entries = [...this.#outcomes].flatMap(([task, outcome]) => (outcome[key] ? [[task, outcome[key]]] : []));
+      return entries.length > 0 ? { [key]: Object.fromEntries(entries) } : {};
+    };
+    return { outputs, tasks, ...(tables.length > 0 ? { tables } : {}), ...byTask('values'), ...byTask('failed') };
+  }
+
+  // ---- checks of requests ----
+
+  assertCanPause(paused: boolean, task?: unknown): void {
+    this.#assertRuns();
+    if (task !== undefined) this.#assertTask(task);
+    const [isPaused, what] = task === undefined ? [this.paused, 'the job'] : [this.#pausedTasks.has(task as string), task];
+    if (isPaused === paused) throw new FuxiError('InvalidJob', paused ? `${what} is already paused` : `${what} is not paused`);
+  }
+
+  assertCanRetry(task: unknown, instance: unknown): void {
+    this.#assertUnfinished(task);
+    const instances = this.plan?.tasks[task as string]?.instances ?? 0;
+    if (!Number.isInteger(instance) || (instance as number) < 0 || (instance as number) >= instances)
+      throw new FuxiError('InvalidJob', `${task} has the instances 0 to ${instances - 1}, not ${JSON.stringify(instance)}`);
+  }
+
+  assertCanSetBackup(task: unknown, enabled: unknown): void {
+    this.#assertUnfinished(task);
+    if (typeof enabled !== 'boolean')
+      throw new FuxiError('InvalidJob', `the second argument must be true or false, not ${JSON.stringify(enabled)}`);
+  }
+
+  assertPriority(priority: unknown): void {
+    this.#assertRuns();
+    if (!Number.isInteger(priority) || (priority as number) < 0 || (priority as number) > 9)
+      throw new FuxiError('InvalidJob', `the priority must be a whole number from 0 to 9, not ${JSON.stringify(priority)}`);
+  }
+
+  #assertUnfinished(task: unknown): void {
+    this.#assertRuns();
+    this.#assertTask(task);
+    if (this.#winners.has(task as string)) throw new FuxiError('InvalidJob', `${task} is done`);
+  }
+
+  #assertTask(task: unknown): void {
+    if (!this.#job.order.includes(task as string))
+      throw new FuxiError('InvalidJob', `there is no task ${JSON.stringify(task)}; the tasks are ${this.#job.order.join(', ')}`);
+  }
+
+  #assertRuns(): void {
+    if (this.#finishedAtMs !== undefined) throw new FuxiError('InvalidJob', `the job is ${this.phase}`);
+  }
+
+  #taskProgress(task: string): TaskProgress {
+    const reports = this.#reports.get(task) ?? new Map<number, TaskProgress>();
+    const shards = [...reports].filter(([shard]) => shard >= 0 && shard < RERUN_SHARD);
+    const reruns = [...reports].filter(([shard]) => shard >= RERUN_SHARD).map(([, progress]) => progress);
+    // Until a TaskMaster has reported, use the counts of the plan.
+    const progress = shards.length > 0 ? sumProgress(shards.map(([, report]) => report)) : (reports.get(-1) ?? noProgress(0, 0));
+    const planned = this.plan?.tasks[task];
+    if (planned) {
+      progress.instances = planned.instances;
+      if (planned.inputBytes > 0) progress.bytesInTotal = planned.inputBytes;
+    }
+    if (this.#pausedTasks.has(task)) progress.paused = true;
+    for (const rerun of reruns) {
+      progress.rerun += rerun.instances;
+      progress.lostMs = (progress.lostMs ?? 0) + rerun.attemptMs + (rerun.lostMs ?? 0);
+      progress.failedAttempts += rerun.failedAttempts;
+      progress.backups += rerun.backups;
+      progress.running += rerun.finishedAtMs === undefined ? rerun.running : 0;
+    }
+    return progress;
+  }
+
+  #outputs(): Omit<TaskPublication, 'winners'>[] {
+    return this.#job.order.flatMap((task) => {
+      const { directory, overwrite = false, ending } = publishedOutput(this.#job.tasks[task]!) ?? {};
+      return directory === undefined ? [] : [{ task, directory, overwrite, ...(ending ? { ending } : {}) }];
+    });
+  }
+}
+
+/** Shards numbered from here up rerun instances whose outputs were lost. */
+export const RERUN_SHARD = 10_000;
+/** The instances that are skipped count as one more shard. */
+const SKIPPED_SHARD = RERUN_SHARD - 1;

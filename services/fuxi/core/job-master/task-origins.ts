@@ -1,0 +1,36 @@
+/** Collects from a job's plan what lineage records about its tasks. */
+import type { Job } from '../document/job.ts';
+import { predecessorsOf } from '../document/task-graph.ts';
+import type { FinishedTasks, PlannedTask, TaskOutcome } from '../plan/planned-job.ts';
+import { whyNeverSkipped } from '../reuse/skipping.ts';
+
+export interface TaskOrigin extends Pick<PlannedTask, 'inputs' | 'programs'>, Pick<TaskOutcome, 'used'> {
+  predecessors: string[];
+  /** Why another run on the same inputs could give another output. */
+  untracked?: string;
+}
+
+/** Leaves out the tasks that are not planned yet, and those with `when`. */
+export function taskOrigins(
+  { tasks, valuesFrom }: Job,
+  { planned, done }: Pick<FinishedTasks, 'planned' | 'done'>,
+): Record<string, TaskOrigin> {
+  const whyUntracked = (name: string): string | undefined => {
+    const { inputs, skipping } = planned[name]!;
+    if (!inputs) return 'an older version of Feitian has planned it';
+    if (done[name]?.failed) return 'some of its instances have failed, as "mayFail" allows';
+    if (valuesFrom === 'many')
+      return 'its pipeline has read values from too many tables to record them, or has gone on after a terminated step';
+    return whyNeverSkipped(tasks[name]!, skipping !== undefined);
+  };
+  const names = Object.keys(tasks).filter((name) => !tasks[name]!.when && planned[name] && !planned[name].isDeferred);
+  return Object.fromEntries(
+    names.map((name) => {
+      const { inputs, programs } = planned[name]!;
+      return [
+        name,
+        { predecessors: predecessorsOf(tasks[name]!), inputs, programs, used: done[name]?.used, untracked: whyUntracked(name) },
+      ];
+    }),
+  );
+}

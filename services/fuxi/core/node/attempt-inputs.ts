@@ -1,0 +1,28 @@
+/** Determines the paths that an attempt's capability token must allow it to read. */
+import type { SplitsFile } from '../../../datasets/contract.ts';
+
+/** The files that an instance reads, in whole or in part. The token of its attempts grants access to these. */
+export function inputFilesOf(splits: SplitsFile, instance: number): string[] {
+  const indexes = new Set((splits.instances[instance] ?? []).map(([file]) => file));
+  return [...indexes].map((index) => splits.files[index]!);
+}
+
+/** Returns at most `max` paths that cover all the given ones, by replacing the deepest paths with their parent directories as often as needed. */
+export function coveringPaths(paths: readonly string[], max: number): string[] {
+  let covering = new Set(paths);
+  while (covering.size > max) {
+    const depth = Math.max(...[...covering].map(depthOf));
+    covering = new Set([...covering].map((path) => (depthOf(path) === depth ? parentOf(path) : path)));
+  }
+  // A path below another one of the list is already covered.
+  return [...covering].filter((path) => !ancestorsOf(path).some((ancestor) => covering.has(ancestor)));
+}
+
+const depthOf = (path: string): number => (path === '/' ? 0 : path.split('/').length - 1);
+const parentOf = (path: string): string => path.slice(0, path.lastIndexOf('/')) || '/';
+
+function ancestorsOf(path: string): string[] {
+  const ancestors = [];
+  for (let above = path; above !== '/'; ) ancestors.push((above = parentOf(above)));
+  return ancestors;
+}

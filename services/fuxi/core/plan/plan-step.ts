@@ -1,0 +1,38 @@
+/** Plans the most common deferred task without an activity: one that reads nothing but the whole table of a task with one instance. */
+
+import type { WrittenTable } from '../../contract.ts';
+import { refusedColumn } from '../columns/column-support.ts';
+import { programFiles, type Task } from '../document/job.ts';
+import { engineFingerprint } from '../reuse/task-definition.ts';
+import type { PlannedTask } from './planned-job.ts';
+
+/** Whether an earlier task could change a file or a SQL table on which this task's plan depends. */
+export function readsStorage(task: Task): boolean {
+  const { input, sideInputs, tables = {} } = task;
+  const hasStoredProgram = programFiles(task).length > 0;
+  return input.kind === 'files' || sideInputs !== undefined || hasStoredProgram || Object.values(tables).some((each) => !('task' in each));
+}
+
+/** The task whose table is the only input of `task`, if a single instance reads it whole. */
+export function onlySourceOf(task: Task): string | undefined {
+  const { tables: { input: table, ...others } = {}, input, program, forEach, isBatched, instances } = task;
+  const isWhole = !('sql' in program) && !forEach && !isBatched && (instances === 'auto' || instances === 1);
+  const isOnly = input.kind === 'none' && Object.keys(others).length === 0 && !readsStorage(task);
+  return table && 'task' in table && isWhole && isOnly ? table.task : undefined;
+}
+
+/** Gives the same plan as the activity `planDeferredTask`. Undefined if the task can't read the table, which that activity then reports. */
+export function planStep(task: Task, deferred: PlannedTask, path: string, { id, size, reading }: WrittenTable): PlannedTask | undefined {
+  if (refusedColumn(reading.columns, task.program)) return undefined;
+  const { isDeferred: _, stepAfter: __, ...planned } = deferred;
+  return {
+    ...planned,
+    splits: { files: [path], versions: [id], instances: [[[0, 0, size]]], decompress: false, table: reading },
+    table: { format: { kind: 'parquet' }, isWhole: true },
+    ...(reading.notes && { notes: [...reading.notes, ...(planned.notes ?? [])] }),
+    inputBytes: size,
+    inputFiles: 1,
+    fingerprints: engineFingerprint(task),
+    inputs: [],
+  };
+}

@@ -1,0 +1,136 @@
+/** The types of a job's plan, which the activity `planJob` returns, and of the finished tasks that a failed run keeps for a retry. */
+
+import type { Splits } from '../../../datasets/contract.ts';
+import type {
+  BatchRequest,
+  FailedInstance,
+  InstanceValues,
+  SideInputs,
+  TaskInput,
+  TaskProgress,
+  UsedFiles,
+  Winners,
+} from '../../contract.ts';
+import type { StoredInputs } from '../../inputs-contract.ts';
+import type { SqlProgram } from '../../query-contract.ts';
+import type { Task } from '../document/job.ts';
+import type { JobLinks } from '../document/link-tables.ts';
+import type { KeptScope, Skipping, StoredFiles } from '../reuse/kept-outputs.ts';
+
+/** The input size and the data locality of each instance of a task, as planned. All lists are empty if the task reads no files. */
+export interface InstanceInputs {
+  bytes: number[];
+  /** The nodes that store most of the input of each instance, as indexes into `nodes`. */
+  preferred: number[][];
+  nodes: string[];
+}
+
+/** For each file pattern or program file of a task: a hash of the names and versions of its files. */
+export type Fingerprints = Record<string, string>;
+
+export interface PlannedTask extends InstanceInputs {
+  instances: number;
+  /** The Pangu path of a JSON file with the `InstanceInputs` of a large task, which are then empty here. */
+  facts?: string;
+  /** Set if the task reads files. */
+  splits?: Splits;
+  /** How the splits are read, if they are those of the table `input`. */
+  table?: Omit<TaskInput & { kind: 'files' }, 'kind' | 'splits'>;
+  sideInputs?: SideInputs;
+  /** The query with its views and functions, if it has any. */
+  query?: SqlProgram;
+  /** In a signed job: the inputs that the signer's rights were checked for. */
+  admitted?: string[];
+  /** The task is planned when its predecessors are done, because its input depends on them. Until then `instances` is a guess. */
+  isDeferred?: true;
+  /** Set if the workflow can plan the deferred task from the table of this one (plan-step.ts). Its directories exist already. */
+  stepAfter?: string;
+  instanceValues?: BatchRequest['instanceValues'];
+  valueTypes?: BatchRequest['valueTypes'];
+  /** The variables and secrets that `bind` gives. */
+  bound?: { env: Record<string, string>; secrets: Record<string, string> };
+  inputBytes: number;
+  inputFiles: number;
+  /** Identify the inputs as they were when the job was planned. Plans of older versions have none. */
+  fingerprints?: Fingerprints;
+  /** The versions of the files and SQL tables that the task reads, for lineage. Plans of older versions have none. */
+  inputs?: StoredInputs;
+  /** Hashes of the task's definition, libraries and program files (`programHashes`). Plans of older versions have none. */
+  programs?: Fingerprints;
+  skipping?: Skipping;
+  /** Notices for the user; see `JobProgress`. */
+  notes?: string[];
+}
+
+export interface PlannedJob {
+  /** The workflow run that owns the private directory. Absent in plans of older versions. */
+  runId?: string;
+  tasks: Record<string, PlannedTask>;
+  /** Hash of the document's tasks. A failed run keeps its files for a retry only if its plan has a digest. */
+  digest?: string;
+  links?: JobLinks;
+  /** Set if the output of any task is kept for later runs. */
+  kept?: KeptScope;
+  /** The stage tasks that replace an SQL task, by the name of that task (task-stages.ts). */
+  stages?: Record<string, Task[]>;
+  /** The finished tasks that a retry has taken over from the failed run. */
+  finished?: Pick<FinishedTasks, 'done' | 'repairs' | 'isPublished'>;
+}
+
+/** The plan of one task: its own, and those of its stages if it has any. */
+export type TaskPlan = Pick<PlannedJob, 'tasks' | 'stages'>;
+
+/** Locates the table of a finished task: its position among the task's outputs, and the attempts that wrote it. */
+export interface TaskTable {
+  task: string;
+  position: number;
+  winners: Winners;
+  reused?: StoredFiles;
+  /** The secrets whose values the rows may hold. */
+  secrets?: JobSecrets;
+}
+
+/** Secrets of a job's quota group, by reference. */
+export interface JobSecrets {
+  group: string;
+  names: string[];
+}
+
+/** What a finished task has produced, besides its files. */
+export interface TaskOutcome {
+  winners: Winners;
+  /** Its rows, if it has `result`. */
+  values?: InstanceValues[];
+  failed?: FailedInstance[];
+  /** Absent if it may have read any of its files. */
+  used?: UsedFiles | undefined;
+}
+
+/** The description of its finished tasks that a failed run leaves for a retry, next to their directories. */
+export interface FinishedTasks {
+  runId: string;
+  /** Digest of the plan. A run with a different digest can't reuse these tasks. */
+  digest: string;
+  /** The plan of all tasks. Its paths are in the private directory of `runId`. */
+  planned: Record<string, PlannedTask>;
+  done: Record<string, TaskOutcome & { progress: TaskProgress }>;
+  /** The run failed after it had published, so a retry runs only the tasks that come after that. */
+  isPublished?: true;
+  /** Number of times that instances were rerun because their output was lost. Each such repair has its own range of attempt numbers. */
+  repairs: number;
+  /** Tasks that a retry has removed from `done` because their input changed, each with the reason. */
+  outdated?: Record<string, string>;
+}
+
+/** The winning attempts of a task, and the directory where their output is published. */
+export interface TaskPublication {
+  task: string;
+  directory: string;
+  /** `parts`: replace the directory only if it holds nothing but the parts that an earlier job wrote. */
+  overwrite: boolean | 'parts';
+  /** Appended to the names of the parts, such as `.csv`. */
+  ending?: string;
+  useTrash?: true;
+  winners: Winners;
+  reused?: StoredFiles;
+}

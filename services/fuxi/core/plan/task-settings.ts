@@ -1,0 +1,66 @@
+/** Combines a task with its plan into what its TaskMaster sends to the nodes. */
+import { type BatchRequest, CURRENT_NODE_LABEL, inlineFilesPath } from '../../contract.ts';
+import { isManifest, PROJECTS_NODE_LABEL } from '../../project-contract.ts';
+import { type Job, needsFiles, publishedOutput, type Task, tablePositionOf } from '../document/job.ts';
+import type { PlannedTask } from './planned-job.ts';
+
+/** The fields of a batch that a Tubo of version 0.1 would ignore. */
+export type TaskSettings = Pick<
+  BatchRequest,
+  'files' | 'env' | 'secrets' | 'otherSecrets' | 'libraries' | 'instanceValues' | 'valueTypes' | 'timeoutMs'
+>;
+
+/** @param jobSecrets the names of the secrets of all tasks */
+export function taskSettingsOf(runId: string, job: Job, task: Task, planned: PlannedTask, jobSecrets: readonly string[]): TaskSettings {
+  const { bound, instanceValues, valueTypes } = planned;
+  const secrets = bound ? { ...withoutKeys(bound.secrets, task.env), ...task.secrets } : task.secrets;
+  const otherSecrets = jobSecrets.filter((name) => !Object.values(secrets ?? {}).includes(name));
+  const settings = {
+    files: job.files && needsFiles(task) ? inlineFilesPath(runId) : undefined,
+    // The task's own variables take precedence over those of `bind`.
+    env: bound ? { ...bound.env, ...task.env } : task.env,
+    secrets,
+    otherSecrets: otherSecrets.length > 0 ? otherSecrets : undefined,
+    libraries: task.libraries,
+    instanceValues,
+    valueTypes,
+    timeoutMs: task.timeoutMs,
+  };
+  return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
+}
+
+const withoutKeys = (record: Record<string, string>, keys: object = {}): Record<string, string> =>
+  Object.fromEntries(Object.entries(record).filter(([key]) => !Object.hasOwn(keys, key)));
+
+/**
+ * Returns the task without the values of `forEach`, which are in its plan. A task that needs newer features gets a node label, so that it is not
+ * scheduled on older nodes during an upgrade.
+ */
+export function taskToRun({ forEach: _, programs, ...given }: Task, settings: TaskSettings): Task {
+  const labels = isManifest(programs) && { labels: { ...given.labels, ...PROJECTS_NODE_LABEL } };
+  const task: Task = programs !== undefined && needsFiles(given) ? { ...given, programs, ...labels } : given;
+  const { program, tables } = task;
+  const usesTables = tables !== undefined || 'function' in program || 'stdout' in program || tablePositionOf(task) >= 0;
+  return usesTables || Object.keys(settings).length > 0 ? { ...task, labels: { ...task.labels, ...CURRENT_NODE_LABEL } } : task;
+}
+
+/** The Pangu paths of the files that a job's tasks share: those that were sent with it, and those in its document. */
+export interface SharedFiles {
+  programs?: string | undefined;
+  inline?: string | undefined;
+}
+
+export const sharedFilesOf = (runId: string, { tasks, files }: Job): SharedFiles => ({
+  programs: Object.values(tasks).find(({ programs }) => programs !== undefined)?.programs,
+  inline: files && inlineFilesPath(runId),
+});
+
+/** Whether a worker of version 0.1 would plan or publish this job wrongly. */
+export const needsCurrentWorker = ({ files, fresh, tasks }: Job): boolean =>
+  (files ?? fresh) !== undefined ||
+  Object.values(tasks).some((task) => {
+    const { tables, load, forEach, needs, when, secrets, bind, mayFail, isResult, checksOf, program } = task;
+    const { overwrite, ending } = publishedOutput(task) ?? {};
+    const fields = [tables, load, forEach, needs, when, secrets, bind, mayFail, isResult, checksOf, ending];
+    return fields.some((field) => field !== undefined) || overwrite === 'parts' || 'function' in program || 'stdout' in program;
+  });

@@ -1,0 +1,115 @@
+/**
+ * What a job keeps of its tasks, so that a later run can skip them. Nothing is copied. A task's private directory moves below `KEPT_DIRECTORY` when its
+ * job ends, its published files stay where they are, and an *index* lists the versions of all these files. A version is a digest of the bytes, so a
+ * later run finds each file by its version, and notices if it is gone or was changed. An index can therefore be out of date, but never wrong.
+ */
+import { escapeSegment } from '../../../base/escape-segment.ts';
+import { type EarlierRun, JOBS_DIRECTORY, NO_WINNER, type TaskProgress, type Winners } from '../../contract.ts';
+import type { Job } from '../document/job.ts';
+import { numbersIn } from '../plan/instance-ranges.ts';
+import type { Fingerprints, PlannedTask, TaskOutcome } from '../plan/planned-job.ts';
+
+export const KEPT_DIRECTORY = `${JOBS_DIRECTORY}/kept`;
+/** Days after its last use until a kept output expires. Long enough for a weekly job to miss one run. */
+export const KEPT_DAYS = 15;
+
+/** The subdirectory of a run's private directory for long lists of versions. A retry needs them after the directory of their task has moved. */
+export const VERSION_LISTS_DIRECTORY = '.versions';
+
+/** A quota on the directory of a group limits what its jobs keep. */
+export const keptDirectoryOf = ({ quotaGroup, name }: Pick<Job, 'quotaGroup' | 'name'>): string =>
+  `${KEPT_DIRECTORY}/${escapeSegment(quotaGroup).replaceAll('/', '%2F')}/${name}`;
+
+/** Where the private directory of a task goes. */
+export const keptTaskDirectory = (keptDirectory: string, runId: string, task: string): string => `${keptDirectory}/${runId}.${task}`;
+
+/** The version of an instance's file. Null if the instance gave no file, and false if it has to run. */
+export type KeptVersion = string | null | false;
+
+export interface KeptFiles {
+  /** The kept directories of the task that have these files. */
+  directories: string[];
+  /** By position among the task's outputs. A shuffle is not kept, and has null. */
+  outputs: ({ versions: KeptVersion[]; destination?: string } | null)[];
+}
+
+/** The files, or the Pangu path of a JSON file that lists them. */
+export type StoredFiles = KeptFiles | string;
+
+/** What identifies a task's work: if all of it is equal, so is the output. */
+export interface TaskKey {
+  /** Hashes of its definition, programs and inputs. */
+  versions: Fingerprints;
+  /** For a task whose instances can be skipped one by one: a hash for each, or the Pangu path of a JSON file with them. */
+  instances?: string[] | string;
+}
+
+export interface KeptTask {
+  key: TaskKey & { instances?: string[] };
+  /** The run that last ran the task, or some of its instances. */
+  madeBy: EarlierRun;
+  files: KeptFiles;
+  counts: Pick<TaskProgress, 'instances' | 'bytesOut' | 'recordsOut'>;
+  /** The instances that failed, as `mayFail` allows. */
+  failed?: number[];
+  /** The notices of its plan, such as what was guessed about its input. They hold for a skipped task too. */
+  notes?: string[];
+}
+
+/** By task name. */
+export type KeptIndex = Record<string, KeptTask>;
+
+/** A job's kept directory, and the paths of the indexes that a run reads and updates. */
+export interface KeptScope {
+  directory: string;
+  indexes: string[];
+}
+
+/** What a run takes from an earlier one. Instances are listed as ranges `[from, to)`. */
+export interface Reuse extends Pick<KeptTask, 'madeBy' | 'counts'>, Pick<TaskOutcome, 'used'> {
+  files: StoredFiles;
+  toRun: [number, number][];
+  /** The reused instances that have no file. */
+  empty: [number, number][];
+}
+
+/** The part of a task's plan that concerns skipping. A task that always runs has none. */
+export interface Skipping extends Pick<KeptTask, 'notes'> {
+  /** The task runs even if it is unchanged. */
+  isFresh?: true;
+  /** Absent while the task is deferred, and if an input has no version. Its output is kept under this key. */
+  key?: TaskKey;
+  reuse?: Reuse;
+  /** For people, such as `runs again: clean.py changed`. Absent for a task's first run. */
+  because?: string;
+}
+
+export const isSkipped = (skipping: Pick<Skipping, 'reuse'> | undefined): boolean => skipping?.reuse?.toRun.length === 0;
+
+/** The id of the run in which a finished task of the run `runId` last ran. */
+export const lastRunOf = (skipping: Skipping | undefined, runId: string): string =>
+  isSkipped(skipping) ? skipping!.reuse!.madeBy.runId : runId;
+
+/** The winners of a task before any of its instances has run. */
+export function winnersOfReuse({ instances, skipping }: PlannedTask): Winners {
+  const empty = numbersIn(skipping?.reuse?.empty ?? []);
+  return { instances, first: 1, exceptions: Object.fromEntries(empty.map((instance) => [instance, NO_WINNER])) };
+}
+
+/** A finished task whose output is to be kept. `outputs` is as in `KeptFiles`. */
+export interface TaskToKeep extends Pick<KeptTask, 'counts' | 'failed' | 'notes'>, Pick<Skipping, 'reuse'>, Pick<TaskOutcome, 'used'> {
+  task: string;
+  key: TaskKey;
+  winners: Winners;
+  outputs: ({ destination?: string } | null)[];
+}
+
+export interface IndexedOutputs {
+  /** By task: where later runs find its files. */
+  files: Record<string, StoredFiles>;
+  /** Why the indexes could not be written. */
+  problem?: string;
+}
+
+/** The runner ends the version of a file with the number of its records. */
+export const recordsOfVersion = (version: string): number => Number(version.slice(version.lastIndexOf('.') + 1));

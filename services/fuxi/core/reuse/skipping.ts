@@ -1,0 +1,72 @@
+/** The rules of skipping: which tasks may take their output from an earlier run, and the messages that explain why a task runs. */
+import { outputsOf } from '../../contract.ts';
+import type { Job, OneDestination, Task } from '../document/job.ts';
+import { ancestorsOf } from '../document/task-graph.ts';
+import type { Fingerprints } from '../plan/planned-job.ts';
+import type { KeptTask } from './kept-outputs.ts';
+
+const NAMED_MAX = 5;
+
+export const FRESH_RUN = 'runs again: a fresh run was asked for';
+
+/**
+ * Why a task always runs, or undefined if it may be skipped. Unless `cache` is set, only a deterministic program may be skipped.
+ * @param isRepeatable its query uses neither the clock nor random numbers
+ */
+export function whyNeverSkipped(task: Task, isRepeatable: boolean): string | undefined {
+  const { program, cache, when, network, secrets, bind } = task;
+  if (when) return 'it has "when"';
+  if (cache !== undefined) return cache ? undefined : 'it has "cache: false"';
+  if ('operator' in program) return ['copy', 'query'].includes(program.operator) ? `it is a ${program.operator}` : undefined;
+  if ('sql' in program)
+    return isRepeatable ? undefined : 'its query may use the clock, random numbers, a user-defined function or a local file; see "cache"';
+  if (network !== false) return 'its program may use the network; see "cache"';
+  return secrets || bind ? 'its secrets may have changed; see "cache"' : undefined;
+}
+
+/** Whether the planner has to look for kept outputs at all. */
+export const maySkip = ({ tasks }: Job): boolean => Object.values(tasks).some((task) => whyNeverSkipped(task, true) === undefined);
+
+/** Whether the job's `fresh` forces the task to run, by naming it or an ancestor. A name includes its helper tasks, such as `total.checks`. */
+export function isFresh({ fresh = [], tasks }: Pick<Job, 'fresh' | 'tasks'>, name: string): boolean {
+  return fresh === true || (fresh.length > 0 && [name, ...ancestorsOf(tasks, name)].some((each) => fresh.includes(each.split('.')[0]!)));
+}
+
+export const hasShuffle = ({ input, output }: Task): boolean =>
+  input.kind === 'shuffle' || outputsOf<OneDestination>(output).some(({ kind }) => kind === 'shuffle');
+
+/** The tasks that shuffles connect with this one, in the job's order. Shuffle data is not kept, so they are skipped together or not at all. */
+export function shuffleGroupOf({ tasks, order }: Job, name: string): string[] {
+  const group = new Set([name]);
+  for (const member of group) {
+    const { input, output } = tasks[member]!;
+    for (const source of input.kind === 'shuffle' ? input.from : []) group.add(source);
+    for (const one of outputsOf<OneDestination>(output)) if (one.kind === 'shuffle') group.add(one.to);
+  }
+  return order.filter((each) => group.has(each));
+}
+
+/** Whether each file, or each value of `forEach`, has its own instance, which is skipped by itself. A query can't depend on its instance's number. */
+export const skipsByInstance = (task: Task): boolean =>
+  !task.gang && !hasShuffle(task) && task.instances === 'auto' && (task.cache === true || ('sql' in task.program && Boolean(task.forEach)));
+
+export const changedNames = (before: Fingerprints, now: Fingerprints): string[] =>
+  [...new Set([...Object.keys(now), ...Object.keys(before)])].filter((name) => before[name] !== now[name]);
+
+export function describeChanges(names: readonly string[]): string {
+  const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
+  return `${names.slice(0, NAMED_MAX).join(', ')}${more} changed`;
+}
+
+/** @param earlier the kept runs of the task, the closest one first, none of which could be reused */
+export function whyRunsAgain(
+  earlier: readonly KeptTask[],
+  changesOf: (kept: KeptTask) => string[],
+  hasShuffle: boolean,
+): string | undefined {
+  const changes = earlier.map(changesOf);
+  const unchanged = earlier.find((_, i) => changes[i]!.length === 0);
+  if (unchanged && hasShuffle) return 'it is skipped only with the tasks that shuffles connect it with, before anything has run';
+  if (unchanged) return unchanged.failed ? 'some of its instances have failed' : 'its earlier output is gone or was changed';
+  return changes[0] && describeChanges(changes[0]);
+}

@@ -1,0 +1,43 @@
+/** The parts of a task that can change its output. Resources, retries and limits cannot, so editing them does not make it run again. */
+
+import { outputsOf } from '../../contract.ts';
+import { type OneDestination, readsTables, type Task, writesTable } from '../document/job.ts';
+import { runsUserCode } from '../document/task-options.ts';
+import type { Fingerprints } from '../plan/planned-job.ts';
+
+/** The name under which the fields without a name of their own are hashed, such as `types`. */
+export const DEFINITION = 'its definition';
+
+/** The name under which the values of `forEach` are hashed. Each instance depends only on its own. */
+export const EACH_VALUES = 'its "forEach"';
+
+export const VARIABLES = 'its date or parameters';
+
+/** The name under which the variables are hashed with the hour, if that counts only for some of the task's files. */
+export const HOUR = 'its hour';
+
+/**
+ * @param readsHour whether FEITIAN_HOUR counts in any case. Otherwise a daily job can skip the task in a run at another hour.
+ * @returns values by the names that messages use, as in "its query changed"
+ */
+export function definitionOf(task: Task, readsHour: boolean): Record<string, unknown> {
+  const { name: _name, programs: _programs, package: _package, image: _image, cache: _cache, isSelfContained: _self, ...named } = task;
+  const { resources: _resources, labels: _labels, backup: _backup, maxAttempts: _attempts, memoryMiBMax: _memory, ...placed } = named;
+  const { atOnce: _atOnce, mayFail: _mayFail, timeoutMs: _timeout, retryDelayMs: _delay, afterChecks: _checks, ...fields } = placed;
+  const { program, output, forEach, libraries, variables, ...others } = fields;
+  const { FEITIAN_HOUR: _hour, ...daily } = variables ?? {};
+  const outputs = outputsOf<OneDestination>(output).map((one) => ({ ...one, overwrite: undefined }));
+  const parts = {
+    ['sql' in program ? 'its query' : 'its "run"']: program,
+    [DEFINITION]: { ...others, outputs },
+    [EACH_VALUES]: forEach,
+    'its "requirements"': libraries,
+    // A query has no environment. Its text has the date and parameters that it uses.
+    ...(variables && runsUserCode(program) && (readsHour ? { [VARIABLES]: variables } : { [VARIABLES]: daily, [HOUR]: variables })),
+  };
+  return Object.fromEntries(Object.entries(parts).filter(([, part]) => part !== undefined));
+}
+
+/** Counts as an input of each task whose rows pass through DuckDB. Raise it when a correction changes results, so that no older output is reused. */
+export const engineFingerprint = ({ program }: Task): Fingerprints =>
+  readsTables(program) || writesTable(program) ? { "Feitian's SQL engine": '2' } : {};

@@ -1,0 +1,25 @@
+import type { Container } from '../../contract.ts';
+
+/** One attempt of a batch: a list of attempts that one activity runs in turn in one container. `backup`: a speculative second attempt. */
+export interface Attempt {
+  instance: number;
+  attempt: number;
+  backup: boolean;
+}
+
+export interface Batch {
+  id: number;
+  container: Container;
+  attempts: Attempt[];
+}
+
+/** A running batch, with the state that its TaskMaster keeps. */
+export interface RunningBatch extends Batch {
+  memoryMiB: number;
+  /** The attempts without a result yet, in running order. */
+  open: Attempt[];
+  /** When the first attempt of `open` started, as far as the TaskMaster knows. */
+  openSinceMs: number;
+  /** Set once the attempts that had not started were taken out of the batch, so that only the first attempt of `open` is left. */
+  alone: boolean;
+}

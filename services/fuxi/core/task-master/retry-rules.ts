@@ -1,0 +1,44 @@
+/** Decides what a failed attempt means for its instance: another attempt, or the end. The limits and delays are in failure-policy.ts. */
+import type { AttemptResult } from '../../contract.ts';
+import type { RunningBatch } from './batch.ts';
+import { ATTEMPTS_DEFAULT, type FailureKind, hasErrorMessage, normalizeMessage, retryDelayMs, UNCOUNTED_MAX } from './failure-policy.ts';
+import type { Instance } from './instance.ts';
+
+export interface FailedAttempt {
+  instance: Instance;
+  batch: RunningBatch;
+  result: AttemptResult & { ok: false };
+  kind: FailureKind;
+}
+
+export interface RetryRules {
+  maxAttempts: number;
+  /** The wait after a failure. If it is set, the user expects transient failures. @default a short, growing delay */
+  retryDelayMs?: number | undefined;
+  /** Whether the same error message twice fails the task. Called only when that happens. @default all attempts are used */
+  sameFailureIsFatal?: () => boolean;
+}
+
+/** `what` completes a sentence that begins with the instance. */
+export type Verdict = { kind: 'retry'; delayMs: number } | { kind: 'exhausted'; what: string };
+
+/** Counts the failure in its instance. @param hasMoreMemory the attempt ran out of memory, and the next one gets more */
+export function countFailure({ instance, batch, result, kind }: FailedAttempt, rules: RetryRules, hasMoreMemory: boolean): Verdict {
+  const exhausted = (what: string): Verdict => ({
+    kind: 'exhausted',
+    what: `${what}, the last time on ${batch.container.node}: ${result.message}`,
+  });
+  if (kind !== 'counted')
+    return ++instance.uncounted >= UNCOUNTED_MAX
+      ? exhausted(`was interrupted ${times(instance.uncounted)}`)
+      : { kind: 'retry', delayMs: 0 };
+  if (++instance.counted >= rules.maxAttempts) return exhausted(`failed ${times(instance.counted)}`);
+  // The same message twice indicates a bug, unless the user expects transient failures, and has set a delay or raised `maxAttempts`.
+  const expectsFailures = rules.maxAttempts > ATTEMPTS_DEFAULT || rules.retryDelayMs !== undefined;
+  const isRepeated = hasErrorMessage(result.code, result.message) && normalizeMessage(result.message) === instance.lastFailure;
+  if (isRepeated && !expectsFailures && !hasMoreMemory && rules.sameFailureIsFatal?.()) return exhausted('failed twice in the same way');
+  instance.lastFailure = normalizeMessage(result.message);
+  return { kind: 'retry', delayMs: rules.retryDelayMs ?? retryDelayMs(instance.counted) };
+}
+
+const times = (n: number): string => (n === 1 ? 'once' : `${n} times`);

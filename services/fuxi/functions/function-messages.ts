@@ -1,0 +1,85 @@
+/**
+ * The messages between a runner and the process that calls a user's function (`python/`, `javascript/`), as JSON lines. For each attempt the runner
+ * sends a `CallRequest`. The process asks for the pieces of the input with `next`, and ends with `done` or `failed`. Rows pass through files.
+ * After `{ kind: 'end' }`, the process ends as its language does, and answers `failed` for each error on the way.
+ */
+import type { FuxiCode, InstanceValues } from '../contract.ts';
+import type { TypedColumn } from '../core/columns/column-type.ts';
+
+export interface CallRequest {
+  /** The directory of the task's files, which `file` is relative to. */
+  programDirectory: string;
+  file: string;
+  name: string;
+  values: InstanceValues;
+  /** Set if the values are a row of a task. Each value is then in the encoding of json-rows.ts. */
+  valueColumns?: TypedColumn[];
+  /** The environment variables that differ from attempt to attempt. They replace those of the previous one. */
+  variables: Record<string, string>;
+  /** The directory of the attempt's pieces and segments. */
+  directory: string;
+  input?: { columns: InputColumn[]; batch?: BatchLimits };
+  hasOutput: boolean;
+  /** How long the process waits for work that the function has left running. */
+  waitMsMax: number;
+  /** The key under which a Parquet segment declares its columns. */
+  metadataKey: string;
+  /** The valid texts of the types that are stored as text, as regular expressions by type. */
+  textPatterns: Readonly<Record<string, string>>;
+}
+
+export interface InputColumn extends TypedColumn {
+  /** The name in the files, if it differs. */
+  key?: string;
+}
+
+export interface BatchLimits {
+  rows: number;
+  bytes: number;
+  /** The function is called even without rows, to learn the columns of its result. */
+  callsIfEmpty: boolean;
+}
+
+/** The answer to `next`, or null after the last piece: `rows` rows of a local file, after `skip` others. The next request removes the file. */
+export interface LocalPiece {
+  file: string;
+  /** The file's name for messages. */
+  source: string;
+  skip: number;
+  rows: number;
+}
+
+/** A file with consecutive rows of the result. It is Parquet, or JSON lines if it has `columns`. */
+export interface Segment {
+  file: string;
+  rows: number;
+  /** The uncompressed size. */
+  bytes: number;
+  columns?: TypedColumn[];
+  lineLengthMax?: number;
+}
+
+export interface CallResult {
+  kind: 'done';
+  segments: Segment[];
+  /** The rows of a task without output. */
+  droppedRows: number;
+  /** What only the end of the process would complete, such as `the thread uploader`. */
+  unfinished: string[];
+}
+
+export interface CallFailure {
+  kind: 'failed';
+  code: FuxiCode;
+  headline: string;
+  stack?: string;
+  isOutOfMemory?: boolean;
+}
+
+/** Asks Python's fork server for the next process. It answers `forked`, or ends. */
+export type ForkRequest = Pick<CallRequest, 'programDirectory' | 'file' | 'hasOutput'>;
+
+/** The fork server reports the exit of a task's process: a crash, or the answer to `{ kind: 'end' }`. */
+export type ForkAnswer = { kind: 'forked' } | { kind: 'exited'; exitCode: number | null; signal: string | null; canFork: boolean };
+
+export type CallAnswer = { kind: 'next' } | CallResult | CallFailure | ForkAnswer;

@@ -1,0 +1,154 @@
+/** Reads the columns of a task's table from the footers of all its files. Files with equal columns are summarised together, which bounds memory. */
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { DuckDBConnection } from '@duckdb/node-api';
+import { inParallel } from '../../base/in-parallel.ts';
+import { quoted } from '../../base/sql-quote.ts';
+import type { TableColumn, TableReading } from '../../datasets/contract.ts';
+import { columnStatistics } from '../../datasets/core/column-statistics.ts';
+import { PARQUET_MAGIC } from '../../datasets/core/parquet.ts';
+import { metadataValue, readFooter, schemaKey } from '../../datasets/core/parquet-footer.ts';
+import { readFooterBytes } from '../../datasets/parquet/infer-parquet-schema.ts';
+import type { TableFile } from '../../datasets/schema/samples.ts';
+import { FuxiError } from '../contract.ts';
+import { leavesOf, parseType, typeSql } from '../core/columns/column-type.ts';
+import { jsonFormOf } from '../core/columns/json-documents.ts';
+import { COLUMNS_KEY, type DeclaredColumn, type MergedColumn, mergeColumns, type PartColumn } from '../core/columns/merge-columns.ts';
+import { describeRows } from './write-table.ts';
+
+const FILES_AT_ONCE = 16;
+
+/** The files that declare the same columns. */
+interface FileGroup {
+  firstIndex: number;
+  hasRows: boolean;
+  columns: Promise<PartColumn[]>;
+}
+
+/** @param scratch a directory that DuckDB may read. Errors: InvalidJob if no type holds all values of a column, InputCorrupt. */
+export async function readTableSchema(connection: DuckDBConnection, files: readonly TableFile[], scratch: string): Promise<TableReading> {
+  return readingOf(await mergeFooters(files, (footerBytes) => describeFooter(connection, footerBytes, scratch)));
+}
+
+/** The same for a single file in memory, without DuckDB. Undefined unless the file declares valid columns. */
+export async function readDeclaredSchema(path: string, bytes: Buffer): Promise<TableReading | undefined> {
+  async function* read(start: number, length: number): AsyncGenerator<Uint8Array> {
+    yield bytes.subarray(start, start + length);
+  }
+  const merged = await mergeFooters([{ path, size: bytes.length, isCompressed: false, read }], async () => []).catch(() => undefined);
+  return merged?.columns.length ? readingOf(merged) : undefined;
+}
+
+export const readMergedColumns = (connection: DuckDBConnection, files: readonly TableFile[], scratch: string): Promise<MergedColumn[]> =>
+  mergeFooters(files, (footerBytes) => describeFooter(connection, footerBytes, scratch)).then(({ columns }) => columns);
+
+interface MergedFooters {
+  columns: MergedColumn[];
+  hasRows: boolean;
+  /** The columns that have a value other than 0. */
+  nonZero: Set<string>;
+  /** An example from each column of text such as `99,25`. */
+  regional: Map<string, string>;
+}
+
+function readingOf({ columns, hasRows, nonZero, regional }: MergedFooters): TableReading {
+  const withZeros = (column: TableColumn): TableColumn =>
+    column.hasOnlyNulls || nonZero.has(column.name) ? column : { ...column, hasOnlyZeros: true };
+  const notes = [...regional].map(
+    ([name, example]) =>
+      `${name} is text here, such as "${example}", and sorts as text; for numbers, cast it to a decimal in the query that reads the files`,
+  );
+  return { columns: columns.map(tableColumn).map(withZeros), ...(!hasRows && { isEmpty: true }), ...(notes.length > 0 && { notes }) };
+}
+
+/** Finds the columns of a file that declares none. */
+type DescribeFooter = (footerBytes: Buffer) => Promise<DeclaredColumn[]>;
+
+async function mergeFooters(files: readonly TableFile[], describe: DescribeFooter): Promise<MergedFooters> {
+  const groups = new Map<string, FileGroup>();
+  const [nonZero, regional] = [new Set<string>(), new Map<string, string>()];
+  const addFile = async ([index, file]: [number, TableFile]): Promise<void> => {
+    const footerBytes = await readFooterBytes(file);
+    const footer = readFooter(footerBytes);
+    const declared = metadataValue(footer, COLUMNS_KEY);
+    const key = declared ?? schemaKey(footer);
+    const group = groups.get(key) ?? { firstIndex: index, hasRows: false, columns: emptyColumns(declared, footerBytes, describe) };
+    groups.set(key, group);
+    group.firstIndex = Math.min(group.firstIndex, index);
+    const statistics = columnStatistics(footer);
+    group.hasRows ||= statistics.rows > 0;
+    for (const column of await group.columns) {
+      const {
+        hasOnlyNulls = false,
+        filledLeaves,
+        hasOnlyZeros,
+        regionalNumber,
+        magnitude = Number.POSITIVE_INFINITY,
+      } = statistics.columns.get(column.name) ?? {};
+      const isNested = ['list', 'struct', 'map'].includes(column.type.kind);
+      if (!hasOnlyZeros || isNested) nonZero.add(column.name);
+      if (regionalNumber) regional.set(column.name, regionalNumber);
+      column.hasOnlyNulls &&= statistics.rows === 0 || column.type.kind === 'null' || (hasOnlyNulls && !isNested);
+      column.filledLeaves = leavesOf(column.type).map((_, i) => column.filledLeaves?.[i] || (filledLeaves?.[i] ?? true));
+      column.magnitude = Math.max(column.magnitude, magnitude);
+    }
+  };
+  let hasFailed = false;
+  // An instance without input leaves an empty file.
+  const written = files.filter(({ size }) => size > 0);
+  await inParallel(
+    written.entries(),
+    FILES_AT_ONCE,
+    () => !hasFailed,
+    (entry) =>
+      addFile(entry).catch((error) => {
+        hasFailed = true;
+        if (!(error instanceof RangeError || error instanceof SyntaxError)) throw error;
+        throw new FuxiError('InputCorrupt', `${entry[1].path} can't be read: ${error.message}`, { cause: error });
+      }),
+  );
+  const ordered = [...groups.values()].sort((a, b) => a.firstIndex - b.firstIndex);
+  return {
+    columns: mergeColumns(await Promise.all(ordered.map((group) => group.columns))),
+    hasRows: ordered.some((group) => group.hasRows),
+    nonZero,
+    regional,
+  };
+}
+
+/** The file's columns, before any statistics are added. */
+async function emptyColumns(declared: string | undefined, footerBytes: Buffer, describe: DescribeFooter): Promise<PartColumn[]> {
+  const columns: DeclaredColumn[] = declared === undefined ? await describe(footerBytes) : JSON.parse(declared);
+  return columns.map((column) => ({ ...column, hasOnlyNulls: true, magnitude: 0 }));
+}
+
+async function describeFooter(connection: DuckDBConnection, footerBytes: Buffer, scratch: string): Promise<DeclaredColumn[]> {
+  const directory = await mkdtemp(join(scratch, 'footer-'));
+  try {
+    const path = join(directory, 'footer.parquet');
+    await writeFile(path, Buffer.concat([PARQUET_MAGIC, footerBytes]));
+    const columns = await describeRows(connection, `read_parquet(${quoted(path)}, hive_partitioning = false)`);
+    return columns.map(({ name, type }) => ({ name, type: parseType(type) }));
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}
+
+/** A column without any value is text, or a number if a query calculates with it. */
+function tableColumn({
+  name,
+  type,
+  isWidened,
+  hasOnlyNulls,
+  also = type.kind === 'null' ? 'DOUBLE' : undefined,
+}: MergedColumn): TableColumn {
+  const [sql, asJson] = [typeSql(type), jsonFormOf({ name, type })];
+  return {
+    name,
+    type: sql,
+    ...(isWidened ? { isWidened } : {}),
+    ...(asJson && { asJson }),
+    ...(hasOnlyNulls && { hasOnlyNulls }),
+    ...(also && sql === 'VARCHAR' ? { also } : {}),
+  };
+}

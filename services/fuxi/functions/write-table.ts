@@ -1,0 +1,64 @@
+/** Writes a task's table with DuckDB. Types that Parquet lacks are stored as others, and the file's metadata declares the exact ones. */
+import type { DuckDBConnection } from '@duckdb/node-api';
+import { quoted, quotedName } from '../../base/sql-quote.ts';
+import type { TableColumn } from '../../datasets/contract.ts';
+import { castQuery } from '../../datasets/parquet/exact-parquet.ts';
+import { FuxiError } from '../contract.ts';
+import { castAdvice, refusedColumn } from '../core/columns/column-support.ts';
+import { DECIMAL_WIDTH_MAX, leavesOf, parseType, storedType, typeSql } from '../core/columns/column-type.ts';
+import { COLUMNS_KEY, type DeclaredColumn } from '../core/columns/merge-columns.ts';
+import { runQuery } from '../sql/run-query.ts';
+
+/** A quarter of DuckDB's default, because the writer and each reader hold a whole group in memory. */
+const GROUP_ROWS_MAX = 30_720;
+const GROUP_BYTES = 16 << 20;
+/** DuckDB writes whole vectors. */
+const VECTOR_ROWS = 2_048;
+
+/** The columns of a table and, if known, the typical uncompressed size of a row. */
+export interface TableShape {
+  columns: readonly DeclaredColumn[];
+  rowBytes?: number;
+}
+
+/** @param rows a table expression */
+export async function describeRows(connection: DuckDBConnection, rows: string): Promise<TableColumn[]> {
+  return (await runQuery(connection, `describe from ${rows}`)).map(([name, type]) => ({ name: String(name), type: String(type) }));
+}
+
+/** The columns of a table expression. Errors: InvalidJob if a table can't hold one of them. */
+export async function declareColumns(connection: DuckDBConnection, rows: string): Promise<DeclaredColumn[]> {
+  const columns = await describeRows(connection, rows);
+  const refusal = refusedColumn(columns, 'table');
+  if (refusal) throw new FuxiError('InvalidJob', refusal);
+  return columns.map(({ name, type }) => ({ name, type: parseType(type) }));
+}
+
+/** @returns the number of rows. Errors: InvalidJob. */
+export async function writeTable(
+  connection: DuckDBConnection,
+  rows: string,
+  { columns, rowBytes = 0 }: TableShape,
+  path: string,
+): Promise<number> {
+  const casts = columns.map(({ name, type }) => ({ name, from: typeSql(type), to: typeSql(storedType(type)) }));
+  const metadata = `kv_metadata {${quoted(COLUMNS_KEY)}: encode(${quoted(JSON.stringify(columns))})}`;
+  const groupRows = Math.min(GROUP_ROWS_MAX, VECTOR_ROWS * Math.max(1, Math.floor(GROUP_BYTES / rowBytes / VECTOR_ROWS)));
+  const options = `format parquet, row_group_size ${groupRows}, ${metadata}`;
+  try {
+    const [[count] = []] = await runQuery(connection, `copy (${castQuery(rows, casts) ?? `from ${rows}`}) to ${quoted(path)} (${options})`);
+    return Number(count);
+  } catch (error) {
+    throw hugeIntegerRefusal(error, columns) ?? error;
+  }
+}
+
+function hugeIntegerRefusal(error: unknown, columns: readonly DeclaredColumn[]): FuxiError | undefined {
+  const [, value, index] = /Could not cast value (-?\d{39}) to DECIMAL\(38,0\)(?:.* source column c(\d+))?/.exec(String(error)) ?? [];
+  const candidates = index === undefined ? columns : columns.slice(Number(index), Number(index) + 1);
+  const huge = candidates.filter(({ type }) => leavesOf(type).some((leaf) => /^U?HUGEINT$/.test(typeSql(leaf))));
+  if (value === undefined || huge.length === 0) return undefined;
+  const named = huge.map(({ name, type }) => `${quotedName(name)} of type ${typeSql(type)}`).join(' or ');
+  const limit = `a task's table holds at most ${DECIMAL_WIDTH_MAX} digits`;
+  return new FuxiError('InvalidJob', `the column ${named} has the value ${value}, but ${limit}; ${castAdvice(huge[0]!.name, 'VARCHAR')}`);
+}

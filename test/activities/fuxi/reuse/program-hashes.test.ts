@@ -1,0 +1,97 @@
+import { createHash } from 'node:crypto';
+import { describe, expect, it } from 'vitest';
+import { hashOf } from '../../../../activities/fuxi/hash.ts';
+import { changesSince, FILES as FILES_HASH, jobPrograms } from '../../../../activities/fuxi/reuse/program-hashes.ts';
+import { compareRecorded } from '../../../../activities/fuxi/reuse/recorded-programs.ts';
+import { newId } from '../../../../services/base/ids.ts';
+import { makeArchive } from '../../../../services/dayu/client.ts';
+import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
+import { rangesOf } from '../../../../services/fuxi/core/plan/instance-ranges.ts';
+import { HOUR, VARIABLES } from '../../../../services/fuxi/core/reuse/task-definition.ts';
+
+const TASKS = { pull: { run: { python: 'pull.py#pull' } }, clean: { run: { python: 'clean.py#clean' }, input: 'pull' } };
+const FILES = {
+  'pull.py': 'import shop',
+  'shop.py': '',
+  'clean.py': 'open("rules.txt")',
+  'rules.txt': '',
+  'other.py': '#',
+  'README.md': '#',
+};
+
+async function pack(files: Record<string, string>): Promise<Buffer> {
+  const contents = Object.entries(files).map(([path, text]) => [path, Buffer.from(text)] as const);
+  const entries = contents.map(([path, bytes]) => ({ path, kind: 'file' as const, bytes: bytes.length, executable: false }));
+  return (await makeArchive('', entries, Object.fromEntries(contents))).archive;
+}
+
+function hashesOf(archive: Buffer, tasks: object = TASKS, more = {}) {
+  const parsed = parseJob({ name: 'hashes', programs: `pangu://local/.fuxi/programs/${newId()}.tgz`, tasks, ...more });
+  if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems));
+  const pangu = { stat: async () => ({ type: 'file', size: archive.length }), readFile: async () => archive };
+  return jobPrograms(pangu as never, parsed.job);
+}
+
+/** The hashes of `clean` after it has read these files. */
+async function recordedAfter(read: string[], files: Record<string, string> = FILES, more = {}) {
+  const { hashes, files: list } = (await hashesOf(await pack(files), TASKS, more)).clean!;
+  const positions = list.all.flatMap(({ path }, i) => (read.includes(path) ? i : []));
+  return { ...hashes, [FILES_HASH]: list.fingerprint({ count: list.all.length, ranges: rangesOf(positions) }) };
+}
+
+describe('the hashes of programs', () => {
+  it.each([
+    [{ 'clean.py': 'edited' }, ['clean.py']],
+    [{ 'other.py': 'edited', 'README.md': 'edited' }, []],
+    [{ 'new.py': '' }, ['the list of its files']],
+    [{ 'rules.txt': 'another size' }, ['the size or mode of one of its files']],
+    [{ 'shop.py': 'no longer empty' }, ['the size or mode of one of its files']],
+  ])('after a task has read only clean.py, %j changes %j', async (edits, expected) => {
+    const present = await hashesOf(await pack({ ...FILES, ...edits }));
+    expect(changesSince(await recordedAfter(['clean.py']), present.clean!)).toEqual(expected);
+  });
+
+  it('every file counts for a task that was not observed', async () => {
+    const [before, after] = [await hashesOf(await pack(FILES)), await hashesOf(await pack({ ...FILES, 'README.md': '!' }))];
+    expect(changesSince(before.clean!.hashes, after.clean!)).toEqual(['README.md']);
+  });
+
+  it.each([
+    [['clean.py'], []],
+    [['clean.py', 'other.py'], [HOUR]],
+  ])('after a task has read %j, another hour changes %j', async (read, expected) => {
+    const files = { ...FILES, 'other.py': "os.environ['FEITIAN_HOUR']" };
+    const present = await hashesOf(await pack(files), TASKS, { date: '2026-01-01T03:00' });
+    expect(changesSince(await recordedAfter(read, files, { date: '2026-01-01T02:00' }), present.clean!)).toEqual(expected);
+  });
+
+  it('a record of a release before 0.3 is compared by the files that it names', async () => {
+    const dated = { date: '2026-01-01T02:00' };
+    const { [FILES_HASH]: _, [HOUR]: withHour, ...others } = (await recordedAfter([], FILES, dated)) as Record<string, string>;
+    const recorded = {
+      ...others,
+      [VARIABLES]: withHour!,
+      'clean.py': hashOf([createHash('sha256').update(FILES['clean.py']).digest('hex'), false]),
+    };
+    const compare = async (edits: object) =>
+      compareRecorded(recorded, (await hashesOf(await pack({ ...FILES, ...edits }), TASKS, dated)).clean!);
+    expect(await compare({})).toEqual({ changed: [], unrecorded: ['other.py', 'pull.py', 'shop.py'] });
+    expect((await compare({ 'clean.py': '' })).changed).toEqual(['clean.py']);
+  });
+
+  it.each([
+    [{ env: { REGION: 'eu' } }, ['its definition']],
+    [{ requirements: ['pandas'] }, ['its "requirements"']],
+    [{ resources: { memoryMiB: 900 }, retry: { delay: '1m' }, timeout: '1h' }, []],
+  ])('the fields %j change %j', async (fields, expected) => {
+    const archive = await pack(FILES);
+    const after = await hashesOf(archive, { ...TASKS, pull: { ...TASKS.pull, ...fields } });
+    expect(changesSince((await hashesOf(archive)).pull!.hashes, after.pull!)).toEqual(expected);
+  });
+
+  it('an archive that is cut anywhere counts as one file', async () => {
+    const archive = await pack(FILES);
+    for (let length = 0; length < archive.length; length++)
+      expect((await hashesOf(archive.subarray(0, length))).pull!.hashes, `${length} bytes`).toHaveProperty(['its programs']);
+  }, 10_000);
+});
