@@ -1,4 +1,4 @@
-# One image for all roles. The command chooses them: `run <role> [<role>…]`. Settings come from the environment (see infra/config.ts).
+# One image for all roles. The command chooses them: `run <role> [<role>…]`. Settings come from the environment (see infra/cli/cluster/role-configs.ts).
 FROM node:20-slim
 
 # CA certificates, needed for a Temporal server with TLS.

@@ -19,3 +19,15 @@ export type ClusterCode = (typeof CLUSTER_CODES)[number];
 export class ClusterError extends FeitianError<ClusterCode> {
   static readonly codes = CLUSTER_CODES;
 }
+
+/** The gRPC status codes that the gate gives or looks at. */
+export const STATUS = {
+  InvalidArgument: 3,
+  NotFound: 5,
+  PermissionDenied: 7,
+  ResourceExhausted: 8,
+  Unimplemented: 12,
+  Internal: 13,
+  Unavailable: 14,
+  Unauthenticated: 16,
+} as const;

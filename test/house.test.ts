@@ -34,7 +34,6 @@ const isContract = (path: string): boolean => /^services\/[^/]+\/(([a-z-]+-)?con
 const isClient = (path: string): boolean => /^services\/[^/]+\/client\.ts$/.test(path);
 /** Declares metrics and runs nothing, so that dashboards and workflows can read it. */
 const isMetrics = (path: string): boolean => /^services\/(?!base\/)[^/]+\/metrics\.ts$/.test(path);
-const isIn = (path: string, ...folders: string[]): boolean => folders.some((folder) => path.startsWith(`infra/${folder}/`));
 const isPackage = (name: string): boolean => !name.startsWith('.');
 
 /** A file of `base` is pure when it imports nothing but other pure files of `base`. */
@@ -81,6 +80,22 @@ const path =
   (target) =>
     target === name;
 
+/** The layers of `infra`, from the top. A folder imports only those after it, also for types and lazily. Other files at its root come last. */
+const INFRA_LAYERS = [
+  ['manual', 'cli', 'with-cluster.ts', 'worker', 'gate', 'pages'],
+  ['operations', 'repair', 'pipelines', 'images'],
+  ['hosts', 'backup', 'cluster', 'systemd'],
+  ['roles', 'prometheus', 'postgres', 'temporal-server'],
+  ['supervisor', 'connect', 'temporal', 'security', 'directory', 'setup', 'terminal', 'bin'],
+];
+const INFRA_UPWARD = INFRA_LAYERS.flat().reverse();
+
+function pointsDown(target: string, from: string): boolean {
+  const [lower, upper] = [target.split('/')[1]!, from.split('/')[1]!];
+  // What hosts and the local launcher share belongs in a lower layer.
+  return INFRA_UPWARD.indexOf(lower) <= INFRA_UPWARD.indexOf(upper) && !(upper === 'hosts' && lower === 'cluster');
+}
+
 /** Cores and contracts may only import packages that are pure and run in a workflow. */
 const PURE_PACKAGES = packages('ignore', 'smol-toml', 'zod');
 
@@ -119,8 +134,7 @@ const MAY_IMPORT: Record<Layer, { own: Rule; packages: Rule }> = {
     packages: (target) => target.startsWith('@grafana/') || target.startsWith('node:'),
   },
   infra: {
-    own: (target, from, { typeOnly }) =>
-      layerOf(target) !== 'test' && (!isIn(target, 'cli') || typeOnly || isIn(from, 'cli', 'demo', 'manual', 'pages')),
+    own: (target, from) => (layerOf(target) === 'infra' ? pointsDown(target, from) : layerOf(target) !== 'test'),
     packages: () => true,
   },
   test: { own: () => true, packages: () => true },
@@ -216,6 +230,13 @@ describe('imports', () => {
   test('are not seen in comments and text', () => {
     expect(importsOf(`// import { a } from 'b';\n/* import 'c' */\nconst text = "x"; export const from = 'd';`)).toEqual([]);
   });
+});
+
+test('each folder of infra has a layer, and its README lists them in order', () => {
+  const folders = new Set(sources.flatMap((path) => /^infra\/(?!examples)([^/]+)\//.exec(path)?.[1] ?? []));
+  expect([...folders].filter((folder) => !INFRA_UPWARD.includes(folder))).toEqual([]);
+  const listed = [...readSource(ROOT, 'infra/README.md').matchAll(/^\|[^|]*\| \[?`([^`/]+)/gm)].map(([, name]) => name);
+  expect(listed).toEqual(INFRA_LAYERS.flat());
 });
 
 test('declarations of metrics import only what is pure', () => {

@@ -1,6 +1,6 @@
 import { type PageName, type PageQuery, pageUrl } from '../services/base/page-links.ts';
 
-/** The worker replaces this (infra/workflow-bundle.ts). It can differ in a replay, so it may only be used for what the Web UI shows. */
+/** The worker replaces this (infra/temporal/workflow-bundle.ts). It can differ in a replay, so it may only be used for what the Web UI shows. */
 declare const __PAGES_URL__: string | undefined;
 
 /** Undefined if the cluster has no pages. */

@@ -12,8 +12,8 @@ import { type PutChunksOptions, restoreChunks } from '../../services/pangu/chunk
 import type { StoredChunk } from '../../services/pangu/client.ts';
 import { adaptRestoredPanguTables } from '../../services/pangu/master/restore/adapt-restored-tables.ts';
 import { locateChunksToRestore } from '../../services/pangu/master/restore/chunks-to-restore.ts';
-import { type ClusterLayout, clusterLayoutOf } from '../cluster/layout.ts';
 import { type ClusterNodes, readNodes, writeNodes } from '../cluster/nodes-file.ts';
+import { type ClusterLayout, clusterLayoutOf } from '../directory/layout.ts';
 import { formatBytes } from '../terminal/units.ts';
 import { replaceDisksWithClones } from './guest-disks.ts';
 import type { RestoreContext } from './restore-cluster.ts';

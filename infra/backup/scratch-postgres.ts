@@ -1,9 +1,9 @@
 /** Starts the Postgres of a stopped cluster temporarily, for the steps of a restore that need it. */
 import { join } from 'node:path';
-import { freePort } from '../cluster/ports.ts';
-import { awaitPostgres, postgresUrl, preparePostgres } from '../cluster/postgres.ts';
 import { ClusterError } from '../errors.ts';
-import { startGuardedPostgres } from './guarded-postgres.ts';
+import { startGuardedPostgres } from '../postgres/embedded/guarded-postgres.ts';
+import { awaitPostgres, postgresUrl, preparePostgres } from '../postgres/embedded/server.ts';
+import { freePort } from '../setup/ports.ts';
 
 const START_MS_MAX = 120_000;
 

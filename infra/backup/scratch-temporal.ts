@@ -5,11 +5,11 @@ import type { Client } from '@temporalio/client';
 import { gunzipped } from '../../services/backup/client.ts';
 import type { BackupStore } from '../../services/backup/contract.ts';
 import type { StoredFile } from '../../services/backup/core/manifest.ts';
-import { freePort } from '../cluster/ports.ts';
-import { awaitTemporal, markedNamespace, temporalCommand, WITH_WORKFLOW_PAUSE } from '../cluster/temporal.ts';
 import { ClusterError } from '../errors.ts';
+import { freePort } from '../setup/ports.ts';
 import { ensureTemporalCli } from '../setup/temporal.ts';
-import { startGuarded } from './guarded-process.ts';
+import { startGuarded } from '../supervisor/guarded-process.ts';
+import { awaitTemporal, markedNamespace, temporalCommand, WITH_WORKFLOW_PAUSE } from '../temporal-server/dev-server.ts';
 import { copyFromStore } from './write-stored.ts';
 
 const START_MS_MAX = 120_000;

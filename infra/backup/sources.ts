@@ -17,16 +17,16 @@ import type { KuafuClient } from '../../services/kuafu/contract.ts';
 import { currentServers } from '../../services/nuwa/client.ts';
 import { databaseMark } from '../../services/pangu/master/chunks/storage-parts.ts';
 import { callLauncher } from '../cluster/control.ts';
-import { type ClusterLayout, clusterLayoutOf } from '../cluster/layout.ts';
+import type { TemporalCopy } from '../cluster/copy-temporal.ts';
 import { askNuwaServers, groupViewOf, snapshotSource } from '../connect/nuwa-group.ts';
-import { readHost } from '../hosts/host.ts';
-import type { TemporalCopy } from './copy-temporal.ts';
+import { readHost } from '../directory/host-file.ts';
+import { type ClusterLayout, clusterLayoutOf } from '../directory/layout.ts';
+import { readRestoreRecord } from '../directory/restored-file.ts';
 import { dumpDatabase } from './dump-database.ts';
-import { assertSharedStore } from './hosts/shared-store.ts';
-import { withSnapshots } from './hosts/snapshots.ts';
-import { dumpTemporal } from './hosts/temporal-dump.ts';
-import { readRestoreRecord } from './restored-file.ts';
 import { saveSnapshot } from './save-nuwa-snapshot.ts';
+import { assertSharedStore } from './shared-store.ts';
+import { withSnapshots } from './snapshots.ts';
+import { dumpTemporal } from './temporal-dump.ts';
 
 export interface SourceOptions {
   cluster: string;

@@ -22,7 +22,7 @@ import { fsck, type ObjectStore, type SavedOutcome, type StoredChunk, saveChunks
 import { openIdentity } from '../../services/zhongkui/client.ts';
 import { ownDatabaseUrl } from '../cluster/database-url.ts';
 import { deleteClusterData, startCluster, stopCluster } from '../cluster/launch.ts';
-import { useCommandTls } from '../connect/command-tls.ts';
+import { useCommandTls } from '../security/command-tls.ts';
 import { ensureTemporalCli } from '../setup/temporal.ts';
 import { EXIT_INTERRUPTED } from '../terminal/interrupt.ts';
 import { chunksToSave } from './dump-database.ts';

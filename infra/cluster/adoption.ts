@@ -4,10 +4,10 @@
  * `record.ready` once that launcher's cluster has been ready.
  */
 import { isSameProcess, killProcessGroup } from '../../services/base/process.ts';
+import { endProcesses } from '../supervisor/end-processes.ts';
+import { adoptProcessRun, type ProcessSpec, processName } from '../supervisor/process-run.ts';
+import type { Supervisor } from '../supervisor/supervisor.ts';
 import type { LauncherRecord } from './launcher-record.ts';
-import { endProcesses } from './leftovers.ts';
-import { adoptProcessRun, type ProcessSpec, processName } from './process-run.ts';
-import type { Supervisor } from './supervisor.ts';
 
 type RecordedProcess = LauncherRecord['processes'][number];
 type ReadyCluster = NonNullable<LauncherRecord['ready']>;

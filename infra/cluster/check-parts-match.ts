@@ -1,5 +1,5 @@
 import type { StorageMark } from '../../services/pangu/core/storage-mark.ts';
-import { useCommandTls } from '../connect/command-tls.ts';
+import { useCommandTls } from '../security/command-tls.ts';
 import { checkParts } from './check-parts.ts';
 import type { StartContext } from './start-context.ts';
 

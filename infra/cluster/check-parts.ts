@@ -23,16 +23,16 @@ import {
   raiseGeneration,
 } from '../../services/pangu/master/chunks/storage-parts.ts';
 import { NUWA_MARK_PATH } from '../../services/pangu/master/control/mark-storage.ts';
+import type { ClusterLayout } from '../directory/layout.ts';
+import { writePrivateFile } from '../directory/private-file.ts';
+import { removeTree } from '../directory/remove-tree.ts';
 import { ClusterError } from '../errors.ts';
+import { finishInterruptedMove } from '../postgres/embedded/data-directory.ts';
 import { hasFiles } from './directory-contents.ts';
 import { copiedFrom } from './home-file.ts';
 import { type FoundDisk, type FoundParts, findPartMismatches, PARTS, type PartMismatch, type PartName } from './judge-parts.ts';
-import type { ClusterLayout } from './layout.ts';
 import { mismatchMessage } from './mismatch-message.ts';
 import type { ClusterShape } from './options.ts';
-import { finishInterruptedMove } from './postgres-data-directory.ts';
-import { writePrivateFile } from './private-file.ts';
-import { removeTree } from './remove-tree.ts';
 
 const SAMPLE_CHUNKS_MAX = 1_000;
 

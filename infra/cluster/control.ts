@@ -9,9 +9,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
 import { FeitianError, ignoreCodes, messageOf } from '../../services/base/errors.ts';
 import { lockHolder } from '../../services/base/file-lock.ts';
+import { clusterLayoutOf } from '../directory/layout.ts';
+import { hasHandWrittenClusterFile } from '../directory/written-by-hand.ts';
 import { type ClusterCode, ClusterError } from '../errors.ts';
-import { clusterLayoutOf } from './layout.ts';
-import { hasHandWrittenClusterFile } from './written-by-hand.ts';
 
 /** Selects a process. `of`: its node, or its instance name, such as `nuwa-1`, if the role has several processes. */
 const target = { role: z.string(), of: z.string().optional() };
@@ -34,7 +34,7 @@ export const controlRequestSchema = z.discriminatedUnion('method', [
   z.object({ method: z.literal('addNode'), id: nodeName, rack: nodeName }),
   /** Stops the processes of a node permanently. `deleteData` also deletes its directory. Does nothing if the node does not exist. */
   z.object({ method: z.literal('removeNode'), id: nodeName, deleteData: z.boolean().default(false) }),
-  /** For a backup: copies the database of the cluster's own Temporal server, and takes a snapshot of Postgres. See backup/copy-temporal.ts. */
+  /** For a backup: copies the database of the cluster's own Temporal server, and takes a snapshot of Postgres. See cluster/copy-temporal.ts. */
   z.object({ method: z.literal('copyTemporal') }),
   /** Starts archiving the database's WAL to a backup directory. Without a directory, stops archiving. Restarts Postgres. */
   z.object({

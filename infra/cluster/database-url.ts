@@ -1,7 +1,7 @@
 /** The `cluster.json` that users get has the URL of the cluster's Postgres without its password. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { ClusterInfo } from './cluster-file.ts';
+import type { ClusterInfo } from '../directory/cluster-file.ts';
 
 /** `URL` is not used, because it rejects several hosts. */
 export const withoutPassword = (url: string): string =>

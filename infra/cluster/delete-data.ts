@@ -3,13 +3,14 @@ import { basename, join } from 'node:path';
 import { acquireLock } from '../../services/base/file-lock.ts';
 import { IDENTITY_FILE, readIdentity, readKnownDisks } from '../../services/pangu/chunk/disks/identity.ts';
 import { STORAGE_FILE } from '../../services/pangu/chunk/disks/storage-file.ts';
+import { type ClusterLayout, clusterDirectory, clusterLayoutOf } from '../directory/layout.ts';
+import { removeEmpty, removeTree } from '../directory/remove-tree.ts';
 import { ClusterError } from '../errors.ts';
+import { removeLinkedPostgresData } from '../postgres/embedded/data-directory.ts';
 import { classifyDirectory } from './directory-contents.ts';
 import { copiedFrom } from './home-file.ts';
 import { IGNORE_FILE, isOurIgnoreFile } from './ignore-file.ts';
-import { type ClusterLayout, classifyEntries, clusterDirectory, clusterLayoutOf } from './layout.ts';
-import { removeLinkedPostgresData } from './postgres-data-directory.ts';
-import { removeEmpty, removeTree } from './remove-tree.ts';
+import { classifyEntries } from './own-entries.ts';
 
 /**
  * For `feitian down --delete-data`: deletes a stopped cluster's data, including disks outside its directory, and the directory unless it is a mount

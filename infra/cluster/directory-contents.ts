@@ -2,10 +2,11 @@
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { clusterLayoutOf, LOST_AND_FOUND } from '../directory/layout.ts';
+import { hasHandWrittenClusterFile } from '../directory/written-by-hand.ts';
 import { ClusterError } from '../errors.ts';
 import { IGNORE_FILE, isOurIgnoreFile } from './ignore-file.ts';
-import { classifyEntries, clusterLayoutOf, LOST_AND_FOUND } from './layout.ts';
-import { hasHandWrittenClusterFile } from './written-by-hand.ts';
+import { classifyEntries } from './own-entries.ts';
 
 export interface DirectoryContents {
   /** A cluster was started here, or a start was tried. */

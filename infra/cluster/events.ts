@@ -1,3 +1,4 @@
+import type { ProcessStatus } from '../supervisor/supervisor.ts';
 /** Messages from a launcher to the process that started it, until the cluster is ready or its start has failed. */
 export type LauncherEvent =
   /** A step is done, or was skipped because something optional is missing (`leftOut`). */
@@ -8,21 +9,6 @@ export type LauncherEvent =
   | { kind: 'failed'; step: string; reason: string; log?: string; tail?: string };
 
 export type Step = Extract<LauncherEvent, { kind: 'step' }>;
-
-export interface ProcessStatus {
-  role: string;
-  node?: string;
-  /** Name of the instance, for roles with several processes that belong to no node, such as `nuwa-1`. */
-  instance?: string;
-  pid?: number;
-  state: string;
-  /** Time since the process last became ready. */
-  uptimeMs?: number;
-  restarts: number;
-  /** Address for Kuafu calls. */
-  address?: string;
-  log: string;
-}
 
 export interface ClusterStatus {
   /**

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import postgres from 'postgres';
+import type { ClusterLayout } from '../directory/layout.ts';
 import { ClusterError } from '../errors.ts';
 import { findDisks, readAcceptedParts } from './check-parts.ts';
 import { copiedFrom } from './home-file.ts';
-import type { ClusterLayout } from './layout.ts';
 import type { ClusterShape } from './options.ts';
 
 /** The leading Pangu master rewrites the storage mark (id and generation) each minute. An older mark means that no cluster uses the database. */

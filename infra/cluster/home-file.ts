@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { z } from 'zod';
 import { tryOr } from '../../services/base/errors.ts';
 import { newId } from '../../services/base/ids.ts';
-import type { ClusterLayout } from './layout.ts';
-import { writePrivateFile } from './private-file.ts';
+import type { ClusterLayout } from '../directory/layout.ts';
+import { writePrivateFile } from '../directory/private-file.ts';
 
 /**
  * `home.json` records the path of a cluster's directory in the directory itself. If the current path differs, the directory was moved. If a cluster

@@ -1,8 +1,8 @@
 import { ADMIN, ensureIdentity, ensureIssuer, type Issuer, type KeyDirectory, keyDirectory } from '../../services/zhongkui/client.ts';
 import type { Capability, SecurityConfig } from '../../services/zhongkui/contract.ts';
 import type { RoleName } from '../roles/all.ts';
+import { adminGrants, combinedRoleGrants } from '../roles/role-grants.ts';
 import { withKeysLock } from '../security/keys-lock.ts';
-import { adminGrants, combinedRoleGrants } from '../security/role-grants.ts';
 
 const TOKEN_TTL_MS = 30 * 86_400_000;
 

@@ -12,23 +12,25 @@ import { hasCode, ignoreCodes } from '../../services/base/errors.ts';
 import { acquireLock, lockHolder } from '../../services/base/file-lock.ts';
 import { isSameProcess, type ProcessIdentity, sendSignal } from '../../services/base/process.ts';
 import { lastLines } from '../../services/base/run-program.ts';
+import { type ClusterInfo, readClusterInfo } from '../directory/cluster-file.ts';
+import { clusterDirectory, clusterLayoutOf } from '../directory/layout.ts';
+import { hasHandWrittenClusterFile } from '../directory/written-by-hand.ts';
 import { ClusterError } from '../errors.ts';
-import { type ClusterInfo, readClusterInfo } from './cluster-file.ts';
+import { movePostgresDataBack } from '../postgres/embedded/data-directory.ts';
+import type { ProcessStatus } from '../supervisor/supervisor.ts';
 import { callLauncher, unlessLauncherHangs } from './control.ts';
 import { checkUsableForCluster } from './directory-contents.ts';
-import type { ClusterStatus, LauncherEvent, ProcessStatus, Step } from './events.ts';
+import type { ClusterStatus, LauncherEvent, Step } from './events.ts';
 import { keepOutOfGit } from './ignore-file.ts';
 import type { LaunchRequest } from './launcher.ts';
 import { readLauncherRecord } from './launcher-record.ts';
-import { clusterDirectory, clusterLayoutOf } from './layout.ts';
 import { clearLeftovers } from './leftovers.ts';
 import { type ClusterOptions, resolveClusterOptions } from './options.ts';
-import { movePostgresDataBack } from './postgres-data-directory.ts';
-import { hasHandWrittenClusterFile } from './written-by-hand.ts';
 
-export type { ClusterInfo } from './cluster-file.ts';
+export type { ClusterInfo } from '../directory/cluster-file.ts';
+export type { ProcessStatus } from '../supervisor/supervisor.ts';
 export { deleteClusterData } from './delete-data.ts';
-export type { ClusterStatus, ProcessStatus, Step } from './events.ts';
+export type { ClusterStatus, Step } from './events.ts';
 
 export interface StartOptions extends ClusterOptions {
   /** @default FEITIAN_DIR, or `.feitian` */

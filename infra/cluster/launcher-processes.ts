@@ -1,9 +1,10 @@
 import { hostname } from 'node:os';
 import type { RemedyServices } from '../../activities/shennong/remedy.ts';
 import { ignoreCodes } from '../../services/base/errors.ts';
+import { clusterLayoutOf } from '../directory/layout.ts';
+import type { ProcessStatus } from '../supervisor/supervisor.ts';
 import { callLauncher } from './control.ts';
-import type { ClusterStatus, ProcessStatus } from './events.ts';
-import { clusterLayoutOf } from './layout.ts';
+import type { ClusterStatus } from './events.ts';
 
 /**
  * Lets remedies (workflows that alerts start) find and kill a local cluster's processes. The launcher does the killing, because it knows if a pid was

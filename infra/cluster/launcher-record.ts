@@ -1,7 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
+import { writePrivateFile } from '../directory/private-file.ts';
+import { startedProcessSchema } from '../supervisor/process-records.ts';
 import type { ClusterShape } from './options.ts';
-import { writePrivateFile } from './private-file.ts';
 
 /**
  * `launcher.json`, the launcher's record of its processes, used by the next `up` or `down` if the launcher was killed. A pid and a start time
@@ -10,19 +11,7 @@ import { writePrivateFile } from './private-file.ts';
 const recordSchema = z.object({
   /** All descendants of this launcher have this id in their environment. */
   launchId: z.string(),
-  processes: z.array(
-    z.object({
-      name: z.string(),
-      pid: z.number().int(),
-      startTime: z.string(),
-      stopSignal: z.enum(['SIGTERM', 'SIGINT']),
-      /** Processes with lower numbers are stopped first. */
-      stopTier: z.number().int(),
-      address: z.string().optional(),
-      /** Wall-clock time at which the process became ready. */
-      readySinceMs: z.number().optional(),
-    }),
-  ),
+  processes: z.array(startedProcessSchema),
   ports: z.array(z.number().int()),
   /** What the next launcher needs to adopt the processes. Absent while the cluster starts, stops or is upgraded. */
   ready: z

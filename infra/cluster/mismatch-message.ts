@@ -1,6 +1,6 @@
 import { shellWord } from '../../services/base/shell-words.ts';
+import type { ClusterLayout } from '../directory/layout.ts';
 import type { PartMismatch, PartName } from './judge-parts.ts';
-import type { ClusterLayout } from './layout.ts';
 
 interface Advice {
   title: string;

@@ -1,10 +1,12 @@
 /** Starts and supervises Prometheus, Alertmanager and Grafana in a local cluster. One that is not on PATH is reported (`note`) and skipped. */
+
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '../../services/base/errors.ts';
+import { ensurePasswordFile } from '../directory/password-file.ts';
 import { localAlertmanagerConfig, localPrometheusConfig } from '../prometheus/local.ts';
 import { NOTIFY_FILE, readAlertRecipients } from '../prometheus/notify.ts';
+import { grafanaSettings, type MonitoringProcess, monitoringSpec, PROMETHEUS_FLAGS } from '../prometheus/processes.ts';
 import { copySmtpPassword, keepSmtpPasswordCopied, withPasswordCopy } from '../prometheus/smtp-password.ts';
 import {
   type FoundMonitoring,
@@ -15,10 +17,6 @@ import {
   type MonitoringProgram,
 } from '../setup/monitoring.ts';
 import { replaceDefaultPassword } from './grafana-password.ts';
-import type { ClusterLayout } from './layout.ts';
-import { ensurePasswordFile } from './password-file.ts';
-import { STOP_TIERS } from './plan.ts';
-import type { ProcessSpec } from './process-run.ts';
 import { stablePort } from './stable-port.ts';
 import type { StartContext } from './start-context.ts';
 
@@ -33,9 +31,6 @@ export interface MonitoringTargets {
   temporal: { namespace: string; ui?: string };
   env: Readonly<Record<string, string | undefined>>;
 }
-
-/** The lookback is how long the last value of a series counts as current. With the default of 5 minutes, a restarted cluster would be counted twice. */
-export const PROMETHEUS_FLAGS = ['--query.lookback-delta=30s', '--log.level=warn'];
 
 export async function startMonitoring(context: StartContext, targets: MonitoringTargets): Promise<MonitoringUrls> {
   const [prometheus, alertmanager, grafana] = await Promise.all([
@@ -135,44 +130,6 @@ async function startGrafana(
   return url;
 }
 
-export function grafanaSettings(directory: string, port: number, passwordFile: string): Record<string, string> {
-  return {
-    GF_SERVER_HTTP_ADDR: '127.0.0.1',
-    GF_SERVER_HTTP_PORT: `${port}`,
-    GF_PATHS_DATA: join(directory, 'data'),
-    GF_PATHS_LOGS: join(directory, 'data', 'log'),
-    GF_PATHS_PLUGINS: join(directory, 'data', 'plugins'),
-    GF_PATHS_PROVISIONING: join(directory, 'provisioning'),
-    GF_LOG_MODE: 'console',
-    // Everybody who can reach Grafana may read. Changes need the admin password.
-    GF_AUTH_ANONYMOUS_ENABLED: 'true',
-    // Grafana itself reads the file. GF_SECURITY_ADMIN_PASSWORD__FILE only works in its container image.
-    GF_SECURITY_ADMIN_PASSWORD: `$__file{${passwordFile}}`,
-    GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: join(directory, 'dashboards', 'feitian-overview.json'),
-    // Send no data to the internet.
-    GF_ANALYTICS_REPORTING_ENABLED: 'false',
-    GF_ANALYTICS_CHECK_FOR_UPDATES: 'false',
-    GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES: 'false',
-  };
-}
-
-export interface MonitoringProcess extends Pick<ProcessSpec, 'role' | 'command' | 'args' | 'env'> {
-  url: string;
-  /** Path that answers 200 when the program is ready. */
-  ready: string;
-}
-
-export function monitoringSpec(layout: ClusterLayout, { url, ready, ...process }: MonitoringProcess): ProcessSpec {
-  return {
-    ...process,
-    log: layout.logOf(process.role),
-    ready: (signal) => awaitHttpOk(`${url}${ready}`, signal),
-    stopSignal: 'SIGTERM',
-    // Stop monitoring first, so that it does not report the other processes as failed.
-    stopTier: STOP_TIERS.watching,
-  };
-}
-
 async function start(
   { layout, step, start }: StartContext,
   { version, ...process }: MonitoringProcess & { version: string },
@@ -190,16 +147,4 @@ export async function prepareMonitoringProgram({ layout, shape, ports }: StartCo
   const port = await stablePort(layout.portsFile, shape.ports, what, what);
   ports.add(port);
   return { directory, port, url: `http://127.0.0.1:${port}` };
-}
-
-async function awaitHttpOk(url: string, signal: AbortSignal): Promise<void> {
-  for (;;) {
-    signal.throwIfAborted();
-    const ok = await fetch(url, { signal }).then(
-      (response) => response.ok,
-      () => false,
-    );
-    if (ok) return;
-    await delay(50, undefined, { signal });
-  }
 }

@@ -1,13 +1,13 @@
 import type { Logger } from '../../services/base/log.ts';
+import type { ClusterLayout } from '../directory/layout.ts';
 import { ClusterError } from '../errors.ts';
+import { awaitPortsFree } from '../setup/ports.ts';
+import { GRACE_MS, killContainers } from '../supervisor/end-processes.ts';
+import type { Supervisor } from '../supervisor/supervisor.ts';
 import { removeNodeData } from './delete-data.ts';
 import { hasFiles } from './directory-contents.ts';
-import type { ClusterLayout } from './layout.ts';
-import { GRACE_MS, killContainers } from './leftovers.ts';
 import { type ClusterNodes, writeNodes } from './nodes-file.ts';
-import { awaitPortsFree } from './ports.ts';
 import type { StartedCluster } from './start.ts';
-import type { Supervisor } from './supervisor.ts';
 
 export interface NodeChangesOptions {
   layout: ClusterLayout;

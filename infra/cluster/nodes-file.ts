@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
-import { writePrivateFile } from './private-file.ts';
+import { writePrivateFile } from '../directory/private-file.ts';
 
 const nodesSchema = z.array(z.object({ id: z.string(), rack: z.string() })).min(1);
 export type ClusterNodes = z.infer<typeof nodesSchema>;

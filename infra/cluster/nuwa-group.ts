@@ -1,10 +1,10 @@
 /** Checks of the Nuwa group for a rolling upgrade, which must keep a quorum at all times. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { openIdentity } from '../../services/zhongkui/client.ts';
-import { useCommandTls } from '../connect/command-tls.ts';
 import { askNuwaServers, type GroupView, groupViewOf } from '../connect/nuwa-group.ts';
 import { asAddress, withDirectRpc } from '../connect/nuwa-servers.ts';
-import type { ClusterLayout } from './layout.ts';
+import type { ClusterLayout } from '../directory/layout.ts';
+import { useCommandTls } from '../security/command-tls.ts';
 import { type NuwaServer, readNuwaServers } from './nuwa-servers.ts';
 import type { StartContext } from './start-context.ts';
 

@@ -7,8 +7,8 @@
  */
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
+import { writePrivateFile } from '../directory/private-file.ts';
 import { ClusterError } from '../errors.ts';
-import { writePrivateFile } from './private-file.ts';
 
 const port = z.number().int().min(1).max(65_535);
 const serversSchema = z.array(z.object({ id: z.string(), port, zookeeperPort: port })).min(1);

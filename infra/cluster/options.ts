@@ -1,9 +1,9 @@
 import { availableParallelism, totalmem } from 'node:os';
 import { z } from 'zod';
+import { certificateFilesSchema } from '../directory/secure-file.ts';
 import { ClusterError } from '../errors.ts';
-import { SHOWN_ENDPOINTS } from '../settings.ts';
+import { SHOWN_ENDPOINTS } from '../roles/settings.ts';
 import { PARTS, type PartName } from './judge-parts.ts';
-import { certificateFilesSchema } from './secure-file.ts';
 
 const port = z.number().int().min(1).max(65_535).optional();
 

@@ -2,15 +2,15 @@
 
 import { PAGES_ROUTE } from '../../services/base/page-links.ts';
 import { NO_DEVICES } from '../../services/fuxi/core/node/devices.ts';
-import type { RoleNeeds } from '../../services/roles/contract.ts';
 import type { HostFiles } from '../../services/zhongkui/client.ts';
 import type { SecurityConfig } from '../../services/zhongkui/contract.ts';
+import type { ClusterLayout } from '../directory/layout.ts';
 import { ROLE_NAMES, type RoleName, roleOf } from '../roles/all.ts';
-import { endpointSettings } from '../settings.ts';
-import type { ClusterLayout } from './layout.ts';
+import { anyRoleNeeds, certificatesEnv, commonSpec, SQL_THREADS, usesDatabase } from '../roles/process-spec.ts';
+import { endpointSettings } from '../roles/settings.ts';
+import { type ProcessSpec, processName } from '../supervisor/process-run.ts';
 import { membersText, type NuwaServer } from './nuwa-servers.ts';
 import type { ClusterShape } from './options.ts';
-import { type ProcessSpec, processName } from './process-run.ts';
 
 export interface PlanInput {
   layout: ClusterLayout;
@@ -43,12 +43,6 @@ export interface PlanInput {
 /** The key in `PlanInput.ports` of the port at which a role serves external clients. */
 export const endpointPortKey = (role: RoleName): string => `${role}-endpoint`;
 export const GATE_UI_PORT_KEY = 'gate-ui';
-
-/**
- * Stop order by a role's shutdown tier, lowest first: a process stops before those that it uses. `watching`: monitoring; `engines`: Postgres,
- * Temporal.
- */
-export const STOP_TIERS = { watching: -1, work: 0, storage: 1, coordination: 2, engines: 3 } as const;
 
 /** One process of a cluster and its roles. */
 export interface PlannedProcess {
@@ -88,12 +82,6 @@ export function planProcesses(shape: ClusterShape): PlannedProcess[] {
     ...shape.nodes.map((node) => ({ name: 'node', roles: nodeRoles, node })),
   ];
 }
-
-/** Whether any of the roles has the given dependency. */
-export const anyRoleNeeds = (roles: readonly RoleName[], what: keyof RoleNeeds): boolean => roles.some((role) => roleOf(role).needs[what]);
-
-/** Roles that have tables, and the worker, which makes backups of them. */
-export const usesDatabase = (roles: readonly RoleName[]): boolean => anyRoleNeeds(roles, 'database') || roles.includes('worker');
 
 export function plannedSpec(input: PlanInput, { name, roles, node }: PlannedProcess): ProcessSpec {
   const { layout, shape, nuwaServers, ports } = input;
@@ -163,45 +151,10 @@ function endpointVariable(role: RoleName, ports: PlanInput['ports']): [string, s
   return endpoint ? [[endpointSettings(endpoint).listen.variable, `127.0.0.1:${ports.get(endpointPortKey(role))}`]] : [];
 }
 
-export function certificatesEnv(
-  { caFile, caBundleFile, clientCertificateFile, certificates: { endpoints, rds } }: ClusterLayout,
-  roles: readonly RoleName[],
-): ProcessSpec['env'] {
-  const settings = roles.flatMap((role) => roleOf(role).endpoint ?? []).map(endpointSettings);
-  const files = settings.flatMap(({ certificate, key }) => (certificate && key ? [certificate, key] : []));
-  return {
-    ...Object.fromEntries(files.map(({ variable }) => [variable, endpoints])),
-    ...(roles.includes('tubo')
-      ? {
-          FEITIAN_CA_FILE: caBundleFile,
-          FEITIAN_RDS_CERTIFICATE: rds,
-          FEITIAN_RDS_KEY: rds,
-          FEITIAN_CLIENT_CERTIFICATE: clientCertificateFile,
-        }
-      : { FEITIAN_CA_FILE: caFile }),
-  };
-}
-
 const gateEnv = ({ ports, temporalUi }: PlanInput): ProcessSpec['env'] => ({
   FEITIAN_GATE_UI: `127.0.0.1:${ports.get(GATE_UI_PORT_KEY)}`,
   FEITIAN_TEMPORAL_UI: temporalUi,
 });
-
-export function commonSpec({ entry }: Pick<PlanInput, 'entry'>, name: string, roles: readonly RoleName[]) {
-  return {
-    role: name,
-    command: entry.command,
-    args: [...entry.args, 'run', ...roles],
-    ready: 'message' as const,
-    // At SIGTERM, Tubo leaves the deployed services running, so a full stop needs SIGINT.
-    stopSignal: roles.includes('tubo') ? ('SIGINT' as const) : ('SIGTERM' as const),
-    restartSignal: 'SIGTERM' as const,
-    // On replacement, the new process starts before the old one stops, and waits for its port.
-    startsBeside: roles.length === 1 && roleOf(roles[0]!).endpoint?.tls === true,
-    // A shared process stops in the latest tier of its roles. Within it, roles stop in reverse list order: users first, then what they use.
-    stopTier: Math.max(...roles.map((role) => STOP_TIERS[roleOf(role).shutdownTier])),
-  };
-}
 
 /** Gives each GPU of the host to one node. A node that was added later gets none. */
 function gpusEnv({ gpus = 0, nodes }: PlanInput['shape'], node: string): ProcessSpec['env'] {
@@ -223,9 +176,6 @@ function commonEnv({ env, layout, shape, security, tls }: PlanInput, name: strin
     ...(tls ? { FEITIAN_TLS_CERTIFICATE: tls.certificateFile, FEITIAN_TLS_KEY: tls.keyFile } : {}),
   };
 }
-
-/** Thread pool size of the SQL role. Each running query takes a thread, and long queries must not hold up small ones. */
-export const SQL_THREADS = 32;
 
 /** Threads for file operations per disk of a chunk server, so that a slow disk does not block the others. */
 const THREADS_PER_DISK = 4;

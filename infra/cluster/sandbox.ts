@@ -1,7 +1,8 @@
 /** The launcher's part of a secure cluster's sandbox: it finds out what the host allows, and hides Temporal. Each Tubo closes the other ports. */
+
 import { createHash } from 'node:crypto';
-import { readdir, realpath } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { realpath } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { systemClock } from '../../services/base/clock.ts';
 import { createLogger } from '../../services/base/log.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';
@@ -11,16 +12,16 @@ import {
   firewallProblem,
   installationPaths,
   REFRESH_MS,
-  removeTables,
   sandboxProblem,
   THIS_HOST,
   temporalChains,
   writeTable,
 } from '../../services/sandbox/client.ts';
 import { NO_FIREWALL } from '../../services/sandbox/contract.ts';
+import { bypassProxyFor } from '../directory/foreign-settings.ts';
+import type { ClusterLayout } from '../directory/layout.ts';
 import { serversIn } from '../roles/closed-addresses.ts';
-import { bypassProxyFor } from './foreign-settings.ts';
-import type { ClusterLayout } from './layout.ts';
+import { removeFirewallTables } from '../supervisor/end-processes.ts';
 import type { Isolation } from './options.ts';
 import { readPorts } from './stable-port.ts';
 
@@ -72,11 +73,9 @@ export async function hideTemporal(layout: ClusterLayout): Promise<void> {
   refreshing.set(layout.dir, startLoop({ name: 'firewall.refresh', intervalMs: REFRESH_MS, clock: systemClock, log, round }));
 }
 
-/** Also removes the tables of Tubos and routers that were killed. */
-export async function removeFirewall({ dir, dataOf }: ClusterLayout): Promise<void> {
-  await refreshing.get(dir)?.stop();
-  const nodes = await readdir(join(dir, 'nodes')).catch(() => []);
-  await removeTables({ directories: [dir, dataOf('router'), ...nodes.map((node) => dataOf('tubo', node))] });
+export async function removeFirewall(layout: ClusterLayout): Promise<void> {
+  await refreshing.get(layout.dir)?.stop();
+  await removeFirewallTables(layout);
 }
 
 interface Servers {

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { z } from 'zod';
 import { tryOr } from '../../services/base/errors.ts';
+import { writePrivateFile } from '../directory/private-file.ts';
+import { reusePort, wantedOrFreePort } from '../setup/ports.ts';
 import type { ClusterShape } from './options.ts';
-import { reusePort, wantedOrFreePort } from './ports.ts';
-import { writePrivateFile } from './private-file.ts';
 
 const portsSchema = z.partialRecord(z.string(), z.number().int());
 

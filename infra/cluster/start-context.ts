@@ -1,8 +1,8 @@
 import type { HostFiles } from '../../services/zhongkui/client.ts';
+import type { ClusterLayout } from '../directory/layout.ts';
+import type { ProcessSpec } from '../supervisor/process-run.ts';
 import type { Identities } from './identities.ts';
-import type { ClusterLayout } from './layout.ts';
 import type { ClusterShape } from './options.ts';
-import type { ProcessSpec } from './process-run.ts';
 
 /** What the launcher gives to each step of a local cluster's start. `layout` has the cluster's paths, and `shape` its resolved options. */
 export interface StartContext {

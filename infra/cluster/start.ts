@@ -21,23 +21,48 @@ import { quantity } from '../../services/base/units.ts';
 import type { StorageMark } from '../../services/pangu/core/storage-mark.ts';
 import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import type { SecurityConfig } from '../../services/zhongkui/contract.ts';
-import { archiverStarter } from '../backup/archive/archiver-process.ts';
-import { postgresArchiveSettings, readArchiveSettings } from '../backup/archive/settings.ts';
-import { readRestoreRecord } from '../backup/restored-file.ts';
+import type { ClusterInfo } from '../directory/cluster-file.ts';
+import type { ClusterLayout } from '../directory/layout.ts';
+import { ensurePasswordFile } from '../directory/password-file.ts';
+import { readRestoreRecord } from '../directory/restored-file.ts';
 import { ClusterError } from '../errors.ts';
+import { postgresArchiveSettings, readArchiveSettings } from '../postgres/archive/settings.ts';
+import {
+  awaitPostgres,
+  checkDatabase,
+  type PostgresHome,
+  postgresCommand,
+  postgresEnvironment,
+  postgresUrl,
+  preparePostgres,
+} from '../postgres/embedded/server.ts';
+import { installPostgresCertificate, postgresTlsSettings } from '../postgres/embedded/tls.ts';
 import { type RoleName, roleOf } from '../roles/all.ts';
+import { ownEnvironment } from '../roles/own-environment.ts';
+import { anyRoleNeeds, usesDatabase } from '../roles/process-spec.ts';
+import { freePort, isPortUsable, reservePort, wantedOrFreePort } from '../setup/ports.ts';
 import { ensureTemporalCli } from '../setup/temporal.ts';
+import { LAUNCH_ID_VARIABLE } from '../supervisor/end-processes.ts';
+import { processName, STOP_TIERS } from '../supervisor/process-run.ts';
+import { registerSearchAttributes } from '../temporal/search-attributes.ts';
+import { areWorkflowsCompiled } from '../temporal/workflow-bundle.ts';
 import { temporalFromEnvironment } from '../temporal-config.ts';
-import { areWorkflowsCompiled } from '../workflow-bundle.ts';
+import {
+  awaitTemporal,
+  pinNamespace,
+  readTemporalMark,
+  type TemporalPorts,
+  temporalCommand,
+  WITH_WORKFLOW_PAUSE,
+  writeTemporalMark,
+} from '../temporal-server/dev-server.ts';
+import { archiverStarter } from './archiver-process.ts';
 import { checkNothingLost, copyMarkToTemporal } from './check-parts.ts';
 import { checkPartsMatch } from './check-parts-match.ts';
-import type { ClusterInfo } from './cluster-file.ts';
 import { hasFiles } from './directory-contents.ts';
 import { checkExistingDatabase } from './existing-database.ts';
 import { checkExistingTemporal } from './existing-temporal.ts';
 import { copiedFrom, recordClusterPath } from './home-file.ts';
-import type { ClusterLayout } from './layout.ts';
-import { LAUNCH_ID_VARIABLE } from './leftovers.ts';
 import { type MonitoringUrls, prepareMonitoringProgram, startMonitoring } from './monitoring.ts';
 import { leaderLast } from './nuwa-group.ts';
 import {
@@ -49,45 +74,10 @@ import {
   writeNuwaServers,
 } from './nuwa-servers.ts';
 import type { ClusterShape } from './options.ts';
-import { ownEnvironment } from './own-environment.ts';
-import { ensurePasswordFile } from './password-file.ts';
-import {
-  anyRoleNeeds,
-  endpointPortKey,
-  GATE_UI_PORT_KEY,
-  nuwaSpec,
-  type PlanInput,
-  type PlannedProcess,
-  plannedSpec,
-  planProcesses,
-  STOP_TIERS,
-  usesDatabase,
-} from './plan.ts';
-import { freePort, isPortUsable, reservePort, wantedOrFreePort } from './ports.ts';
-import {
-  awaitPostgres,
-  checkDatabase,
-  type PostgresHome,
-  postgresCommand,
-  postgresEnvironment,
-  postgresUrl,
-  preparePostgres,
-} from './postgres.ts';
-import { installPostgresCertificate, postgresTlsSettings } from './postgres-tls.ts';
-import { processName } from './process-run.ts';
+import { endpointPortKey, GATE_UI_PORT_KEY, nuwaSpec, type PlanInput, type PlannedProcess, plannedSpec, planProcesses } from './plan.ts';
 import { closedAddresses, hasFirewall, hiddenTemporal, hideTemporal } from './sandbox.ts';
 import { stablePort } from './stable-port.ts';
 import type { StartContext } from './start-context.ts';
-import {
-  awaitTemporal,
-  pinNamespace,
-  readTemporalMark,
-  registerSearchAttributes,
-  type TemporalPorts,
-  temporalCommand,
-  WITH_WORKFLOW_PAUSE,
-  writeTemporalMark,
-} from './temporal.ts';
 import { listUnprotected } from './unprotected.ts';
 
 const ENTRY = fileURLToPath(new URL('../bin/feitian.mjs', import.meta.url));

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { authorityFiles } from '../../services/zhongkui/client.ts';
+import type { ClusterLayout } from '../directory/layout.ts';
+import { readSecureSettings, writeSecureSettings } from '../directory/secure-file.ts';
 import { ClusterError } from '../errors.ts';
-import type { ClusterLayout } from './layout.ts';
 import type { ClusterShape } from './options.ts';
 import { probeIsolation } from './sandbox.ts';
-import { readSecureSettings, writeSecureSettings } from './secure-file.ts';
 
 /**
  * TLS in a local cluster: its own certificate authority, which runs as a role, and one certificate for this host. A cluster uses TLS if its directory
@@ -35,7 +35,7 @@ export async function resolveSecurity(layout: ClusterLayout, shape: ClusterShape
     return { ...shape, tls: resolveTls(layout, shape.tls) };
   }
   const tls = resolveTls(layout, true);
-  if (shape.certificate) await (await import('./own-certificate.ts')).readOwnCertificate(shape.certificate, Date.now());
+  if (shape.certificate) await (await import('../security/own-certificate.ts')).readOwnCertificate(shape.certificate, Date.now());
   const certificate = (shape.certificate ?? stored?.certificate) || undefined;
   if (!stored || shape.certificate !== undefined) writeSecureSettings(layout, { certificate });
   const isolation = shape.isolation ?? (await probeIsolation(layout));

@@ -1,5 +1,5 @@
 /** What `up --secure` could not turn on. `up` and `status` print these lines. */
-import type { ClusterInfo } from './cluster-file.ts';
+import type { ClusterInfo } from '../directory/cluster-file.ts';
 import type { Isolation } from './options.ts';
 import { describeIsolation } from './sandbox.ts';
 

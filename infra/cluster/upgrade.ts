@@ -7,13 +7,13 @@ import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../services/base/errors.ts';
 import type { Logger } from '../../services/base/log.ts';
 import type { HostFiles } from '../../services/zhongkui/client.ts';
+import type { ClusterLayout } from '../directory/layout.ts';
 import { ClusterError } from '../errors.ts';
-import type { ClusterLayout } from './layout.ts';
-import { GRACE_MS } from './leftovers.ts';
+import { GRACE_MS } from '../supervisor/end-processes.ts';
+import { type ProcessSpec, processName } from '../supervisor/process-run.ts';
+import type { SupervisedProcess } from '../supervisor/supervised-process.ts';
+import type { Supervisor } from '../supervisor/supervisor.ts';
 import { untilRejoined } from './nuwa-group.ts';
-import { type ProcessSpec, processName } from './process-run.ts';
-import type { SupervisedProcess } from './supervised-process.ts';
-import type { Supervisor } from './supervisor.ts';
 
 export interface UpgradeOptions {
   layout: ClusterLayout;

@@ -1,15 +1,9 @@
 import { hasCode, messageOf } from '../../services/base/errors.ts';
-import type { ClusterInfo } from '../cluster/cluster-file.ts';
+import type { ClusterInfo } from '../directory/cluster-file.ts';
+import type { CommandReport } from '../temporal/workflow-access.ts';
 import { say } from '../terminal/action.ts';
 import { commandIdentity } from './identity.ts';
 import { asAddress } from './nuwa-servers.ts';
-
-export interface CommandReport {
-  readonly action: string;
-  readonly resources: readonly string[];
-  /** Why the action was refused. Absent if it was allowed. */
-  readonly refusal?: string | undefined;
-}
 
 const REPORT_MS_MAX = 5_000;
 

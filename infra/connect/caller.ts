@@ -6,7 +6,7 @@ import { NO_USER, userOfIdentity } from '../../services/fuxi/core/document/job-u
 import { teamOf } from '../../services/zhongkui/core/ownership.ts';
 import { ADMIN } from '../../services/zhongkui/key-directory.ts';
 import { type HeldIdentity, openIdentity } from '../../services/zhongkui/keys/identity-file.ts';
-import { type ClusterInfo, readClusterInfo } from '../cluster/cluster-file.ts';
+import { type ClusterInfo, readClusterInfo } from '../directory/cluster-file.ts';
 import { commandKey } from './identity.ts';
 
 export interface Caller {

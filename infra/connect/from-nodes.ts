@@ -1,4 +1,4 @@
-import type { ClusterInfo } from '../cluster/cluster-file.ts';
+import type { ClusterInfo } from '../directory/cluster-file.ts';
 
 const onLoopback = (address: string): string => address.replace(/[^/]+(?=:\d+$)/, '127.0.0.1');
 

@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
 import { hasCode } from '../../services/base/errors.ts';
 import type { HeldIdentity } from '../../services/zhongkui/client.ts';
-import type { ClusterInfo } from '../cluster/cluster-file.ts';
-import { useCommandTls } from './command-tls.ts';
+import type { ClusterInfo } from '../directory/cluster-file.ts';
+import { useCommandTls } from '../security/command-tls.ts';
 
 /** A command's key file: that in `FEITIAN_IDENTITY`, or else that of cluster.json, which is the administrator's or that of `feitian login`. */
 export function commandKey(cluster?: Pick<ClusterInfo, 'admin'>): { file: string | undefined; isGiven: boolean } {

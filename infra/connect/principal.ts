@@ -5,9 +5,9 @@ import { coveringCapability } from '../../services/zhongkui/core/capability.ts';
 import { timeRefusal } from '../../services/zhongkui/core/grant.ts';
 import type { HeldIdentity } from '../../services/zhongkui/keys/identity-file.ts';
 import type { Principal } from '../../workflows/rights/needs.ts';
-import type { ClusterInfo } from '../cluster/cluster-file.ts';
+import type { ClusterInfo } from '../directory/cluster-file.ts';
+import { useCommandTls } from '../security/command-tls.ts';
 import { callerOf } from './caller.ts';
-import { useCommandTls } from './command-tls.ts';
 import { asAddress, withDirectRpc } from './nuwa-servers.ts';
 
 export interface CommandPrincipal extends Principal {

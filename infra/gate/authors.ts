@@ -7,7 +7,7 @@ import { allows } from '../../services/zhongkui/core/ownership.ts';
 import type { Owners } from '../../services/zhongkui/owners-contract.ts';
 import type { Stamp } from '../../workflows/rights/stamp.ts';
 import { memberRights, teamOf } from '../security/teams.ts';
-import type { Author, Gate } from './contract.ts';
+import type { Author, Gate } from '../temporal/gate-contract.ts';
 
 export interface KeySources extends Pick<RoleConfig, 'cluster' | 'revocations'>, Pick<Author, 'claim'>, Pick<Gate, 'keyOfUser'> {
   owners: Owners | undefined;

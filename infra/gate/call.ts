@@ -1,8 +1,8 @@
 import type { RunFinder } from '../temporal/find-runs.ts';
+import type { Author, GateCaller } from '../temporal/gate-contract.ts';
 import type { WorkflowAccess } from '../temporal/workflow-access.ts';
 import type { KeySources } from './authors.ts';
 import type { Callers } from './callers.ts';
-import type { Author, GateCaller } from './contract.ts';
 
 /** What the guards of one call work with. */
 export interface GateCall {

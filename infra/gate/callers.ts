@@ -7,9 +7,10 @@ import { decodeToken } from '../../services/zhongkui/client.ts';
 import { GenerationCache } from '../../services/zhongkui/generations.ts';
 import { ADMIN } from '../../services/zhongkui/key-directory.ts';
 import type { Stamp } from '../../workflows/rights/stamp.ts';
-import { API_KEY_TTL_MS, type IdentityProof, parseIdentityProof } from './api-key.ts';
+import { STATUS } from '../errors.ts';
+import { API_KEY_TTL_MS, type IdentityProof, parseIdentityProof } from '../temporal/api-key.ts';
+import { type GateCaller, GateError } from '../temporal/gate-contract.ts';
 import { authorOf, type KeySources } from './authors.ts';
-import { type GateCaller, GateError, STATUS } from './contract.ts';
 import { isSameSecret } from './tokens.ts';
 
 export interface CallerSources extends KeySources {

@@ -5,13 +5,14 @@ import type { AuditLog } from '../../services/audit/contract.ts';
 import { isDatabaseUnavailable } from '../../services/base/database.ts';
 import { hasCode, messageOf } from '../../services/base/errors.ts';
 import { userOfIdentity } from '../../services/fuxi/core/document/job-user.ts';
+import { STATUS } from '../errors.ts';
 import { RunFinder } from '../temporal/find-runs.ts';
+import { type CallOptions, type Gate, type GateCaller, GateError } from '../temporal/gate-contract.ts';
 import type { AnyGuard } from '../temporal/guards.ts';
 import { type Report, WorkflowAccess } from '../temporal/workflow-access.ts';
 import type { GateCall } from './call.ts';
 import { type CallerSources, Callers } from './callers.ts';
 import { clientGuards } from './client-guards.ts';
-import { type CallOptions, type Gate, type GateCaller, GateError, STATUS } from './contract.ts';
 import { type GrpcMethod, METHODS } from './protocol.ts';
 import { workerGuards } from './worker-guards.ts';
 

@@ -2,8 +2,9 @@
 import type { Owners } from '../../services/zhongkui/owners-contract.ts';
 import { isAdministrator } from '../../workflows/rights/needs.ts';
 import { isPipelineQueue } from '../../workflows/rights/task-queues.ts';
+import { STATUS } from '../errors.ts';
+import { type Author, GateError } from '../temporal/gate-contract.ts';
 import { quotedForQuery } from '../temporal/running-workflows.ts';
-import { type Author, GateError, STATUS } from './contract.ts';
 
 const QUERY_LENGTH_MAX = 64 * 1024;
 const QUOTED = /'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|`[\w -]+`/gs;

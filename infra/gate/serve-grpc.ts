@@ -3,7 +3,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { gunzipSync } from 'node:zlib';
 import { clientAddress } from '../../services/base/client-address.ts';
 import { messageOf } from '../../services/base/errors.ts';
-import { type CallOptions, type Gate, GateError, STATUS } from './contract.ts';
+import { STATUS } from '../errors.ts';
+import { type CallOptions, type Gate, GateError } from '../temporal/gate-contract.ts';
 import { type GrpcMethod, METHODS_BY_PATH } from './protocol.ts';
 
 /** As at Temporal's server. */

@@ -7,12 +7,12 @@ import { type Endpoint, serveEndpoint } from '../../services/base/serve-endpoint
 import { claimApplications } from '../../services/dayu/claim.ts';
 import { runRole } from '../../services/roles/client.ts';
 import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
+import type { GateSettings } from '../roles/gate-role.ts';
 import { lazyClient } from '../temporal/connect.ts';
+import { HEALTH_ROUTE } from '../temporal/gate-contract.ts';
 import type { KeySources } from './authors.ts';
-import { HEALTH_ROUTE } from './contract.ts';
 import { startEndingRevokedWork } from './end-revoked-work.ts';
 import { createGate } from './gate.ts';
-import type { GateSettings } from './role.ts';
 import { isGrpc, serveGrpc } from './serve-grpc.ts';
 import { createWebHandler } from './web/handler.ts';
 

@@ -10,7 +10,7 @@ import { type Input, inputOf, isAdministrator } from '../../workflows/rights/nee
 import { STAMP_HEADER } from '../../workflows/rights/stamp.ts';
 import { groupOfQueue } from '../../workflows/rights/task-queues.ts';
 import { type Start, workflowOf } from '../temporal/find-runs.ts';
-import type { Author } from './contract.ts';
+import type { Author } from '../temporal/gate-contract.ts';
 
 /** Lists, records of runs and schedules rely on these search attributes. */
 export const isReservedAttribute = (name: string): boolean => /^(Feitian|Temporal(?!ChangeVersion$))/.test(name);

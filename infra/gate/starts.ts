@@ -7,11 +7,12 @@ import { parseJob } from '../../services/fuxi/core/document/document.ts';
 import { jobChallenge } from '../../services/fuxi/sign-job.ts';
 import { resourcesOf } from '../../workflows/rights/decide.ts';
 import { type Input, isAdministrator } from '../../workflows/rights/needs.ts';
+import { STATUS } from '../errors.ts';
 import { type Start, workflowOf } from '../temporal/find-runs.ts';
+import type { Author } from '../temporal/gate-contract.ts';
 import { JOB_WORKFLOW_TYPE } from '../temporal/job-schedules.ts';
 import { CONTROL } from '../temporal/workflow-access.ts';
 import type { GateCall } from './call.ts';
-import { type Author, STATUS } from './contract.ts';
 import { isReservedId } from './reserved-ids.ts';
 import { beginsLater, stampStart } from './stamp-start.ts';
 

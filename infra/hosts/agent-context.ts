@@ -2,8 +2,8 @@ import type { Logger } from '../../services/base/log.ts';
 import type { Implementation, KuafuClient } from '../../services/kuafu/contract.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import type { ProcessIdentity } from '../../services/zhongkui/contract.ts';
-import type { Supervisor } from '../cluster/supervisor.ts';
-import type { Host, HostFile } from './host.ts';
+import type { Host, HostFile } from '../directory/host-file.ts';
+import type { Supervisor } from '../supervisor/supervisor.ts';
 
 /** What the modules of a host's agent share. */
 export interface AgentContext {

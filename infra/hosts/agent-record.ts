@@ -1,9 +1,10 @@
 /** `agent.json`: the processes that the next agent adopts, and the progress that `init` and `join` show. */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryOr } from '../../services/base/errors.ts';
-import type { LauncherRecord } from '../cluster/launcher-record.ts';
-import { writePrivateFile } from '../cluster/private-file.ts';
+import { writePrivateFile } from '../directory/private-file.ts';
+import type { StartedProcess } from '../supervisor/process-records.ts';
 
 /** A process that has ended and is not ready again, or whose replacement has. */
 export interface EndedProcess {
@@ -17,7 +18,7 @@ export interface AgentRecord {
   problems: string[];
   ended?: EndedProcess[];
   /** `revision` changes with whatever needs a restart of the process. */
-  processes: (LauncherRecord['processes'][number] & { revision: string | undefined })[];
+  processes: (StartedProcess & { revision: string | undefined })[];
 }
 
 /** The exit code of an agent whose host was removed from the cluster. Nothing starts it again. */

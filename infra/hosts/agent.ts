@@ -1,4 +1,5 @@
 /** The agent of a host: runs its processes, follows the membership, and answers other hosts. Its processes outlive its crash, but not its stop. */
+
 import { systemClock } from '../../services/base/clock.ts';
 import { messageOf } from '../../services/base/errors.ts';
 import { acquireLock } from '../../services/base/file-lock.ts';
@@ -9,22 +10,21 @@ import { retryUntilSuccess } from '../../services/base/retry-until-success.ts';
 import { agentAddress, nuwaAddress } from '../../services/hosts/client.ts';
 import { serve } from '../../services/kuafu/server.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
-import { bypassProxyFor, clearPostgresVariables } from '../cluster/foreign-settings.ts';
-import { endProcesses, killContainers, LAUNCH_ID_VARIABLE } from '../cluster/leftovers.ts';
-import { removeFirewall } from '../cluster/sandbox.ts';
-import { useCommandTls } from '../connect/command-tls.ts';
+import { bypassProxyFor, clearPostgresVariables } from '../directory/foreign-settings.ts';
+import { type Host, type HostFile, writeHost } from '../directory/host-file.ts';
+import { ROLE_PORTS_ENV } from '../roles/host-endpoints.ts';
+import { useCommandTls } from '../security/command-tls.ts';
+import { dropReplica } from '../security/hosts/replica.ts';
 import { openSecurity } from '../security/process-security.ts';
+import { endProcesses, killContainers, LAUNCH_ID_VARIABLE, removeFirewallTables } from '../supervisor/end-processes.ts';
 import type { AgentContext } from './agent-context.ts';
 import { type AgentRecord, agentLockOf, REMOVED_EXIT_CODE, readAgentRecord, writeAgentRecord } from './agent-record.ts';
-import { ROLE_PORTS_ENV } from './endpoints.ts';
 import { useHostVariables } from './environment.ts';
 import { openOnlyTo } from './firewall.ts';
 import { followMembers } from './follow-members.ts';
-import { type Host, type HostFile, writeHost } from './host.ts';
 import { HostProcesses, STOP_MS_MAX } from './host-processes.ts';
 import { HEARTBEAT_MS } from './keep-agent.ts';
 import { refreshKeys, securityOf } from './keys/host-keys.ts';
-import { dropReplica } from './keys/replica.ts';
 import { AGENT_MODULES } from './modules.ts';
 import { processesOf } from './plan.ts';
 import { allSpecs, startHost } from './start-host.ts';
@@ -109,7 +109,7 @@ class Agent {
     await this.#processes.supervisor.stopAll(STOP_MS_MAX);
     await killContainers(layout);
     await killProcessesWithEnv(`${LAUNCH_ID_VARIABLE}=${member.id}\0`);
-    await removeFirewall(layout);
+    await removeFirewallTables(layout);
     if (isRemoved) await dropReplica(layout);
     this.#log.info({}, 'agent.stopped');
     process.exit(isRemoved ? REMOVED_EXIT_CODE : 0);

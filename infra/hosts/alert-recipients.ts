@@ -8,11 +8,11 @@ import { startLoop } from '../../services/base/loop.ts';
 import { seal, unseal } from '../../services/base/seal.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import { ensureSecretKey } from '../../services/secrets/client.ts';
-import { writePrivateFile } from '../cluster/private-file.ts';
+import type { Host } from '../directory/host-file.ts';
+import { writePrivateFile } from '../directory/private-file.ts';
 import { type AlertRecipients, NOTIFY_FILE, notifySchema } from '../prometheus/notify.ts';
 import { passwordCopyPath } from '../prometheus/smtp-password.ts';
 import type { AgentModule } from './agent-context.ts';
-import type { Host } from './host.ts';
 import { monitoringUrl, writeAlertmanagerConfig } from './monitoring.ts';
 
 /** Encrypted like secrets, because the address of a webhook is one. */

@@ -7,9 +7,9 @@ import type { ControlHost } from '../../services/hosts/contract.ts';
 import { type ControlStep, controlSteps } from '../../services/hosts/core/control.ts';
 import { type Membership, newControlHost, readMembership, removal } from '../../services/hosts/membership.ts';
 import { callNuwaLeader, type NuwaServerClient } from '../connect/nuwa-group.ts';
+import { controlOf } from '../directory/host-file.ts';
 import { callPatroni, readPostgresGroup } from '../postgres/group.ts';
 import type { AgentContext, AgentModule } from './agent-context.ts';
-import { controlOf } from './host.ts';
 import { revokeHost } from './keys/host-keys.ts';
 
 const ROUND_MS = 3_000;

@@ -1,6 +1,6 @@
 /** The variables that `init` and `join` keep for a host's processes. They reach the unit and the manual from this table. */
 import { INSTALLER_VARIABLES } from '../../services/libraries/client.ts';
-import { OIDC_VARIABLES } from '../cluster/secure-file.ts';
+import { OIDC_VARIABLES } from '../directory/secure-file.ts';
 import { BUILDS_VARIABLE } from '../setup/postgres-builds.ts';
 
 export interface HostVariables {

@@ -5,10 +5,10 @@ import { replaceFile } from '../../services/base/replace-file.ts';
 import { encode, readControlHosts, readMembers, readRemoved } from '../../services/hosts/client.ts';
 import { ALIVE_PATH, type Member } from '../../services/hosts/contract.ts';
 import { REFRESH_MS } from '../../services/sandbox/client.ts';
+import { controlOf } from '../directory/host-file.ts';
+import { hostClusterInfo } from '../roles/host-endpoints.ts';
 import type { AgentContext } from './agent-context.ts';
-import { hostClusterInfo } from './endpoints.ts';
 import { openOnlyTo } from './firewall.ts';
-import { controlOf } from './host.ts';
 
 const POLL_MS = 2_000;
 /** Hosts without control roles poll less often in a large cluster: together, 20 times a second. */

@@ -2,13 +2,12 @@ import { createHash } from 'node:crypto';
 import { messageOf } from '../../services/base/errors.ts';
 import type { Logger } from '../../services/base/log.ts';
 import { isSameProcess } from '../../services/base/process.ts';
-import { endProcesses } from '../cluster/leftovers.ts';
-import { STOP_TIERS } from '../cluster/plan.ts';
-import { adoptProcessRun, type ProcessSpec } from '../cluster/process-run.ts';
-import type { SupervisedProcess } from '../cluster/supervised-process.ts';
-import { Supervisor } from '../cluster/supervisor.ts';
+import type { Host } from '../directory/host-file.ts';
+import { endProcesses } from '../supervisor/end-processes.ts';
+import { adoptProcessRun, type ProcessSpec, STOP_TIERS } from '../supervisor/process-run.ts';
+import type { SupervisedProcess } from '../supervisor/supervised-process.ts';
+import { Supervisor } from '../supervisor/supervisor.ts';
 import type { AgentRecord, EndedProcess } from './agent-record.ts';
-import type { Host } from './host.ts';
 import { raisePriority } from './raise-priority.ts';
 
 /** Enough for the primary of Postgres to hand over. */

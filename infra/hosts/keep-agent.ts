@@ -8,8 +8,8 @@ import { closeSync, mkdirSync, openSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
 import { pause } from '../../services/base/pause.ts';
+import { type Host, readHost, writeHost } from '../directory/host-file.ts';
 import { REMOVED_EXIT_CODE, readAgentRecord } from './agent-record.ts';
-import { type Host, readHost, writeHost } from './host.ts';
 import { failedTrial, openTrialOf } from './upgrade/failed-trial.ts';
 
 export const HEARTBEAT_MS = 5_000;

@@ -1,7 +1,7 @@
-import { backupModule } from '../backup/hosts/agent-module.ts';
 import { admit } from './admit.ts';
 import type { AgentModule } from './agent-context.ts';
 import { alertRecipientsModule } from './alert-recipients.ts';
+import { backupModule } from './backup/agent-module.ts';
 import { controllerModule } from './controller.ts';
 import { diskModule } from './disk/module.ts';
 import { keysModule } from './keys/host-keys.ts';

@@ -5,16 +5,16 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PORTS } from '../../services/hosts/contract.ts';
-import { grafanaSettings, type MonitoringProcess, monitoringSpec, PROMETHEUS_FLAGS } from '../cluster/monitoring.ts';
-import { ensurePasswordFile } from '../cluster/password-file.ts';
-import { writePrivateFile } from '../cluster/private-file.ts';
-import type { ProcessSpec } from '../cluster/process-run.ts';
+import { controlOf, type Host } from '../directory/host-file.ts';
+import { ensurePasswordFile } from '../directory/password-file.ts';
+import { writePrivateFile } from '../directory/private-file.ts';
 import { hostAlertmanagerConfig, hostPrometheusConfig } from '../prometheus/local.ts';
 import { type AlertRecipients, NOTIFY_FILE, readAlertRecipients } from '../prometheus/notify.ts';
+import { grafanaSettings, type MonitoringProcess, monitoringSpec, PROMETHEUS_FLAGS } from '../prometheus/processes.ts';
 import { withPasswordCopy } from '../prometheus/smtp-password.ts';
 import { findMonitoring, grafanaHome, grafanaServer, type MonitoringProgram } from '../setup/monitoring.ts';
+import type { ProcessSpec } from '../supervisor/process-run.ts';
 import type { Environment } from '../temporal-config.ts';
-import { controlOf, type Host } from './host.ts';
 
 /** Only the host's own Shennong is asked for targets, because Prometheus would keep the last list of a dead one for ever. */
 const SHENNONG = `127.0.0.1:${PORTS.shennong}`;

@@ -1,17 +1,18 @@
 /** Which processes a host runs, and the command and environment of each. */
 import { nuwaAddress } from '../../services/hosts/client.ts';
 import { PORTS } from '../../services/hosts/contract.ts';
-import { anyRoleNeeds, certificatesEnv, commonSpec, SQL_THREADS, STOP_TIERS, usesDatabase } from '../cluster/plan.ts';
-import type { ProcessSpec } from '../cluster/process-run.ts';
+import { controlOf, type Host } from '../directory/host-file.ts';
+import { databaseUrl } from '../postgres/on-host.ts';
 import type { RoleName } from '../roles/all.ts';
-import { endpointsEnv } from './endpoints.ts';
+import { endpointsEnv } from '../roles/host-endpoints.ts';
+import { anyRoleNeeds, certificatesEnv, commonSpec, SQL_THREADS, usesDatabase } from '../roles/process-spec.ts';
+import type { ProcessSpec } from '../supervisor/process-run.ts';
+import { STOP_TIERS } from '../supervisor/process-run.ts';
+import { temporalClientEnv, temporalEnv } from '../temporal-server/on-host.ts';
 import { withVariables } from './environment.ts';
 import { CLOSED_TO_PROGRAMS } from './firewall.ts';
-import { controlOf, type Host } from './host.ts';
 import { securityOf } from './keys/host-keys.ts';
 import { shennongEnv } from './monitoring.ts';
-import { databaseUrl } from './postgres.ts';
-import { temporalClientEnv, temporalEnv } from './temporal.ts';
 
 type Environment = ProcessSpec['env'];
 

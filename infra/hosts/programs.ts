@@ -18,7 +18,7 @@ import { ignoreErrno } from '../../services/base/errno.ts';
 import { sendSignal } from '../../services/base/process.ts';
 import { syncDirectory } from '../../services/base/replace-file.ts';
 import { runProgram } from '../../services/base/run-program.ts';
-import type { ClusterLayout } from '../cluster/layout.ts';
+import type { ClusterLayout } from '../directory/layout.ts';
 import { filesBelow, type Installation, pathInCopy, readInstallation } from './upgrade/installation.ts';
 
 type Layout = Pick<ClusterLayout, 'dir'>;

@@ -7,9 +7,9 @@ import { systemClock } from '../../services/base/clock.ts';
 import { isDatabaseUnavailable, type OpenDatabase, openDatabase, type Queryable, rows } from '../../services/base/database.ts';
 import { startLoop } from '../../services/base/loop.ts';
 import { readAlive } from '../../services/hosts/client.ts';
+import { controlOf } from '../directory/host-file.ts';
+import { databaseUrl } from '../postgres/on-host.ts';
 import type { AgentModule } from './agent-context.ts';
-import { controlOf } from './host.ts';
-import { databaseUrl } from './postgres.ts';
 
 const POLL_MS = 3_000;
 /** How long a session must have waited for its client. It spares the sessions of a host whose agent only restarts. */

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { COMMANDS } from '../cli/groups.ts';
 import { createProgram } from '../cli/program.ts';
 import { ROLES } from '../roles/all.ts';
-import { ALL_SETTINGS, spellingsOf } from '../settings.ts';
+import { ALL_SETTINGS, spellingsOf } from '../roles/settings.ts';
 import type { RoleSummary, Setting } from './settings.ts';
 
 /** Builds the `feitian` command with all its subcommands. Like the rest of this file, it is input for the generated parts of the manual. */

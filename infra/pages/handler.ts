@@ -1,13 +1,13 @@
 import { readFile } from 'node:fs/promises';
 import { hasCode } from '../../services/base/errors.ts';
 import { PAGES_ROUTE, type PageName, pageUrl } from '../../services/base/page-links.ts';
-import { type Reply, redirect, type WebRequest } from '../gate/web/http.ts';
 import { describeError, isWrappedRefusal } from '../terminal/action.ts';
 import { calendarPage } from './calendar/page.ts';
 import type { Page, Section } from './contract.ts';
 import { dataPage } from './data/page.ts';
 import { frame } from './frame.ts';
 import { type Content, html } from './html.ts';
+import { type Reply, redirect, type WebRequest } from './http.ts';
 import { jobPage } from './job/page.ts';
 import { overviewPage } from './overview.ts';
 import { type PagesHost, type Person, withViewer } from './viewer.ts';

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { tryOr } from '../../services/base/errors.ts';
 import { formatTime, quantity } from '../../services/base/units.ts';
 import { coveringCapability } from '../../services/zhongkui/client.ts';
-import type { Health } from '../cli/shennong/health.ts';
+import type { Health } from '../operations/health.ts';
 import type { Viewer } from './contract.ts';
 import { type Content, html } from './html.ts';
 import { badge, command, hint, inRow, LIVE } from './widgets.ts';

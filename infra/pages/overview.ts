@@ -1,10 +1,10 @@
 import { pageUrl } from '../../services/base/page-links.ts';
 import { DAY_MS } from '../../services/base/units.ts';
 import type { JobProgress } from '../../services/fuxi/contract.ts';
-import { type ListedJob, listJobs } from '../cli/fuxi/job-list.ts';
-import { fuxiMasterOf } from '../cli/fuxi/pool-view.ts';
+import { fuxiMasterOf } from '../connect/fuxi.ts';
 import { shennongOf } from '../connect/shennong.ts';
 import { workflowsUrl } from '../connect/temporal.ts';
+import { type ListedJob, listJobs } from '../operations/job-list.ts';
 import { queryProgress } from '../temporal/follow-workflow.ts';
 import { formatBytes, formatCount, formatMs, formatTime } from '../terminal/units.ts';
 import type { Page, Viewer } from './contract.ts';

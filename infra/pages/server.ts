@@ -3,9 +3,9 @@ import { createLogger } from '../../services/base/log.ts';
 import { serveEndpoint } from '../../services/base/serve-endpoint.ts';
 import { runRole } from '../../services/roles/client.ts';
 import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
-import { parseRequest, type Reply } from '../gate/web/http.ts';
-import { serveReplies } from '../gate/web/serve-replies.ts';
 import { lazyClient } from '../temporal/connect.ts';
+import { parseRequest, type Reply } from './http.ts';
+import { serveReplies } from './serve-replies.ts';
 import type { PagesHost } from './viewer.ts';
 
 const isLocal = (address: string): boolean => /^(localhost|127(\.\d+){3}|\[::1\])(:\d+)?$/.test(address);

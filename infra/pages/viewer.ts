@@ -7,12 +7,12 @@ import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import type { RoleConfig } from '../../services/roles/config-contract.ts';
 import { createKeyPair, identityOf, isNarrower, teamOf } from '../../services/zhongkui/client.ts';
 import type { Capability } from '../../services/zhongkui/contract.ts';
-import { type ClusterInfo, readClusterInfo } from '../cluster/cluster-file.ts';
-import type { Author } from '../gate/contract.ts';
+import { type ClusterInfo, readClusterInfo } from '../directory/cluster-file.ts';
+import { pagesRights } from '../roles/pages-role.ts';
+import type { Author } from '../temporal/gate-contract.ts';
 import { guardClient } from '../temporal/guard-client.ts';
 import type { Report } from '../temporal/workflow-access.ts';
 import type { Viewer } from './contract.ts';
-import { pagesRights } from './role.ts';
 
 /** What the role that serves the pages has. */
 export interface PagesHost {

@@ -15,7 +15,7 @@ import { asUser, type Launch } from '../../services/sandbox/client.ts';
 import { PIPELINE_GATE, SANDBOX_USER, type SandboxUser } from '../../services/sandbox/contract.ts';
 import { createKeyPair, identityOf } from '../../services/zhongkui/client.ts';
 import type { ProcessIdentity } from '../../services/zhongkui/contract.ts';
-import { API_KEY_TTL_MS, apiKeyOf } from '../gate/api-key.ts';
+import { API_KEY_TTL_MS, apiKeyOf } from '../temporal/api-key.ts';
 import { connectWorker } from '../temporal/connect-worker.ts';
 import { prepareRuntime } from '../temporal/runtime.ts';
 import { type PipelineVersion, startVersionWorker, type VersionWorker } from './version-worker.ts';

@@ -11,11 +11,11 @@ import { killPostgres, postgresProcesses } from '../../services/rds/keeper/kill-
 import { commitDataDirectory, runInitdb } from '../../services/rds/keeper/make-data.ts';
 import { type DataDirectory, withPrivatePostgres } from '../../services/rds/keeper/private-postgres.ts';
 import { verifierOf } from '../../services/rds/passwords.ts';
+import type { Host } from '../directory/host-file.ts';
 import { ClusterError } from '../errors.ts';
-import type { Host } from '../hosts/host.ts';
-import { OWNER, POSTGRES_VERSION, postgresPassword } from '../hosts/postgres.ts';
 import { readPatroniNode } from './group.ts';
 import { LOGIN_BARRIER } from './login-barrier.ts';
+import { OWNER, POSTGRES_VERSION, postgresPassword } from './on-host.ts';
 import { SETTINGS } from './settings.ts';
 
 const NEW = `${POSTGRES_VERSION}.new`;

@@ -4,8 +4,8 @@ import { PORTS } from '../../services/hosts/contract.ts';
 import { GUESTS_PATH, type NuwaClient } from '../../services/nuwa/contract.ts';
 import { groupOf, type PatroniStatus, type PostgresGroup } from '../../services/postgres/core/group.ts';
 import { createApiClient, PATRONI_USER } from '../../services/rds/keeper/patroni-process.ts';
-import type { Host } from '../hosts/host.ts';
-import { postgresPassword } from '../hosts/postgres.ts';
+import type { Host } from '../directory/host-file.ts';
+import { postgresPassword } from './on-host.ts';
 
 /** Patroni's name for the group. Those of RDS end in a version. */
 export const SCOPE = 'feitian';

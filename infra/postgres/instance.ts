@@ -20,9 +20,9 @@ import { watchActivity } from '../../services/rds/keeper/postgres-activity.ts';
 import { readPostmasterState } from '../../services/rds/keeper/postmaster-file.ts';
 import { installCertificate } from '../../services/rds/keeper/tls.ts';
 import { Watchdog } from '../../services/rds/keeper/watchdog.ts';
-import type { Host } from '../hosts/host.ts';
-import { POSTGRES_VERSION } from '../hosts/postgres.ts';
+import type { Host } from '../directory/host-file.ts';
 import { askPatroni, callPatroni, readPatroniNode, readPostgresGroup, SCOPE } from './group.ts';
+import { POSTGRES_VERSION } from './on-host.ts';
 import { type InstanceSample, takeSample } from './sample.ts';
 import { patroniFile, sharedSettings } from './settings.ts';
 

@@ -11,14 +11,14 @@ import { SETTINGS_FILE } from '../../services/rds/keeper/engine.ts';
 import { type Home, openHome, removeFromHome, writePrivateFile } from '../../services/rds/keeper/home.ts';
 import { HBA_FILE } from '../../services/rds/keeper/private-postgres.ts';
 import type { StartRole } from '../../services/roles/config-contract.ts';
-import { clusterDirectory } from '../cluster/layout.ts';
+import { type Host, readHost } from '../directory/host-file.ts';
+import { clusterDirectory } from '../directory/layout.ts';
 import { ClusterError } from '../errors.ts';
-import { type Host, readHost } from '../hosts/host.ts';
-import { findPostgresPrograms } from '../hosts/postgres.ts';
 import { postgresUser } from '../setup/postgres-user.ts';
 import { clearEarlierRun, INCOMPLETE, prepareDataDirectory } from './data-directory.ts';
 import { SCOPE } from './group.ts';
 import { Instance } from './instance.ts';
+import { findPostgresPrograms } from './on-host.ts';
 import { reportMetrics } from './sample.ts';
 import { SETTINGS, zookeeperLogin } from './settings.ts';
 

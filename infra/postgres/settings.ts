@@ -17,9 +17,9 @@ import { SETTINGS_FILE } from '../../services/rds/keeper/engine.ts';
 import type { Home } from '../../services/rds/keeper/home.ts';
 import { PATRONI_USER } from '../../services/rds/keeper/patroni-process.ts';
 import { HBA_FILE } from '../../services/rds/keeper/private-postgres.ts';
-import type { Host } from '../hosts/host.ts';
-import { POSTGRES_VERSION, postgresPassword } from '../hosts/postgres.ts';
+import type { Host } from '../directory/host-file.ts';
 import { SCOPE } from './group.ts';
+import { POSTGRES_VERSION, postgresPassword } from './on-host.ts';
 
 export const SETTINGS: Settings = {
   // The host's other roles need memory too. The disk size is no limit: it gives 1 GiB of WAL between checkpoints, and 2 GiB for an absent standby.

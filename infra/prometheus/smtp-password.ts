@@ -1,7 +1,7 @@
 /** Gives Alertmanager a trimmed copy of the SMTP password file. Before 0.27 it sends the trailing newline too, which mail servers refuse. */
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writePrivateFile } from '../cluster/private-file.ts';
+import { writePrivateFile } from '../directory/private-file.ts';
 import { type AlertRecipients, NOTIFY_FILE, readAlertRecipients } from './notify.ts';
 
 /** How often the password file is checked for changes. */

@@ -12,7 +12,7 @@ import type { Readable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { stringify } from 'yaml';
 import { tryOr } from '../../services/base/errors.ts';
-import { freePort } from '../cluster/ports.ts';
+import { freePort } from '../setup/ports.ts';
 import type { Environment } from '../temporal-config.ts';
 import { type AlertRecipients, receiverConfigsOf } from './notify.ts';
 

@@ -7,7 +7,7 @@ import { readProgramFiles } from '../../activities/fuxi/reuse/read-program-files
 import type { FuxiServices } from '../../activities/fuxi/services.ts';
 import type { Job } from '../../services/fuxi/core/document/job.ts';
 import { type Action, refusalOf } from '../../workflows/rights/decide.ts';
-import type { Author } from '../gate/contract.ts';
+import type { Author } from '../temporal/gate-contract.ts';
 import { JOB_WORKFLOW_TYPE } from '../temporal/job-schedules.ts';
 import { createJobAt, type Sources } from './sources.ts';
 

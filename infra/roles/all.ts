@@ -12,10 +12,10 @@ import type { Role } from '../../services/roles/contract.ts';
 import { routerRole } from '../../services/router/role.ts';
 import { shennongRole } from '../../services/shennong/role.ts';
 import { zhongkuiRole } from '../../services/zhongkui/role.ts';
-import { gateRole } from '../gate/role.ts';
-import { pagesRole } from '../pages/role.ts';
 import { postgresRole } from '../postgres/role.ts';
 import { temporalRole } from '../temporal-server/role.ts';
+import { gateRole } from './gate-role.ts';
+import { pagesRole } from './pages-role.ts';
 import { tuboRole } from './tubo-role.ts';
 import { workerRole } from './worker-role.ts';
 
@@ -24,25 +24,27 @@ const ALL = [
   nuwaRole,
   postgresRole,
   temporalRole,
-  { ...panguMasterRole, load: async () => (await import('./pangu-master.ts')).start },
+  panguMasterRole,
   panguChunkRole,
   fuxiMasterRole,
-  { ...dayuMasterRole, load: async () => (await import('./dayu-master.ts')).start },
+  dayuMasterRole,
   tuboRole,
   workerRole,
-  { ...shennongRole, load: async () => (await import('./shennong.ts')).start },
+  shennongRole,
   zhongkuiRole,
   routerRole,
-  { ...ossRole, load: async () => (await import('./oss.ts')).start },
-  { ...otsRole, load: async () => (await import('./ots.ts')).start },
+  ossRole,
+  otsRole,
   odpsRole,
   gateRole,
   pagesRole,
   ecsBridgeRole,
   kuafuProxyRole,
-  { ...balancerRole, load: async () => (await import('./balancer.ts')).start },
+  balancerRole,
 ] as const satisfies readonly Role[];
 export type RoleName = (typeof ALL)[number]['name'];
+/** The roles whose declaration has no `load`, because they need code of a higher layer. */
+export type WiredRoleName = Exclude<(typeof ALL)[number], { load: unknown }>['name'];
 
 export const ROLES: ReadonlyMap<string, Role> = new Map(ALL.map((role) => [role.name, role]));
 export const ROLE_NAMES: readonly RoleName[] = ALL.map(({ name }) => name);

@@ -13,8 +13,8 @@ import { startLoop } from '../../services/base/loop.ts';
 import { collectOnScrape, createMetrics } from '../../services/base/metrics.ts';
 import { PORTS } from '../../services/hosts/contract.ts';
 import type { RoleConfig, StartRole, TemporalConfig } from '../../services/roles/config-contract.ts';
-import { BALANCED_ROLES, LOOPBACK } from '../hosts/endpoints.ts';
-import { readHost } from '../hosts/host.ts';
+import { readHost } from '../directory/host-file.ts';
+import { BALANCED_ROLES, LOOPBACK } from './host-endpoints.ts';
 
 const REFRESH_MS = 2_000;
 

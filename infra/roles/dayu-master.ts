@@ -4,9 +4,9 @@ import { ossRole } from '../../services/oss/role.ts';
 import { REGION } from '../../services/ots/core/describe.ts';
 import type { StartRole } from '../../services/roles/config-contract.ts';
 import type { Endpoints } from '../../services/secrets/contract.ts';
-import { registeredProcesses } from '../cluster/registered-processes.ts';
-import { LOOPBACK, storageEndpoints } from '../hosts/endpoints.ts';
-import { readHost } from '../hosts/host.ts';
+import { readHost } from '../directory/host-file.ts';
+import { LOOPBACK, storageEndpoints } from './host-endpoints.ts';
+import { registeredProcesses } from './registered-processes.ts';
 
 /** Starts the role `dayu-master`, whose secret store tells jobs where databases, buckets and tables are. */
 export const start: StartRole = async (config) =>

@@ -4,8 +4,8 @@ import { OTS_SERVICE } from '../../services/ots/contract.ts';
 import type { OtsHost } from '../../services/ots/host.ts';
 import { startOts } from '../../services/ots/server.ts';
 import type { StartRole } from '../../services/roles/config-contract.ts';
-import { openDatabaseAtTime, removeAbandonedCopies } from '../backup/archive/open-past.ts';
-import { readArchiveSettings } from '../backup/archive/settings.ts';
+import { openDatabaseAtTime, removeAbandonedCopies } from '../postgres/archive/open-past.ts';
+import { readArchiveSettings } from '../postgres/archive/settings.ts';
 import { migrateOts } from './ots-migrations.ts';
 
 /** Gives the role `ots` point-in-time copies of its database, and migrations. Only a local cluster has a `clusterDir` and a WAL archive. */

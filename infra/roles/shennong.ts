@@ -4,7 +4,7 @@ import { serveLineage } from '../../services/lineage/server.ts';
 import type { StartRole } from '../../services/roles/config-contract.ts';
 import type { ShennongSettings } from '../../services/shennong/role.ts';
 import { type ShennongPorts, startShennong } from '../../services/shennong/server.ts';
-import { readHost } from '../hosts/host.ts';
+import { readHost } from '../directory/host-file.ts';
 import { lineageStorage } from './lineage-storage.ts';
 
 /** Starts the role `shennong`, which also serves lineage and the audit log. */

@@ -26,5 +26,4 @@ export const workerRole = {
       z.url().optional(),
     ),
   },
-  load: async () => (await import('./worker.ts')).start,
 } as const satisfies Role;

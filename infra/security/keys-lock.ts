@@ -20,7 +20,7 @@ export const areKeysShared = (directory: string): boolean =>
 /** Like `withLocalKeysLock`. On a control host it locks the whole cluster's keys, and returns when a majority has the change. */
 export async function withKeysLock<T>(directory: string, change: () => Promise<T>): Promise<T> {
   if (!areKeysShared(directory)) return await withLocalKeysLock(directory, change);
-  const [{ readHost }, { changeHostKeys }] = await Promise.all([import('../hosts/host.ts'), import('../hosts/keys/command-keys.ts')]);
+  const [{ readHost }, { changeHostKeys }] = await Promise.all([import('../directory/host-file.ts'), import('./hosts/command-keys.ts')]);
   return await changeHostKeys(readHost(dirname(directory))!, change);
 }
 

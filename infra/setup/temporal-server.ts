@@ -6,12 +6,12 @@ import { acquireLock } from '../../services/base/file-lock.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { ClusterError } from '../errors.ts';
 import type { Environment } from '../temporal-config.ts';
-import { TEMPORAL_VERSION, UI_VERSION } from '../temporal-server/versions.ts';
 import { cacheDirectory } from './cache-directory.ts';
 import { type Fetcher, fetchProgram } from './fetch.ts';
 import { fetchFromRelease } from './fetch-release.ts';
 import { onPath } from './on-path.ts';
 import { type Program, programRuns } from './program-cache.ts';
+import { TEMPORAL_VERSION, UI_VERSION } from './temporal-versions.ts';
 
 const RELEASES_DEFAULT = 'https://github.com/temporalio';
 

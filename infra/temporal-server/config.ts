@@ -1,7 +1,8 @@
 /** The configuration files of Temporal's server. */
-import { WITH_WORKFLOW_PAUSE } from '../cluster/temporal.ts';
+
 import { SERVICES, splitAddress } from './addresses.ts';
 import { databaseNames, SQL_PLUGIN, sqlTarget } from './database-url.ts';
+import { WITH_WORKFLOW_PAUSE } from './dev-server.ts';
 import type { TlsFiles } from './health.ts';
 
 /** A database keeps the number of its first start for ever. docs/design/scale.md explains the choice. */

@@ -7,10 +7,10 @@ import { sqlState } from '../../services/base/database.ts';
 import { compareVersions } from '../../services/hosts/core/compatibility.ts';
 import { ClusterError } from '../errors.ts';
 import type { ServerPrograms } from '../setup/temporal-server.ts';
+import { versionProblem } from '../setup/temporal-versions.ts';
 import { databaseNames, SQL_PLUGIN, sqlTarget, withDatabase } from './database-url.ts';
 import { withSetupLock, withSql } from './setup-lock.ts';
 import { startTied } from './tied-process.ts';
-import { versionProblem } from './versions.ts';
 
 const NO_DATABASE = '3D000';
 const NO_TABLE = '42P01';

@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { msToTs } from '@temporalio/common/time';
 import type { TemporalConfig } from '../../services/roles/config-contract.ts';
-import { ALREADY_EXISTS, hasSearchAttributes, registerSearchAttributes } from '../cluster/temporal.ts';
 import { ClusterError } from '../errors.ts';
 import { connectClient } from '../temporal/connect.ts';
+import { ALREADY_EXISTS, hasSearchAttributes, registerSearchAttributes } from '../temporal/search-attributes.ts';
 import { withSetupLock } from './setup-lock.ts';
 
 /** Each service reloads the namespaces every 2 s, and until then rejects the new search attributes. */

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { type Role, type SettingsOf, setting } from '../../services/roles/contract.ts';
+import { TEMPORAL_VERSION } from '../setup/temporal-versions.ts';
 import { PORT_MAX, splitAddress } from './addresses.ts';
-import { TEMPORAL_VERSION } from './versions.ts';
 
 const address = z.string().regex(/^(\d{1,3}\.){3}\d{1,3}:[1-9]\d{0,4}$/, 'must be an IPv4 address and a port, such as 10.0.0.1:7233');
 

@@ -6,7 +6,7 @@ import { Balancer } from '../../services/balancer/balancer.ts';
 import type { HealthCheck } from '../../services/balancer/contract.ts';
 import { listenAt } from '../../services/base/listen-at.ts';
 import { silentLogger } from '../../services/base/log.ts';
-import { HEALTH_ROUTE } from '../gate/contract.ts';
+import { HEALTH_ROUTE } from './gate-contract.ts';
 
 const addresses = new Map<string, Promise<string>>();
 

@@ -7,7 +7,7 @@ import { systemClock } from '../../services/base/clock.ts';
 import { messageOf } from '../../services/base/errors.ts';
 import { systemRandom } from '../../services/base/random.ts';
 import type { TemporalConfig } from '../../services/roles/config-contract.ts';
-import { STATUS } from '../gate/contract.ts';
+import { STATUS } from '../errors.ts';
 import { retryFailover } from './retry-failover.ts';
 
 /** How long to wait for a server that is starting. Once connected, clients and workers (connect-worker.ts) reconnect by themselves. */

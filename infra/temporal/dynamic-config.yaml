@@ -1,4 +1,4 @@
-# Limits of a Temporal server that only Feitian uses; the same as in a local cluster (see infra/cluster/temporal.ts for the reasons).
+# Limits of a Temporal server that only Feitian uses; the same as in a local cluster (see infra/temporal-server/dev-server.ts for the reasons).
 matching.numTaskqueueReadPartitions:
   - value: 1
 matching.numTaskqueueWritePartitions:

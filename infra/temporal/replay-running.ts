@@ -7,8 +7,8 @@ import { DefaultLogger, Runtime, Worker } from '@temporalio/worker';
 import { messageOf } from '../../services/base/errors.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
-import { workflowBundle } from '../workflow-bundle.ts';
 import { OPEN_WORKFLOWS_QUERY } from './running-workflows.ts';
+import { workflowBundle } from './workflow-bundle.ts';
 
 const FAILURES_SHOWN = 10;
 

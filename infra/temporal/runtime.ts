@@ -2,7 +2,7 @@ import { DefaultLogger, Runtime } from '@temporalio/worker';
 import { messageOf } from '../../services/base/errors.ts';
 import type { Logger } from '../../services/base/log.ts';
 import { addForeignMetrics } from '../../services/shennong/endpoint/foreign.ts';
-import { freePort } from '../cluster/ports.ts';
+import { freePort } from '../setup/ports.ts';
 
 const LEVELS = { TRACE: 'trace', DEBUG: 'debug', INFO: 'info', WARN: 'warn', ERROR: 'error' } as const;
 /** Another process may take a port between our check that it is free and its use by the SDK, so try several times. */

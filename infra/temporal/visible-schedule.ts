@@ -1,5 +1,5 @@
 import type { Client } from '@temporalio/client';
-import { STATUS } from '../gate/contract.ts';
+import { STATUS } from '../errors.ts';
 import { findSchedule, type JobSchedule } from './job-schedules.ts';
 
 /** The schedule of a job name, unless the client may not see it. Another team's schedule must not hinder a job of the same name. */

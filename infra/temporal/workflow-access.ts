@@ -6,8 +6,7 @@ import { BACKFILL_TYPES, backfilledJobId, backfilledJobs } from '../../services/
 import { KuafuError } from '../../services/kuafu/contract.ts';
 import { type Action, ADMINISTRATOR_ONLY, jobsIn, refusalOf, resourcesOf, type Workflow } from '../../workflows/rights/decide.ts';
 import { isAdministrator, type Principal } from '../../workflows/rights/needs.ts';
-import type { CommandReport } from '../connect/audit.ts';
-import { STATUS } from '../gate/contract.ts';
+import { STATUS } from '../errors.ts';
 import { claimNames } from './claim-names.ts';
 import { decode, type Execution, type Optional, type Run, type RunFinder, type Start, workflowOf } from './find-runs.ts';
 
@@ -155,4 +154,11 @@ export class WorkflowAccess {
     const parent = await this.#runs.find(run.parent).catch(ignoreNotFound);
     return parent && (await this.#refusalOn(isReading(action) ? SEE : CONTROL, parent)) === undefined ? undefined : refusal;
   }
+}
+
+export interface CommandReport {
+  readonly action: string;
+  readonly resources: readonly string[];
+  /** Why the action was refused. Absent if it was allowed. */
+  readonly refusal?: string | undefined;
 }

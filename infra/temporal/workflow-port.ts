@@ -7,7 +7,7 @@ import { OTS_WORKFLOWS, type OtsWorkPort, otsWorkflowId } from '../../services/o
 import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import type { WorkflowCounter } from '../../services/shennong/contract.ts';
 import type { JobRunsPort } from '../../services/shennong/jobs-contract.ts';
-import { isExpiryPaused, readRestoreRecord } from '../backup/restored-file.ts';
+import { isExpiryPaused, readRestoreRecord } from '../directory/restored-file.ts';
 import { connectClient } from './connect.ts';
 import { createJobRuns } from './job-runs.ts';
 import { isRunning, OPEN_WORKFLOWS_QUERY } from './running-workflows.ts';

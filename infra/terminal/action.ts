@@ -1,6 +1,6 @@
 /** Output and errors of all commands: results go to stdout, errors to stderr with a hint. Exit code 0 is success, 1 failure, 2 wrong usage. */
 import { FeitianError, messageOf } from '../../services/base/errors.ts';
-import { STATUS } from '../gate/contract.ts';
+import { STATUS } from '../errors.ts';
 import { sanitizeText } from './sanitize.ts';
 
 export class UsageError extends Error {}

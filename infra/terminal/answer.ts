@@ -3,7 +3,6 @@
  * formats it for people. With `answerOn`, each subsystem defines once how its commands connect; `onPangu`, for example, passes them a Pangu client.
  */
 
-import type { VerbOptions } from '../cli/shared/verb.ts';
 import { action, print, printJson, SilentFailure } from './action.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: each verb has its own arguments
@@ -57,3 +56,8 @@ export function answerOn<Service, Options extends VerbOptions = VerbOptions>(
 
 /** Commander passes the arguments, then the options, then the command itself. */
 const optionsOf = (passed: readonly unknown[]): VerbOptions => passed.at(-2) as VerbOptions;
+
+export interface VerbOptions {
+  dir: string;
+  json?: boolean;
+}

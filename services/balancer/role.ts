@@ -7,4 +7,4 @@ export const balancerRole = {
   needs: { nuwa: true, temporal: true },
   shutdownTier: 'coordination',
   isOptional: true,
-} as const satisfies Omit<Role, 'load'>;
+} as const satisfies Role;

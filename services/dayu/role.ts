@@ -16,4 +16,4 @@ export const dayuMasterRole = {
     { resource: uriOf('ots'), operations: ['read'] },
     { resource: uriOf('zhongkui', 's3-key'), operations: ['read', 'write'] },
   ],
-} as const satisfies Omit<Role, 'load'>;
+} as const satisfies Role;

@@ -1,6 +1,6 @@
 /**
  * The RPC service at which hosts and users get their keys from a control host. Its callers may have no valid certificate or token, so all methods
- * are open and check a secret themselves. A caller sends that only after `prove` has authenticated the server (infra/hosts/keys/channel.ts).
+ * are open and check a secret themselves. A caller sends that only after `prove` has authenticated the server (infra/security/hosts/channel.ts).
  */
 import { z } from 'zod';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';

@@ -56,4 +56,4 @@ export const ossRole = {
     },
   },
   settings,
-} as const satisfies Omit<Role, 'load'>;
+} as const satisfies Role;

@@ -26,4 +26,4 @@ export const otsRole = {
       formatEntry: ({ endpoint }: { endpoint: string }) => endpoint,
     },
   },
-} as const satisfies Omit<Role, 'load'>;
+} as const satisfies Role;

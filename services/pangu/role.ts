@@ -8,7 +8,7 @@ export const panguMasterRole = {
   shutdownTier: 'storage',
   resourceScheme: 'pangu',
   rights: (uriOf) => [{ resource: uriOf('pangu'), operations: ['peer'] }],
-} as const satisfies Omit<Role, 'load'>;
+} as const satisfies Role;
 
 export const panguChunkRole = {
   name: 'pangu-chunk',

@@ -23,8 +23,8 @@ export interface Role {
   settings?: Readonly<Record<string, Setting>>;
   /** The role's listener for clients outside the cluster. */
   endpoint?: Endpoint;
-  /** Loads the code. A process only loads the roles that it runs. */
-  load(): Promise<StartRole>;
+  /** Loads the code. A process only loads the roles that it runs. Absent if `infra/cli/cluster/load-role.ts` names the code. */
+  load?(): Promise<StartRole>;
 }
 
 export interface RoleNeeds {

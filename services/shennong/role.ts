@@ -32,4 +32,4 @@ export const shennongRole = {
   ],
   endpoint: { flag: 'http', name: 'Shennong', clients: 'Prometheus and Alertmanager' },
   settings,
-} as const satisfies Omit<Role, 'load'>;
+} as const satisfies Role;

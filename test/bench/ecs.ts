@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort } from '../../infra/cluster/ports.ts';
+import { freePort } from '../../infra/setup/ports.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { Guests, Keepers } from '../../services/ecs/client.ts';
 import { DISK_CHUNK_BYTES, MIB } from '../../services/ecs/contract.ts';

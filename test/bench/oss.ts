@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { ListObjectsV2Command, S3Client } from '@aws-sdk/client-s3';
 import { sql } from 'drizzle-orm';
-import { freePort } from '../../infra/cluster/ports.ts';
+import { freePort } from '../../infra/setup/ports.ts';
 import { openDatabase } from '../../services/base/database.ts';
 import { OSS_SERVICE, ossService } from '../../services/oss/contract.ts';
 import { startRoleProcess } from '../helpers/role-process.ts';

@@ -4,7 +4,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { freePort } from '../../infra/cluster/ports.ts';
+import { freePort } from '../../infra/setup/ports.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import type { BenchOptions, Row } from './main.ts';
 

@@ -1,7 +1,7 @@
 /** The one cluster of `npm test`: a job, a rollout and a query on real Temporal, Postgres and processes. */
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { releaseHello } from '../../infra/demo/hello-releases.ts';
+import { releaseHello } from '../../infra/cli/demo/hello-releases.ts';
 import { openCluster, outputLines, resultOf, type TestCluster } from '../helpers/cluster.ts';
 import { feitian } from '../infra/feitian.ts';
 

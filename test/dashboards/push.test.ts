@@ -5,7 +5,7 @@ import { DEFAULT_DASHBOARD_SETTINGS } from '../../dashboards/board.ts';
 import { DASHBOARDS } from '../../dashboards/index.ts';
 import { DATASOURCE } from '../../dashboards/panels.ts';
 import { pushDashboards } from '../../dashboards/push.ts';
-import { isPortFree } from '../../infra/cluster/ports.ts';
+import { isPortFree } from '../../infra/setup/ports.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 
 /**

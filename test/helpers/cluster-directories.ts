@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { deleteClusterData, stopCluster } from '../../infra/cluster/launch.ts';
 import { type LauncherRecord, readLauncherRecord } from '../../infra/cluster/launcher-record.ts';
-import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
-import { isPortFree, isReservedElsewhere } from '../../infra/cluster/ports.ts';
+import { clusterLayoutOf } from '../../infra/directory/layout.ts';
+import { isPortFree, isReservedElsewhere } from '../../infra/setup/ports.ts';
 import { isSameProcess } from '../../services/base/process.ts';
 
 const made: string[] = [];

@@ -2,9 +2,9 @@ import { ApplicationFailure, activityInfo, Context } from '@temporalio/activity'
 import { TestWorkflowEnvironment } from '@temporalio/testing';
 import { Worker } from '@temporalio/worker';
 import type { Activities } from '../../activities/index.ts';
-import { DYNAMIC_CONFIG } from '../../infra/cluster/temporal.ts';
 import { ensureTemporalCli } from '../../infra/setup/temporal.ts';
-import { workflowBundle } from '../../infra/workflow-bundle.ts';
+import { workflowBundle } from '../../infra/temporal/workflow-bundle.ts';
+import { DYNAMIC_CONFIG } from '../../infra/temporal-server/dev-server.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { DAYU_SEARCH_ATTRIBUTES } from '../../services/dayu/contract.ts';
 import {

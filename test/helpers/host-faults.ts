@@ -1,7 +1,7 @@
 /** Takes hosts of a cluster away under the workload. For test/cluster/hosts/hosts.test.ts and the soak `hosts`. */
 import assert from 'node:assert/strict';
-import { preparePostgresHost } from '../../infra/hosts/postgres.ts';
-import { prepareTemporalHost } from '../../infra/hosts/temporal.ts';
+import { preparePostgresHost } from '../../infra/postgres/on-host.ts';
+import { prepareTemporalHost } from '../../infra/temporal-server/on-host.ts';
 import type { Random } from '../../services/base/random.ts';
 import { PORTS } from '../../services/hosts/contract.ts';
 import type { ClusterReport } from '../../services/hosts/status-contract.ts';

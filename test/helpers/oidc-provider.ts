@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Provider from 'oidc-provider';
-import type { WebSettings } from '../../infra/gate/web/settings.ts';
+import type { WebSettings } from '../../infra/roles/gate-web-settings.ts';
 
 export interface TestProvider {
   settings: Required<WebSettings>;

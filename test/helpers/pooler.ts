@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort } from '../../infra/cluster/ports.ts';
+import { freePort } from '../../infra/setup/ports.ts';
 import { postgresUser } from '../../infra/setup/postgres-user.ts';
 
 export interface Pooler {

@@ -1,7 +1,7 @@
 import { fork } from 'node:child_process';
 import proto from '@temporalio/proto';
 import type { History } from '@temporalio/worker';
-import { workflowBundle } from '../../infra/workflow-bundle.ts';
+import { workflowBundle } from '../../infra/temporal/workflow-bundle.ts';
 import { silentLogger } from '../../services/base/log.ts';
 
 /**

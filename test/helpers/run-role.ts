@@ -1,7 +1,7 @@
 import { writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
+import { startRole } from '../../infra/cli/cluster/load-role.ts';
 import { isRoleName, type RoleName } from '../../infra/roles/all.ts';
-import { startRole } from '../../infra/roles/load-role.ts';
 import { armFaultPoint } from '../../services/base/fault-points.ts';
 import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
 

@@ -10,7 +10,7 @@ import { promisify } from 'node:util';
 import { create } from 'tar';
 import { afterAll, beforeAll } from 'vitest';
 import { ensureServerPrograms, ensureUiServer } from '../../infra/setup/temporal-server.ts';
-import { TEMPORAL_VERSION, UI_VERSION } from '../../infra/temporal-server/versions.ts';
+import { TEMPORAL_VERSION, UI_VERSION } from '../../infra/setup/temporal-versions.ts';
 import { ROOT } from '../runner/paths.ts';
 import { COMPUTER_ADDRESS, type Debian, StockHost, stockRoot } from './stock-host.ts';
 import { ip } from './test-host.ts';

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { duration, positiveDuration, positiveSize, size, wholeNumber } from '../../infra/cli/shared/arguments.ts';
-import { type VerbOptions, verb } from '../../infra/cli/shared/verb.ts';
-import { answerOn } from '../../infra/terminal/answer.ts';
+import { verb } from '../../infra/cli/shared/verb.ts';
+import { answerOn, type VerbOptions } from '../../infra/terminal/answer.ts';
 import { runVerbs } from './cli-stage.ts';
 
 const log: string[] = [];

@@ -6,7 +6,7 @@ import { expect, test, vi } from 'vitest';
 import { completionContextsOf } from '../../infra/cli/completion/contexts.ts';
 import { createProgram, verbOf } from '../../infra/cli/program.ts';
 import { clusterCreatingVerb, verb } from '../../infra/cli/shared/verb.ts';
-import { findCluster } from '../../infra/connect/find-cluster.ts';
+import { findCluster } from '../../infra/directory/find-cluster.ts';
 import { feitian } from './feitian.ts';
 
 /** @returns what the verb was told. */

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { checkUsableForCluster } from '../../infra/cluster/directory-contents.ts';
 import { keepOutOfGit } from '../../infra/cluster/ignore-file.ts';
 import { deleteClusterData, startCluster } from '../../infra/cluster/launch.ts';
-import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/directory/layout.ts';
 import { systemClock } from '../../services/base/clock.ts';
 import { acquireLock } from '../../services/base/file-lock.ts';
 import { nodeDisk } from '../../services/pangu/chunk/disk.ts';

@@ -3,7 +3,7 @@ import { Worker } from '@temporalio/worker';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { checkExistingTemporal } from '../../infra/cluster/existing-temporal.ts';
 import { ensureTemporalCli } from '../../infra/setup/temporal.ts';
-import { workflowBundle } from '../../infra/workflow-bundle.ts';
+import { workflowBundle } from '../../infra/temporal/workflow-bundle.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { bypassProxyFor, clearPostgresVariables } from '../../infra/cluster/foreign-settings.ts';
-import { pinNamespace } from '../../infra/cluster/temporal.ts';
+import { bypassProxyFor, clearPostgresVariables } from '../../infra/directory/foreign-settings.ts';
+import { pinNamespace } from '../../infra/temporal-server/dev-server.ts';
 
 test('the addresses of a cluster are called without the proxy of the environment, and its exceptions stay', () => {
   const env: Record<string, string> = { https_proxy: 'http://proxy:3128', NO_PROXY: '.corp, 10.0.0.1', no_grpc_proxy: 'temporal' };

@@ -1,10 +1,10 @@
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
-import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { prepareMonitoringProgram, startMonitoring } from '../../infra/cluster/monitoring.ts';
-import { type ProcessRun, type ProcessSpec, spawnProcessRun } from '../../infra/cluster/process-run.ts';
 import type { StartContext } from '../../infra/cluster/start-context.ts';
+import { clusterLayoutOf } from '../../infra/directory/layout.ts';
+import { type ProcessRun, type ProcessSpec, spawnProcessRun } from '../../infra/supervisor/process-run.ts';
 import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
 
 /**

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { Identities } from '../../infra/cluster/identities.ts';
-import { adminGrants, roleGrants } from '../../infra/security/role-grants.ts';
+import { adminGrants, roleGrants } from '../../infra/roles/role-grants.ts';
 import { nuwaService } from '../../services/nuwa/contract.ts';
 import { ADMIN, ensureIdentity, identityOf, keyDirectory, openIssuer, readKeyFile } from '../../services/zhongkui/client.ts';
 import type { Capability } from '../../services/zhongkui/contract.ts';

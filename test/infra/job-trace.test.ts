@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { historyFromJSON } from '@temporalio/common/proto-utils';
 import { expect, test } from 'vitest';
-import { attemptsIn, type HistoryEvent, type TracedAttempt } from '../../infra/cli/fuxi/job-trace.ts';
 import { BARS_MAX, tracePage } from '../../infra/cli/fuxi/trace-page.ts';
+import { attemptsIn, type HistoryEvent, type TracedAttempt } from '../../infra/operations/job-trace.ts';
 
 const attempt: TracedAttempt = {
   task: 'map',

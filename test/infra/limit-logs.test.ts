@@ -3,8 +3,8 @@ import { appendFile, mkdir, mkdtemp, readFile, rm, stat, utimes, writeFile } fro
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { limitLogs } from '../../infra/cluster/limit-logs.ts';
-import { type ProcessRun, spawnProcessRun } from '../../infra/cluster/process-run.ts';
+import { limitLogs } from '../../infra/supervisor/limit-logs.ts';
+import { type ProcessRun, spawnProcessRun } from '../../infra/supervisor/process-run.ts';
 
 const KIB = 1024;
 let dir: string;

@@ -2,14 +2,14 @@ import { mkdir, mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { isMountPoint, listDirectory } from '../../infra/cluster/mount-point.ts';
+import { isMountPoint, listDirectory } from '../../infra/directory/mount-point.ts';
+import { removeTree } from '../../infra/directory/remove-tree.ts';
 import {
   finishInterruptedMove,
   installData,
   RESTORED_DATABASE_DIR,
   replaceMountContents,
-} from '../../infra/cluster/postgres-data-directory.ts';
-import { removeTree } from '../../infra/cluster/remove-tree.ts';
+} from '../../infra/postgres/embedded/data-directory.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { lacksMounts } from '../helpers/requirements.ts';
 

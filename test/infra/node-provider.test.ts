@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { afterAll, expect, test } from 'vitest';
-import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
-import { createNodeProvider } from '../../infra/roles/node-provider.ts';
+import { clusterLayoutOf } from '../../infra/directory/layout.ts';
+import { createNodeProvider } from '../../infra/worker/node-provider.ts';
 import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
 
 afterAll(clearTestDirectories);

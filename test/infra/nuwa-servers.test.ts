@@ -2,10 +2,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { newNuwaServers, readNuwaServers, reuseNuwaServers, writeNuwaServers } from '../../infra/cluster/nuwa-servers.ts';
 import { resolveClusterOptions } from '../../infra/cluster/options.ts';
 import { nuwaSpec, type PlanInput, plannedSpec, planProcesses } from '../../infra/cluster/plan.ts';
+import { clusterLayoutOf } from '../../infra/directory/layout.ts';
 
 /** Free ports from 30000 on, in order. */
 function portsFrom(first: number) {

@@ -2,7 +2,7 @@ import { copyFile, mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { freePort } from '../../infra/cluster/ports.ts';
+import { freePort } from '../../infra/setup/ports.ts';
 import { lacksLinux } from '../helpers/requirements.ts';
 import { type Ended, startFeitian } from './feitian.ts';
 

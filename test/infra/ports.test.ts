@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { awaitPortsFree, freePort, isPortFree, takeOverPorts, wantedOrFreePort } from '../../infra/cluster/ports.ts';
+import { awaitPortsFree, freePort, isPortFree, takeOverPorts, wantedOrFreePort } from '../../infra/setup/ports.ts';
 
 const SETTLED = fileURLToPath(new URL('../../infra/cluster/stable-port.ts', import.meta.url));
-const PORTS = fileURLToPath(new URL('../../infra/cluster/ports.ts', import.meta.url));
+const PORTS = fileURLToPath(new URL('../../infra/setup/ports.ts', import.meta.url));
 
 test('ports that are given out are free and never the same, also when many are asked for at once', async () => {
   const ports = await Promise.all(Array.from({ length: 120 }, freePort));

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import postgres from 'postgres';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { finishInterruptedMove, movePostgresDataBack, removeLinkedPostgresData } from '../../infra/cluster/postgres-data-directory.ts';
+import { finishInterruptedMove, movePostgresDataBack, removeLinkedPostgresData } from '../../infra/postgres/embedded/data-directory.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { lacksRoot } from '../helpers/requirements.ts';
 import { startPostgres } from './start-postgres.ts';

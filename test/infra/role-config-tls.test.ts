@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { roleConfigs } from '../../infra/config.ts';
+import { roleConfigs } from '../../infra/cli/cluster/role-configs.ts';
 import type { RoleName } from '../../infra/roles/all.ts';
 
 const KEYS = { FEITIAN_DATA: '/d', FEITIAN_IDENTITY: '/k/a.pem', FEITIAN_TRUST: '/k/trust.json' };

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { roleConfigs } from '../../infra/config.ts';
+import { roleConfigs } from '../../infra/cli/cluster/role-configs.ts';
 import { connectionOptions } from '../../infra/temporal/connect.ts';
 import { temporalFromEnvironment } from '../../infra/temporal-config.ts';
 import { lacksLinux } from '../helpers/requirements.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Identities } from '../../infra/cluster/identities.ts';
-import { freePort } from '../../infra/cluster/ports.ts';
+import { freePort } from '../../infra/setup/ports.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { connectNuwa } from '../../services/nuwa/client.ts';
 import { startNuwa } from '../../services/nuwa/server.ts';

@@ -2,8 +2,8 @@ import { connect, createServer, type Http2Server, type ServerHttp2Stream } from 
 import type { AddressInfo } from 'node:net';
 import { TestWorkflowEnvironment } from '@temporalio/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { registerSearchAttributes } from '../../infra/cluster/temporal.ts';
 import { ensureTemporalCli } from '../../infra/setup/temporal.ts';
+import { registerSearchAttributes } from '../../infra/temporal/search-attributes.ts';
 
 let temporal: TestWorkflowEnvironment;
 let guarded: Http2Server;

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import type { Client } from '@temporalio/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { packPrograms, sendArchives } from '../../infra/cli/fuxi/local-programs.ts';
-import { cleanSentPrograms } from '../../infra/temporal/clean-sent-programs.ts';
+import { cleanSentPrograms } from '../../infra/worker/background/clean-sent-programs.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../services/fuxi/contract.ts';
 import { contentPath } from '../../services/fuxi/project-contract.ts';

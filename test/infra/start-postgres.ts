@@ -1,9 +1,9 @@
 import { spawn } from 'node:child_process';
 import { mkdir, open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { freePort } from '../../infra/cluster/ports.ts';
-import { awaitPostgres, postgresCommand, postgresEnvironment, postgresUrl, preparePostgres } from '../../infra/cluster/postgres.ts';
 import { ClusterError } from '../../infra/errors.ts';
+import { awaitPostgres, postgresCommand, postgresEnvironment, postgresUrl, preparePostgres } from '../../infra/postgres/embedded/server.ts';
+import { freePort } from '../../infra/setup/ports.ts';
 
 export interface RunningPostgres {
   /** URL of the database `feitian`, including the password. */

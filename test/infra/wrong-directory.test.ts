@@ -7,8 +7,8 @@ import { register as restore } from '../../infra/cli/backup/restore.ts';
 import { register as down } from '../../infra/cli/cluster/down.ts';
 import { register as status } from '../../infra/cli/cluster/status.ts';
 import { register as up } from '../../infra/cli/cluster/up.ts';
+import { main as demo } from '../../infra/cli/demo/main.ts';
 import { register as nuwa } from '../../infra/cli/nuwa/nuwa.ts';
-import { main as demo } from '../../infra/demo/main.ts';
 import { type Ran, runVerbs } from './cli-stage.ts';
 
 /** A cluster of many hosts, as docs/roles-by-hand.md says to describe it. Nobody answers at its addresses. */

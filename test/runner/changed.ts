@@ -15,7 +15,7 @@ export function changedSince(base: string): string[] {
   return [...tracked, ...git('ls-files', '--others', '--exclude-standard', '-z')].filter(Boolean);
 }
 
-/** Any change concerns `quick`. A source file outside the table's folders, such as `infra/config.ts`, concerns all suites. */
+/** Any change concerns `quick`. A source file outside the table's folders, such as `infra/cli/cluster/role-configs.ts`, concerns all suites. */
 export function concernedSuites(changed: readonly string[]): Suite[] {
   if (changed.length === 0) return [];
   const isSource = (file: string): boolean =>

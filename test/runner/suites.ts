@@ -21,7 +21,7 @@ export const isSuite = (name: string): name is Suite => (SUITES as readonly stri
  * `activities`, `infra` and `infra/cli`. The folder's own slow tests belong to the first suite.
  */
 const SUITES_BY_FOLDERS: Record<string, readonly Suite[]> = {
-  'fuxi temporal': ['jobs', 'schedules', 'scale', 'sql', 'teams', 'install'],
+  'fuxi temporal operations': ['jobs', 'schedules', 'scale', 'sql', 'teams', 'install'],
   'libraries pages examples': ['jobs', 'services', 'install'],
   'lineage repair pipelines': ['schedules', 'jobs', 'teams', 'install'],
   'odps datasets': ['sql', 'jobs', 'teams', 'install'],
@@ -36,10 +36,11 @@ const SUITES_BY_FOLDERS: Record<string, readonly Suite[]> = {
   'backup archive': ['backup', 'databases', 'host-backup'],
   'shennong prometheus dashboards': ['operations', 'schedules', 'hosts'],
   'cluster completion manual': ['operations', 'storage', 'security', 'backup', 'install'],
-  'hosts balancer postgres temporal-server': [...HOST_SUITES, 'install'],
+  'hosts balancer': [...HOST_SUITES, 'install'],
+  'postgres temporal-server': [...HOST_SUITES, 'install', 'operations', 'backup'],
   systemd: ['deployment', 'guests', 'install'],
   demo: ['install'],
-  'base bin connect migrations roles setup shared terminal': ['operations', ...SUITES],
+  'base bin connect directory migrations roles setup shared supervisor terminal worker': ['operations', ...SUITES],
 };
 
 /** The suites of the slow tests in folders that mirror no subsystem. */

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { attachCluster } from '../../infra/cluster/launch.ts';
-import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/directory/layout.ts';
 import { lockHolder } from '../../services/base/file-lock.ts';
 import type { Anomaly } from '../../services/shennong/contract.ts';
 import { anotherVersion } from '../helpers/another-version.ts';

@@ -1,5 +1,5 @@
 /** Runs the cluster tests of jobs, schedules, rollouts and kills on two production Temporal servers, with one seed after the other. */
-import { prepareTemporalHost } from '../../infra/hosts/temporal.ts';
+import { prepareTemporalHost } from '../../infra/temporal-server/on-host.ts';
 import { runTests } from './run-tests.ts';
 
 const FILES = ['jobs/jobs', 'jobs/kill', 'schedules/schedules', 'services/changes'].map((name) => `test/cluster/${name}.test.ts`);

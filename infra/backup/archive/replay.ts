@@ -13,9 +13,9 @@ import { replayLog } from '../../../services/archive/replay-log.ts';
 import type { Span } from '../../../services/archive/spans.ts';
 import type { BackupStore } from '../../../services/backup/contract.ts';
 import { lastLines } from '../../../services/base/run-program.ts';
-import type { PostgresHome } from '../../cluster/postgres.ts';
+import { startGuardedPostgres } from '../../postgres/embedded/guarded-postgres.ts';
+import type { PostgresHome } from '../../postgres/embedded/server.ts';
 import { publicDirectory } from '../../setup/postgres.ts';
-import { startGuardedPostgres } from '../guarded-postgres.ts';
 
 export interface ReplayOptions {
   home: PostgresHome;

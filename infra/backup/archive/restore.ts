@@ -19,9 +19,8 @@ import { lockHolder } from '../../../services/base/file-lock.ts';
 import { quantity } from '../../../services/base/units.ts';
 import { acceptPartsAtNextStart } from '../../cluster/check-parts.ts';
 import { readLauncherRecord } from '../../cluster/launcher-record.ts';
-import { clusterLayoutOf } from '../../cluster/layout.ts';
-import { ensurePasswordFile } from '../../cluster/password-file.ts';
-import type { PostgresHome } from '../../cluster/postgres.ts';
+import { clusterLayoutOf } from '../../directory/layout.ts';
+import { ensurePasswordFile } from '../../directory/password-file.ts';
 import {
   finishInterruptedMove,
   moveBackTempPath,
@@ -33,7 +32,8 @@ import {
   replaceMountContents,
   resolveDataDirectory,
   restoreWorkDirectory,
-} from '../../cluster/postgres-data-directory.ts';
+} from '../../postgres/embedded/data-directory.ts';
+import type { PostgresHome } from '../../postgres/embedded/server.ts';
 import { postgresPrograms } from '../../setup/postgres.ts';
 import { formatTime } from '../../terminal/units.ts';
 import { replayClusterWal } from './replay.ts';

@@ -4,9 +4,10 @@ import { shellWords } from '../../../services/base/shell-words.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { onTemporal, withTemporal } from '../../connect/temporal.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { formatTime } from '../../terminal/units.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { requireApp } from './existing-app.ts';
 import { createSchedule, removeSchedule, scheduleSpecOf, schedulesOf } from './schedules.ts';
 

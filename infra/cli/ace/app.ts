@@ -4,8 +4,9 @@ import { type ClusterConnection, onCluster, withClusterConnection } from '../../
 import { dayuMasterOf, instancesOf } from '../../connect/dayu.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { action, print, printJson, say } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { registerCron } from './app-cron.ts';
 import { type AppStatus, appStatus, appTable } from './app-view.ts';
 import { bindApp } from './bind-app.ts';

@@ -9,8 +9,8 @@ import { type ClusterConnection, withClusterConnection } from '../../connect/clu
 import { dayuMasterOf } from '../../connect/dayu.ts';
 import { seenFromNodes } from '../../connect/from-nodes.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { databaseLogin } from '../rds/address.ts';
-import type { VerbOptions } from '../shared/verb.ts';
 import { changeVariables, restartWithVariables } from './change-variables.ts';
 import { appUrl, requireApp } from './existing-app.ts';
 

@@ -3,7 +3,7 @@ import { domainSchema } from '../../../services/dayu/contract.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
-import type { VerbOptions } from '../shared/verb.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { requireApp } from './existing-app.ts';
 
 /** `feitian app domains`: adds custom domains to an app, or removes those that end in `-`. Prints the resulting list. */

@@ -5,7 +5,7 @@ import { withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { isWrappedRefusal, say } from '../../terminal/action.ts';
-import type { VerbOptions } from '../shared/verb.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { dayuVerb } from './dayu-verbs.ts';
 import { requireApp } from './existing-app.ts';
 import { rollOutApp } from './roll-out.ts';

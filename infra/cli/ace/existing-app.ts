@@ -2,9 +2,9 @@
 import { APP_ROLE, RUNTIME_VARIABLE } from '../../../services/ace/contract.ts';
 import { hasCode } from '../../../services/base/errors.ts';
 import type { Application } from '../../../services/dayu/contract.ts';
-import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import type { ClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
+import type { ClusterInfo } from '../../directory/cluster-file.ts';
 
 /** The app's URL at the router, for users and for other apps. */
 export function appUrl({ router }: ClusterInfo, app: string): string {

@@ -2,10 +2,10 @@
 import type { WorkflowHandle } from '@temporalio/client';
 import { shellWord } from '../../../services/base/shell-words.ts';
 import type { ClusterConnection } from '../../connect/cluster.ts';
+import { type AttemptLog, attemptLogs } from '../../operations/attempt-logs.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { followWorkflow } from '../../temporal/follow-workflow.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
-import { type AttemptLog, attemptLogs } from '../fuxi/attempt-logs.ts';
 
 const POLL_MS = 1_000;
 const FAILURE_LINES_MAX = 40;

@@ -11,11 +11,11 @@ import { type Application, applicationName, type Descriptor, healthPath } from '
 import { DESCRIPTOR_NAME } from '../../../services/dayu/package/read-descriptor.ts';
 import { FEITIAN_QUEUE, SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
 import { teamDirectory } from '../../../services/zhongkui/owners-contract.ts';
-import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { usePangu, withClusterConnection } from '../../connect/cluster.ts';
 import { commandIdentity } from '../../connect/identity.ts';
 import { claimName } from '../../connect/ownership.ts';
 import { withTemporal } from '../../connect/temporal.ts';
+import type { ClusterInfo } from '../../directory/cluster-file.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { formatBytes, quantity } from '../../terminal/units.ts';
 import { sendArchives } from '../fuxi/local-programs.ts';

@@ -4,11 +4,12 @@ import type { ServiceClient } from '../../../services/kuafu/contract.ts';
 import { SHENNONG_SERVICE } from '../../../services/shennong/contract.ts';
 import { type ClusterConnection, onCluster } from '../../connect/cluster.ts';
 import { say, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatCount, formatTime, quantity } from '../../terminal/units.ts';
 import { positiveNumber } from '../shared/arguments.ts';
 import { parseSince } from '../shared/since.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 
 interface AuditOptions extends VerbOptions {
   user?: string;

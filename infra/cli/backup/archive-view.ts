@@ -1,8 +1,8 @@
 /** Reads and formats the state of the WAL archive, for `feitian status` and `archive start`. `readArchive` returns undefined if there is none. */
 import type { ArchiveStatus } from '../../../services/archive/contract.ts';
 import { describeRanges } from '../../../services/archive/spans.ts';
-import { readArchiveSettings } from '../../backup/archive/settings.ts';
-import { readArchiveStatus } from '../../backup/archive/status.ts';
+import { readArchiveSettings } from '../../postgres/archive/settings.ts';
+import { readArchiveStatus } from '../../postgres/archive/status.ts';
 import { colors as pc } from '../../terminal/colors.ts';
 import { formatBytes, formatTime } from '../../terminal/units.ts';
 

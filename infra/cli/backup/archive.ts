@@ -3,14 +3,15 @@ import type { Command } from 'commander';
 import { describeRanges, mergeSpans, spansOf } from '../../../services/archive/spans.ts';
 import { readSeries } from '../../../services/archive/stored-series.ts';
 import { openStore, storeAddress } from '../../../services/backup/client.ts';
-import { runArchiver } from '../../backup/archive/archiver-process.ts';
-import { readClusterInfo } from '../../cluster/cluster-file.ts';
+import { runArchiver } from '../../cluster/archiver-process.ts';
 import { callLauncher } from '../../cluster/control.ts';
 import { attachCluster } from '../../cluster/launch.ts';
-import { clusterLayoutOf } from '../../cluster/layout.ts';
+import { readClusterInfo } from '../../directory/cluster-file.ts';
+import { clusterLayoutOf } from '../../directory/layout.ts';
 import { SilentFailure, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { durationOption } from '../shared/arguments.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { describeArchive, readArchive } from './archive-view.ts';
 
 /** `feitian archive`: archives the database's write-ahead log (WAL) for point-in-time recovery. */

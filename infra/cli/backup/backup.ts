@@ -3,14 +3,14 @@ import { assertStore, findSets, openStore, storeAddress } from '../../../service
 import { BACKUP_ID, BACKUP_SCHEDULE_ID, BACKUP_WORKFLOW, type BackupDocument } from '../../../services/backup/contract.ts';
 import type { VerificationReport } from '../../backup/verify-backup.ts';
 import { withTemporal } from '../../connect/temporal.ts';
-import { type StartedWorkflow, startedWorkflowOf, startWorkflow } from '../../temporal/start-workflow.ts';
-import { answer } from '../../terminal/answer.ts';
+import { answer, type VerbOptions } from '../../terminal/answer.ts';
 import { formatBytes, formatMs, formatTime, quantity } from '../../terminal/units.ts';
 import { positiveDuration, positiveNumber, positiveSize } from '../shared/arguments.ts';
 import { BACKUP_WORK } from '../shared/long-work.ts';
 import { requiresOption } from '../shared/requires-option.ts';
+import { type StartedWorkflow, startedWorkflowOf, startWorkflow } from '../shared/start-workflow.ts';
 import { printRestoreStep } from '../shared/step-line.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { scheduleBackups, unscheduleBackups } from './backup-schedule.ts';
 import { backupsTable } from './backup-view.ts';
 

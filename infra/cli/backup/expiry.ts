@@ -2,9 +2,9 @@
 
 import { RESTORED_PATH } from '../../../services/hosts/backup-contract.ts';
 import { encode } from '../../../services/hosts/client.ts';
-import { readSharedRecord } from '../../backup/hosts/shared-record.ts';
-import { type RestoreRecord, readRestoreRecord, writeRestoreRecord } from '../../backup/restored-file.ts';
 import { readClusterFile, withClusterConnection } from '../../connect/cluster.ts';
+import { type RestoreRecord, readRestoreRecord, writeRestoreRecord } from '../../directory/restored-file.ts';
+import { readSharedRecord } from '../../hosts/backup/shared-record.ts';
 
 async function recordOf(dir: string): Promise<RestoreRecord | undefined> {
   const { hosts } = await readClusterFile(dir);

@@ -3,9 +3,9 @@ import { resolve } from 'node:path';
 import { BACKUP_WORKFLOW } from '../../../services/backup/contract.ts';
 import { messageOf } from '../../../services/base/errors.ts';
 import { shellWords } from '../../../services/base/shell-words.ts';
-import { readRestoreRecord } from '../../backup/restored-file.ts';
-import { readClusterInfo } from '../../cluster/cluster-file.ts';
 import { temporalConfig } from '../../connect/temporal.ts';
+import { readClusterInfo } from '../../directory/cluster-file.ts';
+import { readRestoreRecord } from '../../directory/restored-file.ts';
 import { jobNameOfSchedule } from '../../temporal/job-schedules.ts';
 import { type PausedWork, pausedWork } from '../../temporal/paused-work.ts';
 

@@ -12,13 +12,13 @@ import { chooseBackup, restoreCluster, restoreLostDatabase } from '../../backup/
 import { restoreFile } from '../../backup/restore-file.ts';
 import { ownDatabaseUrl } from '../../cluster/database-url.ts';
 import { readClusterFile } from '../../connect/cluster.ts';
-import { controlOf, readHost } from '../../hosts/host.ts';
+import { controlOf, readHost } from '../../directory/host-file.ts';
 import { UsageError } from '../../terminal/action.ts';
-import { type ResultWithText, resultWithText, textOf } from '../../terminal/answer.ts';
+import { type ResultWithText, resultWithText, textOf, type VerbOptions } from '../../terminal/answer.ts';
 import { formatBytes, formatCount, quantity } from '../../terminal/units.ts';
 import { requiresOption } from '../shared/requires-option.ts';
 import { printRestoreStep } from '../shared/step-line.ts';
-import { clusterCreatingVerb, type VerbOptions } from '../shared/verb.ts';
+import { clusterCreatingVerb } from '../shared/verb.ts';
 import { describeExpiry, describePaused } from './paused-view.ts';
 
 interface RestoreFlags extends VerbOptions {
@@ -133,7 +133,7 @@ async function runningDatabaseUrl(dir: string): Promise<string> {
   const cluster = await readClusterFile(dir);
   const host = readHost(dir);
   if (host && controlOf(host)) {
-    const url = (await import('../../hosts/postgres.ts')).databaseUrl(host);
+    const url = (await import('../../postgres/on-host.ts')).databaseUrl(host);
     // The operator needs psql next, and a host otherwise derives the password from a key.
     await replaceFile(join(host.layout.keys, 'postgres-password'), `${new URL(url).password}\n`, { mode: 0o600 });
     return url;

@@ -2,7 +2,8 @@ import type { Command } from 'commander';
 import { onTemporal, type Temporal } from '../../connect/temporal.ts';
 import { pausedWork, resumeScheduleForItsAuthor, resumeWorkflow, terminateWorkflow } from '../../temporal/paused-work.ts';
 import { say, UsageError, withNpxPrefix } from '../../terminal/action.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
+import { verb } from '../shared/verb.ts';
 import { isExpiryPaused, resumeExpiry } from './expiry.ts';
 import { describeExpiry, describePaused, EXPIRY, SKIPPED_RUNS_NOTICE } from './paused-view.ts';
 

@@ -9,19 +9,20 @@ import { childrenOf } from '../../../services/dayu/client.ts';
 import { NODES_PATH } from '../../../services/fuxi/contract.ts';
 import { joinCluster } from '../../../services/nuwa/client.ts';
 import { isLoopback, TABLE_FRONTENDS } from '../../../services/router/core/table-frontends.ts';
-import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { withoutPassword } from '../../cluster/database-url.ts';
-import { bypassProxyFor } from '../../cluster/foreign-settings.ts';
-import { clusterLayoutOf } from '../../cluster/layout.ts';
-import { writePrivateFile } from '../../cluster/private-file.ts';
-import { type RegisteredProcess, registeredProcesses } from '../../cluster/registered-processes.ts';
 import { commandIdentity } from '../../connect/identity.ts';
-import { hostFileOf } from '../../hosts/host.ts';
+import type { ClusterInfo } from '../../directory/cluster-file.ts';
+import { bypassProxyFor } from '../../directory/foreign-settings.ts';
+import { hostFileOf } from '../../directory/host-file.ts';
+import { clusterLayoutOf } from '../../directory/layout.ts';
+import { writePrivateFile } from '../../directory/private-file.ts';
 import { ROLES } from '../../roles/all.ts';
+import { type RegisteredProcess, registeredProcesses } from '../../roles/registered-processes.ts';
 import { temporalFromEnvironment } from '../../temporal-config.ts';
 import { say, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { requiresOption } from '../shared/requires-option.ts';
-import { clusterCreatingVerb, type VerbOptions } from '../shared/verb.ts';
+import { clusterCreatingVerb } from '../shared/verb.ts';
 
 /** `feitian cluster-file`: writes the cluster.json that commands need to reach a cluster that `feitian up` did not start. */
 export function register(program: Command): void {

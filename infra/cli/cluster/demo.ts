@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import type { DemoOptions } from '../../demo/options.ts';
+import type { DemoOptions } from '../demo/options.ts';
 
 /** The demo's own cluster directory. Not `.feitian`, so that the demo does not touch a cluster that runs there. */
 const DIRECTORY_DEFAULT = '.feitian-demo';
@@ -16,7 +16,7 @@ export function register(program: Command): void {
     .option('--no-color', 'plain output')
     .option('--dir <directory>', 'directory of the cluster; its contents are deleted first', DIRECTORY_DEFAULT)
     .action(async (files: string[], { dir, ...flags }: Omit<DemoOptions, 'files'>) => {
-      const { main } = await import('../../demo/main.ts');
+      const { main } = await import('../demo/main.ts');
       process.exitCode = await main({ ...flags, dir: resolve(dir), files });
     });
 }

@@ -1,14 +1,15 @@
 import { existsSync, readdirSync } from 'node:fs';
 import type { Command } from 'commander';
 import { attachCluster, deleteClusterData, stopCluster } from '../../cluster/launch.ts';
-import { clusterDirectory, clusterLayoutOf } from '../../cluster/layout.ts';
-import { hasHandWrittenClusterFile } from '../../cluster/written-by-hand.ts';
 import { temporalConfig } from '../../connect/temporal.ts';
-import { hostFileOf } from '../../hosts/host.ts';
+import { hostFileOf } from '../../directory/host-file.ts';
+import { clusterDirectory, clusterLayoutOf } from '../../directory/layout.ts';
+import { hasHandWrittenClusterFile } from '../../directory/written-by-hand.ts';
 import { print, printJson, withNpxPrefix } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { formatMs } from '../../terminal/units.ts';
 import { shutDownGuests } from '../ecs/local-guests.ts';
-import { localVerb, type VerbOptions } from '../shared/verb.ts';
+import { localVerb } from '../shared/verb.ts';
 
 interface Flags extends VerbOptions {
   deleteData?: boolean;
@@ -66,7 +67,7 @@ async function runningJobs(dir: string): Promise<string[]> {
   try {
     if (hasHandWrittenClusterFile(dir) || !existsSync(clusterLayoutOf(dir).recordFile)) return [];
     const { info } = await attachCluster(dir);
-    const [{ lazyClient }, { listJobs }] = await Promise.all([import('../../temporal/connect.ts'), import('../fuxi/job-list.ts')]);
+    const [{ lazyClient }, { listJobs }] = await Promise.all([import('../../temporal/connect.ts'), import('../../operations/job-list.ts')]);
     const client = await lazyClient(await temporalConfig(dir, info));
     const listing = client.withDeadline(Date.now() + LIST_JOBS_MS_MAX, () => listJobs(client, { limit: JOBS_MAX, running: true }));
     return (await listing.finally(() => client.connection.close())).map(({ id }) => id);

@@ -4,12 +4,12 @@ import { agentAddress } from '../../../services/hosts/client.ts';
 import { hostLogsService } from '../../../services/hosts/logs-contract.ts';
 import { type HostAddress, PROBE_MS } from '../../../services/hosts/status-contract.ts';
 import type { KuafuClient } from '../../../services/kuafu/contract.ts';
-import { type LogLine, matchesName } from '../../cluster/read-logs.ts';
-import { type HostsCluster, hostsIdentity } from '../../connect/hosts-cluster.ts';
 import { withDirectRpc } from '../../connect/nuwa-servers.ts';
 import { type LogSource, type MergeOptions, mergeLogs } from '../../hosts/logs/merge.ts';
 import { askControlHosts, isKeyRefused, statusClientOf } from '../../hosts/status/ask-report.ts';
+import { type HostsCluster, hostsIdentity } from '../../operations/hosts-cluster.ts';
 import { isRoleName } from '../../roles/all.ts';
+import { type LogLine, matchesName } from '../../supervisor/read-logs.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
 

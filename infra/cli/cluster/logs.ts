@@ -3,17 +3,18 @@ import { existsSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import type { Command } from 'commander';
 import { pause } from '../../../services/base/pause.ts';
-import { clusterLayoutOf } from '../../cluster/layout.ts';
-import { jobPattern, type LogLine, LogsReader, matchesName } from '../../cluster/read-logs.ts';
-import { hasHandWrittenClusterFile } from '../../cluster/written-by-hand.ts';
-import { findHostsCluster } from '../../connect/hosts-cluster.ts';
+import { clusterLayoutOf } from '../../directory/layout.ts';
+import { hasHandWrittenClusterFile } from '../../directory/written-by-hand.ts';
+import { findHostsCluster } from '../../operations/hosts-cluster.ts';
 import { isRoleName, roleOf } from '../../roles/all.ts';
+import { jobPattern, type LogLine, LogsReader, matchesName } from '../../supervisor/read-logs.ts';
 import { say, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { formatTime } from '../../terminal/units.ts';
 import { parseSince } from '../shared/since.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 
 type Options = VerbOptions & { since?: string; job?: string; follow?: boolean; host?: string };
 

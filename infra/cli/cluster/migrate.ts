@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { registerSearchAttributes } from '../../cluster/temporal.ts';
 import { migrateDatabase } from '../../database.ts';
+import { registerSearchAttributes } from '../../temporal/search-attributes.ts';
 import { temporalFromEnvironment } from '../../temporal-config.ts';
 import { action, print, UsageError } from '../../terminal/action.ts';
 

@@ -1,11 +1,11 @@
 /** For `feitian status`: finds processes that a cluster needs but that are not registered in Nuwa. */
 import { childrenOf } from '../../../services/dayu/client.ts';
 import { NODES_PATH } from '../../../services/fuxi/contract.ts';
-import type { ProcessStatus } from '../../cluster/events.ts';
-import { processName } from '../../cluster/process-run.ts';
-import type { RegisteredProcess } from '../../cluster/registered-processes.ts';
 import type { ClusterConnection } from '../../connect/cluster.ts';
 import { isRoleName, type RoleName } from '../../roles/all.ts';
+import type { RegisteredProcess } from '../../roles/registered-processes.ts';
+import { processName } from '../../supervisor/process-run.ts';
+import type { ProcessStatus } from '../../supervisor/supervisor.ts';
 
 const EFFECT_IF_MISSING: Partial<Record<RoleName, string>> = {
   'pangu-master': 'no file can be opened',

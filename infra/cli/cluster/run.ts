@@ -1,12 +1,12 @@
 import { type Command, Option } from 'commander';
 import { createLogger } from '../../../services/base/log.ts';
 import type { RoleConfig } from '../../../services/roles/config-contract.ts';
-import { type RoleFlags, roleConfigs } from '../../config.ts';
 import { isRoleName, ROLE_NAMES, type RoleName } from '../../roles/all.ts';
-import { startRole } from '../../roles/load-role.ts';
-import { ALIASES, ALL_SETTINGS, spellingsOf } from '../../settings.ts';
+import { ALIASES, ALL_SETTINGS, spellingsOf } from '../../roles/settings.ts';
 import { roleUnit, type Unit } from '../../systemd/units.ts';
 import { action, UsageError } from '../../terminal/action.ts';
+import { startRole } from './load-role.ts';
+import { type RoleFlags, roleConfigs } from './role-configs.ts';
 import { runRoles } from './run-roles.ts';
 import { checkUserAndPaths, collectUnitInputs, printOrInstall, type SystemdFlags, withSystemdOptions } from './systemd.ts';
 

@@ -1,5 +1,5 @@
-import type { ClusterInfo } from '../../cluster/cluster-file.ts';
-import { SHOWN_ENDPOINTS } from '../../settings.ts';
+import type { ClusterInfo } from '../../directory/cluster-file.ts';
+import { SHOWN_ENDPOINTS } from '../../roles/settings.ts';
 
 /** The addresses that `feitian up` and `status` print, one per user-facing service. */
 export const shownAddresses = (info: Omit<ClusterInfo, 'processes'>): { label: string; text: string }[] =>

@@ -6,11 +6,12 @@ import { PANGU_WORKFLOWS } from '../../../services/pangu/work-contract.ts';
 import { onTemporal } from '../../connect/temporal.ts';
 import { queryProgress, sendUpdate } from '../../temporal/follow-workflow.ts';
 import { hasEnded, OPEN_WORKFLOWS_QUERY, quotedForQuery } from '../../temporal/running-workflows.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { formatTime } from '../../terminal/units.ts';
 import { positiveSize } from '../shared/arguments.ts';
 import { LONG_WORK, type LongWorkKind } from '../shared/long-work.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 
 /** `feitian work …`: controls long-running maintenance workflows, such as a repair or backup. `LONG_WORK` says how to display each type. */
 export function register(program: Command): void {

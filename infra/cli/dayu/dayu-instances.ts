@@ -4,13 +4,14 @@ import { DAYU_AGENT_SERVICE, dayuAgentService, type Instance } from '../../../se
 import { type ClusterConnection, onCluster, withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf, downNodes, instancesOf, warnUnreachable } from '../../connect/dayu.ts';
 import { print, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { colors as pc } from '../../terminal/colors.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatMs } from '../../terminal/units.ts';
 import { runtimeOf } from '../ace/existing-app.ts';
 import { wholeNumber } from '../shared/arguments.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { type InstanceFilter, instanceName, matchingInstances, printLogs } from './instance-logs.ts';
 
 const LOG_LINES_DEFAULT = 50;

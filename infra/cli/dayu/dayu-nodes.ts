@@ -2,10 +2,10 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { describeProblems, type Problem } from '../../../services/base/problems.ts';
 import { parseExpand, parseShrink } from '../../../services/dayu/core/nodes-documents.ts';
 import { type ExpandDocument, NODES_WORKFLOWS } from '../../../services/dayu/nodes-contract.ts';
-import { type StartOptions, shortId, startAndFollow, startWorkflow, withWaitOptions } from '../../temporal/start-workflow.ts';
 import { workflowSummary } from '../../temporal/workflow-summary.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { NODES_WORK } from '../shared/long-work.ts';
+import { type StartOptions, shortId, startAndFollow, startWorkflow, withWaitOptions } from '../shared/start-workflow.ts';
 import { type Verb, verb } from '../shared/verb.ts';
 import { registerUpgrade } from './dayu-upgrade.ts';
 

@@ -18,6 +18,12 @@ import { onTemporal, withTemporal } from '../../connect/temporal.ts';
 import { followProgress, sendUpdate } from '../../temporal/follow-workflow.ts';
 import { isRunning, runStatus } from '../../temporal/running-workflows.ts';
 import { startRollout } from '../../temporal/start-rollout.ts';
+import { workflowSummary } from '../../temporal/workflow-summary.ts';
+import { print, printJson, SilentFailure, say, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
+import { quantity } from '../../terminal/units.ts';
+import { duration, list } from '../shared/arguments.ts';
+import { requiresOption } from '../shared/requires-option.ts';
 import {
   createWaitAndReport,
   type StartOptions,
@@ -25,13 +31,8 @@ import {
   startWorkflow,
   type WaitStrategy,
   withWaitOptions,
-} from '../../temporal/start-workflow.ts';
-import { workflowSummary } from '../../temporal/workflow-summary.ts';
-import { print, printJson, SilentFailure, say, UsageError } from '../../terminal/action.ts';
-import { quantity } from '../../terminal/units.ts';
-import { duration, list } from '../shared/arguments.ts';
-import { requiresOption } from '../shared/requires-option.ts';
-import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
+} from '../shared/start-workflow.ts';
+import { type Verb, verb } from '../shared/verb.ts';
 import { registerTrafficVerbs } from './dayu-traffic.ts';
 import { newRolloutId, type RolloutFlags, readRolloutDocument, rolloutDocument } from './rollout-document.ts';
 import { describeRollout, rolloutTable } from './rollout-view.ts';

@@ -3,9 +3,10 @@ import { variable } from '../../../services/dayu/data-contract.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
 import { UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { readSecret } from '../secrets/read-secret.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 
 type ChangeOptions = VerbOptions & { user: string };
 

@@ -3,7 +3,8 @@ import type { Application, Shares } from '../../../services/dayu/contract.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
 import { UsageError } from '../../terminal/action.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
+import { verb } from '../shared/verb.ts';
 import { describeShares } from './traffic-view.ts';
 
 /** `feitian dayu split`: divides a service's traffic between its versions. */

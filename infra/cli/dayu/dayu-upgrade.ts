@@ -7,13 +7,14 @@ import { readClusterFile, withClusterConnection } from '../../connect/cluster.ts
 import { instancesOf } from '../../connect/dayu.ts';
 import { commandPrincipal } from '../../connect/principal.ts';
 import { withTemporal } from '../../connect/temporal.ts';
+import { areWorkflowsCompiled } from '../../temporal/workflow-bundle.ts';
 import { describeError, print, printJson, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { formatMs } from '../../terminal/units.ts';
 import { VERSION } from '../../version.ts';
-import { areWorkflowsCompiled } from '../../workflow-bundle.ts';
 import { stepLine } from '../shared/step-line.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { waitForServiceRecovery } from './service-recovery.ts';
 
 const THIS_PROGRAM = fileURLToPath(new URL('../../bin/feitian.mjs', import.meta.url));

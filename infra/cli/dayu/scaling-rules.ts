@@ -7,8 +7,8 @@ import { scalingDocumentSchema } from '../../../services/dayu/scaling-contract.t
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { readDocument } from '../shared/read-document.ts';
-import type { VerbOptions } from '../shared/verb.ts';
 import { describeRules } from './traffic-view.ts';
 
 /** Missing options get the document's defaults. `calm` is the scale-down delay: how long fewer instances must have been enough. */

@@ -5,10 +5,11 @@ import { type QuotaUsage, quotaUsageOf, RESOURCES } from '../../../services/ecs/
 import { groupNameSchema } from '../../../services/fuxi/groups-contract.ts';
 import { type ClusterConnection, onCluster } from '../../connect/cluster.ts';
 import { UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes } from '../../terminal/units.ts';
 import { size, wholeNumber } from '../shared/arguments.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 
 type Limit = number | 'none';
 type QuotaOptions = VerbOptions & { machines?: Limit; cpu?: Limit; memory?: Limit; disk?: Limit };

@@ -3,8 +3,9 @@ import { type Guest, NODES, OUTSIDE } from '../../../services/ecs/contract.ts';
 import { hasRule } from '../../../services/ecs/core/rules.ts';
 import { type GuestResult, ruleSchema } from '../../../services/ecs/work-contract.ts';
 import { UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { wholeNumber } from '../shared/arguments.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { forEachGuest, runGuestWorkflow, summariesOf } from './work.ts';
 
 type RuleOptions = VerbOptions & { routerPort?: number };

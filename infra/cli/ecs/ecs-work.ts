@@ -14,9 +14,10 @@ import {
 import { callerIn } from '../../connect/caller.ts';
 import { type ClusterConnection, onCluster, withClusterConnection } from '../../connect/cluster.ts';
 import { say, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { formatBytes } from '../../terminal/units.ts';
 import { collect, parseCores, positiveSize, wholeNumber } from '../shared/arguments.ts';
-import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
+import { type Verb, verb } from '../shared/verb.ts';
 import { readPublicKeys } from './public-keys.ts';
 import { allStatuses, type GuestStatus, guestTable } from './status.ts';
 import { forEachGuest, parseDiskName, runGuestWorkflow, summariesOf, summaryOf } from './work.ts';

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { clusterLayoutOf } from '../../cluster/layout.ts';
+import { clusterLayoutOf } from '../../directory/layout.ts';
 import { say } from '../../terminal/action.ts';
 
 const SHUTDOWN_MS_MAX = 30_000;

@@ -11,12 +11,12 @@ import {
 } from '../../../services/fuxi/backfill-contract.ts';
 import { explainFailure } from '../../temporal/failure.ts';
 import { lastProgress } from '../../temporal/follow-workflow.ts';
-import { shortId, startWorkflow } from '../../temporal/start-workflow.ts';
 import { workflowSummary } from '../../temporal/workflow-summary.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { withWaitNotice } from '../../terminal/wait-notice.ts';
+import { shortId, startWorkflow } from '../shared/start-workflow.ts';
 
 const NOTES_SHOWN_MAX = 20;
 /** A command without `--wait` returns after this long, also if no worker plans its backfill. */

@@ -2,15 +2,15 @@ import type { Client, WorkflowHandle } from '@temporalio/client';
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { shellWord } from '../../../services/base/shell-words.ts';
 import type { JobProgress, JobResult } from '../../../services/fuxi/contract.ts';
-import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { workflowRunUrl } from '../../connect/temporal.ts';
+import type { ClusterInfo } from '../../directory/cluster-file.ts';
+import { requireJob } from '../../operations/existing-job.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { lastProgress, queryProgress } from '../../temporal/follow-workflow.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
-import type { WaitStrategy } from '../../temporal/start-workflow.ts';
 import { print, printJson, SilentFailure, withNpxPrefix } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
-import { requireJob } from './existing-job.ts';
+import type { WaitStrategy } from '../shared/start-workflow.ts';
 import { describeStatus, type JobStatus } from './job-view.ts';
 import { QUIET_DISPLAY, watchJob } from './watch-job.ts';
 

@@ -12,15 +12,17 @@ import {
   groupsDocumentSchema,
 } from '../../../services/fuxi/groups-contract.ts';
 import { type ClusterConnection, onCluster, readClusterFile, withClusterConnection } from '../../connect/cluster.ts';
+import { fuxiMasterOf, onFuxi } from '../../connect/fuxi.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { drainedGuestsText, guestsOn } from '../ecs/drain.ts';
 import { positiveSize } from '../shared/arguments.ts';
 import { readDocument } from '../shared/read-document.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { expectedWait } from './expected-wait.ts';
 import { readJobDocument } from './job-document.ts';
-import { describeRequests, forecastTable, fuxiMasterOf, groupTable, nodeTable, onFuxi } from './pool-view.ts';
+import { describeRequests, forecastTable, groupTable, nodeTable } from './pool-view.ts';
 
 /** `feitian fuxi …`: how nodes are shared, and why jobs wait. */
 export function register(program: Command): void {

@@ -20,6 +20,11 @@ import { onTemporal, type Temporal } from '../../connect/temporal.ts';
 import { dailyUnlessTimed } from '../../repair/periods.ts';
 import { showProgress } from '../../temporal/follow-workflow.ts';
 import type { JobSchedule } from '../../temporal/job-schedules.ts';
+import { print, printJson, UsageError } from '../../terminal/action.ts';
+import { ask } from '../../terminal/ask.ts';
+import { LineDisplay } from '../../terminal/progress-display.ts';
+import { formatCount, quantity } from '../../terminal/units.ts';
+import { date, positiveNumber } from '../shared/arguments.ts';
 import {
   createWaitAndReport,
   printStarted,
@@ -28,12 +33,7 @@ import {
   startWorkflow,
   type WaitStrategy,
   withWaitOptions,
-} from '../../temporal/start-workflow.ts';
-import { print, printJson, UsageError } from '../../terminal/action.ts';
-import { ask } from '../../terminal/ask.ts';
-import { LineDisplay } from '../../terminal/progress-display.ts';
-import { formatCount, quantity } from '../../terminal/units.ts';
-import { date, positiveNumber } from '../shared/arguments.ts';
+} from '../shared/start-workflow.ts';
 import { verb } from '../shared/verb.ts';
 import { askPlan, describePlan, printNotes, shownNotes } from './backfill-plan.ts';
 import type { JsonObject } from './job-values.ts';

@@ -1,11 +1,11 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import type { JobProgress } from '../../../services/fuxi/contract.ts';
 import { onTemporal } from '../../connect/temporal.ts';
+import { requireJob } from '../../operations/existing-job.ts';
 import { sendUpdate } from '../../temporal/follow-workflow.ts';
 import { pausedWorkflow, resumeWorkflow } from '../../temporal/paused-work.ts';
 import { wholeNumber } from '../shared/arguments.ts';
 import { verb } from '../shared/verb.ts';
-import { requireJob } from './existing-job.ts';
 import { progressLine } from './job-view.ts';
 
 /** The commands that change a running job. Each is a Temporal update of its workflow. A "backup" here is a speculative second attempt. */

@@ -5,8 +5,9 @@ import { checkPeriod, readRecords } from '../../repair/check-periods.ts';
 import { type JobChoice, periodsIn, rangeOf, readHistory } from '../../repair/job-history.ts';
 import type { DateRange } from '../../repair/periods.ts';
 import { withSources } from '../../repair/sources.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { date } from '../shared/arguments.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { type DaysView, describeDays } from './days-view.ts';
 import { withSetOption } from './job-values.ts';
 

@@ -2,10 +2,10 @@ import { FORECAST_SIGNED_ID, FUXI_FORECAST, type JobForecast } from '../../../se
 import { withPangu } from '../../connect/cluster.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { explainFailure } from '../../temporal/failure.ts';
-import { shortId, startWorkflow } from '../../temporal/start-workflow.ts';
 import { workflowSummary } from '../../temporal/workflow-summary.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { withWaitNotice } from '../../terminal/wait-notice.ts';
+import { shortId, startWorkflow } from '../shared/start-workflow.ts';
 import { signJob } from './job-document.ts';
 import { type JsonObject, withUser } from './job-values.ts';
 import { sendArchives } from './local-programs.ts';

@@ -9,7 +9,8 @@ import { shellWords } from '../../../services/base/shell-words.ts';
 import { teamDirectory } from '../../../services/zhongkui/owners-contract.ts';
 import { callerIn } from '../../connect/caller.ts';
 import { UsageError, withNpxPrefix } from '../../terminal/action.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
+import { verb } from '../shared/verb.ts';
 
 const TEST_COMMANDS = {
   python: 'python3 -m venv .venv && .venv/bin/pip install -e . && .venv/bin/python -m unittest',

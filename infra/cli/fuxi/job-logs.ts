@@ -4,14 +4,15 @@ import { shellWord } from '../../../services/base/shell-words.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { warnUnreachable } from '../../connect/dayu.ts';
 import { withTemporal } from '../../connect/temporal.ts';
+import { type AttemptLog, attemptLogs } from '../../operations/attempt-logs.ts';
+import { JOB_AND_BACKFILL_TYPES, requireJob } from '../../operations/existing-job.ts';
 import { say } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { writeOut } from '../../terminal/stdio.ts';
 import { formatCount, quantity } from '../../terminal/units.ts';
 import { wholeNumber } from '../shared/arguments.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
-import { type AttemptLog, attemptLogs } from './attempt-logs.ts';
-import { JOB_AND_BACKFILL_TYPES, requireJob } from './existing-job.ts';
+import { verb } from '../shared/verb.ts';
 import { followOutput, type Output } from './follow-output.ts';
 import { printable, redrawsOf } from './output-lines.ts';
 

@@ -7,8 +7,9 @@ import { type ClusterConnection, onCluster } from '../../connect/cluster.ts';
 import { shennongOf } from '../../connect/shennong.ts';
 import { workflowsUrl } from '../../connect/temporal.ts';
 import { UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { renderTable } from '../../terminal/table.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { acceptedLines, assertAllSent, parseNotify, type SmtpOptions, withSmtpOptions } from '../shennong/notify.ts';
 
 interface NotifyOptions extends VerbOptions, SmtpOptions {

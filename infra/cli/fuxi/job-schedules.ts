@@ -26,12 +26,13 @@ import {
 import { isPausedByRestore, resumeSchedule } from '../../temporal/paused-work.ts';
 import { hasEnded, quotedForQuery, runStatus } from '../../temporal/running-workflows.ts';
 import { planScheduleChange } from '../../temporal/skipped-runs.ts';
-import { type StartOptions, startAndFollow, withWaitOptions } from '../../temporal/start-workflow.ts';
 import { say, UsageError, withNpxPrefix } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { ask } from '../../terminal/ask.ts';
 import { quantity } from '../../terminal/units.ts';
 import { SKIPPED_RUNS_NOTICE } from '../backup/paused-view.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { type StartOptions, startAndFollow, withWaitOptions } from '../shared/start-workflow.ts';
+import { verb } from '../shared/verb.ts';
 import { followJob } from './follow-job.ts';
 import { registerBackfill, startBackfill } from './job-backfill.ts';
 import type { DocumentTransform } from './job-document.ts';

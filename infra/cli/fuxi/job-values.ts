@@ -3,8 +3,8 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { userOfIdentity } from '../../../services/fuxi/core/document/job-user.ts';
 import type { JsonObject } from '../../../services/fuxi/core/schedule/job-dates.ts';
-import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { callerOf } from '../../connect/caller.ts';
+import type { ClusterInfo } from '../../directory/cluster-file.ts';
 import { say, UsageError } from '../../terminal/action.ts';
 
 export type { JsonObject };

@@ -1,12 +1,15 @@
 /** Formats a job's status and progress for `feitian job status` and `watch`. "Backups" are speculative second attempts of slow instances. */
-import type { JobProgress, JobResult, TaskProgress } from '../../../services/fuxi/contract.ts';
+
+import type { JobProgress, JobResult } from '../../../services/fuxi/contract.ts';
 import { describeValues } from '../../../services/fuxi/core/document/for-each.ts';
 import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
+import type { ListedJob } from '../../operations/job-list.ts';
+import { timeOfTask } from '../../operations/task-time.ts';
 import { describeFailure, type JobFailure } from '../../temporal/failure.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
-import { formatBytes, formatCount, formatMs, quantity } from '../../terminal/units.ts';
+import { formatBytes, formatCount, formatMs, formatTime, quantity } from '../../terminal/units.ts';
 
 export interface JobStatus {
   id: string;
@@ -97,11 +100,6 @@ export function taskTable(progress: JobProgress, nowMs: number): string {
   return renderTable(COLUMNS, rows);
 }
 
-export function timeOfTask({ startedAtMs, finishedAtMs, skipped }: TaskProgress, progress: JobProgress, nowMs: number): string {
-  if (startedAtMs === undefined && skipped) return 'skipped';
-  return startedAtMs === undefined ? '' : formatMs((finishedAtMs ?? progress.finishedAtMs ?? nowMs) - startedAtMs);
-}
-
 /** One line for output without a terminal: `map 12/40 (3 running)  reduce 0/8`. */
 export function progressLine(progress: JobProgress): string {
   const tasks = Object.entries(progress.tasks).map(([name, task]) => {
@@ -116,3 +114,16 @@ export function progressLine(progress: JobProgress): string {
   });
   return [`${progress.phase}${progress.paused ? ', paused' : ''}:`, ...tasks].join('  ');
 }
+
+export const jobTable = (jobs: readonly ListedJob[]): string =>
+  renderTable(
+    ['job', 'status', 'started', right('time'), 'user', 'group'],
+    jobs.map(({ id, status, startedAtMs, tookMs, user = '', group = '' }) => [
+      id,
+      status,
+      formatTime(startedAtMs),
+      formatMs(tookMs),
+      user,
+      group,
+    ]),
+  );

@@ -1,6 +1,6 @@
-import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { commandPrincipal } from '../../connect/principal.ts';
 import type { Temporal } from '../../connect/temporal.ts';
+import type { ClusterInfo } from '../../directory/cluster-file.ts';
 import { findSchedule, JOB_WORKFLOW_TYPE, type JobSchedule } from '../../temporal/job-schedules.ts';
 import type { JsonObject } from './job-values.ts';
 

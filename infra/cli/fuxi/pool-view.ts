@@ -1,22 +1,11 @@
 /** The FuxiMaster client and the output of `feitian fuxi`. `takenBack` counts containers that other quota groups would lose by preemption. */
-import { FUXI_MASTER_SERVICE } from '../../../services/fuxi/contract.ts';
+
 import type { Amounts, Explanation, Forecast, GroupState } from '../../../services/fuxi/groups-contract.ts';
-import { fuxiMasterService } from '../../../services/fuxi/master-contract.ts';
-import type { ServiceClient } from '../../../services/kuafu/contract.ts';
-import { type ClusterConnection, withClusterConnection } from '../../connect/cluster.ts';
-import { answerOn } from '../../terminal/answer.ts';
+import type { FuxiMaster } from '../../connect/fuxi.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatMs } from '../../terminal/units.ts';
 
-export type FuxiMaster = ServiceClient<typeof fuxiMasterService>;
-
-export function fuxiMasterOf({ cluster, kuafu }: ClusterConnection): FuxiMaster {
-  return kuafu.service(fuxiMasterService, `nuwa://${cluster.name}/${FUXI_MASTER_SERVICE}/`);
-}
-
 const rounded = (value: number): string => String(Number(value.toFixed(2)));
-
-export const onFuxi = answerOn<FuxiMaster>(({ dir }, use) => withClusterConnection(dir, (connection) => use(fuxiMasterOf(connection))));
 
 export function nodeTable(nodes: Awaited<ReturnType<FuxiMaster['nodes']>>['nodes']): string {
   const titles = ['node', 'rack', right('cpu used'), right('cpu'), right('MiB used'), right('MiB'), right('containers')];

@@ -7,11 +7,11 @@ import { whyNotRerun } from '../../../services/fuxi/core/job-master/pipelines.ts
 import { withDate } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import { withScheduleFields } from '../../../services/fuxi/core/schedule/run-identity.ts';
 import type { Temporal } from '../../connect/temporal.ts';
+import { jobDocumentOf, requireJob } from '../../operations/existing-job.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
 import { UsageError, withNpxPrefix } from '../../terminal/action.ts';
 import { ask } from '../../terminal/ask.ts';
 import { comparePrograms, type ProgramComparison } from './compare-programs.ts';
-import { jobDocumentOf, requireJob } from './existing-job.ts';
 import type { JsonObject } from './job-values.ts';
 import { assertMayControl } from './may-control.ts';
 import type { PackedPrograms } from './packing.ts';

@@ -1,5 +1,5 @@
-import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import type { Temporal } from '../../connect/temporal.ts';
+import type { ClusterInfo } from '../../directory/cluster-file.ts';
 import type { JobSchedule } from '../../temporal/job-schedules.ts';
 import { UsageError, withNpxPrefix } from '../../terminal/action.ts';
 import { comparePrograms } from './compare-programs.ts';

@@ -5,7 +5,7 @@ import { pause } from '../../../services/base/pause.ts';
 import { within } from '../../../services/base/within.ts';
 import type { LogCursor, LogPiece, TailRequest } from '../../../services/fuxi/log-contract.ts';
 import type { ClusterConnection } from '../../connect/cluster.ts';
-import { registeredNodes, tuboOf } from './attempt-logs.ts';
+import { registeredNodes, tuboOf } from '../../operations/attempt-logs.ts';
 
 /** A Tubo that stops waits for its open calls, so a long poll delays it by this much. */
 const WAIT_MS = 2_000;

@@ -1,10 +1,11 @@
 import { type Command, Option } from 'commander';
 import { acquireLock } from '../../../services/base/file-lock.ts';
+import { HOST_DIR_DEFAULT, readHost } from '../../directory/host-file.ts';
 import { keeperLockOf } from '../../hosts/agent-record.ts';
-import { HOST_DIR_DEFAULT, readHost } from '../../hosts/host.ts';
 import { keepAgent } from '../../hosts/keep-agent.ts';
 import { say } from '../../terminal/action.ts';
-import { type VerbOptions, verbWithDirectory } from '../shared/verb.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
+import { verbWithDirectory } from '../shared/verb.ts';
 
 export function register(program: Command): void {
   const description = 'run a host that "init" or "join" has set up, until SIGTERM or Ctrl-C; its systemd unit does this at each boot';

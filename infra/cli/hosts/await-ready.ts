@@ -3,8 +3,8 @@ import { readFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { lockHolder } from '../../../services/base/file-lock.ts';
 import { lastLines } from '../../../services/base/run-program.ts';
+import type { Host } from '../../directory/host-file.ts';
 import { type AgentRecord, agentLockOf, type EndedProcess, readAgentRecord } from '../../hosts/agent-record.ts';
-import type { Host } from '../../hosts/host.ts';
 import { say } from '../../terminal/action.ts';
 
 const POLL_MS = 250;

@@ -4,13 +4,14 @@ import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { hostNameSchema } from '../../../services/hosts/contract.ts';
-import { readOwnCertificate } from '../../cluster/own-certificate.ts';
+import { HOST_DIR_DEFAULT } from '../../directory/host-file.ts';
 import { hostVariablesIn } from '../../hosts/environment.ts';
-import { HOST_DIR_DEFAULT } from '../../hosts/host.ts';
-import { ALL_SETTINGS, COMMON_SETTINGS } from '../../settings.ts';
+import { ALL_SETTINGS, COMMON_SETTINGS } from '../../roles/settings.ts';
+import { readOwnCertificate } from '../../security/own-certificate.ts';
 import { UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { requiresOption } from '../shared/requires-option.ts';
-import { type Verb, type VerbOptions, verbWithDirectory } from '../shared/verb.ts';
+import { type Verb, verbWithDirectory } from '../shared/verb.ts';
 
 export interface HostFlags extends VerbOptions {
   address?: string;

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import { newControlHost } from '../../../services/hosts/membership.ts';
-import { assertNotRestoring } from '../../backup/restored-file.ts';
-import { type Host, readHost, writeHost } from '../../hosts/host.ts';
+import { type Host, readHost, writeHost } from '../../directory/host-file.ts';
+import { assertNotRestoring } from '../../directory/restored-file.ts';
 import { createClusterKeys } from '../../hosts/keys/host-keys.ts';
-import { createPostgresSecrets } from '../../hosts/postgres.ts';
 import { ownAddresses } from '../../hosts/preflight.ts';
-import { createTemporalSecrets } from '../../hosts/temporal.ts';
+import { createPostgresSecrets } from '../../postgres/on-host.ts';
+import { createTemporalSecrets } from '../../temporal-server/on-host.ts';
 import { print, UsageError } from '../../terminal/action.ts';
 import type { HostRestore, RestoreFlags } from '../backup/init-restore.ts';
 import { requiresOption } from '../shared/requires-option.ts';

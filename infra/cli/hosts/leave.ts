@@ -8,14 +8,15 @@ import { assertNoUpgrade } from '../../../services/hosts/upgrade-record.ts';
 import { callerIn } from '../../connect/caller.ts';
 import { type ClusterConnection, onCluster } from '../../connect/cluster.ts';
 import { withTemporal } from '../../connect/temporal.ts';
+import { readHost } from '../../directory/host-file.ts';
 import { assertNothingOnlyOn } from '../../hosts/dead-host.ts';
-import { readHost } from '../../hosts/host.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
-import { startWorkflow } from '../../temporal/start-workflow.ts';
 import { workflowSummary } from '../../temporal/workflow-summary.ts';
 import { say, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { requiresOption } from '../shared/requires-option.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { startWorkflow } from '../shared/start-workflow.ts';
+import { verb } from '../shared/verb.ts';
 
 type Flags = VerbOptions & { dead?: boolean; force?: boolean };
 
@@ -59,7 +60,7 @@ async function leave(connection: ClusterConnection, given: string | undefined, f
   return { removed: name };
 }
 
-/** A shrink of the host's node ends with the host's removal (infra/roles/node-provider.ts). */
+/** A shrink of the host's node ends with the host's removal (infra/worker/node-provider.ts). */
 async function drain({ nuwa }: ClusterConnection, name: string, dir: string): Promise<void> {
   await withTemporal(dir, async (client) => {
     const [id, document] = [`shrink-${name}`, { nodes: [name], user: (await callerIn(dir)).user }];

@@ -9,14 +9,14 @@ import { newId } from '../../../services/base/ids.ts';
 import { EXIT_MS_MAX, sendSignal, waitForExit } from '../../../services/base/process.ts';
 import { createFile } from '../../../services/base/replace-file.ts';
 import { hasFiles } from '../../cluster/directory-contents.ts';
-import { clusterLayoutOf, LOST_AND_FOUND } from '../../cluster/layout.ts';
+import { type Host, writeHost } from '../../directory/host-file.ts';
+import { clusterLayoutOf, LOST_AND_FOUND } from '../../directory/layout.ts';
 import { agentLockOf } from '../../hosts/agent-record.ts';
-import { type Host, writeHost } from '../../hosts/host.ts';
-import { preparePostgresHost } from '../../hosts/postgres.ts';
 import { hostProblems } from '../../hosts/preflight.ts';
 import { installProgram } from '../../hosts/programs.ts';
-import { prepareTemporalHost } from '../../hosts/temporal.ts';
+import { preparePostgresHost } from '../../postgres/on-host.ts';
 import { ensureTemporalCli } from '../../setup/temporal.ts';
+import { prepareTemporalHost } from '../../temporal-server/on-host.ts';
 import { say, UsageError } from '../../terminal/action.ts';
 import { type HostFlags, variablesOf } from './host-options.ts';
 

@@ -1,8 +1,8 @@
 /** The second half of `init` and `join`: starts the agent, under systemd or in the foreground, and waits until the host is ready. */
 import { messageOf } from '../../../services/base/errors.ts';
 import { lockHolder } from '../../../services/base/file-lock.ts';
+import type { Host } from '../../directory/host-file.ts';
 import { keeperLockOf } from '../../hosts/agent-record.ts';
-import type { Host } from '../../hosts/host.ts';
 import { say } from '../../terminal/action.ts';
 import { runInForeground } from './agent.ts';
 import { awaitReady } from './await-ready.ts';

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { DAY_MS } from '../../../services/base/units.ts';
-import { controlOf, type Host, readHost } from '../../hosts/host.ts';
+import { controlOf, type Host, readHost } from '../../directory/host-file.ts';
 import { createHostToken, revokeHostTokens } from '../../hosts/keys/host-keys.ts';
-import { type ResultWithText, resultWithText, textOf } from '../../terminal/answer.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { type ResultWithText, resultWithText, textOf, type VerbOptions } from '../../terminal/answer.ts';
+import { verb } from '../shared/verb.ts';
 
 /** `join` has the arguments of `feitian` for another host. */
 export interface Invitation {

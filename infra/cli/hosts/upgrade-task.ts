@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { taskSchema } from '../../../services/hosts/upgrade-contract.ts';
-import { readHost } from '../../hosts/host.ts';
+import { readHost } from '../../directory/host-file.ts';
 import { describeError } from '../../terminal/action.ts';
 
 /** Internal command: the agent of another version runs it during an upgrade, and reads its last line. */

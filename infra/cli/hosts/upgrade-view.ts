@@ -3,9 +3,9 @@ import type { WorkflowHandle } from '@temporalio/client';
 import type { UpgradePhase, UpgradeProgress } from '../../../services/hosts/upgrade-contract.ts';
 import { queryProgress } from '../../temporal/follow-workflow.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
-import { createWaitAndReport } from '../../temporal/start-workflow.ts';
 import { LineDisplay } from '../../terminal/progress-display.ts';
 import type { LongWorkKind } from '../shared/long-work.ts';
+import { createWaitAndReport } from '../shared/start-workflow.ts';
 
 const POLL_MS = 1_000;
 const CALL_MS = 5_000;

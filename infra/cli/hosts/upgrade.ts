@@ -4,15 +4,16 @@ import { TRIAL_MS_DEFAULT, TRIAL_MS_MIN, UPGRADE_ID, UPGRADE_WORKFLOW } from '..
 import { callerIn } from '../../connect/caller.ts';
 import { readClusterFile } from '../../connect/cluster.ts';
 import { type Temporal, withTemporal } from '../../connect/temporal.ts';
-import { controlOf, readHost } from '../../hosts/host.ts';
+import { controlOf, readHost } from '../../directory/host-file.ts';
 import { idOfProgram, installProgram } from '../../hosts/programs.ts';
 import { sendUpdate } from '../../temporal/follow-workflow.ts';
 import { hasEnded, runStatus, workflowInputOf } from '../../temporal/running-workflows.ts';
-import { startAndFollow, startWorkflow } from '../../temporal/start-workflow.ts';
 import { say, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { upgradeLocalCluster } from '../dayu/dayu-upgrade.ts';
 import { durationOption } from '../shared/arguments.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { startAndFollow, startWorkflow } from '../shared/start-workflow.ts';
+import { verb } from '../shared/verb.ts';
 import { followUpgrade, UPGRADE_WORK } from './upgrade-view.ts';
 
 interface Flags extends VerbOptions {

@@ -2,10 +2,11 @@ import { writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import type { MethodDescription, ServiceDescription } from '../../../services/kuafu/reflection-contract.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { readInput, readTextInput } from '../../terminal/read-input.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { durationOption } from '../shared/arguments.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { callByName, describeServices, formatReply, parseMethod, parseRequest, withRpcClient } from './rpc-calls.ts';
 
 const ADDRESS_HELP = `

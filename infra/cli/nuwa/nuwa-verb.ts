@@ -6,17 +6,17 @@ import { silentLogger } from '../../../services/base/log.ts';
 import type { KuafuClient } from '../../../services/kuafu/contract.ts';
 import type { Identity } from '../../../services/kuafu/guard-contract.ts';
 import type { NuwaClient } from '../../../services/nuwa/contract.ts';
-import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { readClusterFile } from '../../connect/cluster.ts';
-import { commandCertificate } from '../../connect/command-tls.ts';
 import { commandIdentity } from '../../connect/identity.ts';
 import { asAddress, withDirectRpc } from '../../connect/nuwa-servers.ts';
+import type { ClusterInfo } from '../../directory/cluster-file.ts';
+import { commandCertificate } from '../../security/command-tls.ts';
 import { UsageError } from '../../terminal/action.ts';
-import { answerOn } from '../../terminal/answer.ts';
+import { answerOn, type VerbOptions } from '../../terminal/answer.ts';
 import { readInput } from '../../terminal/read-input.ts';
 import { withWaitNotice } from '../../terminal/wait-notice.ts';
 import { asText } from '../shared/as-text.ts';
-import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
+import { type Verb, verb } from '../shared/verb.ts';
 
 export interface NuwaOptions extends VerbOptions {
   nuwa?: string;

@@ -7,8 +7,9 @@ import { callerIn } from '../../connect/caller.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { withOss } from '../../connect/oss.ts';
 import { UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { wholeNumber } from '../shared/arguments.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { runOssWork } from './oss-work.ts';
 
 interface ImportOptions extends VerbOptions {

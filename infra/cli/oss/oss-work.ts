@@ -2,11 +2,11 @@ import { OSS_WORKFLOWS, type OssWorkDocument, type OssWorkKind, type OssWorkProg
 import { withTemporal } from '../../connect/temporal.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { showProgress } from '../../temporal/follow-workflow.ts';
-import { printStarted, shortId, startedWorkflowOf, startWorkflow } from '../../temporal/start-workflow.ts';
 import { workflowSummary } from '../../temporal/workflow-summary.ts';
 import { printJson } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { LineDisplay } from '../../terminal/progress-display.ts';
-import type { VerbOptions } from '../shared/verb.ts';
+import { printStarted, shortId, startedWorkflowOf, startWorkflow } from '../shared/start-workflow.ts';
 import { ossWorkLine } from './oss-work-view.ts';
 
 /** Starts a workflow that imports or empties a bucket. With `wait`, shows its progress until it has ended; Ctrl-C then leaves it running. */

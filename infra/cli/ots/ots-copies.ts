@@ -6,10 +6,11 @@ import type { describeImport } from '../../../services/ots/core/copies/import.ts
 import type { CopyKind } from '../../../services/ots/core/copies/task.ts';
 import { tableArn } from '../../../services/ots/core/describe.ts';
 import { withOts } from '../../connect/ots.ts';
-import { printStarted } from '../../temporal/start-workflow.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { printStarted } from '../shared/start-workflow.ts';
+import { verb } from '../shared/verb.ts';
 import { KEY_OPTION, type KeyOptions, newTable, SORT_OPTION } from './new-table.ts';
 import { followOtsWork } from './ots-work.ts';
 

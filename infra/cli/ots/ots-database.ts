@@ -12,8 +12,9 @@ import { type ClusterConnection, onCluster } from '../../connect/cluster.ts';
 import { seenFromNodes } from '../../connect/from-nodes.ts';
 import { withOts } from '../../connect/ots.ts';
 import { UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { routerHost } from '../rds/address.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { followOtsWork } from './ots-work.ts';
 
 /** Timeout for switching OTS to another database, which waits for both databases and for any concurrent switch. */

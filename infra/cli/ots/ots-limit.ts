@@ -3,9 +3,10 @@ import { type Limit, limitSchema } from '../../../services/ots/contract.ts';
 import { withOss } from '../../connect/oss.ts';
 import { withOts } from '../../connect/ots.ts';
 import { say, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatCount, formatLimit } from '../../terminal/units.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 
 type PerSecond = number | 'any';
 type LimitOptions = VerbOptions & { key?: string; reads?: PerSecond; writes?: PerSecond };

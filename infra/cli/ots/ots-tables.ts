@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
 import { ignoreCodes } from '../../../services/base/errors.ts';
 import { type Ots, onOts } from '../../connect/ots.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { quantity } from '../../terminal/units.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { describeTable, showTable, type TableDescription, type TimeToLive, tableOfTables } from './description.ts';
 import { KEY_OPTION, type KeyOptions, newTable, SORT_OPTION } from './new-table.ts';
 

@@ -4,9 +4,9 @@ import { type OtsWorkKind, type OtsWorkProgress, otsWorkflowId } from '../../../
 import { withTemporal, workflowRunUrl } from '../../connect/temporal.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { showProgress } from '../../temporal/follow-workflow.ts';
-import type { StartedWorkflow } from '../../temporal/start-workflow.ts';
 import { say } from '../../terminal/action.ts';
 import { LineDisplay } from '../../terminal/progress-display.ts';
+import type { StartedWorkflow } from '../shared/start-workflow.ts';
 import { otsWorkLine } from './ots-work-view.ts';
 
 /** The OTS server (frontend) that took the request starts the workflow at once. If it has died, another one starts it within a minute. */

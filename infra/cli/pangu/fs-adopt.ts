@@ -5,13 +5,14 @@ import type { Skipped } from '../../../services/pangu/client.ts';
 import type { StrayFile } from '../../../services/pangu/core/adoption.ts';
 import { type ClusterConnection, withClusterConnection } from '../../connect/cluster.ts';
 import { describeError, SilentFailure, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { GrowingTable } from '../../terminal/growing-table.ts';
 import { JsonList } from '../../terminal/list-output.ts';
 import { sanitizeLine, sanitizeText } from '../../terminal/sanitize.ts';
 import { writeOut } from '../../terminal/stdio.ts';
 import { right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatTime, quantity } from '../../terminal/units.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 
 interface AdoptOptions extends VerbOptions {
   into?: string;

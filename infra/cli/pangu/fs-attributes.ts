@@ -2,10 +2,11 @@ import type { Command } from 'commander';
 import { PanguError } from '../../../services/pangu/contract.ts';
 import { onPangu, withPangu } from '../../connect/cluster.ts';
 import { UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { writeOut } from '../../terminal/stdio.ts';
 import { formatCount } from '../../terminal/units.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { formatAttribute } from './file-view.ts';
 import { expandGlob, walkEntries } from './pangu-paths.ts';
 

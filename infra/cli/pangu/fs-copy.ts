@@ -4,12 +4,13 @@ import { BLOCK_BYTES, type PanguClient, type WriteOptions } from '../../../servi
 import { CHUNK_BYTES_MAX } from '../../../services/pangu/contract-fields.ts';
 import { withPangu } from '../../connect/cluster.ts';
 import { print, printJson, SilentFailure, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { STDIO_NAME } from '../../terminal/stdio.ts';
 import { formatBytes, formatCount, parseBytes } from '../../terminal/units.ts';
 import { replicaCount } from '../shared/arguments.ts';
-import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
+import { type Verb, verb } from '../shared/verb.ts';
 import type { CopyOptions, CopyResult } from './copy/copy-all.ts';
 import { get } from './copy/get.ts';
 import { CopyJournal } from './copy/journal.ts';

@@ -3,10 +3,11 @@ import { LEDGER_KINDS, type LedgerKind } from '../../../services/pangu/core/ledg
 import { LEDGER_LIMIT_MAX, type LedgerEntry } from '../../../services/pangu/repair-contract.ts';
 import { type ClusterConnection, onCluster, withPangu } from '../../connect/cluster.ts';
 import { panguMasterOf } from '../../connect/pangu-master.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatTime, quantity } from '../../terminal/units.ts';
 import { duration, wholeNumber } from '../shared/arguments.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { describeChunks } from './file-view.ts';
 
 /** `feitian fs fsck`, `locate` and `ledger`: check files, show their chunks, and print the ledger (Pangu's history of lost and restored replicas). */

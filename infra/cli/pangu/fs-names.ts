@@ -6,7 +6,8 @@ import { parsePath } from '../../../services/pangu/core/path.ts';
 import { isInTrash } from '../../../services/pangu/core/trash.ts';
 import { onPangu, withPangu } from '../../connect/cluster.ts';
 import { say } from '../../terminal/action.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
+import { verb } from '../shared/verb.ts';
 import { splitPaths } from './fs-copy.ts';
 import { childPath, expandGlob, statIfExists } from './pangu-paths.ts';
 

@@ -1,14 +1,15 @@
 import type { Command } from 'commander';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import type { PanguClient, Usage } from '../../../services/pangu/contract.ts';
-import { hasHandWrittenClusterFile } from '../../cluster/written-by-hand.ts';
 import { onPangu, withPangu } from '../../connect/cluster.ts';
+import { hasHandWrittenClusterFile } from '../../directory/written-by-hand.ts';
 import { UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount } from '../../terminal/units.ts';
 import { replicaCount, size, wholeNumber } from '../shared/arguments.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { expandGlob, walkFiles } from './pangu-paths.ts';
 import { quotaTable } from './quota-view.ts';
 import { describeSpace, localDevices, sumSpace } from './space-view.ts';

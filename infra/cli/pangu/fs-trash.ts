@@ -7,11 +7,12 @@ import { formatPath, parsePath } from '../../../services/pangu/core/path.ts';
 import { bucketTimes, isInTrash, pathBeforeTrash, TRASH_NAME, trashUser } from '../../../services/pangu/core/trash.ts';
 import { onPangu } from '../../connect/cluster.ts';
 import { say, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatMs, formatTime } from '../../terminal/units.ts';
 import { duration } from '../shared/arguments.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { expandGlob, statIfExists } from './pangu-paths.ts';
 
 /** `feitian fs trash …`: removed files, which can be restored until their retention ends. They are grouped by user and by time of removal. */

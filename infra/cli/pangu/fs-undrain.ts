@@ -7,8 +7,9 @@ import { onCluster } from '../../connect/cluster.ts';
 import { panguMasterOf } from '../../connect/pangu-master.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { OPEN_WORKFLOWS_QUERY } from '../../temporal/running-workflows.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { withWaitNotice } from '../../terminal/wait-notice.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 
 /** Timeout for asking a workflow which nodes it drains. A query hangs while no worker runs. */
 const QUERY_TIMEOUT_MS = 3_000;

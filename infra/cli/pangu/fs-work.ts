@@ -3,13 +3,14 @@ import { REPAIR_DEFAULTS, type RepairSettings, repairSettingsSchema } from '../.
 import { PANGU_WORKFLOWS, REPAIR_ID, type WorkDocument, type WorkKind } from '../../../services/pangu/work-contract.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { panguMasterOf } from '../../connect/pangu-master.ts';
-import { type StartOptions, shortId, startAndFollow, startWorkflow, withWaitOptions } from '../../temporal/start-workflow.ts';
 import { workflowSummary } from '../../temporal/workflow-summary.ts';
 import { UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { positiveSize } from '../shared/arguments.ts';
 import { PANGU_WORK } from '../shared/long-work.ts';
-import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
+import { type StartOptions, shortId, startAndFollow, startWorkflow, withWaitOptions } from '../shared/start-workflow.ts';
+import { type Verb, verb } from '../shared/verb.ts';
 
 const REPAIR_SETTING_NAMES = Object.keys(REPAIR_DEFAULTS) as (keyof RepairSettings)[];
 

@@ -5,21 +5,13 @@ import { LOCAL_QUEUE_PREFIX } from '../../../services/fuxi/core/job-master/pipel
 import { withDate } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import { DEFAULT_GROUP } from '../../../services/fuxi/groups-contract.ts';
 import type { TemporalConfig } from '../../../services/roles/config-contract.ts';
-import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { readClusterFile } from '../../connect/cluster.ts';
 import { commandPrincipal } from '../../connect/principal.ts';
 import { pageUrlInWebUi, temporalConfig, withTemporal } from '../../connect/temporal.ts';
+import type { ClusterInfo } from '../../directory/cluster-file.ts';
 import { describeFailure } from '../../temporal/failure.ts';
 import { lastProgress } from '../../temporal/follow-workflow.ts';
 import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
-import {
-  printStarted,
-  type StartOptions,
-  shortId,
-  startAndFollow,
-  startedWorkflowOf,
-  startWorkflow,
-} from '../../temporal/start-workflow.ts';
 import { print, printJson, SilentFailure, say } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { followJob, jobStatus } from '../fuxi/follow-job.ts';
@@ -30,6 +22,7 @@ import { assertMayControl } from '../fuxi/may-control.ts';
 import { type PreparedJob, uploadPrograms } from '../fuxi/send-job.ts';
 import { QUIET_DISPLAY, watchJob } from '../fuxi/watch-job.ts';
 import type { OutputSource } from '../fuxi/watch-output.ts';
+import { printStarted, type StartOptions, shortId, startAndFollow, startedWorkflowOf, startWorkflow } from '../shared/start-workflow.ts';
 import { requireDeployed } from './pipeline-service.ts';
 import { assertValid, readPipeline } from './read-pipeline.ts';
 

@@ -5,12 +5,12 @@ import { join, resolve } from 'node:path';
 import { connectionUrl, DatabaseRecords, type Login, passwordOf, readKey } from '../../../services/rds/client.ts';
 import { ADMIN } from '../../../services/rds/contract.ts';
 import { failoverUrl } from '../../../services/rds/login.ts';
-import type { ClusterInfo } from '../../cluster/cluster-file.ts';
-import { writePrivateFile } from '../../cluster/private-file.ts';
 import type { ClusterConnection } from '../../connect/cluster.ts';
 import { teamsOf } from '../../connect/ownership.ts';
+import type { ClusterInfo } from '../../directory/cluster-file.ts';
+import { writePrivateFile } from '../../directory/private-file.ts';
 import { say } from '../../terminal/action.ts';
-import type { VerbOptions } from '../shared/verb.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 
 export function routerHost({ router }: ClusterInfo): string {
   if (!router)

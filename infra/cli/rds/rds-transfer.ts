@@ -13,8 +13,9 @@ import { exportSchema, importSchema, rolesFileOf, TRANSFERS_DIRECTORY } from '..
 import { createSchema, type DatabaseResult } from '../../../services/rds/work-contract.ts';
 import { withClusterConnection, withPangu } from '../../connect/cluster.ts';
 import { say, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { createBytesBar } from '../../terminal/bars.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { runRdsWorkflow } from './work.ts';
 
 export function registerTransfers(rds: Command): void {

@@ -5,8 +5,9 @@ import { ACCESSES } from '../../../services/rds/contract.ts';
 import { type Change, changeSchema } from '../../../services/rds/work-contract.ts';
 import { type ClusterConnection, onCluster, withClusterConnection } from '../../connect/cluster.ts';
 import { say } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { renderTable } from '../../terminal/table.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { type Address, databaseAddress, databaseLogin, passwordPath } from './address.ts';
 import { runRdsWorkflow } from './work.ts';
 

@@ -15,8 +15,9 @@ import {
 import { parseTargetTime, TARGET_TIME_EXAMPLES } from '../../backup/archive/parse-target-time.ts';
 import { readClusterFile, withClusterConnection } from '../../connect/cluster.ts';
 import { say, UsageError, withNpxPrefix } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { collect, parseCores, positiveDuration, positiveSize, wholeNumber } from '../shared/arguments.ts';
-import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
+import { type Verb, verb } from '../shared/verb.ts';
 import { type Address, databaseAddress, databaseLogin, passwordsDirectory, routerHost } from './address.ts';
 import { runRdsWorkflow } from './work.ts';
 

@@ -4,12 +4,12 @@ import { groupName, type SecretEntry, secretName } from '../../../services/secre
 import { callerIn } from '../../connect/caller.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { UsageError } from '../../terminal/action.ts';
-import { resultWithText, textOf } from '../../terminal/answer.ts';
+import { resultWithText, textOf, type VerbOptions } from '../../terminal/answer.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { formatTime } from '../../terminal/units.ts';
 import { describeChange, describeSecrets, removeSecret, secretsOf, setSecret } from '../dayu/dayu-secrets.ts';
-import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
+import { type Verb, verb } from '../shared/verb.ts';
 import { readSecret } from './read-secret.ts';
 
 type Options = VerbOptions & { group: string; app?: string };

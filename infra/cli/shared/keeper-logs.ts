@@ -1,10 +1,10 @@
 import type { ClusterConnection } from '../../connect/cluster.ts';
 import { listInstanceLogs } from '../../connect/dayu.ts';
 import { print } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { printLogs } from '../dayu/instance-logs.ts';
-import type { VerbOptions } from './verb.ts';
 
 export type LogOptions = VerbOptions & { follow?: boolean; lines: number; node?: string };
 

@@ -12,7 +12,6 @@ import { OTS_WORKFLOWS, type OtsWorkProgress } from '../../../services/ots/work-
 import { PANGU_WORKFLOWS, type WorkPlan, type WorkProgress, type WorkResult } from '../../../services/pangu/work-contract.ts';
 import { showProgress, tryQuery } from '../../temporal/follow-workflow.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
-import { createWaitAndReport, type WaitStrategy } from '../../temporal/start-workflow.ts';
 import { createDisplay, LineDisplay, type ProgressDisplay } from '../../terminal/progress-display.ts';
 import { backupLine, describeBackup } from '../backup/backup-view.ts';
 import { describeNodes, nodeBars, nodesProgressLine } from '../dayu/nodes-view.ts';
@@ -20,6 +19,7 @@ import { UPGRADE_WORK } from '../hosts/upgrade-view.ts';
 import { describeOssWork, ossWorkLine } from '../oss/oss-work-view.ts';
 import { describeOtsWork, otsWorkLine } from '../ots/ots-work-view.ts';
 import { describeWork, workBar, workLine } from '../pangu/work-view.ts';
+import { createWaitAndReport, type WaitStrategy } from './start-workflow.ts';
 
 /** These workflows first plan their work, which takes one call to a master. This is how long to wait for that plan. */
 const PLAN_MS_MAX = 5_000;

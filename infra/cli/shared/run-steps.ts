@@ -7,11 +7,11 @@ import { callerIn } from '../../connect/caller.ts';
 import { withTemporal, workflowRunUrl } from '../../connect/temporal.ts';
 import { explainFailure } from '../../temporal/failure.ts';
 import { followProgress } from '../../temporal/follow-workflow.ts';
-import { startWorkflow } from '../../temporal/start-workflow.ts';
 import { workflowSummary } from '../../temporal/workflow-summary.ts';
 import { say, UsageError } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { formatMs } from '../../terminal/units.ts';
+import { startWorkflow } from './start-workflow.ts';
 
 export interface ChangeRequest {
   type: string;

@@ -1,15 +1,10 @@
 /** Defines the subcommands ("verbs") of `feitian` on top of commander, with the options `--dir` and `--json`. */
 import { Command, Option } from 'commander';
-import { findAnyCluster, findCluster } from '../../connect/find-cluster.ts';
 import { keepLoginFresh } from '../../connect/fresh-login.ts';
+import { findAnyCluster, findCluster } from '../../directory/find-cluster.ts';
 import { type AnswerOn, type ArgsAfter, answer, type Run, type RunOn, type Show } from '../../terminal/answer.ts';
 
 export const DIRECTORY_DEFAULT = '.feitian';
-
-export interface VerbOptions {
-  dir: string;
-  json?: boolean;
-}
 
 /** A subcommand whose handler returns data. `--json` prints that data; otherwise the first function of `show` formats it as text. */
 export class Verb extends Command {

@@ -9,10 +9,10 @@ import { shennongOf } from '../../connect/shennong.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { withoutLogin } from '../../prometheus/notify.ts';
 import { say, UsageError } from '../../terminal/action.ts';
-import { answer } from '../../terminal/answer.ts';
+import { answer, type VerbOptions } from '../../terminal/answer.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { formatTime } from '../../terminal/units.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 import { acceptedLines, assertAllSent, parseNotify, type SmtpOptions, setNotify, withSmtpOptions } from './notify.ts';
 import { listRemedies, type Remedy, remedyTable } from './remedies.ts';
 

@@ -1,4 +1,5 @@
 /** The checks of `feitian health`. Causes are listed before their effects, and a check that cannot run is reported as a problem too. */
+
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { shellWords } from '../../../services/base/shell-words.ts';
 import { childrenOf } from '../../../services/dayu/client.ts';
@@ -9,33 +10,29 @@ import { SERVICES_PATH } from '../../../services/nuwa/contract.ts';
 import { LEDGER_LIMIT_MAX } from '../../../services/pangu/repair-contract.ts';
 import { EVENTS_MAX } from '../../../services/shennong/contract.ts';
 import { coveringCapability } from '../../../services/zhongkui/client.ts';
-import { readRestoreRecord } from '../../backup/restored-file.ts';
 import { ownDatabaseUrl } from '../../cluster/database-url.ts';
 import { attachCluster } from '../../cluster/launch.ts';
-import { processName } from '../../cluster/process-run.ts';
-import { hasHandWrittenClusterFile } from '../../cluster/written-by-hand.ts';
 import { type ClusterConnection, withClusterConnection } from '../../connect/cluster.ts';
-import { type HostsCluster, readClusterReport } from '../../connect/hosts-cluster.ts';
+import { fuxiMasterOf } from '../../connect/fuxi.ts';
 import { commandIdentity } from '../../connect/identity.ts';
 import { panguMasterOf } from '../../connect/pangu-master.ts';
 import { shennongOf } from '../../connect/shennong.ts';
 import { withTemporal } from '../../connect/temporal.ts';
+import { readRestoreRecord } from '../../directory/restored-file.ts';
+import { hasHandWrittenClusterFile } from '../../directory/written-by-hand.ts';
+import type { HealthProblem } from '../../operations/health.ts';
+import { type HostsCluster, readClusterReport } from '../../operations/hosts-cluster.ts';
+import { processName } from '../../supervisor/process-run.ts';
 import { pausedWork } from '../../temporal/paused-work.ts';
 import { describeError, isWrappedRefusal } from '../../terminal/action.ts';
 import { quantity } from '../../terminal/units.ts';
 import { pausedProblems } from '../backup/paused-view.ts';
 import { findMissingServices } from '../dayu/missing-services.ts';
 import { allStatuses as machineStatuses } from '../ecs/status.ts';
-import { fuxiMasterOf } from '../fuxi/pool-view.ts';
 import { scheduleProblems } from '../fuxi/schedule-health.ts';
 import { allStatuses } from '../rds/status.ts';
 import { abandonAfter } from '../shared/abandon.ts';
 import { checkOwnPostgres } from './postgres-health.ts';
-
-export interface HealthProblem {
-  problem: string;
-  advice: string;
-}
 
 const CALL_OPTIONS = { timeoutMs: 5_000 };
 const HOSTS_CHECKS_MS_MAX = 8_000;

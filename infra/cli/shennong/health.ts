@@ -1,9 +1,11 @@
 import type { Command } from 'commander';
-import { findHostsCluster } from '../../connect/hosts-cluster.ts';
+import type { Health, HealthProblem } from '../../operations/health.ts';
+import { findHostsCluster } from '../../operations/hosts-cluster.ts';
 import { say, withNpxPrefix } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
-import { findHostsProblems, findProblems, type HealthProblem } from './health-checks.ts';
+import { verb } from '../shared/verb.ts';
+import { findHostsProblems, findProblems } from './health-checks.ts';
 
 /** `feitian health`: runs all health checks, and prints the first problem with advice, or all of them. */
 export function register(program: Command): void {
@@ -20,15 +22,6 @@ export function register(program: Command): void {
       ({ summary, problems }, { all }) => withNpxPrefix(withSummary(verdict(problems, all), summary)),
       ({ isWell }) => isWell,
     );
-}
-
-export interface Health {
-  isWell: boolean;
-  problems: HealthProblem[];
-  /** These three only in a cluster of hosts. */
-  summary?: string;
-  survives?: number;
-  exceptions?: string[];
 }
 
 async function health({ dir }: VerbOptions & { all?: boolean }): Promise<Health> {

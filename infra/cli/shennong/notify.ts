@@ -4,10 +4,10 @@ import { join, resolve } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { messageOf } from '../../../services/base/errors.ts';
 import { type Delivery, SMTPS_PORT } from '../../../services/shennong/jobs-contract.ts';
-import { clusterLayoutOf } from '../../cluster/layout.ts';
-import { writePrivateFile } from '../../cluster/private-file.ts';
 import { readClusterFile } from '../../connect/cluster.ts';
-import { findHostsCluster } from '../../connect/hosts-cluster.ts';
+import { clusterLayoutOf } from '../../directory/layout.ts';
+import { writePrivateFile } from '../../directory/private-file.ts';
+import { findHostsCluster } from '../../operations/hosts-cluster.ts';
 import {
   type AlertmanagerConfig,
   type AlertRecipients,

@@ -1,6 +1,6 @@
 import { messageOf } from '../../../services/base/errors.ts';
-import { checkDatabase } from '../../cluster/postgres.ts';
-import type { HealthProblem } from './health-checks.ts';
+import type { HealthProblem } from '../../operations/health.ts';
+import { checkDatabase } from '../../postgres/embedded/server.ts';
 
 /** For `feitian health`: checks the cluster's own Postgres through a new connection, since a server can serve old ones but refuse new ones. */
 export function checkOwnPostgres(url: string, log: string): Promise<HealthProblem[]> {

@@ -3,12 +3,14 @@ import { pause } from '../../../services/base/pause.ts';
 import type { Instance } from '../../../services/dayu/contract.ts';
 import { type ClusterConnection, withClusterConnection } from '../../connect/cluster.ts';
 import { downNodes, instancesOf } from '../../connect/dayu.ts';
+import { fuxiMasterOf } from '../../connect/fuxi.ts';
 import { print, printJson } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatCount, formatTime } from '../../terminal/units.ts';
-import { fuxiMasterOf, nodeTable } from '../fuxi/pool-view.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { nodeTable } from '../fuxi/pool-view.ts';
+import { verb } from '../shared/verb.ts';
 
 /** Intervals between samples. CPU use is the difference between two samples. */
 const SAMPLE_MS = { first: 1_000, next: 2_000 };

@@ -2,11 +2,12 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { USAGE_KEYS, type UsageKey, type UsageRow } from '../../../services/shennong/jobs-contract.ts';
 import { onShennong } from '../../connect/shennong.ts';
 import { UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { csvCell } from '../../terminal/csv.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount } from '../../terminal/units.ts';
 import { day, list } from '../shared/arguments.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 
 interface UsageOptions extends VerbOptions {
   by?: UsageKey[];

@@ -3,7 +3,7 @@
 import type { KeyPair } from '../../../services/access-keys/contract.ts';
 import { shellWord } from '../../../services/base/shell-words.ts';
 import { CONNECT_TIMEOUT_SECONDS } from '../../../services/rds/login.ts';
-import type { ClusterInfo } from '../../cluster/cluster-file.ts';
+import type { ClusterInfo } from '../../directory/cluster-file.ts';
 
 type Variables = Record<string, string>;
 

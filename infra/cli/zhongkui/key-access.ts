@@ -3,9 +3,10 @@ import type { Command } from 'commander';
 import type { AccessKey } from '../../../services/oss/contract.ts';
 import { formatCapability } from '../../../services/zhongkui/client.ts';
 import { onOss } from '../../connect/oss.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { formatTime } from '../../terminal/units.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { verb } from '../shared/verb.ts';
 
 /** Whether the key has rights only on OSS and OTS, which is all that S3 and DynamoDB clients can use. */
 export const isForAwsClients = ({ capabilities }: AccessKey): boolean => capabilities.every(({ resource }) => /^(oss|ots):/.test(resource));

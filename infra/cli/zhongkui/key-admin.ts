@@ -2,7 +2,8 @@ import type { Command } from 'commander';
 import type { AccessKey } from '../../../services/access-keys/contract.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { ossOf } from '../../connect/oss.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
+import { verb } from '../shared/verb.ts';
 import { clientVariables, exportLines } from './client-variables.ts';
 
 const SCHEMES = ['pangu', 'fuxi', 'dayu', 'nuwa', 'zhongkui', 'shennong', 'oss', 'odps', 'ots'];

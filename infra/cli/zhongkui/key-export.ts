@@ -3,12 +3,13 @@ import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { formatKeyFile, keyDirectory, readKeyFile } from '../../../services/zhongkui/client.ts';
-import type { ClusterInfo } from '../../cluster/cluster-file.ts';
-import { clusterLayoutOf } from '../../cluster/layout.ts';
-import { writePrivateFile } from '../../cluster/private-file.ts';
 import { readClusterFile } from '../../connect/cluster.ts';
+import type { ClusterInfo } from '../../directory/cluster-file.ts';
+import { clusterLayoutOf } from '../../directory/layout.ts';
+import { writePrivateFile } from '../../directory/private-file.ts';
 import { UsageError } from '../../terminal/action.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
+import { verb } from '../shared/verb.ts';
 import { exportLines } from './client-variables.ts';
 import { keyFileOf } from './keys.ts';
 

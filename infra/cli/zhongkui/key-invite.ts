@@ -2,12 +2,13 @@ import type { Command } from 'commander';
 import { DAY_MS } from '../../../services/base/units.ts';
 import { keyDirectory } from '../../../services/zhongkui/client.ts';
 import { readKeyWithToken } from '../../../services/zhongkui/keys/identity-file.ts';
-import { readHost } from '../../hosts/host.ts';
-import { createInvitation } from '../../hosts/keys/invitation.ts';
+import { readHost } from '../../directory/host-file.ts';
 import { isRevoked } from '../../hosts/keys/maintain.ts';
+import { createInvitation } from '../../security/hosts/invitation.ts';
 import { withKeysLock } from '../../security/keys-lock.ts';
 import { UsageError } from '../../terminal/action.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
+import { verb } from '../shared/verb.ts';
 import { qualifiedName } from './keys.ts';
 
 export function registerInvite(key: Command): void {

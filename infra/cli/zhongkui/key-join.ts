@@ -11,14 +11,15 @@ import { pinnedTls } from '../../../services/zhongkui/certificates/pinned-tls.ts
 import { authorityFiles } from '../../../services/zhongkui/client.ts';
 import { parseJoinToken } from '../../../services/zhongkui/core/join-token.ts';
 import { joinService } from '../../../services/zhongkui/join-contract.ts';
-import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { asAddress } from '../../connect/nuwa-servers.ts';
+import { clusterLayoutOf } from '../../directory/layout.ts';
 import { ensureLocalCertificate } from '../../security/local-certificate.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { readTextInput } from '../../terminal/read-input.ts';
 import { formatMs } from '../../terminal/units.ts';
 import { collect, durationOption } from '../shared/arguments.ts';
-import { clusterCreatingVerb, type VerbOptions, verb } from '../shared/verb.ts';
+import { clusterCreatingVerb, verb } from '../shared/verb.ts';
 
 /** `feitian key join-token` and `join`: a one-time token, made on the certificate authority's host, gets a new host (`machine`) its certificate. */
 export function registerJoin(key: Command): void {

@@ -1,10 +1,11 @@
 import { join, resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
-import { ensureRoleKeys, processesNeedingKeys } from '../../security/role-keys.ts';
+import { ensureRoleKeys, processesNeedingKeys } from '../../roles/role-keys.ts';
 import { print, printJson } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { durationOption, list } from '../shared/arguments.ts';
-import { clusterCreatingVerb, type VerbOptions } from '../shared/verb.ts';
+import { clusterCreatingVerb } from '../shared/verb.ts';
 
 /** `feitian key roles`: creates the keys and tokens for all processes of a multi-host cluster at once. */
 export function registerRoles(key: Command): void {

@@ -5,8 +5,8 @@ import { formatCapability, parseCapability } from '../../../services/zhongkui/cl
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { ossOf, withOss } from '../../connect/oss.ts';
 import { UsageError } from '../../terminal/action.ts';
-import { resultWithText, textOf } from '../../terminal/answer.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { resultWithText, textOf, type VerbOptions } from '../../terminal/answer.ts';
+import { verb } from '../shared/verb.ts';
 import { awsTlsVariables, exportLines } from './client-variables.ts';
 import { isForAwsClients, registerList, registerRevoke } from './key-access.ts';
 

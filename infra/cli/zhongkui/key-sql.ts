@@ -3,8 +3,9 @@ import type { AccessKey } from '../../../services/oss/contract.ts';
 import { formatCapability } from '../../../services/zhongkui/client.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { ossOf } from '../../connect/oss.ts';
-import { readCapability } from '../../security/read-capability.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { readCapability } from '../../roles/read-capability.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
+import { verb } from '../shared/verb.ts';
 import { exportLines, postgresTlsVariables } from './client-variables.ts';
 import { isForAwsClients, registerList, registerRevoke } from './key-access.ts';
 

@@ -19,11 +19,11 @@ import {
   writeKeyFile,
 } from '../../../services/zhongkui/client.ts';
 import { teamPath } from '../../../services/zhongkui/owners-contract.ts';
-import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { type ClusterConnection, usePangu, withClusterConnection } from '../../connect/cluster.ts';
 import { ossOf } from '../../connect/oss.ts';
+import { clusterLayoutOf } from '../../directory/layout.ts';
 import { memberTokenId } from '../../hosts/keys/issue-tokens.ts';
-import { writeRecord } from '../../hosts/keys/records.ts';
+import { writeRecord } from '../../security/hosts/records.ts';
 import { areKeysShared, withKeysLock } from '../../security/keys-lock.ts';
 import { memberRights, teamDirectory } from '../../security/teams.ts';
 import { UsageError } from '../../terminal/action.ts';

@@ -1,12 +1,12 @@
 import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { readClusterFile } from '../../connect/cluster.ts';
-import { findAnyCluster, loginDirectory } from '../../connect/find-cluster.ts';
-import { expiryWarning, logIn, refreshLogin } from '../../hosts/keys/login.ts';
+import { findAnyCluster, loginDirectory } from '../../directory/find-cluster.ts';
 import { blockedForUsers } from '../../hosts/network/blocked-for-users.ts';
+import { expiryWarning, logIn, refreshLogin } from '../../security/hosts/login.ts';
 import { say, UsageError } from '../../terminal/action.ts';
-import { type ResultWithText, resultWithText, textOf } from '../../terminal/answer.ts';
-import { DIRECTORY_DEFAULT, type VerbOptions, verbWithDirectory } from '../shared/verb.ts';
+import { type ResultWithText, resultWithText, textOf, type VerbOptions } from '../../terminal/answer.ts';
+import { DIRECTORY_DEFAULT, verbWithDirectory } from '../shared/verb.ts';
 import { clientVariables, exportLines } from './client-variables.ts';
 
 export function register(program: Command): void {

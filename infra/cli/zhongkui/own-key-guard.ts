@@ -2,7 +2,7 @@
 import { ADMIN, decodeToken } from '../../../services/zhongkui/client.ts';
 import { readClusterFile } from '../../connect/cluster.ts';
 import { commandIdentity } from '../../connect/identity.ts';
-import { readHost } from '../../hosts/host.ts';
+import { readHost } from '../../directory/host-file.ts';
 
 /** Returns why revoking `revokedId` (a key's fingerprint or a token id) would lock the caller out, or undefined if it would not. */
 export async function lockoutWarning(dir: string, revokedId: string): Promise<string | undefined> {

@@ -3,7 +3,8 @@ import proto from '@temporalio/proto';
 import type { Field, Method, Root, Type } from 'protobufjs';
 import protojson from 'protobufjs/ext/protojson.js';
 import { messageOf } from '../../../services/base/errors.ts';
-import { GateError, STATUS } from '../contract.ts';
+import { STATUS } from '../../errors.ts';
+import { GateError } from '../../temporal/gate-contract.ts';
 import { fieldOf, withFullEnumNames } from './json-names.ts';
 
 export interface ApiCall {

@@ -4,14 +4,15 @@ import { LOGIN } from '../../../services/audit/contract.ts';
 import { messageOf } from '../../../services/base/errors.ts';
 import type { Logger } from '../../../services/base/log.ts';
 import { PAGES_ROUTE } from '../../../services/base/page-links.ts';
+import { STATUS } from '../../errors.ts';
+import { assertSameOrigin, httpStatusOf, json, parseRequest, type Reply, redirect, type WebRequest } from '../../pages/http.ts';
+import { serveReplies, type WebHandler } from '../../pages/serve-replies.ts';
 import type { PagesHost, Person } from '../../pages/viewer.ts';
-import { type Gate, type GateCaller, GateError, STATUS } from '../contract.ts';
+import { type Gate, type GateCaller, GateError } from '../../temporal/gate-contract.ts';
 import { reportTo } from '../gate.ts';
 import { parseApiCall } from './api-routes.ts';
-import { assertSameOrigin, httpStatusOf, json, parseRequest, type Reply, redirect, type WebRequest } from './http.ts';
 import { createLoginRoutes, type LoginOptions } from './login.ts';
 import { errorPage } from './pages.ts';
-import { serveReplies, type WebHandler } from './serve-replies.ts';
 import { createSessions } from './sessions.ts';
 import { uiFile, uiSettings } from './ui-server.ts';
 

@@ -2,13 +2,14 @@
 import { type AuditLog, LOGIN } from '../../../services/audit/contract.ts';
 import { messageOf, tryOr } from '../../../services/base/errors.ts';
 import { MINUTE_MS } from '../../../services/base/units.ts';
-import { type Gate, type GateCaller, GateError, STATUS } from '../contract.ts';
-import { assertSameOrigin, httpStatusOf, type Reply, redirect, type WebRequest, withCookies } from './http.ts';
+import { STATUS } from '../../errors.ts';
+import { assertSameOrigin, httpStatusOf, type Reply, redirect, type WebRequest, withCookies } from '../../pages/http.ts';
+import type { WebSettings } from '../../roles/gate-web-settings.ts';
+import { type Gate, type GateCaller, GateError } from '../../temporal/gate-contract.ts';
 import { createOidcProvider, type OidcChecks, type OidcProvider } from './oidc.ts';
 import { loggedInPage, loginPage } from './pages.ts';
 import { createSealedCookie } from './sealed-cookie.ts';
 import type { Sessions } from './sessions.ts';
-import type { WebSettings } from './settings.ts';
 
 export interface LoginOptions {
   cluster: string;

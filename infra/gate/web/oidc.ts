@@ -4,9 +4,9 @@ import * as openid from 'openid-client';
 import { messageOf } from '../../../services/base/errors.ts';
 import { fetchExternal } from '../../../services/base/fetch-external.ts';
 import { onDemand } from '../../../services/base/on-demand.ts';
-import { ClusterError } from '../../errors.ts';
-import { GateError, STATUS } from '../contract.ts';
-import { WEB_SETTINGS, type WebSettings } from './settings.ts';
+import { ClusterError, STATUS } from '../../errors.ts';
+import { WEB_SETTINGS, type WebSettings } from '../../roles/gate-web-settings.ts';
+import { GateError } from '../../temporal/gate-contract.ts';
 
 /** The secrets that tie the provider's answer to the browser that began the login. */
 export interface OidcChecks {

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { escapeHtml } from '../../../services/base/escape-html.ts';
-import type { Reply } from './http.ts';
+import type { Reply } from '../../pages/http.ts';
 
 const STYLE = `
 :root { color-scheme: light dark; --page: #f8fafc; --card: #fff; --text: #141414; --faint: #55607a; --line: #c9d2e3; --error: #b42318 }

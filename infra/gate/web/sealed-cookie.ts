@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto';
 import { seal, unseal } from '../../../services/base/seal.ts';
-import type { WebRequest } from './http.ts';
+import type { WebRequest } from '../../pages/http.ts';
 
 /** An encrypted and authenticated cookie that expires. Every gate with the same secret can read it. */
 export interface SealedCookie<Value> {

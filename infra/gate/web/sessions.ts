@@ -5,8 +5,9 @@
  */
 import { createHash, randomBytes } from 'node:crypto';
 import { HOUR_MS } from '../../../services/base/units.ts';
-import { GateError, STATUS } from '../contract.ts';
-import type { WebRequest } from './http.ts';
+import { STATUS } from '../../errors.ts';
+import type { WebRequest } from '../../pages/http.ts';
+import { GateError } from '../../temporal/gate-contract.ts';
 import { createSealedCookie } from './sealed-cookie.ts';
 
 /** One login lasts a working day. */

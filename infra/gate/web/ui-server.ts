@@ -1,7 +1,8 @@
 /** Gets pages and files from Temporal's UI server. That server calls Temporal without any checks, so it only gets paths that can't be its API. */
 import { request as get } from 'undici';
-import { GateError, STATUS } from '../contract.ts';
-import { json, type Reply, type WebRequest } from './http.ts';
+import { STATUS } from '../../errors.ts';
+import { json, type Reply, type WebRequest } from '../../pages/http.ts';
+import { GateError } from '../../temporal/gate-contract.ts';
 import { REFUSAL_SCRIPT } from './refusal-script.ts';
 
 /** No segment has an escape or starts with a dot. */

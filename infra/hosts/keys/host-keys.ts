@@ -5,28 +5,28 @@ import type { Admission, Applicant, Member } from '../../../services/hosts/contr
 import type { NuwaClient } from '../../../services/nuwa/contract.ts';
 import { openAuthority } from '../../../services/zhongkui/certificates/authority.ts';
 import { createKeyPair, ensureIssuer, keyDirectory, revoke, TOKEN_TTL_MS_MAX, writeKeyFile } from '../../../services/zhongkui/client.ts';
-import { ensureAccessKeys } from '../../cluster/access-keys.ts';
-import type { ClusterLayout } from '../../cluster/layout.ts';
-import { ensurePasswordFile } from '../../cluster/password-file.ts';
+import { ensureAccessKeys } from '../../connect/access-keys.ts';
+import type { Host } from '../../directory/host-file.ts';
+import type { ClusterLayout } from '../../directory/layout.ts';
+import { ensurePasswordFile } from '../../directory/password-file.ts';
+import { databaseUrl } from '../../postgres/on-host.ts';
+import { hostClusterInfo } from '../../roles/host-endpoints.ts';
+import { callControlHost } from '../../security/hosts/channel.ts';
+import { clusterKeyFile, digestOf, readClusterKey } from '../../security/hosts/cluster-key.ts';
+import { changeHostKeys } from '../../security/hosts/command-keys.ts';
+import { readFiles, removeFiles } from '../../security/hosts/files.ts';
+import { createInvitation, parseInvitation, removeJoinTokens } from '../../security/hosts/invitation.ts';
+import { ensureEnrolment } from '../../security/hosts/own-keys.ts';
+import { readRecord, writeRecord } from '../../security/hosts/records.ts';
+import { readReplica, writeReplica } from '../../security/hosts/replica.ts';
+import { changeKeys } from '../../security/hosts/shared-keys.ts';
 import type { AgentContext } from '../agent-context.ts';
-import { hostClusterInfo } from '../endpoints.ts';
-import type { Host } from '../host.ts';
-import { databaseUrl } from '../postgres.ts';
-import { callControlHost } from './channel.ts';
-import { clusterKeyFile, digestOf, readClusterKey } from './cluster-key.ts';
-import { changeHostKeys } from './command-keys.ts';
-import { readFiles, removeFiles } from './files.ts';
-import { createInvitation, parseInvitation, removeJoinTokens } from './invitation.ts';
 import { authorityDirectory } from './issue-certificates.ts';
 import { hostTokenId } from './issue-tokens.ts';
 import { ensureAdmin } from './maintain.ts';
-import { ensureEnrolment } from './own-keys.ts';
-import { readRecord, writeRecord } from './records.ts';
-import { readReplica, writeReplica } from './replica.ts';
-import { changeKeys } from './shared-keys.ts';
 
+export { securityOf } from '../../security/hosts/own-keys.ts';
 export { keysModule } from './module.ts';
-export { securityOf } from './own-keys.ts';
 export { refreshKeys } from './refresh.ts';
 
 /** Replacing a host includes a check of the data that it had. */

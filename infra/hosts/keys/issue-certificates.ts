@@ -8,8 +8,8 @@ import { authorityFiles } from '../../../services/zhongkui/certificates/authorit
 import { spkiOf } from '../../../services/zhongkui/certificates/encodings.ts';
 import { issueSinglePurpose } from '../../../services/zhongkui/certificates/single-purpose.ts';
 import { ZhongkuiError } from '../../../services/zhongkui/contract.ts';
-import { LOCAL_NAME } from '../../cluster/server-certificates.ts';
-import type { Host } from '../host.ts';
+import type { Host } from '../../directory/host-file.ts';
+import { LOCAL_NAME } from '../../security/server-certificates.ts';
 
 /** Renewed after a quarter of this, so an exported copy lasts for 30 days. */
 const LIFE_MS = 40 * DAY_MS;

@@ -16,10 +16,10 @@ import {
 } from '../../../services/zhongkui/client.ts';
 import type { Capability } from '../../../services/zhongkui/contract.ts';
 import { timeRefusal } from '../../../services/zhongkui/core/grant.ts';
+import type { Host } from '../../directory/host-file.ts';
 import { isRoleName, type RoleName } from '../../roles/all.ts';
-import { adminGrants, combinedRoleGrants } from '../../security/role-grants.ts';
-import type { Host } from '../host.ts';
-import { AGENT } from './own-keys.ts';
+import { adminGrants, combinedRoleGrants } from '../../roles/role-grants.ts';
+import { AGENT } from '../../security/hosts/own-keys.ts';
 
 export const TOKEN_TTL_MS = 30 * DAY_MS;
 /** Hosts refresh their keys every minute, so after this time they all trust a new issuer. */

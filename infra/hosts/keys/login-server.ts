@@ -15,16 +15,16 @@ import {
 } from '../../../services/zhongkui/client.ts';
 import { ZhongkuiError } from '../../../services/zhongkui/contract.ts';
 import type { KeyWithToken } from '../../../services/zhongkui/tokens/delegate.ts';
-import type { ClusterLayout } from '../../cluster/layout.ts';
-import { hostClusterInfo } from '../endpoints.ts';
-import type { Host } from '../host.ts';
-import { digestOf } from './cluster-key.ts';
+import type { Host } from '../../directory/host-file.ts';
+import type { ClusterLayout } from '../../directory/layout.ts';
+import { hostClusterInfo } from '../../roles/host-endpoints.ts';
+import { digestOf } from '../../security/hosts/cluster-key.ts';
+import { type Records, readRecord, writeRecord } from '../../security/hosts/records.ts';
+import { changeKeys, pullKeys } from '../../security/hosts/shared-keys.ts';
 import { issueForClient, rootsOf } from './issue-certificates.ts';
 import { isTokenDue, memberTokenId, TOKEN_TTL_MS } from './issue-tokens.ts';
 import { isRevoked } from './maintain.ts';
 import { readOperatorCertificate } from './operator-certificate.ts';
-import { type Records, readRecord, writeRecord } from './records.ts';
-import { changeKeys, pullKeys } from './shared-keys.ts';
 
 const ADVICE = 'ask the administrator for "feitian key invite"';
 

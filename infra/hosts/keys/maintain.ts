@@ -10,11 +10,11 @@ import {
   readKeyFile,
 } from '../../../services/zhongkui/client.ts';
 import { rotationDue } from '../../../services/zhongkui/core/authority-rotation.ts';
-import { adminGrants } from '../../security/role-grants.ts';
-import type { Host } from '../host.ts';
+import type { Host } from '../../directory/host-file.ts';
+import { adminGrants } from '../../roles/role-grants.ts';
+import { removeInvitations } from '../../security/hosts/records.ts';
 import { authorityOf } from './issue-certificates.ts';
 import { isTokenDue, TOKEN_TTL_MS } from './issue-tokens.ts';
-import { removeInvitations } from './records.ts';
 
 export async function maintainKeys(host: Host): Promise<void> {
   const authority = await authorityOf(host);

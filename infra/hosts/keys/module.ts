@@ -12,19 +12,19 @@ import { hostKeysService } from '../../../services/hosts/keys-contract.ts';
 import { implement } from '../../../services/kuafu/server.ts';
 import type { NuwaClient } from '../../../services/nuwa/contract.ts';
 import { ZhongkuiError } from '../../../services/zhongkui/contract.ts';
+import { controlOf } from '../../directory/host-file.ts';
+import { signProof } from '../../security/hosts/channel.ts';
+import { digestOf, readClusterKey } from '../../security/hosts/cluster-key.ts';
+import { ON_ALL_HOSTS, readFiles } from '../../security/hosts/files.ts';
+import { assertJoinToken } from '../../security/hosts/invitation.ts';
+import { readRecord, writeRecord } from '../../security/hosts/records.ts';
+import { readReplica, replicaFile } from '../../security/hosts/replica.ts';
+import { changeKeys, pullKeys } from '../../security/hosts/shared-keys.ts';
 import type { AgentContext, AgentModule } from '../agent-context.ts';
-import { controlOf } from '../host.ts';
-import { signProof } from './channel.ts';
-import { digestOf, readClusterKey } from './cluster-key.ts';
-import { ON_ALL_HOSTS, readFiles } from './files.ts';
-import { assertJoinToken } from './invitation.ts';
 import { issueCertificates, issueForName } from './issue-certificates.ts';
 import { issueTokens } from './issue-tokens.ts';
 import { answerLogin } from './login-server.ts';
 import { maintainKeys } from './maintain.ts';
-import { readRecord, writeRecord } from './records.ts';
-import { readReplica, replicaFile } from './replica.ts';
-import { changeKeys, pullKeys } from './shared-keys.ts';
 
 type Admit = (applicant: Applicant, agent: AgentContext) => Promise<Admission>;
 

@@ -1,12 +1,12 @@
 import type { CertificatePair } from '../../../services/base/server-certificate.ts';
 import { newPrivateKeyPem } from '../../../services/zhongkui/certificates/encodings.ts';
-import { LOCAL_NAME } from '../../cluster/server-certificates.ts';
-import { controlOf, readHost } from '../host.ts';
-import { callAnyControlHost } from './channel.ts';
-import { publicPemOf } from './credentials.ts';
+import { controlOf, readHost } from '../../directory/host-file.ts';
+import { callAnyControlHost } from '../../security/hosts/channel.ts';
+import { publicPemOf } from '../../security/hosts/credentials.ts';
+import { readEnrolment } from '../../security/hosts/own-keys.ts';
+import { LOCAL_NAME } from '../../security/server-certificates.ts';
 import { issueForName } from './issue-certificates.ts';
 import { readOperatorCertificate } from './operator-certificate.ts';
-import { readEnrolment } from './own-keys.ts';
 
 /** The certificate that a host's servers show for a server name (SNI): the operator's, or a new one for a name such as `shop.localhost`. */
 export async function certificateForName(dir: string, name: string): Promise<CertificatePair | null> {

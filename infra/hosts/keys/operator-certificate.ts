@@ -4,9 +4,9 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { certificatesIn } from '../../../services/zhongkui/certificates/encodings.ts';
 import { writePrivateFile } from '../../../services/zhongkui/keys/private-file.ts';
-import { type OwnCertificate, readOwnCertificate } from '../../cluster/own-certificate.ts';
-import type { Host } from '../host.ts';
-import { readText } from './files.ts';
+import type { Host } from '../../directory/host-file.ts';
+import { readText } from '../../security/hosts/files.ts';
+import { type OwnCertificate, readOwnCertificate } from '../../security/own-certificate.ts';
 
 const copyOf = ({ layout }: Host): string => join(layout.dir, 'machine', 'operator.pem');
 const onlyKey = (pem: string): string => createPrivateKey(pem).export({ type: 'pkcs8', format: 'pem' }).toString();

@@ -5,16 +5,16 @@ import { readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import type { ControlHost } from '../../../services/hosts/contract.ts';
+import { controlOf, type Host } from '../../directory/host-file.ts';
+import { callAnyControlHost, callControlHost, FAILOVER_MS } from '../../security/hosts/channel.ts';
+import { areCredentialsValid, type KeyedProcess, renewCredentials } from '../../security/hosts/credentials.ts';
+import { writeFiles } from '../../security/hosts/files.ts';
+import { AGENT, readEnrolment, securityOf } from '../../security/hosts/own-keys.ts';
+import { dropReplica, installReplica, readReplica } from '../../security/hosts/replica.ts';
 import { withLocalKeysLock } from '../../security/keys-lock.ts';
-import { controlOf, type Host } from '../host.ts';
-import { callAnyControlHost, callControlHost, FAILOVER_MS } from './channel.ts';
-import { areCredentialsValid, type KeyedProcess, renewCredentials } from './credentials.ts';
-import { writeFiles } from './files.ts';
 import { issueCertificates } from './issue-certificates.ts';
 import { issueTokens, runsOnNodes } from './issue-tokens.ts';
 import { copyOperatorCertificate, readOperatorCertificate } from './operator-certificate.ts';
-import { AGENT, readEnrolment, securityOf } from './own-keys.ts';
-import { dropReplica, installReplica, readReplica } from './replica.ts';
 
 export interface Refreshed {
   /** What could not be renewed, although the host can go on for now. */

@@ -2,7 +2,7 @@
 
 import { pause } from '../../../services/base/pause.ts';
 import type { LogCursor, LogPage } from '../../../services/hosts/logs-contract.ts';
-import type { LogLine } from '../../cluster/read-logs.ts';
+import type { LogLine } from '../../supervisor/read-logs.ts';
 import { isKeyRefused } from '../status/ask-report.ts';
 
 export interface LogSource {

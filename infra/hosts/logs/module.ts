@@ -1,7 +1,7 @@
 import { hostLogsService, type LogPage, type LogQuery } from '../../../services/hosts/logs-contract.ts';
 import { implement } from '../../../services/kuafu/server.ts';
+import type { Host } from '../../directory/host-file.ts';
 import type { AgentModule } from '../agent-context.ts';
-import type { Host } from '../host.ts';
 import { processesOf } from '../plan.ts';
 import { readLogPage } from './read-page.ts';
 

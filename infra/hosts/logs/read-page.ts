@@ -1,5 +1,5 @@
 import type { LogPage, LogQuery } from '../../../services/hosts/logs-contract.ts';
-import { jobPattern, LogsReader, matchesName } from '../../cluster/read-logs.ts';
+import { jobPattern, LogsReader, matchesName } from '../../supervisor/read-logs.ts';
 
 /** Both keep a page far below Kuafu's limit for a message. */
 const PAGE_CHARACTERS = 100_000;

@@ -3,10 +3,10 @@ import { messageOf } from '../../../services/base/errors.ts';
 import { agentAddress, readAlive, readMember, readMembers } from '../../../services/hosts/client.ts';
 import { hostNetworkService } from '../../../services/hosts/network-contract.ts';
 import { implement } from '../../../services/kuafu/server.ts';
+import { assertJoinToken } from '../../security/hosts/invitation.ts';
+import { pullKeys } from '../../security/hosts/shared-keys.ts';
 import type { AgentContext, AgentModule } from '../agent-context.ts';
-import { assertJoinToken } from '../keys/invitation.ts';
 import { asRefusal } from '../keys/module.ts';
-import { pullKeys } from '../keys/shared-keys.ts';
 import { activeFirewalls } from './active-firewalls.ts';
 import { blockedPorts } from './probe.ts';
 

@@ -1,9 +1,9 @@
 import type { Logger } from '../../../services/base/log.ts';
 import { type HostStatus, PROBE_MS } from '../../../services/hosts/status-contract.ts';
-import { processName } from '../../cluster/process-run.ts';
-import type { SupervisedProcess } from '../../cluster/supervised-process.ts';
-import { type Supervisor, statusOf } from '../../cluster/supervisor.ts';
 import { isRoleName } from '../../roles/all.ts';
+import { processName } from '../../supervisor/process-run.ts';
+import type { SupervisedProcess } from '../../supervisor/supervised-process.ts';
+import { type Supervisor, statusOf } from '../../supervisor/supervisor.ts';
 import { isSilent, openSocketDirectory } from './liveness.ts';
 
 export const WATCHDOG_INTERVAL_MS = 3_000;

@@ -18,12 +18,12 @@ import type { KuafuClient } from '../../../services/kuafu/contract.ts';
 import { type NuwaClient, nuwaService } from '../../../services/nuwa/contract.ts';
 import { countReplicas } from '../../../services/pangu/master/replicas/count-replicas.ts';
 import { groupOf, type SyncState } from '../../../services/postgres/core/group.ts';
+import type { Host } from '../../directory/host-file.ts';
 import { askPatroni, readPatroniNode } from '../../postgres/group.ts';
+import { databaseUrl } from '../../postgres/on-host.ts';
+import { checkTemporalServer } from '../../temporal-server/on-host.ts';
 import type { AgentContext } from '../agent-context.ts';
-import type { Host } from '../host.ts';
 import { markIsolated } from '../links/mark-isolated.ts';
-import { databaseUrl } from '../postgres.ts';
-import { checkTemporalServer } from '../temporal.ts';
 import { statusClientOf } from './ask-report.ts';
 import { readWorkloads } from './workloads.ts';
 

@@ -1,7 +1,7 @@
 /** Lists and deletes a host's copies of Feitian. */
 import { readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { releaseIdSchema } from '../../../services/hosts/upgrade-contract.ts';
-import type { ClusterLayout } from '../../cluster/layout.ts';
+import type { ClusterLayout } from '../../directory/layout.ts';
 import { copyOf, versionsOf } from '../programs.ts';
 
 type Layout = Pick<ClusterLayout, 'dir'>;

@@ -1,5 +1,5 @@
 import type { Trial } from '../../../services/hosts/upgrade-contract.ts';
-import type { HostFile } from '../host.ts';
+import type { HostFile } from '../../directory/host-file.ts';
 
 /** The change of `host.json` that ends a trial, and takes the host back if it can go back. */
 export const failedTrial = (trial: Trial, failure: string): Partial<HostFile> => ({

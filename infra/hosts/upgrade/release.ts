@@ -1,8 +1,8 @@
 /** What this version of Feitian declares to an upgrade. */
 import { readFileSync } from 'node:fs';
 import type { Release } from '../../../services/hosts/upgrade-contract.ts';
-import { TEMPORAL_VERSIONS } from '../../temporal-server/versions.ts';
-import { POSTGRES_VERSION } from '../postgres.ts';
+import { POSTGRES_VERSION } from '../../postgres/on-host.ts';
+import { TEMPORAL_VERSIONS } from '../../setup/temporal-versions.ts';
 
 /**
  * Raise `writes` with any change that the previous release would misread or refuse. Raise `reads` one release earlier: then old and new hosts

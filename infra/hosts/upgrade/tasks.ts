@@ -3,13 +3,13 @@ import { messageOf } from '../../../services/base/errors.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import type { Task } from '../../../services/hosts/upgrade-contract.ts';
 import { migrateDatabase } from '../../database.ts';
+import { controlOf, type Host, hasUnit } from '../../directory/host-file.ts';
+import { databaseUrl, preparePostgresHost } from '../../postgres/on-host.ts';
 import { ensureServerPrograms } from '../../setup/temporal-server.ts';
 import { excludeFromNeedrestart } from '../../systemd/needrestart.ts';
+import { workflowBundle } from '../../temporal/workflow-bundle.ts';
 import { prepareDatabases } from '../../temporal-server/databases.ts';
-import { workflowBundle } from '../../workflow-bundle.ts';
-import { controlOf, type Host, hasUnit } from '../host.ts';
-import { databaseUrl, preparePostgresHost } from '../postgres.ts';
-import { prepareTemporalHost, temporalClientConfig } from '../temporal.ts';
+import { prepareTemporalHost, temporalClientConfig } from '../../temporal-server/on-host.ts';
 import type { Answer } from './run-task.ts';
 
 export async function performTask(host: Host, task: Task): Promise<Answer> {

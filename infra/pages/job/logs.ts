@@ -2,7 +2,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { byRelevance } from '../../../services/fuxi/core/node/attempt-order.ts';
-import { type ListedAttempt, listAttempts, readLog } from '../../cli/fuxi/attempt-logs.ts';
+import { type ListedAttempt, listAttempts, readLog } from '../../operations/attempt-logs.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { formatBytes, formatCount, quantity } from '../../terminal/units.ts';
 import type { Query, Viewer } from '../contract.ts';

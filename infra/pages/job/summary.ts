@@ -1,9 +1,9 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
 import type { JobProgress } from '../../../services/fuxi/contract.ts';
 import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
-import { jobDocumentOf } from '../../cli/fuxi/existing-job.ts';
-import { jobAttributesOf } from '../../cli/fuxi/job-list.ts';
 import { workflowRunUrl } from '../../connect/temporal.ts';
+import { jobDocumentOf } from '../../operations/existing-job.ts';
+import { jobAttributesOf } from '../../operations/job-list.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { formatMs, formatTime } from '../../terminal/units.ts';
 import type { Viewer } from '../contract.ts';

@@ -1,7 +1,7 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
 import type { TaskProgress } from '../../../services/fuxi/contract.ts';
-import { listJobs } from '../../cli/fuxi/job-list.ts';
-import { timeOfTask } from '../../cli/fuxi/job-view.ts';
+import { listJobs } from '../../operations/job-list.ts';
+import { timeOfTask } from '../../operations/task-time.ts';
 import { formatBytes, formatCount, formatMs, formatTime, quantity } from '../../terminal/units.ts';
 import type { Query, Viewer } from '../contract.ts';
 import { drawGraph, type GraphNode } from '../graph.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { freePort } from '../../../infra/cluster/ports.ts';
+import { freePort } from '../../../infra/setup/ports.ts';
 import { runProgram } from '../../../services/base/run-program.ts';
 import { awaitPort, type ServerProcess, startServer } from '../nuwa/processes.ts';
 import type { Measured } from '../nuwa/rounds.ts';

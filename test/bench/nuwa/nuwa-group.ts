@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { freePort } from '../../../infra/cluster/ports.ts';
+import { freePort } from '../../../infra/setup/ports.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { createKuafuClient } from '../../../services/kuafu/client.ts';
 import type { KuafuClient, ServiceClient } from '../../../services/kuafu/contract.ts';

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { freePort } from '../../../infra/cluster/ports.ts';
+import { freePort } from '../../../infra/setup/ports.ts';
 import { runProgram } from '../../../services/base/run-program.ts';
 import { PEERS_HOME } from '../peers/paths.ts';
 import { awaitPort, type ServerProcess, startServer } from './processes.ts';

@@ -10,7 +10,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { DuckDBInstance, type DuckDBValue } from '@duckdb/node-api';
-import { traceJob } from '../../../infra/cli/fuxi/job-trace.ts';
+import { traceJob } from '../../../infra/operations/job-trace.ts';
 import { createWorkflowPort } from '../../../infra/temporal/workflow-port.ts';
 import { openDatabase } from '../../../services/base/database.ts';
 import { messageOf } from '../../../services/base/errors.ts';

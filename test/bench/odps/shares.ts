@@ -1,4 +1,4 @@
-import type { TracedAttempt } from '../../../infra/cli/fuxi/job-trace.ts';
+import type { TracedAttempt } from '../../../infra/operations/job-trace.ts';
 
 /** What the stages of queries have read: all of it, and the largest instance of each stage. A stage takes as long as that instance. */
 export class Shares {

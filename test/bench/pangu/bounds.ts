@@ -7,7 +7,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { freePort } from '../../../infra/cluster/ports.ts';
+import { freePort } from '../../../infra/setup/ports.ts';
 import { BLOCK_BYTES } from '../../../services/pangu/contract.ts';
 import { crc } from '../../../services/pangu/crc.ts';
 import { Pair } from '../kuafu/pair.ts';

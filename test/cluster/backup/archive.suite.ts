@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { readArchiveStatus } from '../../../infra/backup/archive/status.ts';
+import { readArchiveStatus } from '../../../infra/postgres/archive/status.ts';
 import { openCluster, type TestCluster } from '../../helpers/cluster.ts';
 import { newTestDirectory } from '../../helpers/cluster-directories.ts';
 import { eventually } from '../../helpers/eventually.ts';

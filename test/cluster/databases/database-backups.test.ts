@@ -1,7 +1,7 @@
 import { readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { clusterLayoutOf } from '../../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import { feitian } from '../../infra/feitian.ts';
 import { useClusterForDatabases } from '../../services/rds/cluster-for-databases.ts';
 import { commandsOf } from '../../services/rds/commands.ts';

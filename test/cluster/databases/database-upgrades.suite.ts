@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { clusterLayoutOf } from '../../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import type { TestCluster } from '../../helpers/cluster.ts';
 import { lacks } from '../../helpers/requirements.ts';
 import { commandsOf } from '../../services/rds/commands.ts';

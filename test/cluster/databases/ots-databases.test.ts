@@ -2,7 +2,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { clusterLayoutOf } from '../../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import { publicDirectory } from '../../../infra/setup/postgres.ts';
 import { openCluster, type TestCluster } from '../../helpers/cluster.ts';
 import { clearTestDirectories, newTestDirectory } from '../../helpers/cluster-directories.ts';

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { Address } from '../../../infra/cli/rds/address.ts';
-import { clusterLayoutOf } from '../../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import { postgresPrograms } from '../../../infra/setup/postgres.ts';
 import { DatabaseRecords } from '../../../services/rds/client.ts';
 import { REMOVED_KEEP_MS } from '../../../services/rds/contract.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { chmod, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { test } from 'vitest';
-import { HOST_DIR_DEFAULT } from '../../../infra/hosts/host.ts';
+import { HOST_DIR_DEFAULT } from '../../../infra/directory/host-file.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { fetchPrograms } from '../../helpers/host-faults.ts';
 import { canCreateHosts } from '../../helpers/hosts.ts';

@@ -1,6 +1,6 @@
 /** Three stock hosts with small disks, one of them with ufw. Each test builds on the one before. */
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { HOST_DIR_DEFAULT } from '../../../infra/hosts/host.ts';
+import { HOST_DIR_DEFAULT } from '../../../infra/directory/host-file.ts';
 import { spaceForFiles } from '../../../services/base/disk-reserve.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { lacksStockHosts, type StockHost } from '../../helpers/stock-host.ts';

@@ -1,7 +1,7 @@
 /** The cluster's own database under faults. `settled` checks after each that no acknowledged write is lost. */
 import { renameSync, rmSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { findPostgresPrograms } from '../../../infra/hosts/postgres.ts';
+import { findPostgresPrograms } from '../../../infra/postgres/on-host.ts';
 import { PORTS } from '../../../services/hosts/contract.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { canCreateHosts, TestHosts } from '../../helpers/hosts.ts';

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { readHost } from '../../../infra/hosts/host.ts';
+import { readHost } from '../../../infra/directory/host-file.ts';
 import { fetchPrograms, HOST_FLAGS, untilWhole } from '../../helpers/host-faults.ts';
 import { canCreateHosts, withHosts } from '../../helpers/hosts.ts';
 import { lacks, lacksRoot } from '../../helpers/requirements.ts';

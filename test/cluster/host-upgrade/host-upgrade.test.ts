@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'vitest';
-import { readHost } from '../../../infra/hosts/host.ts';
+import { readHost } from '../../../infra/directory/host-file.ts';
 import { idOfProgram, versionsOf } from '../../../infra/hosts/programs.ts';
 import { ensureServerPrograms } from '../../../infra/setup/temporal-server.ts';
-import { TEMPORAL_VERSION } from '../../../infra/temporal-server/versions.ts';
+import { TEMPORAL_VERSION } from '../../../infra/setup/temporal-versions.ts';
 import { VERSION } from '../../../infra/version.ts';
 import { UPGRADE_ID } from '../../../services/hosts/upgrade-contract.ts';
 import { anotherVersion } from '../../helpers/another-version.ts';
@@ -33,10 +33,10 @@ const SCENARIOS: Record<string, Scenario> = {
   },
 
   async 'a version that fails on the second host is taken back'(hosts) {
-    const start = '  const start = await roleOf(name).load();';
+    const start = '  const start = await loadRole(name);';
     const fault = `if (name === 'balancer' && process.env.FEITIAN_NODE === '${(hosts[1] ?? hosts[0]!).name}') throw new Error('a fault');`;
     assertEnded(
-      await upgrade(hosts[0]!, ['97.0.0', { 'infra/roles/load-role.ts': [start, fault + start] }]),
+      await upgrade(hosts[0]!, ['97.0.0', { 'infra/cli/cluster/load-role.ts': [start, fault + start] }]),
       1,
       /balancer keeps exiting.*\nAll hosts run what they ran before/,
     );
@@ -76,7 +76,7 @@ const SCENARIOS: Record<string, Scenario> = {
       '99.0.0',
       {
         'infra/hosts/upgrade/release.ts': ['pangu: {', 'novel: { writes: 1, reads: 1 }, pangu: {'],
-        'infra/temporal-server/versions.ts': [`'${TEMPORAL_VERSION}']`, `'${TEMPORAL_VERSION}', '${NEXT_TEMPORAL}']`],
+        'infra/setup/temporal-versions.ts': [`'${TEMPORAL_VERSION}']`, `'${TEMPORAL_VERSION}', '${NEXT_TEMPORAL}']`],
       },
     ];
     assertEnded(await upgrade(first, version), 1, /add --irreversible/);

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { clusterLayoutOf } from '../../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import { lockHolder } from '../../../services/base/file-lock.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));

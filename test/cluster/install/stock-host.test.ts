@@ -1,7 +1,7 @@
 /** Follows the manual on a host that has only what it lists. Each test builds on the one before. */
 import { execFileSync } from 'node:child_process';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { HOST_DIR_DEFAULT } from '../../../infra/hosts/host.ts';
+import { HOST_DIR_DEFAULT } from '../../../infra/directory/host-file.ts';
 import { lacksStockHosts, type StockHost } from '../../helpers/stock-host.ts';
 import { addMember, commandsOf, STOCK_MS_MAX, useStockHosts } from '../../helpers/stock-hosts.ts';
 import { ROOT } from '../../runner/paths.ts';

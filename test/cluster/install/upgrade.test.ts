@@ -4,8 +4,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { CreateBucketCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { clusterLayoutOf } from '../../../infra/cluster/layout.ts';
-import { releaseHello } from '../../../infra/demo/hello-releases.ts';
+import { releaseHello } from '../../../infra/cli/demo/hello-releases.ts';
+import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import { newId } from '../../../services/base/ids.ts';
 import type { KeyPair } from '../../../services/oss/contract.ts';
 import { type AnotherVersion, anotherVersion } from '../../helpers/another-version.ts';
@@ -85,9 +85,9 @@ test('an upgrade goes back if a process of the new version does not start', UPGR
   const { version } = await cluster.cluster.status();
   const { code, stderr } = await upgradeTo('99.0.0', {
     // Not in a service: then the workflows would be compiled again.
-    'infra/roles/load-role.ts': [
-      '  const start = await roleOf(name).load();',
-      "  if (name === 'fuxi-master') throw new Error('this version has a fault');\n  const start = await roleOf(name).load();",
+    'infra/cli/cluster/load-role.ts': [
+      '  const start = await loadRole(name);',
+      "  if (name === 'fuxi-master') throw new Error('this version has a fault');\n  const start = await loadRole(name);",
     ],
   });
   expect([code, stderr]).toEqual([1, expect.stringMatching(/fuxi-master ended with exit code 1[\s\S]*this version has a fault/)]);

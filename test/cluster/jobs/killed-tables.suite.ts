@@ -2,7 +2,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { S3 } from '@aws-sdk/client-s3';
 import type { WorkflowHandle } from '@temporalio/client';
 import { describe, expect, it } from 'vitest';
-import { clusterLayoutOf } from '../../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import { ignoreCodes } from '../../../services/base/errors.ts';
 import { seededRandom } from '../../../services/base/random.ts';
 import { leftovers, outputLines, processesOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';

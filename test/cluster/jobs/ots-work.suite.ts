@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { S3 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { clusterLayoutOf } from '../../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import { type OtsWorkKind, otsWorkflowId } from '../../../services/ots/work-contract.ts';
 import type { TestCluster } from '../../helpers/cluster.ts';
 import { feitian } from '../../infra/feitian.ts';

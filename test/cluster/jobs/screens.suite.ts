@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { releaseHello } from '../../../infra/demo/hello-releases.ts';
+import { releaseHello } from '../../../infra/cli/demo/hello-releases.ts';
 import { failureOf, progressOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { lacks } from '../../helpers/requirements.ts';
 import { hasBrowser, WebUi } from '../../helpers/web-ui.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type ClusterHandle, startCluster } from '../../../infra/cluster/launch.ts';
 import type { LauncherRecord } from '../../../infra/cluster/launcher-record.ts';
-import { clusterLayoutOf } from '../../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import { lockHolder } from '../../../services/base/file-lock.ts';
 import { EXIT_MS_MAX, isSameProcess, processStartTime, waitForExit } from '../../../services/base/process.ts';
 import { clearTestDirectories, leftOf, newTestDirectory, recordOf } from '../../helpers/cluster-directories.ts';

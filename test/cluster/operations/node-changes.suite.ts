@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
 import type { ClusterHandle } from '../../../infra/cluster/launch.ts';
-import { clusterLayoutOf } from '../../../infra/cluster/layout.ts';
-import { isPortFree } from '../../../infra/cluster/ports.ts';
+import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
+import { isPortFree } from '../../../infra/setup/ports.ts';
 import { processStartTime } from '../../../services/base/process.ts';
 import { recordOf } from '../../helpers/cluster-directories.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { deleteClusterData } from '../../../infra/cluster/launch.ts';
-import { clusterLayoutOf } from '../../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import { lockHolder } from '../../../services/base/file-lock.ts';
 import { EXIT_MS_MAX, waitForExit } from '../../../services/base/process.ts';
 import { openCluster, type TestCluster } from '../../helpers/cluster.ts';

@@ -2,7 +2,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { GetObjectCommand, ListBucketsCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { afterAll, describe, expect, test } from 'vitest';
 import type { ClusterHandle, ClusterInfo } from '../../../infra/cluster/launch.ts';
-import { clusterLayoutOf } from '../../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import type { AccessKey, KeyPair } from '../../../services/oss/contract.ts';
 import { feitian } from '../../infra/feitian.ts';
 

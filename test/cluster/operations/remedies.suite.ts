@@ -2,7 +2,7 @@ import { mkdir, readFile, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Remedy } from '../../../infra/cli/shennong/remedies.ts';
-import { clusterLayoutOf } from '../../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import { newId } from '../../../services/base/ids.ts';
 import { parseServiceInfo } from '../../../services/nuwa/contract.ts';
 import { httpTokenOf, type TestCluster } from '../../helpers/cluster.ts';

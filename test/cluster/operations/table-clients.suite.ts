@@ -3,7 +3,7 @@ import { readFile, rm } from 'node:fs/promises';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, describe, expect, test } from 'vitest';
 import type { ClusterHandle, ClusterInfo } from '../../../infra/cluster/launch.ts';
-import { clusterLayoutOf } from '../../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import type { AccessKey, KeyPair } from '../../../services/access-keys/contract.ts';
 import { runProgram } from '../../../services/base/run-program.ts';
 import { lacks } from '../../helpers/requirements.ts';

@@ -1,7 +1,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { cleanKeptOutputs } from '../../../infra/temporal/clean-kept-outputs.ts';
+import { cleanKeptOutputs } from '../../../infra/worker/background/clean-kept-outputs.ts';
 import { createLogger } from '../../../services/base/log.ts';
 import type { JobResult } from '../../../services/fuxi/contract.ts';
 import { KEPT_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import type { Client } from '@temporalio/client';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { freePort } from '../../../infra/cluster/ports.ts';
+import { freePort } from '../../../infra/setup/ports.ts';
 import { ensureTemporalCli } from '../../../infra/setup/temporal.ts';
 import { connectClient } from '../../../infra/temporal/connect.ts';
 import { RunFinder } from '../../../infra/temporal/find-runs.ts';

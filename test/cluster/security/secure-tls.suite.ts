@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { ownDatabaseUrl } from '../../../infra/cluster/database-url.ts';
-import { checkDatabase } from '../../../infra/cluster/postgres.ts';
+import { checkDatabase } from '../../../infra/postgres/embedded/server.ts';
 import { runProgram } from '../../../services/base/run-program.ts';
 import { lacks } from '../../helpers/requirements.ts';
 import type { SecureCluster } from '../../helpers/secure-cluster.ts';

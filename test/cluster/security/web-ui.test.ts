@@ -1,7 +1,7 @@
 /** A member uses the Web UI's forms behind the gate, in a real browser. Each test goes on where the last one ended. */
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePort } from '../../../infra/cluster/ports.ts';
+import { freePort } from '../../../infra/setup/ports.ts';
 import { startOidcProvider, type TestProvider } from '../../helpers/oidc-provider.ts';
 import { type Member, openSecureCluster, type SecureCluster } from '../../helpers/secure-cluster.ts';
 import { WebUi } from '../../helpers/web-ui.ts';

@@ -1,8 +1,8 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { releaseHello } from '../../../infra/demo/hello-releases.ts';
-import { loadService, type ServiceLoad } from '../../../infra/demo/service-load.ts';
+import { releaseHello } from '../../../infra/cli/demo/hello-releases.ts';
+import { loadService, type ServiceLoad } from '../../../infra/cli/demo/service-load.ts';
 import { DAYU_MASTER_SERVICE, dayuMasterService, type RolloutProgress, type RolloutResult } from '../../../services/dayu/contract.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
 import type { ServiceClient } from '../../../services/kuafu/contract.ts';

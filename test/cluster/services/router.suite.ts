@@ -1,9 +1,9 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { clusterLayoutOf } from '../../../infra/cluster/layout.ts';
-import { freePort } from '../../../infra/cluster/ports.ts';
-import { releaseHello } from '../../../infra/demo/hello-releases.ts';
+import { releaseHello } from '../../../infra/cli/demo/hello-releases.ts';
+import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
+import { freePort } from '../../../infra/setup/ports.ts';
 import type { RolloutProgress } from '../../../services/dayu/contract.ts';
 import type { TestCluster } from '../../helpers/cluster.ts';
 import { eventually } from '../../helpers/eventually.ts';

@@ -1,7 +1,7 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { releaseHello } from '../../../infra/demo/hello-releases.ts';
+import { releaseHello } from '../../../infra/cli/demo/hello-releases.ts';
 import type { Instance, Instances } from '../../../services/dayu/contract.ts';
 import { FUXI_MASTER_SERVICE } from '../../../services/fuxi/contract.ts';
 import { fuxiMasterService } from '../../../services/fuxi/master-contract.ts';

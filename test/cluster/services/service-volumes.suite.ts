@@ -1,7 +1,7 @@
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { clusterLayoutOf } from '../../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import { packDirectory, uploadPackage } from '../../../services/dayu/client.ts';
 import { resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { removeHello } from '../../helpers/hello-service.ts';

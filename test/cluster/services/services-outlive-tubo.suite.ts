@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { releaseHello } from '../../../infra/demo/hello-releases.ts';
+import { releaseHello } from '../../../infra/cli/demo/hello-releases.ts';
 import { processStartTime } from '../../../services/base/process.ts';
 import type { TestCluster } from '../../helpers/cluster.ts';
 import { eventually } from '../../helpers/eventually.ts';

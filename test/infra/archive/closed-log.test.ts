@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import postgres from 'postgres';
 import { expect, test } from 'vitest';
-import { ARCHIVE_SETTINGS } from '../../../infra/backup/archive/settings.ts';
-import { removeLinkedPostgresData } from '../../../infra/cluster/postgres-data-directory.ts';
+import { ARCHIVE_SETTINGS } from '../../../infra/postgres/archive/settings.ts';
+import { removeLinkedPostgresData } from '../../../infra/postgres/embedded/data-directory.ts';
 import { startPostgres } from '../start-postgres.ts';
 
 test('Postgres closes its log in time from its start on, so that the last minutes are archived', async () => {

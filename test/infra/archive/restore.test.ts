@@ -2,7 +2,7 @@ import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { restoreToPointInTime } from '../../../infra/backup/archive/restore.ts';
-import { removeLinkedPostgresData } from '../../../infra/cluster/postgres-data-directory.ts';
+import { removeLinkedPostgresData } from '../../../infra/postgres/embedded/data-directory.ts';
 import { nextSegment, SEGMENT_BYTES } from '../../../services/archive/log-names.ts';
 import { readSeries } from '../../../services/archive/stored-series.ts';
 import { ArchivedDatabase } from './archived-database.ts';

@@ -1,12 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import { type Client, isGrpcServiceError } from '@temporalio/client';
 import { TestWorkflowEnvironment } from '@temporalio/testing';
-import { DYNAMIC_CONFIG, registerSearchAttributes } from '../../../infra/cluster/temporal.ts';
-import { STATUS } from '../../../infra/gate/contract.ts';
+import { STATUS } from '../../../infra/errors.ts';
 import { createGate } from '../../../infra/gate/gate.ts';
 import { serveGrpc } from '../../../infra/gate/serve-grpc.ts';
 import { ensureTemporalCli } from '../../../infra/setup/temporal.ts';
 import { lazyClient } from '../../../infra/temporal/connect.ts';
+import { registerSearchAttributes } from '../../../infra/temporal/search-attributes.ts';
+import { DYNAMIC_CONFIG } from '../../../infra/temporal-server/dev-server.ts';
 import { newAccessKeyId } from '../../../services/access-keys/secret.ts';
 import { serveEndpoint } from '../../../services/base/serve-endpoint.ts';
 import { createGuard, NO_REVOCATIONS, OwnerCache, parseCapability, trustOf } from '../../../services/zhongkui/client.ts';

@@ -4,9 +4,9 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'vitest';
-import { clusterLayoutOf } from '../../../infra/cluster/layout.ts';
+import { readHost, writeHost } from '../../../infra/directory/host-file.ts';
+import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import { REMOVED_EXIT_CODE } from '../../../infra/hosts/agent-record.ts';
-import { readHost, writeHost } from '../../../infra/hosts/host.ts';
 import { COMMAND } from '../feitian.ts';
 
 test.concurrent.for([

@@ -1,15 +1,15 @@
 /** Hosts that have only the modules for keys and the network of their agents, in this process: real files, TLS and Nuwa, each host at a loopback address of its own. */
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
-import { clusterLayoutOf } from '../../../infra/cluster/layout.ts';
+import { controlOf, type Host, writeHost } from '../../../infra/directory/host-file.ts';
+import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import type { AgentContext } from '../../../infra/hosts/agent-context.ts';
-import { controlOf, type Host, writeHost } from '../../../infra/hosts/host.ts';
 import { createClusterKeys, enrol, keysModule, refreshKeys } from '../../../infra/hosts/keys/host-keys.ts';
-import { createInvitation } from '../../../infra/hosts/keys/invitation.ts';
-import type { Records } from '../../../infra/hosts/keys/records.ts';
 import type { Refreshed } from '../../../infra/hosts/keys/refresh.ts';
-import { changeKeys } from '../../../infra/hosts/keys/shared-keys.ts';
 import { networkModule } from '../../../infra/hosts/network/module.ts';
+import { createInvitation } from '../../../infra/security/hosts/invitation.ts';
+import type { Records } from '../../../infra/security/hosts/records.ts';
+import { changeKeys } from '../../../infra/security/hosts/shared-keys.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { agentAddress, encode } from '../../../services/hosts/client.ts';
 import { type Admission, type Applicant, CONTROL_PATH, type ControlHost } from '../../../services/hosts/contract.ts';

@@ -3,8 +3,8 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { Supervisor } from '../../../infra/cluster/supervisor.ts';
 import { createLocalProcesses, FAILED_PROBES_MAX } from '../../../infra/hosts/status/local-processes.ts';
+import { Supervisor } from '../../../infra/supervisor/supervisor.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { lacks } from '../../helpers/requirements.ts';
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { freePort } from '../../../infra/cluster/ports.ts';
 import { type HostTlsHandle, openHostTls, renewThroughNuwa } from '../../../infra/security/host-tls.ts';
+import { freePort } from '../../../infra/setup/ports.ts';
 import { type Clock, systemClock } from '../../../services/base/clock.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { loadHostCertificate } from '../../../services/zhongkui/certificates/host-files.ts';

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { TEMPORAL_VERSION, TEMPORAL_VERSIONS, versionProblem, versionSteps } from '../../../infra/setup/temporal-versions.ts';
 import { databaseNames } from '../../../infra/temporal-server/database-url.ts';
 import { mustRestart, nextSuspicion, type Observation, type Suspicion } from '../../../infra/temporal-server/verdict.ts';
-import { TEMPORAL_VERSION, TEMPORAL_VERSIONS, versionProblem, versionSteps } from '../../../infra/temporal-server/versions.ts';
 
 function restarts(observations: Observation[], everyMs = 2_000): boolean {
   let suspicion: Suspicion | undefined;

@@ -5,24 +5,24 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { clusterLayoutOf } from '../../../infra/cluster/layout.ts';
-import { hasSearchAttributes } from '../../../infra/cluster/temporal.ts';
-import type { Host } from '../../../infra/hosts/host.ts';
+import type { Host } from '../../../infra/directory/host-file.ts';
+import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
+import { ensureServerPrograms, type ServerPrograms } from '../../../infra/setup/temporal-server.ts';
+import { connectClient } from '../../../infra/temporal/connect.ts';
+import { connectWorker } from '../../../infra/temporal/connect-worker.ts';
+import { hasSearchAttributes } from '../../../infra/temporal/search-attributes.ts';
+import { temporalFromEnvironment } from '../../../infra/temporal-config.ts';
+import { PORT_COUNT } from '../../../infra/temporal-server/addresses.ts';
+import { createCertificates } from '../../../infra/temporal-server/certificates.ts';
+import { withDatabase } from '../../../infra/temporal-server/database-url.ts';
+import { prepareDatabases, readVersions } from '../../../infra/temporal-server/databases.ts';
 import {
   checkTemporalServer,
   createTemporalSecrets,
   temporalClientConfig,
   temporalClientEnv,
   temporalEnv,
-} from '../../../infra/hosts/temporal.ts';
-import { ensureServerPrograms, type ServerPrograms } from '../../../infra/setup/temporal-server.ts';
-import { connectClient } from '../../../infra/temporal/connect.ts';
-import { connectWorker } from '../../../infra/temporal/connect-worker.ts';
-import { temporalFromEnvironment } from '../../../infra/temporal-config.ts';
-import { PORT_COUNT } from '../../../infra/temporal-server/addresses.ts';
-import { createCertificates } from '../../../infra/temporal-server/certificates.ts';
-import { withDatabase } from '../../../infra/temporal-server/database-url.ts';
-import { prepareDatabases, readVersions } from '../../../infra/temporal-server/databases.ts';
+} from '../../../infra/temporal-server/on-host.ts';
 import { withSetupLock, withSql } from '../../../infra/temporal-server/setup-lock.ts';
 import { processStartTime } from '../../../services/base/process.ts';
 import { PORTS } from '../../../services/hosts/contract.ts';

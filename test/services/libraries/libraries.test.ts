@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { cleanLibraries } from '../../../infra/temporal/clean-libraries.ts';
+import { cleanLibraries } from '../../../infra/worker/background/clean-libraries.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { processStartTime } from '../../../services/base/process.ts';
 import type { FuxiError } from '../../../services/fuxi/contract.ts';

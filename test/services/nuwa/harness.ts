@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { compiledTestProgram } from '../../../infra/bin/compile.mjs';
-import { freePort } from '../../../infra/cluster/ports.ts';
+import { freePort } from '../../../infra/setup/ports.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { connectServers, type NuwaRpc } from '../../../services/nuwa/client/rpc.ts';
 import { type ConnectOptions, connectNuwa } from '../../../services/nuwa/client.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { sql } from 'drizzle-orm';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePort } from '../../../infra/cluster/ports.ts';
+import { freePort } from '../../../infra/setup/ports.ts';
 import { ensureClusterKey } from '../../../services/access-keys/client.ts';
 import { newAccessKeyId, secretOf } from '../../../services/access-keys/secret.ts';
 import { accessKeys } from '../../../services/access-keys/tables.ts';

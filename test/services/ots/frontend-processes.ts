@@ -1,8 +1,8 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort } from '../../../infra/cluster/ports.ts';
 import { migrateDatabase, openDatabase } from '../../../infra/database.ts';
+import { freePort } from '../../../infra/setup/ports.ts';
 import { createKey, ensureClusterKey } from '../../../services/access-keys/client.ts';
 import { silentLogger as log } from '../../../services/base/log.ts';
 import { NOBODY } from '../../../services/kuafu/guard-contract.ts';

@@ -1,4 +1,4 @@
-import { createMaintenanceRound } from '../../../infra/temporal/maintain-databases.ts';
+import { createMaintenanceRound } from '../../../infra/worker/background/maintain-databases.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { joinAsAdmin, type TestCluster } from '../../helpers/cluster.ts';
 

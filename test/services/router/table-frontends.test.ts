@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { routerForOts } from '../../../infra/cli/cluster/cluster-file.ts';
-import { clientAddresses } from '../../../infra/cluster/registered-processes.ts';
+import { clientAddresses } from '../../../infra/roles/registered-processes.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import type { RoleConfig } from '../../../services/roles/config-contract.ts';
 import { frontendIn } from '../../../services/router/core/table-frontends.ts';

@@ -3,7 +3,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { hostname } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { freePort } from '../../../infra/cluster/ports.ts';
+import { freePort } from '../../../infra/setup/ports.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { Routes } from '../../../services/dayu/master/routes.ts';
 import type { NuwaClient } from '../../../services/nuwa/contract.ts';

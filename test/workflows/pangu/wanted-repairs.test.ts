@@ -6,7 +6,7 @@ import { createClaimRepair } from '../../../activities/pangu/claim-repair.ts';
 import { createDrainStep } from '../../../activities/pangu/drain-step.ts';
 import { createPlanWork } from '../../../activities/pangu/plan-work.ts';
 import { createRepairStep } from '../../../activities/pangu/repair-step.ts';
-import { startWantedRepairs } from '../../../infra/temporal/wanted-repairs.ts';
+import { startWantedRepairs } from '../../../infra/worker/wanted-repairs.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
 import type { ServiceClient } from '../../../services/kuafu/contract.ts';

@@ -6,7 +6,7 @@ import { type IgnoreRules, noRules, VIRTUAL_ENVIRONMENT_FILE, withIgnoreFile } f
 import { decodeText } from '../../../../services/base/decode-text.ts';
 import { tryOr } from '../../../../services/base/errors.ts';
 import { insidePath } from '../../../../services/base/inside-path.ts';
-import { classifyEntries } from '../../../cluster/layout.ts';
+import { classifyEntries } from '../../../cluster/own-entries.ts';
 
 export const IGNORE_FILE = '.feitianignore';
 

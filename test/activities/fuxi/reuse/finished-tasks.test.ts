@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createCleanupJob } from '../../../../activities/fuxi/clean-up/cleanup-job.ts';
 import { takeOverFinished } from '../../../../activities/fuxi/reuse/finished-tasks.ts';
-import { cleanFailedJobs } from '../../../../infra/temporal/clean-failed-jobs.ts';
+import { cleanFailedJobs } from '../../../../infra/worker/background/clean-failed-jobs.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import type { FinishedTasks } from '../../../../services/fuxi/core/plan/planned-job.ts';
 import { noProgress } from '../../../../services/fuxi/core/task-master/progress.ts';

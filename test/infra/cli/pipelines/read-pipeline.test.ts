@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { type Pipeline, readPipeline } from '../../../../infra/cli/pipelines/read-pipeline.ts';
-import type { ClusterInfo } from '../../../../infra/cluster/cluster-file.ts';
+import type { ClusterInfo } from '../../../../infra/directory/cluster-file.ts';
 
 async function read(files: Record<string, string>): Promise<Pipeline> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-test-'));

@@ -7,7 +7,7 @@ import { register as registerStatus } from '../../../../infra/cli/cluster/status
 import { register as registerKey } from '../../../../infra/cli/zhongkui/key.ts';
 import { serveControl } from '../../../../infra/cluster/control.ts';
 import { Identities } from '../../../../infra/cluster/identities.ts';
-import { clusterLayoutOf } from '../../../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../../../infra/directory/layout.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { startNuwa } from '../../../../services/nuwa/server.ts';
 import { readKeyFile } from '../../../../services/zhongkui/client.ts';

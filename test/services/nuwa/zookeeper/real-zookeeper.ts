@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { freePort } from '../../../../infra/cluster/ports.ts';
+import { freePort } from '../../../../infra/setup/ports.ts';
 
 /** Where Debian's package `zookeeper` has its jars. */
 const JARS = '/usr/share/java';

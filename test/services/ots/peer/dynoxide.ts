@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
-import { freePort } from '../../../../infra/cluster/ports.ts';
+import { freePort } from '../../../../infra/setup/ports.ts';
 import { isInstalled } from '../../../helpers/programs.ts';
 
 /** Starts dynoxide from the PATH. Without a `file`, its tables are in memory. */

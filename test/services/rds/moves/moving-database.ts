@@ -6,7 +6,7 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { DatabaseStatus } from '../../../../infra/cli/rds/status.ts';
-import { clusterLayoutOf } from '../../../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../../../infra/directory/layout.ts';
 import { type Random, seededRandom } from '../../../../services/base/random.ts';
 import { feitian } from '../../../infra/feitian.ts';
 import { until } from '../hosts.ts';

@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { chown, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort } from '../../../../infra/cluster/ports.ts';
 import { databasePrograms } from '../../../../infra/setup/database-programs.ts';
+import { freePort } from '../../../../infra/setup/ports.ts';
 import { runProgram } from '../../../../services/base/run-program.ts';
 import { lacks } from '../../../helpers/requirements.ts';
 

@@ -1,0 +1,108 @@
+/**
+ * Shared by the commands that start a workflow. Each prints the workflow's id and Web UI address, and with `--wait` or `--watch` waits for its end.
+ * They are plain Temporal clients: any other client can start the same workflows.
+ */
+import { randomBytes } from 'node:crypto';
+import type { Client, WorkflowHandle, WorkflowHandleWithFirstExecutionRunId, WorkflowStartOptions } from '@temporalio/client';
+import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
+import { type Temporal, withTemporal, workflowRunUrl } from '../../connect/temporal.ts';
+import type { ClusterInfo } from '../../directory/cluster-file.ts';
+import { describeFailure, explainFailure } from '../../temporal/failure.ts';
+import { lastProgress } from '../../temporal/follow-workflow.ts';
+import { print, printJson, SilentFailure } from '../../terminal/action.ts';
+import type { VerbOptions } from '../../terminal/answer.ts';
+import type { Verb } from './verb.ts';
+
+export interface StartOptions extends VerbOptions {
+  id?: string;
+  wait?: boolean;
+  watch?: boolean;
+}
+
+export const withWaitOptions = (command: Verb): Verb =>
+  command.option('--wait', 'wait until it has ended; exit code 1 if it failed').option('--watch', 'the same, and show the progress');
+
+/** An id that people can type, such as `drain-node-4-1a2b3c`. */
+export const shortId = (...words: string[]): string => [...words, randomBytes(3).toString('hex')].join('-');
+
+export function startWorkflow(
+  client: Client,
+  type: string,
+  workflowId: string,
+  document: unknown,
+  options: Partial<WorkflowStartOptions> = {},
+): Promise<WorkflowHandleWithFirstExecutionRunId> {
+  return client.workflow.start(type, { taskQueue: FEITIAN_QUEUE, workflowId, args: [document], staticSummary: workflowId, ...options });
+}
+
+export interface StartedWorkflow {
+  id: string;
+  runId?: string;
+  ui?: string;
+}
+
+export function startedWorkflowOf(
+  cluster: ClusterInfo,
+  { workflowId: id, firstExecutionRunId: runId }: WorkflowHandleWithFirstExecutionRunId,
+): StartedWorkflow {
+  return { id, runId, ui: workflowRunUrl(cluster, id, runId) };
+}
+
+export function printStarted(started: StartedWorkflow, { json }: VerbOptions): void {
+  if (json) printJson(started);
+  else print(started.ui ? `${started.id}\n${started.ui}` : started.id);
+}
+
+/** How to wait for one kind of workflow. */
+export interface WaitStrategy {
+  /** Waits for the end and prints the result. */
+  waitAndReport(handle: WorkflowHandle, started: StartedWorkflow, options: StartOptions, at: Temporal): Promise<void>;
+  /** Without `--wait`, watches only the start of the workflow. @returns whether it has already ended, so that its result is printed */
+  waitForEarlyEnd?(handle: WorkflowHandle): Promise<boolean>;
+}
+
+export async function startAndFollow(
+  options: StartOptions,
+  start: (client: Client, cluster: ClusterInfo) => Promise<WorkflowHandleWithFirstExecutionRunId>,
+  { waitAndReport, waitForEarlyEnd }: WaitStrategy,
+): Promise<void> {
+  await withTemporal(options.dir, async (client, cluster) => {
+    const handle = await start(client, cluster);
+    const started = startedWorkflowOf(cluster, handle);
+    if (!options.json) printStarted(started, options);
+    if (options.wait || options.watch || (await waitForEarlyEnd?.(handle)))
+      return await waitAndReport(handle, started, options, { client, cluster });
+    if (options.json) printStarted(started, options);
+  });
+}
+
+interface WorkflowEnd<Progress, Result> {
+  /** Absent when no worker answers. */
+  progress?: Progress;
+  /** Absent when the workflow failed. */
+  result?: Result;
+}
+
+/** Builds `waitAndReport` for workflows with a result and a `progress` query. The exit code is 1 if the workflow fails or `isSuccess` is false. */
+export function createWaitAndReport<Progress, Result>(kind: {
+  watch(handle: WorkflowHandle): Promise<void>;
+  describe(end: WorkflowEnd<Progress, Result>, handle: WorkflowHandle): string | undefined | Promise<string | undefined>;
+  /** @default always true */
+  isSuccess?(result: Result): boolean;
+}): WaitStrategy['waitAndReport'] {
+  return async (handle, started, { json, watch }) => {
+    if (watch) await kind.watch(handle);
+    const outcome = await handle.result().then(
+      (result) => ({ result: result as Result }),
+      (error) => ({ failure: explainFailure(error) }),
+    );
+    const end = { ...outcome, progress: await lastProgress<Progress>(handle) };
+    if (json) printJson({ ...started, ...end });
+    else {
+      const text = await kind.describe(end, handle);
+      if (text) print(text);
+    }
+    if ('failure' in outcome) process.stderr.write(`feitian: ${describeFailure(outcome.failure)}\n`);
+    if ('failure' in outcome || kind.isSuccess?.(outcome.result) === false) throw new SilentFailure();
+  };
+}

@@ -1,0 +1,101 @@
+/** Fetches the logs of a job's attempts from the nodes, for `feitian job logs`, `app push` and the job's page. */
+import { hasCode, messageOf } from '../../services/base/errors.ts';
+import { TUBO_SERVICE, tuboService } from '../../services/fuxi/contract.ts';
+import type { ServiceClient } from '../../services/kuafu/contract.ts';
+import { SERVICES_PATH } from '../../services/nuwa/contract.ts';
+import type { ClusterConnection } from '../connect/cluster.ts';
+
+export interface AttemptLog {
+  node: string;
+  task: string;
+  instance: number;
+  attempt: number;
+  state: 'running' | 'done' | 'failed' | 'killed';
+  startedAtMs: number;
+  text: string;
+}
+
+export interface LogFilter {
+  runId: string;
+  task?: string;
+  instance?: number;
+  /** The most attempts that each node lists. */
+  limit?: number;
+}
+
+/** What a list of logs lacks. */
+export interface Gaps {
+  /** The nodes that did not answer, with the errors. */
+  silent: string[];
+  omittedLogs: number;
+}
+
+export interface ListedAttempt extends Omit<AttemptLog, 'text'> {
+  runId: string;
+  logBytes: number;
+}
+
+const READ_BYTES = 1_048_576;
+
+export const tuboOf = ({ cluster, kuafu }: ClusterConnection, node: string): ServiceClient<typeof tuboService> =>
+  kuafu.service(tuboService, `nuwa://${cluster.name}/${TUBO_SERVICE}/${node}`);
+
+export async function registeredNodes({ nuwa }: ClusterConnection): Promise<string[]> {
+  const { children } = await nuwa.list(`${SERVICES_PATH}/${TUBO_SERVICE}`);
+  return children.map(({ path }) => path.slice(path.lastIndexOf('/') + 1));
+}
+
+/** Standard error of all attempts of one run, collected from every registered Tubo. */
+export async function attemptLogs(connection: ClusterConnection, filter: LogFilter): Promise<{ logs: AttemptLog[] } & Gaps> {
+  const [logs, gaps] = await askNodes(connection, filter, async (listed): Promise<AttemptLog> => {
+    const { node, task, instance, attempt, state, startedAtMs, logBytes } = listed;
+    return { node, task, instance, attempt, state, startedAtMs, text: logBytes > 0 ? `${await readLog(connection, listed)}` : '' };
+  });
+  logs.sort((a, b) => (a.task < b.task ? -1 : a.task > b.task ? 1 : 0) || a.instance - b.instance || a.attempt - b.attempt);
+  return { logs, ...gaps };
+}
+
+export async function listAttempts(connection: ClusterConnection, filter: LogFilter): Promise<{ attempts: ListedAttempt[] } & Gaps> {
+  const [attempts, gaps] = await askNodes(connection, filter, async (listed) => listed);
+  return { attempts, ...gaps };
+}
+
+async function askNodes<T>(
+  connection: ClusterConnection,
+  filter: LogFilter,
+  read: (listed: ListedAttempt) => Promise<T>,
+): Promise<[T[], Gaps]> {
+  const nodes = await registeredNodes(connection);
+  const gaps: Gaps = { silent: [], omittedLogs: 0 };
+  const ask = async (node: string): Promise<T[]> => {
+    const found: T[] = [];
+    try {
+      const { attempts, omittedLogs = 0 } = await tuboOf(connection, node).attempts(filter);
+      gaps.omittedLogs += omittedLogs;
+      // An older Tubo filters only by the run.
+      const wanted = attempts.filter(({ task, instance }) => task === (filter.task ?? task) && instance === (filter.instance ?? instance));
+      for (const each of wanted) found.push(await read({ ...each, node }));
+    } catch (error) {
+      if (hasCode(error, 'PermissionDenied')) throw error;
+      gaps.silent.push(`${node} (${messageOf(error)})`);
+    }
+    return found;
+  };
+  return [(await Promise.all(nodes.map(ask))).flat(), gaps];
+}
+
+export async function readLog(
+  connection: ClusterConnection,
+  { node, runId, task, instance, attempt }: ListedAttempt,
+  start = 0,
+  bytesMax = Number.POSITIVE_INFINITY,
+): Promise<Buffer> {
+  const buffers: Buffer[] = [];
+  for (let offset = start; ; ) {
+    const length = Math.min(READ_BYTES, start + bytesMax - offset);
+    const { body, attachment } = await tuboOf(connection, node).log({ runId, task, instance, attempt, offset, length });
+    buffers.push(Buffer.from(attachment));
+    offset += attachment.length;
+    if (attachment.length === 0 || offset >= Math.min(body.totalBytes, start + bytesMax)) return Buffer.concat(buffers);
+  }
+}

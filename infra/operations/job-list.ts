@@ -1,0 +1,53 @@
+import type { Client, WorkflowExecutionInfo } from '@temporalio/client';
+import { JOB_WORKFLOW_TYPE } from '../temporal/job-schedules.ts';
+import { OPEN_WORKFLOWS_QUERY, quotedForQuery } from '../temporal/running-workflows.ts';
+
+export interface ListedJob {
+  id: string;
+  runId: string;
+  status: string;
+  /** User, group and phase are absent until a worker has read the document. */
+  user?: string | undefined;
+  group?: string | undefined;
+  phase?: string | undefined;
+  startedAtMs: number;
+  tookMs: number;
+}
+
+export interface JobFilter {
+  limit: number;
+  user?: string;
+  group?: string;
+  running?: boolean;
+  /** The id of the workflow that has started them. */
+  parent?: string;
+}
+
+export function jobAttributesOf(
+  attributes: WorkflowExecutionInfo['searchAttributes'] = {},
+): Partial<Record<'name' | 'user' | 'group' | 'phase', string>> {
+  const textOf = (key: string): string | undefined => attributes[key]?.[0] as string | undefined;
+  return { name: textOf('FeitianJobName'), user: textOf('FeitianUser'), group: textOf('FeitianQuotaGroup'), phase: textOf('FeitianPhase') };
+}
+
+/** Lists jobs from Temporal's search attributes, newest first. The filter `group` is a quota group, and includes its subgroups. */
+export async function listJobs(client: Client, { limit, user, group, running, parent }: JobFilter): Promise<ListedJob[]> {
+  const conditions = [`WorkflowType='${JOB_WORKFLOW_TYPE}'`];
+  if (user !== undefined) conditions.push(`FeitianUser=${quotedForQuery(user)}`);
+  if (group !== undefined)
+    conditions.push(`(FeitianQuotaGroup=${quotedForQuery(group)} OR FeitianQuotaGroup STARTS_WITH ${quotedForQuery(`${group}/`)})`);
+  if (running) conditions.push(OPEN_WORKFLOWS_QUERY);
+  if (parent !== undefined) conditions.push(`ParentWorkflowId=${quotedForQuery(parent)}`);
+  const jobs: ListedJob[] = [];
+  for await (const { workflowId: id, runId, status, searchAttributes, ...run } of client.workflow.list({
+    query: conditions.join(' AND '),
+    pageSize: Math.min(1_000, limit + 1),
+  })) {
+    if (jobs.length === limit) break;
+    const startedAtMs = run.startTime.getTime();
+    const tookMs = (run.closeTime?.getTime() ?? Date.now()) - startedAtMs;
+    const { user, group, phase } = jobAttributesOf(searchAttributes);
+    jobs.push({ id, runId, status: status.name.toLowerCase(), user, group, phase, startedAtMs, tookMs });
+  }
+  return jobs;
+}

@@ -1,0 +1,144 @@
+/** For `feitian job trace`: reconstructs from a job's workflow histories which attempt ran where and when. A batch is one `runBatch` activity. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Client } from '@temporalio/client';
+import type { AttemptResult, BatchRequest, BatchResult, PartialSignal } from '../../services/fuxi/contract.ts';
+
+export interface TracedAttempt {
+  task: string;
+  instance: number;
+  attempt: number;
+  backup: boolean;
+  node: string;
+  container: string;
+  startMs: number;
+  /** Absent while the attempt runs. */
+  endMs?: number;
+  outcome: 'done' | 'failed' | 'killed' | 'running';
+  message?: string;
+  /** Input read by the attempt; only for a successful one. */
+  read?: { bytes: number; records: number };
+}
+
+/** The parts of Temporal's history events that matter here. */
+export interface HistoryEvent {
+  eventId?: unknown;
+  eventTime?: { seconds?: unknown; nanos?: number | null } | null;
+  activityTaskScheduledEventAttributes?: { activityType?: { name?: string | null } | null; input?: Payloads } | null;
+  activityTaskStartedEventAttributes?: { scheduledEventId?: unknown } | null;
+  activityTaskCompletedEventAttributes?: { scheduledEventId?: unknown; result?: Payloads } | null;
+  activityTaskFailedEventAttributes?: { scheduledEventId?: unknown; failure?: Failure | null } | null;
+  activityTaskTimedOutEventAttributes?: { scheduledEventId?: unknown } | null;
+  activityTaskCanceledEventAttributes?: { scheduledEventId?: unknown; details?: Payloads } | null;
+  workflowExecutionSignaledEventAttributes?: { signalName?: string | null; input?: Payloads } | null;
+  childWorkflowExecutionStartedEventAttributes?: {
+    workflowExecution?: { workflowId?: string | null; runId?: string | null } | null;
+  } | null;
+}
+type Payloads = { payloads?: { data?: Uint8Array | null }[] | null } | null;
+interface Failure {
+  applicationFailureInfo?: { details?: Payloads } | null;
+}
+
+interface TracedBatch {
+  request: BatchRequest;
+  startMs: number | undefined;
+  endMs: number | undefined;
+  results: AttemptResult[];
+  released: Set<number>;
+}
+
+/** Collects the attempts from the job's workflow and from the child workflows of its large tasks. */
+export async function traceJob(client: Client, id: string, runId: string, task?: string): Promise<TracedAttempt[]> {
+  const handle = client.workflow.getHandle(id, runId);
+  const [{ events }, { raw }] = await Promise.all([handle.fetchHistory(), handle.describe()]);
+  const history = (events ?? []) as HistoryEvent[];
+  // A history gets the start of an activity only together with its end.
+  const starts = (raw.pendingActivities ?? []).flatMap(({ activityId, lastStartedTime }): HistoryEvent[] => {
+    const scheduled = events?.find((event) => event.activityTaskScheduledEventAttributes?.activityId === activityId);
+    return lastStartedTime
+      ? [{ eventTime: lastStartedTime, activityTaskStartedEventAttributes: { scheduledEventId: scheduled?.eventId } }]
+      : [];
+  });
+  const attempts = attemptsIn([...history, ...starts]);
+  for (const { childWorkflowExecutionStartedEventAttributes: started } of history) {
+    const { workflowId, runId: childRunId } = started?.workflowExecution ?? {};
+    const isWanted = task === undefined || `${workflowId}.`.startsWith(`${id}/${task}.`);
+    if (workflowId && childRunId && isWanted) attempts.push(...(await traceJob(client, workflowId, childRunId)));
+  }
+  return attempts.filter((each) => task === undefined || each.task === task);
+}
+
+export function attemptsIn(events: readonly HistoryEvent[]): TracedAttempt[] {
+  const batches = new Map<string, TracedBatch>();
+  const batchOf = (scheduledEventId: unknown): TracedBatch | undefined => batches.get(String(scheduledEventId));
+  const end = (scheduledEventId: unknown, atMs: number, result?: BatchResult): void => {
+    const batch = batchOf(scheduledEventId);
+    if (!batch) return;
+    batch.endMs = atMs;
+    batch.results.push(...(result?.results ?? []));
+  };
+  for (const event of events) {
+    const atMs = Number(event.eventTime?.seconds ?? 0) * 1_000 + (event.eventTime?.nanos ?? 0) / 1e6;
+    const scheduled = event.activityTaskScheduledEventAttributes;
+    const [started, completed] = [event.activityTaskStartedEventAttributes, event.activityTaskCompletedEventAttributes];
+    const [failed, cancelled] = [event.activityTaskFailedEventAttributes, event.activityTaskCanceledEventAttributes];
+    const signaled = event.workflowExecutionSignaledEventAttributes;
+    if (scheduled?.activityType?.name === 'runBatch')
+      batches.set(String(event.eventId), {
+        request: firstPayload<BatchRequest>(scheduled.input)!,
+        startMs: undefined,
+        endMs: undefined,
+        results: [],
+        released: new Set(),
+      });
+    const request = scheduled?.activityType?.name === 'resumeBatch' && firstPayload<BatchRequest>(scheduled.input);
+    const resumed = request && [...batches.values()].findLast((each) => isDeepStrictEqual(each.request, request));
+    if (resumed) batches.set(String(event.eventId), Object.assign(resumed, { endMs: undefined }));
+    const batch = started && batchOf(started.scheduledEventId);
+    if (batch) batch.startMs ??= atMs;
+    if (completed) end(completed.scheduledEventId, atMs, firstPayload(completed.result));
+    if (failed) end(failed.scheduledEventId, atMs, firstPayload(failed.failure?.applicationFailureInfo?.details));
+    if (cancelled) end(cancelled.scheduledEventId, atMs, firstPayload(cancelled.details));
+    if (event.activityTaskTimedOutEventAttributes) end(event.activityTaskTimedOutEventAttributes.scheduledEventId, atMs);
+    if (signaled?.signalName === 'partial') applyPartialResults(batches, firstPayload<PartialSignal>(signaled.input)!);
+  }
+  return [...new Set(batches.values())].flatMap(attemptsOf);
+}
+
+/** Applies the signal with which a running batch reports early results, and the instances that it gave back unstarted (`released`). */
+function applyPartialResults(batches: ReadonlyMap<string, TracedBatch>, { container, batch, results, released }: PartialSignal): void {
+  const tracedBatch = [...batches.values()].find(({ request }) => request.container.id === container && request.batch === batch);
+  tracedBatch?.results.push(...results);
+  for (const instance of released) tracedBatch?.released.add(instance);
+}
+
+/** A batch runs its attempts in sequence. The first attempt without a result is still running or was interrupted; the rest never started. */
+function attemptsOf({ request, startMs, endMs, results, released }: TracedBatch): TracedAttempt[] {
+  if (startMs === undefined) return [];
+  const traced: TracedAttempt[] = [];
+  let atMs = startMs;
+  for (const { instance, attempt, backup } of request.attempts) {
+    const result = results.find((each) => each.instance === instance && each.attempt === attempt);
+    if (!result && (released.has(instance) || traced.some(({ endMs }) => endMs === undefined))) continue;
+    const { node, id: container } = request.container;
+    const common = { task: request.task, instance, attempt, backup, node, container, startMs: atMs };
+    if (result) {
+      atMs += result.ms;
+      const outcome = result.ok ? 'done' : result.code === 'Killed' ? 'killed' : 'failed';
+      const more = result.ok
+        ? { read: { bytes: result.bytesIn, records: result.recordsIn } }
+        : { message: `${result.code}: ${result.message}` };
+      traced.push({ ...common, endMs: atMs, outcome, ...more });
+    } else {
+      traced.push({ ...common, ...(endMs === undefined ? {} : { endMs }), outcome: endMs === undefined ? 'running' : 'killed' });
+      break;
+    }
+  }
+  return traced;
+}
+
+/** Our payloads are JSON. The result of an activity that returns nothing has no bytes. */
+function firstPayload<T>(payloads: Payloads | undefined): T | undefined {
+  const data = payloads?.payloads?.[0]?.data;
+  return data?.length ? (JSON.parse(Buffer.from(data).toString('utf8')) as T) : undefined;
+}

@@ -1,0 +1,7 @@
+import type { JobProgress, TaskProgress } from '../../services/fuxi/contract.ts';
+import { formatMs } from '../terminal/units.ts';
+
+export function timeOfTask({ startedAtMs, finishedAtMs, skipped }: TaskProgress, progress: JobProgress, nowMs: number): string {
+  if (startedAtMs === undefined && skipped) return 'skipped';
+  return startedAtMs === undefined ? '' : formatMs((finishedAtMs ?? progress.finishedAtMs ?? nowMs) - startedAtMs);
+}

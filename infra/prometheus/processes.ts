@@ -1,0 +1,59 @@
+/** How Prometheus, Alertmanager and Grafana are started, in a local cluster and on a host. */
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { ClusterLayout } from '../directory/layout.ts';
+import type { ProcessSpec } from '../supervisor/process-run.ts';
+import { STOP_TIERS } from '../supervisor/process-run.ts';
+
+/** The lookback is how long the last value of a series counts as current. With the default of 5 minutes, a restarted cluster would be counted twice. */
+export const PROMETHEUS_FLAGS = ['--query.lookback-delta=30s', '--log.level=warn'];
+
+export function grafanaSettings(directory: string, port: number, passwordFile: string): Record<string, string> {
+  return {
+    GF_SERVER_HTTP_ADDR: '127.0.0.1',
+    GF_SERVER_HTTP_PORT: `${port}`,
+    GF_PATHS_DATA: join(directory, 'data'),
+    GF_PATHS_LOGS: join(directory, 'data', 'log'),
+    GF_PATHS_PLUGINS: join(directory, 'data', 'plugins'),
+    GF_PATHS_PROVISIONING: join(directory, 'provisioning'),
+    GF_LOG_MODE: 'console',
+    // Everybody who can reach Grafana may read. Changes need the admin password.
+    GF_AUTH_ANONYMOUS_ENABLED: 'true',
+    // Grafana itself reads the file. GF_SECURITY_ADMIN_PASSWORD__FILE only works in its container image.
+    GF_SECURITY_ADMIN_PASSWORD: `$__file{${passwordFile}}`,
+    GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: join(directory, 'dashboards', 'feitian-overview.json'),
+    // Send no data to the internet.
+    GF_ANALYTICS_REPORTING_ENABLED: 'false',
+    GF_ANALYTICS_CHECK_FOR_UPDATES: 'false',
+    GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES: 'false',
+  };
+}
+
+export interface MonitoringProcess extends Pick<ProcessSpec, 'role' | 'command' | 'args' | 'env'> {
+  url: string;
+  /** Path that answers 200 when the program is ready. */
+  ready: string;
+}
+
+export function monitoringSpec(layout: ClusterLayout, { url, ready, ...process }: MonitoringProcess): ProcessSpec {
+  return {
+    ...process,
+    log: layout.logOf(process.role),
+    ready: (signal) => awaitHttpOk(`${url}${ready}`, signal),
+    stopSignal: 'SIGTERM',
+    // Stop monitoring first, so that it does not report the other processes as failed.
+    stopTier: STOP_TIERS.watching,
+  };
+}
+
+async function awaitHttpOk(url: string, signal: AbortSignal): Promise<void> {
+  for (;;) {
+    signal.throwIfAborted();
+    const ok = await fetch(url, { signal }).then(
+      (response) => response.ok,
+      () => false,
+    );
+    if (ok) return;
+    await delay(50, undefined, { signal });
+  }
+}

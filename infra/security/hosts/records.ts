@@ -1,0 +1,52 @@
+/** Shared records of who may get keys. Each is a file that is named by the digest of its key, so a secret that serves as a key is not stored. */
+import { readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { ignoreErrno } from '../../../services/base/errno.ts';
+import type { Member } from '../../../services/hosts/contract.ts';
+import { writePrivateFile } from '../../../services/zhongkui/keys/private-file.ts';
+import type { ClusterLayout } from '../../directory/layout.ts';
+import { digestOf } from './cluster-key.ts';
+import { readText } from './files.ts';
+
+export interface Records {
+  /** By the member's id. */
+  hosts: { member: Member; secretDigest: string; isRemoved?: boolean };
+  /** By the token's secret. One without `user` is for hosts. */
+  invitations: {
+    expiresAtMs: number;
+    user?: Records['logins'];
+    /** The digest of the secret of the login that has used it. */
+    usedBy?: string;
+  };
+  /** By the secret of the user's computer. */
+  logins: { name: string; fingerprint: string };
+  /** By the name of a team's member. */
+  'access-keys': { accessKeyId: string; secretAccessKey: string };
+}
+
+const fileOf = ({ keys }: ClusterLayout, kind: keyof Records, key: string): string => join(keys, kind, `${digestOf(key)}.json`);
+
+export async function readRecord<K extends keyof Records>(layout: ClusterLayout, kind: K, key: string): Promise<Records[K] | undefined> {
+  const text = await readText(fileOf(layout, kind, key));
+  return text === undefined ? undefined : JSON.parse(text);
+}
+
+export const writeRecord = <K extends keyof Records>(layout: ClusterLayout, kind: K, key: string, record: Records[K]): Promise<void> =>
+  writePrivateFile(fileOf(layout, kind, key), JSON.stringify(record));
+
+/** @returns the removed ones */
+export async function removeInvitations(
+  { keys }: ClusterLayout,
+  isRemoved: (invitation: Records['invitations']) => boolean,
+): Promise<Records['invitations'][]> {
+  const directory = join(keys, 'invitations');
+  const removed: Records['invitations'][] = [];
+  for (const name of (await readdir(directory).catch(ignoreErrno('ENOENT'))) ?? []) {
+    const file = join(directory, name);
+    const invitation = name.endsWith('.json') && JSON.parse((await readText(file))!);
+    if (!invitation || !isRemoved(invitation)) continue;
+    await rm(file);
+    removed.push(invitation);
+  }
+  return removed;
+}

@@ -1,0 +1,55 @@
+/** A loop of each worker: removes the outputs that jobs have kept for skipping, once they have expired or take too much space. */
+import { systemClock } from '../../../services/base/clock.ts';
+import { hasCode, ignoreCodes } from '../../../services/base/errors.ts';
+import type { Logger } from '../../../services/base/log.ts';
+import { type Loop, startLoop } from '../../../services/base/loop.ts';
+import { DAY_MS } from '../../../services/base/units.ts';
+import { KEPT_DAYS, KEPT_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import type { FileStat, PanguClient } from '../../../services/pangu/contract.ts';
+
+const POLL_MS = 600_000;
+/** Kept outputs may take this share of the space that would be free without them, so they shrink as the disks fill. */
+const SHARE_OF_FREE_SPACE = 0.2;
+
+export function startCleaningKeptOutputs({ pangu, log }: { pangu: PanguClient; log: Logger }): Loop {
+  const round = (): Promise<void> => cleanKeptOutputs({ pangu, log, before: Date.now() - KEPT_DAYS * DAY_MS });
+  return startLoop({ name: 'job.clean-kept', intervalMs: POLL_MS, clock: systemClock, log, round });
+}
+
+/** Removes what was last used `before`, and then the least recently used outputs as far as needed. */
+export async function cleanKeptOutputs({ pangu, log, before }: { pangu: PanguClient; log: Logger; before: number }): Promise<void> {
+  const kept: FileStat[] = [];
+  for (const group of await entriesOf(pangu, KEPT_DIRECTORY))
+    for (const job of await entriesOf(pangu, group.path)) {
+      const entries = await entriesOf(pangu, job.path);
+      for (const entry of entries) kept.push(entry);
+      if (entries.length === 0) await pangu.rm(job.path, { force: true, skipTrash: true }).catch(ignoreCodes('ENOTEMPTY'));
+    }
+  if (kept.length === 0) return;
+  let excess = await excessBytes(pangu);
+  let removed = 0;
+  for (const { path, modifiedAtMs } of kept.sort((a, b) => a.modifiedAtMs - b.modifiedAtMs)) {
+    if (modifiedAtMs >= before && excess <= 0) break;
+    if (excess > 0) excess -= (await pangu.usage(path).catch(ignoreCodes('ENOENT')))?.storedBytes ?? 0;
+    await pangu.rm(path, { recursive: true, force: true, skipTrash: true });
+    removed++;
+  }
+  if (removed > 0) log.info({ removed }, 'job.kept-removed');
+}
+
+async function excessBytes(pangu: PanguClient): Promise<number> {
+  const nodes = (await pangu.space()).filter(({ up }) => up);
+  if (nodes.length === 0) return 0;
+  const { storedBytes } = await pangu.usage(KEPT_DIRECTORY);
+  return storedBytes - SHARE_OF_FREE_SPACE * nodes.reduce((sum, { freeBytes }) => sum + freeBytes, storedBytes);
+}
+
+async function entriesOf(pangu: PanguClient, directory: string): Promise<FileStat[]> {
+  const entries: FileStat[] = [];
+  try {
+    for await (const entry of pangu.readdir(directory)) entries.push(entry);
+  } catch (error) {
+    if (!hasCode(error, 'ENOENT', 'ENOTDIR')) throw error;
+  }
+  return entries;
+}

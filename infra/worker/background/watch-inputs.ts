@@ -1,0 +1,85 @@
+/**
+ * A loop of each worker: starts `fuxiTrigger` for the jobs whose watched inputs have changed. Such a job has a Temporal Schedule without times, so it
+ * is listed, paused, removed and restored like any other. Polling here leaves no workflows behind while nothing changes.
+ */
+
+import { ApplicationFailure, type Client, WorkflowClient } from '@temporalio/client';
+import { findChange, inputsOfViews, type WatchServices, watchedJobs } from '../../../activities/fuxi/schedule/input-changes.ts';
+import { systemClock } from '../../../services/base/clock.ts';
+import { messageOf } from '../../../services/base/errors.ts';
+import type { Logger } from '../../../services/base/log.ts';
+import { type Loop, startLoop } from '../../../services/base/loop.ts';
+import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
+import { onChangeOf, watchedInputs } from '../../../services/fuxi/core/schedule/watched-inputs.ts';
+import { FUXI_TRIGGER, triggerId } from '../../../services/fuxi/trigger-contract.ts';
+import type { LineageReader } from '../../../services/lineage/client.ts';
+import { watchProblem } from '../../repair/watch-problem.ts';
+import { CANNOT_WATCH, findSchedule, type JobSchedule, jobNameOfSchedule, scheduleHandle } from '../../temporal/job-schedules.ts';
+import { hasEnded, runStatus } from '../../temporal/running-workflows.ts';
+
+const POLL_MS = 3_000;
+/** The pause after a round is at least this many times its duration, so that large inputs do not keep a worker busy. */
+const PAUSE_FACTOR = 4;
+const PAUSE_MS_MAX = 60_000;
+
+interface Watcher {
+  services: WatchServices;
+  lineage: LineageReader;
+  client: Client;
+  log: Logger;
+}
+
+export function startWatchingInputs(watcher: Watcher): Loop {
+  const { client, log } = watcher;
+  const round = async (signal: AbortSignal): Promise<number> => {
+    const startMs = performance.now();
+    for await (const { scheduleId, action, state, info } of client.schedule.list()) {
+      const name = jobNameOfSchedule({ scheduleId, workflowType: action?.workflowType ?? '' });
+      if (name === undefined || state.paused || info.nextActionTimes.length > 0 || signal.aborted) continue;
+      await checkJob(watcher, name).catch((error) => log.warn({ job: name, error: messageOf(error) }, 'job.watch-failed'));
+    }
+    return Math.min(PAUSE_MS_MAX, Math.max(POLL_MS, PAUSE_FACTOR * (performance.now() - startMs)));
+  };
+  // All errors count as transient, because an outage of Temporal has its own alert.
+  return startLoop({ name: 'job.watch-inputs', intervalMs: POLL_MS, isTransient: () => true, clock: systemClock, log, round });
+}
+
+const isIdle = (schedule: JobSchedule | undefined): schedule is JobSchedule =>
+  schedule !== undefined && !schedule.described.state.paused && schedule.described.info.runningActions.length === 0;
+
+/** The headers have the gate's stamp, without which the job would get the cluster's rights. */
+function withHeadersOf({ described }: JobSchedule, { connection, options: { namespace } }: Client): WorkflowClient {
+  const headers = described.raw.schedule?.action?.startWorkflow?.header?.fields ?? {};
+  return new WorkflowClient({ connection, namespace, interceptors: [{ startWithDetails: (input, next) => next({ ...input, headers }) }] });
+}
+
+async function checkJob({ services, lineage, client }: Watcher, name: string): Promise<void> {
+  const schedule = await findSchedule(client, name);
+  if (!isIdle(schedule) || !onChangeOf(schedule.document) || !hasEnded(await runStatus(client, triggerId(name)))) return;
+  const { document, described } = schedule;
+  const pause = (why: string): Promise<void> => scheduleHandle(client, name).pause(CANNOT_WATCH + why);
+  try {
+    const jobs = await watchedJobs(services, document);
+    if (!(await findChange(services, document, jobs))) return;
+    const { records } = document.pipeline ? await lineage.recordsOfJob({ job: name, quotaGroup: jobs[0]!.quotaGroup }) : { records: [] };
+    const inputs = await inputsOfViews(
+      services,
+      jobs.flatMap((job) => watchedInputs(document, job)),
+    );
+    const problem = watchProblem(document, jobs, { inputs, outputs: records.map(({ output }) => output) });
+    if (problem) return await pause(problem);
+    // The schedule may have been paused while the inputs were listed.
+    if (!isIdle(await findSchedule(client, name))) return;
+    await withHeadersOf(schedule, client).start(FUXI_TRIGGER, {
+      workflowId: triggerId(name),
+      workflowIdConflictPolicy: 'USE_EXISTING',
+      taskQueue: FEITIAN_QUEUE,
+      args: [document],
+      memo: described.action.memo ?? {},
+      staticSummary: `run ${name} for a new version of its input`,
+    });
+  } catch (error) {
+    if (!(error instanceof ApplicationFailure && error.nonRetryable)) throw error;
+    await pause(error.message);
+  }
+}
